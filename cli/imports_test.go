@@ -22,7 +22,7 @@ func TestImportRules(t *testing.T) {
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
 	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
-	// internal/base/walltime, textfile, internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
+	// internal/base/walltime, textfile, internal/api/refusal and internal/base/netconn. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/ports", "imroute/testdata/tier", "imroute/testdata/wait"},
@@ -30,14 +30,14 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal": all,
 		"imroute/node":          all,
 		"imroute/node/ops": parts(
-			"internal/api/chat", "internal/seam/adminseam", "internal/history/removed", "member", "route", "own",
-			"lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history",
+			"internal/api/chat", "internal/front", "internal/history/removed", "member", "route", "own",
+			"lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway",
 			"internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access",
 			"internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger",
 			"internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid", "internal/api/settings",
 		),
 		"imroute/node/member": parts(
-			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history",
+			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth",
 			"internal/history", "guard", "internal/history/homes", "internal/history/nostore",
 			"internal/access/audience", "reload",
 		),
@@ -53,12 +53,8 @@ func TestImportRules(t *testing.T) {
 			"internal/routing/handover", "internal/routing/ondemand", "internal/front/slotmux",
 		),
 		"imroute/node/local": {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history": {
-			"imroute/node/internal/history", "imroute/node/internal/history/embedded",
-			"imroute/node/internal/history/postgres", "imroute/raftfsm/store", "imroute/node/internal/history/ledger",
-		},
 		"imroute/node/keep": parts(
-			"datadir", "internal/history/homes", "internal/history/removed", "history", "internal/history",
+			"datadir", "internal/history/homes", "internal/history/removed", "internal/history",
 			"internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin",
 			"internal/history/ledger", "internal/history/line", "internal/history/nostore",
 		),
@@ -77,7 +73,7 @@ func TestImportRules(t *testing.T) {
 		},
 		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
 		"imroute/node/admin": {
-			"imroute/node/internal/api/profiles", "imroute/node/admin", "imroute/node/internal/seam/adminseam",
+			"imroute/node/internal/api/profiles", "imroute/node/admin",
 			"imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload",
 			"imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid",
 			"imroute/node/internal/base/budget",
@@ -91,7 +87,6 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/web":      {"imroute/node/auth"},
 		"imroute/node/pace":     {},
 		"imroute/node/work":     {},
-		"imroute/node/cork":     {},
 		"imroute/node/recent":   {},
 		"imroute/node/reload":   {"imroute/node/work"},
 		"imroute/node/guard":    {},
@@ -115,6 +110,7 @@ func TestImportRules(t *testing.T) {
 		},
 		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
 		"imroute/node/internal/base/backoff":    {},
+		"imroute/node/internal/base/netconn":    {},
 		"imroute/node/internal/front/direct":    {},
 		"imroute/node/internal/front/gate":      {},
 		"imroute/node/internal/base/walltime":   {"imroute/node/clock"},
@@ -124,7 +120,6 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/api/hour":        {},
 		"imroute/node/internal/front/wsconn":    {},
 		"imroute/node/internal/front/jsonframe": {},
-		"imroute/node/history/postgres/pgtest":  {"imroute/node/internal/testkit/pgrig"},
 
 		// The store imports these two, so they must not import a client protocol.
 		"imroute/node/internal/routing/message": {},
@@ -134,11 +129,11 @@ func TestImportRules(t *testing.T) {
 		},
 
 		"imroute/node/internal/mqtt/stored": parts(
-			"internal/routing/everywhere", "internal/history/removed", "history", "internal/history",
+			"internal/routing/everywhere", "internal/history/removed", "internal/history",
 			"internal/routing/message", "clock", "guard", "trace", "internal/routing/filter",
 			"internal/history/ledger", "internal/history/line",
 		),
-		"imroute/node/internal/history/line": parts("history", "internal/history", "clock"),
+		"imroute/node/internal/history/line": parts("internal/history", "clock"),
 
 		"imroute/node/internal/history": parts("admin", "clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
@@ -150,8 +145,6 @@ func TestImportRules(t *testing.T) {
 			"imroute/node/internal/routing/everywhere", "imroute/node/internal/access/accounts",
 			"imroute/node/internal/access/acl",
 		},
-		"imroute/node/internal/seam":           {"imroute/node/auth"},
-		"imroute/node/internal/seam/adminseam": {"imroute/node/admin"},
 	}
 	allowed["imroute/node/admin/server"] = append([]string{"imroute/node/internal/api/chat"}, allowed["imroute/node/admin"]...)
 	const store = "imroute/node/internal/history"
@@ -181,7 +174,7 @@ func TestImportRules(t *testing.T) {
 		}
 		common := []string{"imroute/mesh/wire"}
 		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
-			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/seam")
+			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/base/netconn")
 			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
 			common = append(common, "imroute/node/internal/api/order", "imroute/node/textfile")
 			common = append(common, "imroute/node/internal/base/walltime")

@@ -55,7 +55,7 @@ func (m *Mesh) openBytes(ctx context.Context, to wire.NodeID, req []byte, own bo
 const streamWait = 2 * time.Second
 
 var errNoStream = wire.Errorf(wire.Overloaded,
-	"all streams of this connection are in use: a guest or a pair of nodes may have 1,000, and with 0.5.0 each id of a guest takes one")
+	"all streams of this connection are in use: a guest or a pair of nodes may have 1,000")
 
 // openSoon opens a stream on a connection whose streams may stay open for long. Without a limit on
 // the wait, one stream too many would hang.
@@ -161,7 +161,7 @@ func answerBytes(st *quic.Stream, conn *streamConn, take Take) {
 	}
 }
 
-// Its users find these methods on a net.Conn. Package mesh cannot import their name, seam.Stream.
+// Its users find these methods on a net.Conn. Package mesh cannot import their name, netconn.Stream.
 var _ interface {
 	CloseWrite() error
 	Abort()

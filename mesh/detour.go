@@ -33,12 +33,12 @@ func (l *link) relay() wire.NodeID {
 }
 
 // carrier returns a peer's connection for the tunnels of a kind of connection, or nil. Tunnels are
-// never nested, and older versions know none.
+// never nested.
 func (p *peer) carrier(kind connKind) *link {
 	if p == nil {
 		return nil
 	}
-	if l := p.slots[min(kind, kindData)].current(); l != nil && l.relays && l.relay() == 0 {
+	if l := p.slots[min(kind, kindData)].current(); l != nil && l.relay() == 0 {
 		return l
 	}
 	return nil

@@ -39,8 +39,7 @@ type JoinRequest struct {
 
 	Keys wire.NodeKeys `cbor:"11,keyasint,omitzero"` // without that of the certificates
 
-	// Inquiry makes the request a question, whether Node is still a member. Such a request has no Name, so releases
-	// up to 0.7.0 refuse it. Only Lineage is set.
+	// Inquiry makes the request a question, whether Node is still a member. Only Lineage is set.
 	Inquiry *Standing `cbor:"12,keyasint,omitempty"`
 }
 

@@ -31,7 +31,7 @@ func (k *sink) Acked(*lane.Session, uint64)                      {}
 func (k *sink) Status(*lane.Session, wire.Status, *wire.Forward) {}
 func (k *sink) Lost(*lane.Session, uint64, *wire.Forward, bool)  {}
 func (k *sink) PeerRestarted(*lane.Session)                      {}
-func (k *sink) Clock() (time.Duration, bool)                     { return time.Duration(time.Now().UnixNano()), true }
+func (k *sink) Clock() time.Duration                             { return time.Duration(time.Now().UnixNano()) }
 func (k *sink) Handled(*lane.Session)                            {}
 
 func (k *sink) count(l *lane.Session) int {

@@ -18,7 +18,6 @@ type link struct {
 	kind      connKind
 	process   uint64 // of the peer
 	lanes     int    // of the peer
-	relays    bool   // the peer knows tunnels
 	dialled   bool   // by this node
 	arrived   time.Time
 	installed time.Time
@@ -28,7 +27,7 @@ type link struct {
 }
 
 func newLink(conn *quic.Conn, kind connKind, theirs *hello, arrived time.Time) *link {
-	return &link{conn: conn, kind: kind, process: theirs.Process, lanes: theirs.Lanes, relays: theirs.Relays, arrived: arrived}
+	return &link{conn: conn, kind: kind, process: theirs.Process, lanes: theirs.Lanes, arrived: arrived}
 }
 
 // serve accepts the peer's streams until the connection ends.

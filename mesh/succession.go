@@ -20,7 +20,7 @@ func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) erro
 }
 
 // Resign reports to a member that this node has lost its Raft log, and returns the result of the member's
-// Config.Dismiss. That is 0 after a failure there, and from a member of another lineage or an older version.
+// Config.Dismiss. That is 0 after a failure there, and from a member of another lineage.
 // Like Announce, Resign needs no open mesh, so nobody takes this node for a voter meanwhile.
 func (m *Mesh) Resign(ctx context.Context, to wire.NodeID) (floor uint64, err error) {
 	mine := m.hello(to, true)

@@ -45,7 +45,7 @@ func (n *Node) newGateway() (err error) {
 		return n.ops.ForChat().Changes(order.New(stamp)).SetBlocked(ctx, user, other, blocked)
 	}
 	cfg.Blocked = func(ctx context.Context, user wire.ClientID) ([]string, error) { return n.ops.Blocked(ctx, user) }
-	cfg.ResumeFrame = n.sessions.Resume
+	cfg.Resume = n.sessions.Resume
 	cfg.CutOff = n.cutOff
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
 	cfg.OwnProcess = n.cfg.OwnProcess

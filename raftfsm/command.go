@@ -188,6 +188,8 @@ const (
 	// and the store applies the Open of an MQTT connection with a will, and the deletion of one session, only once.
 	MembershipFeatureLevel uint32 = 15
 
+	// MinFeatureLevel is the lowest level at which this program serves. It reads the data of all lower ones.
+	MinFeatureLevel        = MembershipFeatureLevel
 	MaxFeatureLevel uint32 = 15 // the highest this program can read
 )
 

@@ -30,7 +30,6 @@ type backupOptions struct {
 	recipients []age.Recipient
 	place      backups.Place // nil: the standard output
 	name       string        // in place
-	database   bool          // the cluster says that it keeps its conversations in one
 }
 
 func newBackupCmd(a *kit.App) *cobra.Command {
@@ -90,8 +89,6 @@ func (o *backupOptions) run(ctx context.Context) (err error) {
 			return err
 		}
 		defer backup.Close()
-		status, _ := c.StoreStatus(ctx) // only for a note
-		o.database = status.Database
 		return o.write(ctx, backup, size)
 	})
 }
@@ -154,9 +151,6 @@ func (o *backupOptions) write(ctx context.Context, backup io.Reader, size int64)
 		return o.place.Put(ctx, o.name, io.TeeReader(sealed, &written), size)
 	})
 	meter.end()
-	if o.database && info.StoreBytes == 0 && !info.LacksMessages { // an older node may not have noted it
-		info.Database, info.LacksMessages = true, true
-	}
 	switch {
 	case err != nil && o.place == nil:
 		return kit.Fail("backup", "discard the output, and run the command again", "the backup is incomplete: %v", err)

@@ -21,8 +21,8 @@ var flagAdvice = []struct{ flag, check, text string }{
 	{"trusted-proxies", "proxies", "behind a proxy, all clients share its address in limits and logs"},
 }
 
-// advise names the settings that production needs and that are off by default. Nodes for development and
-// those of releases up to 0.5.0 report no flags.
+// advise names the settings that production needs and that are off by default. Nodes for development report
+// no flags.
 func (d *doctor) advise(ctx context.Context, c *admin.Client, nodes []admin.NodeDetail, members int) {
 	lacking := map[string][]string{}
 	for _, n := range nodes {

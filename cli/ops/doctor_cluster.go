@@ -118,9 +118,7 @@ func (d *doctor) nodes(nodes []admin.NodeDetail) {
 			d.say("links", problem, "%s does not answer the other nodes: look at its log and at the network", n.Name)
 			continue
 		}
-		if n.Detail.ClockMS > 0 { // older versions do not tell it
-			clocks = append(clocks, n)
-		}
+		clocks = append(clocks, n)
 		if len(n.Detail.PeersUp) == 0 && len(n.Detail.PeersDown) > 0 {
 			d.say("links", problem, "%s hears no other node. If the others run, do not restart them: "+
 				"open UDP to and from %s in the firewall, and check that machine's network", n.Name, n.Mesh)

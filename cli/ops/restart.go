@@ -100,7 +100,7 @@ func (r *restart) obstacles(o admin.Overview, nodes []admin.NodeDetail) (causes 
 		case !chosen || n.Spare || r.force:
 		case n.Needed != "":
 			causes = append(causes, n.Name+" cannot be spared: "+n.Needed)
-		case o.Cluster.MayFail == 0: // there is no quorum, or an earlier release has answered
+		case o.Cluster.MayFail == 0: // there is no quorum
 			causes = append(causes, "no node may fail")
 		}
 	}

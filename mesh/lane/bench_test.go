@@ -34,7 +34,7 @@ func (c *counter) Acked(_ *Session, upto uint64) {
 }
 func (c *counter) Lost(*Session, uint64, *wire.Forward, bool) {}
 func (c *counter) PeerRestarted(*Session)                     {}
-func (c *counter) Clock() (time.Duration, bool)               { return time.Duration(time.Now().UnixNano()), true }
+func (c *counter) Clock() time.Duration                       { return time.Duration(time.Now().UnixNano()) }
 func (c *counter) Handled(*Session)                           {}
 
 // send sends n messages, waits while the queue is full, and returns after all acknowledgements.

@@ -1,8 +1,6 @@
 package lane
 
 import (
-	"time"
-
 	"imroute/mesh/wire"
 )
 
@@ -12,21 +10,15 @@ import (
 
 // millis is the present time of this node's clock, in milliseconds.
 func (s *Session) millis() int64 {
-	now, _ := s.cfg.Handler.Clock()
-	return int64(now / time.Millisecond)
+	return s.cfg.Handler.Clock().Milliseconds()
 }
 
-// deadline returns the field of a record for a message that has left milliseconds. Before the
-// cluster has agreed on deadlines, that is the time left.
+// deadline returns the field of a record for a message that has left milliseconds.
 func (s *Session) deadline(left uint32) uint32 {
 	if left == 0 { // spares reading the clock
 		return 0
 	}
-	now, agreed := s.cfg.Handler.Clock()
-	if !agreed {
-		return left
-	}
-	return wire.Deadline(left, int64(now/time.Millisecond))
+	return wire.Deadline(left, s.millis())
 }
 
 // remaining replaces a deadline in m by the time left, if now is the time of the clock that the
@@ -39,13 +31,9 @@ func remaining(m *wire.Forward, now int64) (in bool) {
 // clockLocked puts this node's time before messages. If scratch has no room, it returns false, and
 // the writer comes back at once.
 func (a *attachment) clockLocked() bool {
-	now, agreed := a.s.cfg.Handler.Clock()
-	if !agreed {
-		return true
-	}
 	if cap(a.scratch)-len(a.scratch) < headBytes+clockBytes {
 		return false
 	}
-	a.scratch = appendNumbers(a.scratch, kindClock, uint64(now/time.Millisecond))
+	a.scratch = appendNumbers(a.scratch, kindClock, uint64(a.s.millis()))
 	return true
 }

@@ -108,12 +108,12 @@ func (r *recorder) Lost(_ *Session, seq uint64, m *wire.Forward, _ bool) {
 func (r *recorder) PeerRestarted(*Session) { r.add(event{what: "restarted"}) }
 func (*recorder) Handled(*Session)         {}
 
-// Clock is the time of clock. Without clock, the sessions know no deadlines.
-func (r *recorder) Clock() (time.Duration, bool) {
+// Clock is the time of clock. Without clock, time stands still.
+func (r *recorder) Clock() time.Duration {
 	if r.clock == nil {
-		return 0, false
+		return 0
 	}
-	return time.Duration(r.clock.Load()), true
+	return time.Duration(r.clock.Load())
 }
 
 func (r *recorder) all() []event {

@@ -43,9 +43,8 @@ type Handler interface {
 	// PeerRestarted follows the Lost calls. No ref given to the former peer session will be
 	// answered, unless a Resender has kept its message.
 	PeerRestarted(s *Session)
-	// Clock returns the time on a clock that goes on while the machine sleeps. agreed: every node
-	// of the cluster understands deadlines in lanes. Clock may be called while a lock is held.
-	Clock() (now time.Duration, agreed bool)
+	// Clock returns the time on a clock that goes on while the machine sleeps. It may be called while a lock is held.
+	Clock() time.Duration
 }
 
 // Stream is what a Session speaks over, for example a QUIC stream. Close must end both directions.

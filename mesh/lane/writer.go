@@ -74,9 +74,7 @@ func (a *attachment) tryDirectLocked() bool {
 func (a *attachment) write(resume []byte) error {
 	// The peer learns this node's clock now. Otherwise a first message that waits in the network
 	// would look fresh.
-	if now, agreed := a.s.cfg.Handler.Clock(); agreed {
-		resume = appendNumbers(resume, kindClock, uint64(now/time.Millisecond))
-	}
+	resume = appendNumbers(resume, kindClock, uint64(a.s.millis()))
 	if _, err := a.stream.Write(resume); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ const (
 
 	ToService Kind = 6 // the least busy instance of a service
 
-	// Only between nodes, from feature level 9 on. Clients cannot name these kinds, so they are not
+	// Only between nodes. Clients cannot name these kinds, so they are not
 	// Known. To is a topic, and may be longer than other names.
 	ToTopic Kind = 7 // all subscribers of a topic that is no group
 	ToShare Kind = 8 // one member of the shared subscription Forward.Share

@@ -36,7 +36,6 @@ const (
 	CallTrace   CallKind = 23 // node → node: what became of the messages of this client?
 	CallRestart CallKind = 25 // node → node: end, so that your supervisor starts you again
 
-	// From feature level 8 on.
 	CallStoreLast CallKind = 30 // node → writer: prove that you write, and name the last change
 	CallStoreTerm CallKind = 31 // writer → voter: is your term among the copies still mine?
 
@@ -50,25 +49,19 @@ const (
 
 	CallReplication CallKind = 47 // node → voter: whom do you reach, and who lags behind you?
 
-	// From feature level 9 on.
 	CallSessions CallKind = 50 // node → writer: what is stored of persistent sessions?
 
-	// From feature level 10 on.
 	CallRemoved CallKind = 56 // node → node: take these texts out of your queues
 	CallCensus  CallKind = 57 // node → node: my shares and services have so many members
 
-	// These only save time, so they need no feature level.
 	CallGone    CallKind = 58 // node → node: the process of this member has ended
 	CallElected CallKind = 59 // writer → node without a copy: I write now
 	CallMoving  CallKind = 65 // node → node: expect a successor for this id
 
-	// Older nodes make no backups by themselves, so this needs no feature level.
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?
 
-	// Older nodes refuse this, and are left out of the comparison.
 	CallSettings CallKind = 80 // node → node: which rules do your flags give you?
 
-	// From feature level 14 on.
 	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many
 	CallReplay CallKind = 86 // node → former owner: what have these clients missed?
 )

@@ -170,6 +170,9 @@ func decodeFrame(body []byte, f *Frame) error {
 		return decodeUpTo(MaxLoginHeader, body[1:], f)
 	}
 	if !f.Type.hot() {
+		if body[0]>>5 == 5 { // CBOR's major type of a map
+			return ErrObsoleteForm
+		}
 		if decodeHeartbeat(body[1:], f) {
 			return nil
 		}

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// From feature level 9 on, a Forward may have an extension between its trace context and its
+// A Forward may have an extension between its trace context and its
 // payload. The bit that means keep in a client's frame announces it. It has three parts, each
 // after its length as a uvarint:
 //
 //	To, if it is too long for the header · Share · Props
 
-// Extended reports whether m has fields that only nodes of feature level 9 can read.
+// Extended reports whether m has fields that need the extension.
 func (m *Forward) Extended() bool { return len(m.Props) > 0 || m.Share != "" || m.longTo() != "" }
 
 // longTo returns the topic of m if the header has no room for it.

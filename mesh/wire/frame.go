@@ -113,18 +113,12 @@ const (
 	TypeResume Type = 49 // C → S  [ticket, received, count].  S → C  ticket, [gap]
 )
 
-// Revisions count the additions of frame types that clients send. A welcome has the node's, because a
-// node ends the session of a client that sends a type which the node does not know.
+// Revisions count the additions to the protocol. A welcome has the node's revision, and a sync has the one whose
+// frames the client wants.
 const (
-	Revision       = 1 // the first addition
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
-	// HeartbeatRevision adds no type. It says that the heartbeats of streams do not count against a rate.
-	HeartbeatRevision = 4
-	// RecountRevision adds no type either, but the fields recount, and tenant in a welcome.
-	RecountRevision = 5
-	// RequestRevision has the fields request and once in a send.
-	RequestRevision = 5
+	NodeRevision   = 5 // that of this node, and the lowest that the SDK accepts
 )
 
 // ProtocolVersion is the version that a login must name.
@@ -231,7 +225,7 @@ type Frame struct {
 	TokenMS uint32 `cbor:"47,keyasint,omitempty"` // time until the session's token expires
 	Addr    string `cbor:"48,keyasint,omitempty"` // the address that the node advertises for this transport
 
-	Revision uint32 `cbor:"55,keyasint,omitempty"` // welcome, sync: see Revision; older programs leave it out
+	Revision uint32 `cbor:"55,keyasint,omitempty"` // welcome, sync: see NodeRevision
 
 	Replayed Flag `cbor:"60,keyasint,omitempty"` // deliver: read from the store to catch up; the head before it has counted it
 	FromNow  Flag `cbor:"61,keyasint,omitempty"` // sync without at: begin at the login, and replay nothing earlier

@@ -62,6 +62,9 @@ var (
 	ErrMalformed = errors.New("wire: malformed")
 	ErrTooLarge  = errors.New("wire: too large")
 
+	// ErrObsoleteForm is the error for a frame that is one CBOR map, as the Go SDK of 0.1.0 sends it.
+	ErrObsoleteForm = fmt.Errorf("%w: the frame has no type before its CBOR map", ErrMalformed)
+
 	errTruncated = fmt.Errorf("%w: the frame ends inside its header", ErrMalformed)
 )
 

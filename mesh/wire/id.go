@@ -301,5 +301,5 @@ type Addrs struct {
 	ClientTCP string `cbor:"2,keyasint,omitempty" json:"client_tcp"`
 	ClientWS  string `cbor:"3,keyasint,omitempty" json:"client_ws"`
 	Admin     string `cbor:"4,keyasint,omitempty" json:"admin"`
-	MQTT      string `cbor:"5,keyasint,omitempty" json:"mqtt,omitempty"` // in the table from feature level 9 on
+	MQTT      string `cbor:"5,keyasint,omitempty" json:"mqtt,omitempty"`
 }

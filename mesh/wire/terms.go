@@ -15,7 +15,7 @@ type Terms struct {
 	Exclusive   bool   // only Author may add to the text, until a successor replaces it
 	StoppableBy string // the reader who may stop it, or AnyReader
 
-	// A live message has only these: see Frame. Nodes below feature level 13 cannot read Request.
+	// A live message has only these: see Frame.
 	Request, Once bool
 }
 

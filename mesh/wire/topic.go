@@ -12,7 +12,7 @@ const (
 	TopicGroup   TopicKind = 1
 	TopicService TopicKind = 2
 
-	// Subscriptions, from feature level 9 on. Clients cannot name these kinds, so they are not
+	// Subscriptions. Clients cannot name these kinds, so they are not
 	// Known. The name of a filter is its shape, AfterShape and its text. The name of a share is that
 	// of its filter, BeforeShare and its own.
 	TopicFilter TopicKind = 3 // all members get the messages to the topics that match

@@ -52,9 +52,6 @@ func (t Type) Revises() bool { return t.has(revises) }
 // permissions of a new message, and pass the same hook.
 func (t Type) CarriesText() bool { return t.has(withText) }
 
-// Since returns the Revision that a node's welcome must have before a client sends this type.
-func (t Type) Since() uint32 { return t.rule().since }
-
 // clientTypes lists the types that clients send, for an error.
 func clientTypes() string {
 	var names []string

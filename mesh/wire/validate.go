@@ -17,8 +17,7 @@ const (
 	MaxTrace    = 128
 )
 
-// MaxLoginToken limits the token of a login or renew frame, in bytes. Older nodes accept only
-// MaxToken.
+// MaxLoginToken limits the token of a login or renew frame, in bytes.
 const MaxLoginToken = 24 << 10
 
 // carriesToken reports whether frames of this type may be as long as MaxLoginHeader.
@@ -28,7 +27,6 @@ func (t Type) carriesToken() bool { return t == TypeLogin || t == TypeRenew }
 type typeRule struct {
 	name     string // in JSON
 	traits   trait
-	since    uint32 // the Revision that added the type
 	required needs
 }
 
@@ -77,52 +75,52 @@ var typeRules = [...]typeRule{
 	TypeRenew: {name: "renew", traits: byClient | answered, required: needs{needID, needToken}},
 	TypeReset: {name: "reset", traits: byServer},
 
-	TypeBlock:   {name: "block", traits: byClient | answered, since: Revision, required: needs{needTo, needID}},
-	TypeUnblock: {name: "unblock", traits: byClient | answered, since: Revision, required: needs{needTo, needID}},
-	TypeBlocked: {name: "blocked", traits: byBoth | answered | withIDs, since: Revision, required: needs{needID}},
+	TypeBlock:   {name: "block", traits: byClient | answered, required: needs{needTo, needID}},
+	TypeUnblock: {name: "unblock", traits: byClient | answered, required: needs{needTo, needID}},
+	TypeBlocked: {name: "blocked", traits: byBoth | answered | withIDs, required: needs{needID}},
 
 	TypeList: {
-		name: "list", traits: byClient | storedQuery | inConversation, since: Revision,
+		name: "list", traits: byClient | storedQuery | inConversation,
 		required: needs{needID},
 	},
 
 	TypeEdit: {
-		name: "edit", traits: byBoth | storedRevision | withText | withPayload, since: ChatRevision,
+		name: "edit", traits: byBoth | storedRevision | withText | withPayload,
 		required: needs{needTo, needSeq},
 	},
 	TypeAppend: {
-		name: "append", traits: byBoth | storedRevision | withText | withPayload | withData, since: ChatRevision,
+		name: "append", traits: byBoth | storedRevision | withText | withPayload | withData,
 		required: needs{needTo, needSeq},
 	},
 	TypeReact: {
-		name: "react", traits: byBoth | storedRevision | withText | withKey, since: ChatRevision,
+		name: "react", traits: byBoth | storedRevision | withText | withKey,
 		required: needs{needTo, needSeq},
 	},
 	TypeUnreact: {
-		name: "unreact", traits: byBoth | storedRevision | withKey, since: ChatRevision,
+		name: "unreact", traits: byBoth | storedRevision | withKey,
 		required: needs{needTo, needSeq},
 	},
 	TypeReactions: {
-		name: "reactions", traits: byBoth | storedQuery | inConversation | withKey | withIDs, since: ChatRevision,
+		name: "reactions", traits: byBoth | storedQuery | inConversation | withKey | withIDs,
 		required: needs{needTo, needSeq, needID},
 	},
 
-	TypeRoom: {name: "room", traits: byServer | inConversation | withData, since: ChatRevision, required: needs{needTo}},
+	TypeRoom: {name: "room", traits: byServer | inConversation | withData, required: needs{needTo}},
 	TypeRoster: {
-		name: "roster", traits: byBoth | storedQuery | inConversation, since: ChatRevision,
+		name: "roster", traits: byBoth | storedQuery | inConversation,
 		required: needs{needTo, needID},
 	},
 
-	TypePrefer: {name: "prefer", traits: byBoth | storedChange, since: ChatRevision, required: needs{needTo}},
-	TypeUnread: {name: "unread", traits: byClient | storedQuery, since: ChatRevision, required: needs{needID}},
+	TypePrefer: {name: "prefer", traits: byBoth | storedChange, required: needs{needTo}},
+	TypeUnread: {name: "unread", traits: byClient | storedQuery, required: needs{needID}},
 
 	TypeData: {
-		name: "data", traits: byBoth | storedRevision | withText | withPayload, since: StreamRevision,
+		name: "data", traits: byBoth | storedRevision | withText | withPayload,
 		required: needs{needTo, needSeq},
 	},
-	TypeStop: {name: "stop", traits: byClient | storedRevision, since: StreamRevision, required: needs{needTo, needSeq}},
+	TypeStop: {name: "stop", traits: byClient | storedRevision, required: needs{needTo, needSeq}},
 	TypeRestart: {
-		name: "restart", traits: byServer | revises | inConversation | withPayload | withData, since: StreamRevision,
+		name: "restart", traits: byServer | revises | inConversation | withPayload | withData,
 		required: needs{needTo, needSeq},
 	},
 

@@ -350,7 +350,7 @@ func (c *Client) clusterOf(ctx context.Context, base string) (string, *Error) {
 		return "", e
 	}
 	var h Health
-	_ = json.Unmarshal(raw, &h) // an older node, or no node at all: the call itself shows which
+	_ = json.Unmarshal(raw, &h) // perhaps no node at all: the call itself shows which
 	c.clusters.Store(base, h.Cluster)
 	return h.Cluster, nil
 }

@@ -51,7 +51,7 @@ type Route struct {
 	Stored *StoredSession `json:"stored,omitzero"`
 	// in a linearizable answer: the last of each kind that nodes remember, the newest first
 	Incidents []Incident `json:"incidents,omitempty"`
-	// of a confirmed MQTT client, unless its node has release 0.3.0
+	// of a confirmed MQTT client
 	MQTT *MQTTConnection `json:"mqtt,omitzero"`
 	// while the client is away: at most 20 subscriptions of its persistent session
 	StoredSubscriptions []string `json:"stored_subscriptions,omitempty"`

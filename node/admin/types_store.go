@@ -34,7 +34,7 @@ type StoreNode struct {
 // StoreTransfer is the progress of a whole copy on its way to a node.
 type StoreTransfer struct {
 	ReceivedBytes uint64 `json:"received_bytes,string"`
-	TotalBytes    uint64 `json:"total_bytes,string"` // an estimate if the writer runs an older release
+	TotalBytes    uint64 `json:"total_bytes,string"`
 	// the disk space that the node lacks for the rest; the transfer waits until this is 0
 	MissingDiskBytes uint64 `json:"missing_disk_bytes,string"`
 }

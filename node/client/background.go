@@ -6,7 +6,7 @@ import "imroute/mesh/wire"
 // all messages. But if all connected devices of a user are in the background, the back end gets the
 // event "kept" as if the user were away, and can wake the phone.
 //
-// SetInBackground does not wait. The setting survives reconnects. Older nodes ignore it.
+// SetInBackground does not wait. The setting survives reconnects.
 func (c *Client) SetInBackground(background bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -146,7 +146,7 @@ type Sync struct {
 	// the messages of all conversations, up to Limit of each.
 	Since uint64
 	// FromNow makes a Since of 0 begin at the first login, or shortly before, so that old messages are
-	// not replayed. Client.Conversations and Client.History have them. Older nodes ignore it.
+	// not replayed. Client.Conversations and Client.History have them.
 	FromNow bool
 	// Limit is how many missed messages of each conversation come by themselves. Default 100. See
 	// Conversation.First and Client.History for the others.
@@ -163,7 +163,7 @@ type Sync struct {
 	OnChange func(Change)
 	// Recount gives OnChange a Conversation with the new unread count after each deletion, and each recall by
 	// another user. It may include messages that are still to come, up to its Last. If the session ends in
-	// between, it does not come: see Client.Conversations. Nodes up to 0.5.0 ignore Recount.
+	// between, it does not come: see Client.Conversations.
 	Recount bool
 	// OnRevision gets the changes to stored messages, also those of this Client. Each follows the messages
 	// before it as a recall does, and the rules of OnChange apply. After a new login some may come again,

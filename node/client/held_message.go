@@ -10,7 +10,7 @@ import (
 const answerGrace = 250 * time.Millisecond
 
 // Deadline returns the time by which the answer to a request should be on its way. ok is false for other
-// messages, and for requests through nodes or SDKs up to 0.5.0.
+// messages.
 func (m Message) Deadline() (deadline time.Time, ok bool) {
 	if m.deadline == 0 {
 		return time.Time{}, false

@@ -29,7 +29,7 @@ type Message struct {
 	Refs     []Ref     // messages that this one passes on: see Page.PassedOn
 	Recalled bool      // the payload is gone
 	// Replayed says that the message came by catching up, and not as it was sent. The Unread of its
-	// Conversation includes it already. Older nodes mark none.
+	// Conversation includes it already.
 	Replayed bool
 	// Imported says that the message was sent in another system, at Time. It is never unread.
 	Imported bool

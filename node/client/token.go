@@ -21,7 +21,7 @@ const (
 // Without a TokenSource, later logins use the token too. A Client with a TokenSource renews by
 // itself, and needs Renew only to apply new permissions at once.
 //
-// Without a session, or at a node of an older version, Renew returns nil and the token waits for
+// Without a session, or in one that needs no token, Renew returns nil and the token waits for
 // the next login. If the node refuses the token, the error holds a *wire.Error and the former token
 // stays in force.
 func (c *Client) Renew(ctx context.Context, token string) error {

@@ -69,7 +69,7 @@ type Announcement struct {
 	Cluster uint64   `cbor:"9,keyasint,omitempty"`  // members: the cluster's id
 	CAHash  [32]byte `cbor:"10,keyasint,omitempty"` // members: hash of the cluster's CA
 
-	Summary  Summary `cbor:"11,keyasint,omitempty"` // members; zero up to release 0.4.0
+	Summary  Summary `cbor:"11,keyasint,omitempty"` // members
 	JoinOnly bool    `cbor:"12,keyasint,omitempty"` // seekers: takes no part in a founding
 }
 

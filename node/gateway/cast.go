@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 )
 
@@ -16,7 +15,7 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
-	return s.proto.deliverCast(c, seam.CorkOf[*own.Cork](c.Receipt))
+	return s.proto.deliverCast(c, c.Cork())
 }
 
 // expiryOfCast is expiryOf for a cast.

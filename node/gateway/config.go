@@ -65,11 +65,8 @@ type Config struct {
 	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
 	Streaming func(wire.ClientID) bool
 
-	// Resume takes the frame resume, like a method of Backend. It or ResumeFrame is required if Backend.Login
-	// calls UseReplay.
-	Resume func(s *Session, ticket string, received uint64)
-	// ResumeFrame replaces Resume, and gets all fields of the frame, which is valid during the call.
-	ResumeFrame func(*Session, *wire.Frame)
+	// Resume takes the frame resume, which is valid during the call. It is required if Backend.Login calls UseReplay.
+	Resume func(*Session, *wire.Frame)
 
 	// NoteFenced precedes each login with fenced slots. It writes down that a restart must wait for their leases,
 	// and may be nil.
@@ -87,7 +84,7 @@ type Config struct {
 	// Nil: it never is.
 	Overdue func() bool
 	// SetBlocked carries out the frames block and unblock in the order of their stamps, and Blocked lists whom a
-	// user blocks. Both are set, or neither: then Backend does that, without the order.
+	// user blocks. Both are required.
 	SetBlocked func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error
 	Blocked    func(ctx context.Context, user wire.ClientID) ([]string, error)
 	// CutOff reports whether the node reaches no majority of the voters. It must not block. Nil: it reaches one.
@@ -168,10 +165,6 @@ func (c *Config) validate() error {
 	c.tuning = cmp.Or(c.tuning, defaultTuning)
 	c.clock = cmp.Or[clock](c.clock, new(systemClock))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	if c.ResumeFrame == nil {
-		resume := c.Resume
-		c.ResumeFrame = func(s *Session, f *wire.Frame) { resume(s, f.Ticket, f.Received) }
-	}
 	if c.Listen == nil {
 		// The idle time-out does what TCP keep-alive does, and spares four system calls a
 		// connection.

@@ -7,7 +7,6 @@ import (
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
 	"imroute/node/internal/history/removed"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
@@ -250,7 +249,7 @@ func (*spoken) messageIDs(c *chunk) (ids []wire.MessageID) {
 
 func (p *spoken) withdrawLocked(gone *removed.Set) []note {
 	for _, l := range p.letters {
-		seam.Withdraw(l.Letter, gone)
+		gone.WithdrawFrom(l.Letter)
 	}
 	return nil
 }

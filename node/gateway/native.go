@@ -28,7 +28,7 @@ func (n *native) welcome(epoch wire.Epoch) {
 	f := wire.Frame{
 		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance), Tenant: s.client.Tenant,
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
-		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.RecountRevision,
+		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.NodeRevision,
 		Addr: s.g.advertised(s.Transport()), Addrs: s.g.alternatives(s.Transport()),
 	}
 	if s.HandsOver() {

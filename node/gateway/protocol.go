@@ -10,7 +10,6 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/front/gate"
-	"imroute/node/internal/seam"
 )
 
 // spoken is the protocol and the output of a session whose front has a front.Protocol in place of a codec. It writes
@@ -49,7 +48,7 @@ func (p *spoken) claimed(*wire.Frame) wire.ClientID {
 	if p.s.client.ID != "" {
 		return p.s.client
 	}
-	return seam.Claimed(p.Protocol, p.s.namedBy)
+	return p.Claimed(p.s.namedBy)
 }
 
 // protocolCodec lets the steps that all sessions share use a protocol: the login and the last words.
@@ -104,7 +103,7 @@ func (s *Session) Forgetful() bool { return s.Protocol() != nil }
 
 // OwnTopics returns the subscriptions that the session's protocol serves without the node's router.
 func (s *Session) OwnTopics() []string {
-	if p, ok := s.Protocol().(seam.Subscriber); ok {
+	if p := s.Protocol(); p != nil {
 		return p.OwnTopics()
 	}
 	return nil

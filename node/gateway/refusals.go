@@ -7,7 +7,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/api/refusal"
-	"imroute/node/internal/seam"
 	"imroute/node/trace"
 )
 
@@ -18,7 +17,8 @@ func (g *Gateway) Refusals() refusal.Recorder { return g.refusals }
 
 // HidesRefusal reports whether the client's protocol cannot tell it that a message was refused.
 func (s *Session) HidesRefusal(ack wire.AckMode) bool {
-	return seam.HidesRefusal(s.Protocol(), ack)
+	p := s.Protocol()
+	return p != nil && p.HidesRefusal(ack)
 }
 
 // noteClaim names a client that is refused before the node knows who it is. Operators look for it under

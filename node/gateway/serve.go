@@ -183,7 +183,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		if !s.replay.link.Resumes() {
 			return wire.Errorf(wire.ProtocolError, "resume: only a session whose welcome has resume sends this")
 		}
-		s.g.cfg.ResumeFrame(s, f)
+		s.g.cfg.Resume(s, f)
 	case wire.TypeDeclare:
 		s.declare(f)
 	case wire.TypeStart:
@@ -208,6 +208,8 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 func readEnd(err error) *wire.Error {
 	var ne net.Error
 	switch {
+	case errors.Is(err, front.ErrObsoleteSDK):
+		return wire.Errorf(wire.BadVersion, "%v", err)
 	case errors.Is(err, wire.ErrMalformed), errors.Is(err, wire.ErrTooLarge):
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	case errors.Is(err, io.ErrUnexpectedEOF):

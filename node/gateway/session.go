@@ -14,7 +14,6 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/front/gate"
 	"imroute/node/internal/front/heartbeat"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/recent"
 )
@@ -29,12 +28,7 @@ const (
 	carrying                 // a program's slots, without a login of its own
 )
 
-var (
-	_ own.Holder             = (*Session)(nil)
-	_ seam.Session           = (*Session)(nil)
-	_ seam.Hider             = (*Session)(nil)
-	_ seam.Corked[*own.Cork] = (*Session)(nil)
-)
+var _ own.Holder = (*Session)(nil)
 
 // Session is one client connection, or one slot of it. The Backend knows the session from login on. Several goroutines
 // may call the exported methods. None of them waits for the client.

@@ -5,14 +5,13 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history/removed"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 )
 
 // Withdraw takes removed texts out of the queues of all sessions.
 func (g *Gateway) Withdraw(gone *removed.Set) {
 	for s := range g.Sessions { // first, because a protocol feeds its queue
-		seam.Withdraw(s.Protocol(), gone)
+		gone.WithdrawFrom(s.Protocol())
 	}
 	for _, s := range g.snapshot() { // also those that are closing, whose queues feed their replay lists
 		s.mu.Lock()

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"imroute/node/internal/seam"
+	"imroute/node/internal/base/netconn"
 )
 
 // acceptPause follows a failed Accept, and a look for a free place.
@@ -79,7 +79,7 @@ func (l *Listener) place(raw net.Conn) (net.Conn, error) {
 			time.Sleep(acceptPause)
 			continue
 		}
-		if proxied, ok := raw.(seam.Proxied); ok {
+		if proxied, ok := raw.(netconn.Proxied); ok {
 			proxied.OnAddress(p.move)
 		}
 		return &Conn{Conn: raw, Place: p}, nil
@@ -119,9 +119,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 }
 
 var (
-	_ seam.Wrapper    = (*Conn)(nil)
-	_ seam.HalfCloser = (*Conn)(nil)
-	_ syscall.Conn    = (*Conn)(nil)
+	_ netconn.Wrapper    = (*Conn)(nil)
+	_ netconn.HalfCloser = (*Conn)(nil)
+	_ syscall.Conn       = (*Conn)(nil)
 )
 
 // NetConn returns the connection that c wraps.
@@ -135,7 +135,7 @@ func (c *Conn) Close() error {
 
 // CloseWrite closes one direction, if the connection can do that.
 func (c *Conn) CloseWrite() error {
-	if half, ok := c.Conn.(seam.HalfCloser); ok {
+	if half, ok := c.Conn.(netconn.HalfCloser); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

@@ -81,7 +81,7 @@ func (h *Held) beginMoveLocked(limit, had time.Duration) *move {
 
 func (h *Held) giveUp(m *move, step uint32, code wire.Code) {
 	agreed := h.link.Tell(step, code, 0)
-	if !agreed { // an older node goes on delivering
+	if !agreed { // without a session, no node will seal the id
 		h.change(func() { m.sealed = true })
 	}
 	h.finish(m)

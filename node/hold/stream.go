@@ -9,8 +9,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/routing/handover"
-	"imroute/node/internal/seam"
 )
 
 // Opening asks a node for a stream to an id that is held there.
@@ -125,7 +125,7 @@ func (h *Held) serveStream(c net.Conn) {
 	defer context.AfterFunc(ctx, func() { h.abortStream(c) })()
 	switch {
 	case !h.mayBegin():
-		seam.Abort(c)
+		netconn.Abort(c)
 	case h.handler.Finish == nil: // a release does not wait for this handler
 		h.handleStream(ctx, c)
 	default:
@@ -152,7 +152,7 @@ func (h *Held) abortStream(c net.Conn) {
 	if h.hasPanicked() {
 		clock.Sleep(h.program.ctx, acceptTime)
 	}
-	seam.Abort(c)
+	netconn.Abort(c)
 }
 
 func (h *Held) beginStream() context.Context {
@@ -193,7 +193,7 @@ func (h *Held) endStreams(ctx context.Context) {
 func (p *Program) serve(c net.Conn, f func(net.Conn)) {
 	began := p.goTask(func() {
 		defer c.Close()
-		defer context.AfterFunc(p.ctx, func() { seam.Abort(c) })()
+		defer context.AfterFunc(p.ctx, func() { netconn.Abort(c) })()
 		f(c)
 	})
 	if !began {
@@ -201,7 +201,7 @@ func (p *Program) serve(c net.Conn, f func(net.Conn)) {
 	}
 }
 
-var _ seam.Stream = (*local)(nil)
+var _ netconn.Stream = (*local)(nil)
 
 // local is one end of a stream within this process. It reads from the embedded connection.
 type local struct {

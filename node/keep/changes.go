@@ -11,8 +11,7 @@ import (
 // feedSteps bounds the replies that one page may take while other tenants' changes fill them.
 const feedSteps = 16
 
-// Changes returns a page of the feed. It reflects every op that was answered before the call, and
-// needs raftfsm.RevisionFeatureLevel.
+// Changes returns a page of the feed. It reflects every op that was answered before the call.
 func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.ChangePage, err error) {
 	if q.Now {
 		r, err := k.read(ctx, history.FeedQuery{Since: math.MaxInt64})

@@ -3,7 +3,6 @@ package keep
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/route"
 )
@@ -70,13 +69,12 @@ func (g *gathering) queue(s Session, f *wire.Shared) wire.Code {
 	return queueCorked(s, f, g.corkOrNil())
 }
 
-// queueCorked uses the cork if there is one, and the session can take it.
+// queueCorked uses the cork if there is one.
 func queueCorked(s Session, f *wire.Shared, cork *own.Cork) wire.Code {
-	later, can := s.(seam.Corked[*own.Cork])
-	if cork == nil || !can {
+	if cork == nil {
 		return s.QueueShared(f)
 	}
-	return later.QueueCorked(f, cork)
+	return s.QueueCorked(f, cork)
 }
 
 // corkOrNil returns nil for a nil g.

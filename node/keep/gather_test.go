@@ -7,7 +7,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/route"
 )

@@ -75,6 +75,7 @@ func (w *writer) init(k *Keeper) {
 	w.enough, w.tidying = make(chan struct{}, 1), make(chan struct{}, 1)
 	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
 	w.riders.overdue = w.queueRiders
+	w.retention.Unsent = k.feedLacks
 	w.lines = line.NewServer(k.ctx, k.cfg.Self, &k.group, w)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * line.MaxOps, Batch: batchOps, Do: w.append}
 }
@@ -277,7 +278,7 @@ func (w *writer) lead(c history.Storage) (term uint64, err error) {
 	if err := c.Claim(w.k.ctx, now.Term); err != nil {
 		return 0, err
 	}
-	if err := w.upgrade(c); err != nil {
+	if err := c.Upgrade(); err != nil {
 		return 0, err
 	}
 	if err := w.begin(c); err != nil {

@@ -185,8 +185,7 @@ func (l *Leader) HandlePropose(ctx context.Context, from wire.NodeID, q *wire.Pr
 	}
 	report, former := func(bool) {}, wire.Incarnation(0)
 	if row, _ := l.cfg.Table.Node(from); cmd.Kind == raftfsm.KindNodeUp && row.State != raftfsm.Down {
-		// The sender has checked its lock. But another process may have come up since, and a sender of
-		// release 0.5.0 checks nothing.
+		// The sender has checked its lock. But another process may have come up since.
 		if !succession.MayReplace(row, len(l.cfg.Table.Nodes()), cmd.Addrs.Mesh, true) {
 			return &wire.ProposeReply{Code: wire.NotReady, Leader: l.leader()}, nil
 		}

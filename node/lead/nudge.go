@@ -10,7 +10,7 @@ import (
 // nudge follows the commit of a command. Followers learn of a commit only with the next entry, or up to
 // 100 ms later. So the leader adds an empty entry if a subscription waits until they all have the command.
 func (l *Leader) nudge(committed *raftfsm.Command) {
-	if slices.ContainsFunc(committed.Ops, spread.Awaited) && spread.LeaderNudges(l.cfg.Table) {
+	if slices.ContainsFunc(committed.Ops, spread.Awaited) && spread.HasPublishers(l.cfg.Table) {
 		l.spreadCommit()
 	}
 }

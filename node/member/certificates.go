@@ -124,7 +124,7 @@ func (m *Member) askEach(ctx context.Context, q secretsRequest, voters bool) (*s
 	if err != nil {
 		return nil, err
 	}
-	// In a fixed order, a voter of release 0.5.0 could answer with its damaged key every time.
+	// In a fixed order, a voter that fails would delay every call.
 	rand.Shuffle(len(config), func(i, j int) { config[i], config[j] = config[j], config[i] })
 	last := error(wire.Errorf(wire.Unavailable, "there is no other voter"))
 	for _, peer := range config {

@@ -8,16 +8,6 @@ import (
 	"imroute/node/datadir"
 )
 
-func TestForceOverridesNeeded(t *testing.T) {
-	for _, heeds := range []bool{false, true} {
-		m := &Member{Parts: Parts{Needed: func() bool { return true }, NeededHeedsForce: heeds}}
-		m.leave.force.Store(true)
-		if stays := m.staysForStore(); stays != heeds {
-			t.Errorf("with NeededHeedsForce %v, the node stays: %v", heeds, stays)
-		}
-	}
-}
-
 func TestARepeatedLeaveSucceedsOnlyOnceItIsRecorded(t *testing.T) {
 	memberIn := func(dir *datadir.Dir) *Member {
 		return &Member{

@@ -53,16 +53,13 @@ type Parts struct {
 	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
 
-	// NeededHeedsForce says that Needed takes LeavesByForce into account. Otherwise a forced leave does not ask it.
-	NeededHeedsForce bool
-
 	// KeepsVote returns why a node that stops should no longer wait to lose its vote, or "". Only BeginLeaving needs it.
 	KeepsVote func(context.Context) string
-	// Promote gives a node a vote if it answers. Nil: Store.Promote, which does not check that.
+	// Promote gives a node a vote if it answers.
 	Promote func(context.Context, wire.NodeID) error
 	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
 	Lineage *Lineage
-	// Zone is announced once the feature level allows it. It may be empty.
+	// Zone may be empty.
 	Zone string
 }
 
@@ -95,9 +92,6 @@ type Member struct {
 
 // New returns a Member that does nothing yet but answer: see Run.
 func New(self *Self, parts Parts) *Member {
-	if parts.Promote == nil {
-		parts.Promote = parts.Store.Promote
-	}
 	m := &Member{
 		Parts: parts, self: self, log: self.cfg.Log,
 		adminCert: adminCert{names: parts.AdminNames, ready: make(chan struct{})},

@@ -19,7 +19,7 @@ import (
 var ErrRecoverNeedless = errors.New("this node must not be recovered")
 
 // CheckMajorityLost comes before Recover. It asks at the addresses that a stopped node knows whether its cluster
-// still works. Members of release 0.7.0 or earlier do not tell. listen may be nil.
+// still works. listen may be nil.
 func CheckMajorityLost(ctx context.Context, data string, listen mesh.PacketListener) (err error) {
 	dir, err := openStopped(data)
 	if err != nil {

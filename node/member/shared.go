@@ -20,7 +20,7 @@ import (
 // Shared is what all members of a cluster know. The founder makes it, joiners receive it, and the
 // data folder keeps it.
 type Shared struct {
-	*Secrets         // only for joiners of a cluster below TrustFeatureLevel: there, all nodes have the same ones
+	*Secrets         // only from a cluster below TrustFeatureLevel, where all nodes have the same ones
 	Dev      bool    `json:"dev,omitempty"` // the cluster is in development mode
 	Timings  Timings `json:"timings"`
 
@@ -87,11 +87,8 @@ func (f flags) fit(cluster *Shared) error {
 	return f.Timings.fits(cluster.Timings)
 }
 
-// checkFlags refuses a joiner whose flags do not fit. Older programs send none.
+// checkFlags refuses a joiner whose flags do not fit.
 func checkFlags(encoded []byte, cluster *Shared) error {
-	if len(encoded) == 0 {
-		return nil
-	}
 	var f flags
 	if err := json.Unmarshal(encoded, &f); err != nil {
 		return wire.Errorf(wire.BadRequest, "flags: %v", err)

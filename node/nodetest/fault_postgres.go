@@ -47,7 +47,7 @@ func postgresFaults() []Fault {
 }
 
 func (c *Cluster) startDatabase(t testing.TB) *pgrig.Server {
-	s := pgrig.StartInAnyTier(t)
+	s := pgrig.Start(t)
 	s.AddPoorUser()
 	// A commit that does not wait then stays in memory for long.
 	s.Exec("alter system set synchronous_commit = off", "alter system set wal_writer_delay = '10s'", "select pg_reload_conf()")

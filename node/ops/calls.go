@@ -18,7 +18,7 @@ type nothing struct{}
 
 type stopCall struct {
 	Force bool `cbor:"1,keyasint,omitempty"`
-	// Insist is Force for a node that can be spared at the moment. With Force, release 0.6.0 would skip the handover.
+	// Insist is Force for a node that can be spared at the moment.
 	Insist bool `cbor:"2,keyasint,omitempty"`
 }
 

@@ -8,9 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/admin/server"
 	"imroute/node/auth"
-	"imroute/node/internal/api/chat"
 	"imroute/raftfsm"
 )
 
@@ -46,11 +44,6 @@ func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (ad
 	return admin.KickResult{
 		Client: client.ID, Tenant: client.Tenant, Node: o.Table.NameOf(named.Node), Epoch: named.Epoch, Count: uint32(len(routes)),
 	}, nil
-}
-
-func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, error) {
-	calls := chat.Calls{Keeper: o.Keeper, Ops: o.ForChat()}
-	return calls.SendMessage(ctx, chat.Message(m), false, nil)
 }
 
 func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {

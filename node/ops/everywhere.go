@@ -16,7 +16,7 @@ type appliedCall struct {
 const appliedWait = 500 * time.Millisecond
 
 // Everywhere returns once no node serves clients from a table that lacks an entry: each node has
-// applied it, or has lost its lease. It needs raftfsm.RevisionFeatureLevel.
+// applied it, or has lost its lease.
 func (o *Ops) Everywhere(ctx context.Context, index uint64) error {
 	if err := o.Table.WaitApplied(ctx, index); err != nil {
 		return unconfirmed(o.Name)

@@ -9,8 +9,8 @@ import (
 	"imroute/node/admin"
 	"imroute/node/gateway"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/front"
 	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/raftfsm"
 )
@@ -27,7 +27,7 @@ func (o *Ops) Filters(ctx context.Context, q admin.GroupQuery) (page admin.Filte
 	return page, err
 }
 
-// probeReply adds what nodes of feature level 9 say about a session.
+// probeReply adds what a node says about a session.
 type probeReply struct {
 	wire.ProbeReply
 	Transport     string   `cbor:"5,keyasint,omitempty"`
@@ -35,7 +35,7 @@ type probeReply struct {
 	Subscribed    uint32   `cbor:"7,keyasint,omitempty"` // how many there are
 
 	Last  []refusal.Record `cbor:"8,keyasint,omitempty"`
-	Terms *seam.Terms      `cbor:"9,keyasint,omitempty"` // of an MQTT client; nodes of 0.3.0 send none
+	Terms *front.Terms     `cbor:"9,keyasint,omitempty"` // of an MQTT client
 
 	Holder wire.ClientID `cbor:"10,keyasint,omitzero"`
 	Slot   uint32        `cbor:"11,keyasint,omitempty"`
@@ -74,13 +74,15 @@ func (o *Ops) describeSubscriber(h own.Holder, r *probeReply) {
 	r.Transport, r.Subscribed = transport, uint32(len(names))
 	r.Subscriptions = names[:min(len(names), maxSubscriptions)]
 	if s, ok := h.(*gateway.Session); ok {
-		r.Terms = seam.TermsOf(s.Protocol())
+		if p := s.Protocol(); p != nil {
+			r.Terms = p.Terms()
+		}
 		r.Holder, r.Slot = s.Holder()
 		r.Slots, _ = s.Slots()
 	}
 }
 
-func connectionOf(t *seam.Terms) *admin.MQTTConnection {
+func connectionOf(t *front.Terms) *admin.MQTTConnection {
 	if t == nil {
 		return nil
 	}

@@ -154,7 +154,6 @@ func (o *Ops) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked,
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		o.Log.Debug("the list of nodes may be a moment old", "err", err)
 	}
-	// Not Everywhere: a revocation must also work in a cluster below its feature level.
 	silent := everywhere.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
 		return o.ask(ctx, node, wire.CallKeyRevoked, keyCall{ID: id}, &nothing{})
 	})

@@ -36,7 +36,9 @@ func (o *Ops) canServe() admin.Readiness {
 	} else if !ok {
 		why = append(why, "no quorum: no leader is known")
 	}
-	switch {
+	switch obstacle := o.levelObstacle(); {
+	case obstacle != nil:
+		why = append(why, "upgrading: "+obstacle.Text+": "+obstacle.Hint)
 	case o.Owner.Life() == nil:
 		why = append(why, "not caught up: this node has not come up in the cluster yet")
 	case o.leaseLeft() <= 0:

@@ -29,7 +29,7 @@ const (
 	probesWaiting  = 1024 // for one owner
 )
 
-// probeCall is a wire.CallProbe. Nodes of 0.6.0 ignore Others.
+// probeCall is a wire.CallProbe.
 type probeCall struct {
 	wire.ProbeRequest
 	Others []wire.ProbeRequest `cbor:"4,keyasint,omitempty"`

@@ -57,10 +57,10 @@ type survey struct {
 	up      []raftfsm.Node // the nodes that are not down
 	name    func(wire.NodeID) string
 	loads   map[wire.NodeID]wire.NodeLoad
-	able    []wire.NodeID               // the voters that were built with the store
-	answers map[wire.NodeID]replication // empty for a node of an earlier release
-	table   backlog                     // nil: unknown
-	store   backlog                     // likewise
+	able    []wire.NodeID // the voters that were built with the store
+	answers map[wire.NodeID]replication
+	table   backlog // nil: unknown
+	store   backlog // likewise
 	copies  []keep.Copy
 	onNodes bool // the store exists, and is no database
 
@@ -85,7 +85,7 @@ func (o *Ops) survey(ctx context.Context) *survey {
 	wg.Wait()
 	s.onNodes = len(s.copies) > 0 && len(s.founders) > 0
 	for i, r := range replies {
-		if errs[i] == nil || wire.ErrorOf(errs[i], wire.Unavailable).Code == wire.Refused {
+		if errs[i] == nil {
 			s.answers[asked[i].ID] = r
 		}
 		if r.Table != nil {
@@ -151,7 +151,7 @@ func (s *survey) storeLag(id wire.NodeID) string {
 	switch c := s.copyOf(id); {
 	case s.store[id] > 0:
 		return fmt.Sprintf("its copy of the store lags behind (log entries: %d)", s.store[id])
-	case c.Behind > lagging, s.store == nil && c.Behind > catchUpWait && !s.lacksWriter(): // a writer of 0.4.0 reports no backlog
+	case c.Behind > lagging, s.store == nil && c.Behind > catchUpWait && !s.lacksWriter(): // the writer has not reported its backlog
 		return fmt.Sprintf("its copy of the store lags behind (changes: %d)", c.Lag)
 	}
 	return ""

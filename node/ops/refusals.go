@@ -10,7 +10,7 @@ import (
 	"imroute/node/internal/api/refusal"
 )
 
-// viewReply is a node's answer to a viewCall. Released nodes leave Last out.
+// viewReply is a node's answer to a viewCall.
 type viewReply struct {
 	admin.RouteView
 	Last []refusal.Record `cbor:"last,omitempty"`

@@ -8,7 +8,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// settingsHints names the nodes whose flags differ. Those that do not answer, as releases up to 0.5.0, are left out.
+// settingsHints names the nodes whose flags differ. Those that do not answer are left out.
 func (o *Ops) settingsHints(ctx context.Context, nodes []raftfsm.Node) []string {
 	if len(nodes) < 2 {
 		return nil

@@ -92,6 +92,8 @@ type Host interface {
 	// Heard takes the leader's report about all nodes.
 	Heard(nodes []wire.NodeLoad)
 
+	// Prepare is called with a current table before each incarnation. After an error it is called again.
+	Prepare(ctx context.Context) error
 	// Begin is called with each new incarnation, before any holder can log in. An error ends it.
 	Begin(l *Life) error
 	// Admit allows holders to log in, or refuses them from now on.

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 )
 
@@ -19,7 +18,7 @@ type corkedListener struct {
 func (l *corkedListener) DeliverCast(c *own.Cast) wire.Code {
 	l.queued++
 	if l.queued == 1 {
-		seam.CorkOf[*own.Cork](c.Receipt).Add(l)
+		c.Cork().Add(l)
 	}
 	l.onCast()
 	return wire.Delivered

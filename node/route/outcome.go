@@ -22,6 +22,16 @@ type Restricted interface {
 	MaySendTo(client string) bool
 }
 
+// Queuer is a Sender whose message may also wait in the store. Such a message is not lost if nobody gets it live.
+type Queuer interface {
+	Queued() bool
+}
+
+// Hider is a Sender whose client does not learn of every refusal.
+type Hider interface {
+	HidesRefusal(ack wire.AckMode) bool
+}
+
 // allowed removes the devices from list, in place, whose own ids the token of s does not allow. A
 // token for client:dora does not reach dora/phone, whichever name the message uses.
 func allowed(s Sender, list []raftfsm.Device) []raftfsm.Device {

@@ -46,8 +46,8 @@ func (q *retryQueue) startRecipient(r *Router, batch []*inFlight, at *quorum.Loc
 }
 
 // A program that opens or finishes an id refuses messages, while its handlers wait for answers. So an answer
-// in a retry queue is also offered ahead of its turn, without an epoch. All other holders refuse that, as do
-// older nodes, and get it in order.
+// in a retry queue is also offered ahead of its turn, without an epoch. All other holders refuse that, and get
+// it in order.
 
 func isAhead(m *wire.Forward) bool { return m.Epoch == 0 && m.Re != 0 }
 

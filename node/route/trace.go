@@ -6,7 +6,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	refusals "imroute/node/internal/api/refusal"
-	"imroute/node/internal/seam"
 	"imroute/node/trace"
 )
 
@@ -65,7 +64,7 @@ func (f *followed) begin(id wire.MessageID) Sender {
 func (f *followed) Ended(counter uint64, o wire.Outcome) {
 	s := f.step
 	s.Code, s.Text, s.Seq, s.Count = o.Code, o.Text, o.Seq, o.Count
-	if o.Code == wire.Offline && seam.Queued(f.Sender) {
+	if q, ok := f.Sender.(Queuer); ok && o.Code == wire.Offline && q.Queued() {
 		s.Code, s.Text = wire.Stored, "for persistent sessions"
 	}
 	if refusals.Is(o.Code) && f.hidesRefusal() {
@@ -76,10 +75,12 @@ func (f *followed) Ended(counter uint64, o wire.Outcome) {
 }
 
 func (f *followed) hidesRefusal() bool {
-	if stored, ok := f.Sender.(*storing); ok {
-		return seam.HidesRefusal(stored.Sender, f.step.Ack)
+	s := f.Sender
+	if stored, ok := s.(*storing); ok {
+		s = stored.Sender
 	}
-	return seam.HidesRefusal(f.Sender, f.step.Ack)
+	h, ok := s.(Hider)
+	return ok && h.HidesRefusal(f.step.Ack)
 }
 
 // MaySendTo implements Restricted.

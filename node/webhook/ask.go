@@ -16,7 +16,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/base/budget"
-	"imroute/node/internal/seam"
 )
 
 // Asker asks a back end questions. Each is one signed POST, which is not repeated. Several
@@ -108,15 +107,14 @@ func (a *Asker) takeSlot(ctx context.Context) error {
 	}
 }
 
-// unusable is the error for an answer that came, but neither allows nor denies.
-type unusable struct{ error }
+// ErrUnusable matches the error of an Asker whose back end has answered, but neither allows nor denies.
+var ErrUnusable = errors.New("the answer is not usable")
 
-var _ seam.Answered = unusable{}
+type unusable struct{ error }
 
 func (u unusable) Unwrap() error { return u.error }
 
-// Answered tells this error from those of a back end that is silent.
-func (unusable) Answered() {}
+func (unusable) Is(target error) bool { return target == ErrUnusable }
 
 // readAnswer is the part of Ask that follows a complete answer.
 func (a *Asker) readAnswer(resp *http.Response, body []byte, read func(name string, value json.RawMessage) error) error {

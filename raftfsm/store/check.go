@@ -135,16 +135,3 @@ func (s *snapStore) check(pace func(int) error) error {
 	}
 	return fmt.Errorf("the snapshot %s is %w: %w", filepath.Join(s.dir, m.ID+snapSuffix), ErrDamaged, err)
 }
-
-// checkCopy passes a complete state that is about to be installed to Config.CheckCopy.
-func (k *snapSink) checkCopy() error {
-	if k.s.checkCopy == nil || k.size <= MarkSize {
-		return nil
-	}
-	f, err := os.Open(k.tmp)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return k.s.checkCopy(io.NewSectionReader(f, k.start, k.size))
-}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"time"
 
@@ -87,13 +86,6 @@ type Config struct {
 	// count. Default (0): 10 s.
 	StoreDeadline time.Duration
 
-	// CheckCopy reads what OnDisk.Copy returned at another member, before that replaces anything
-	// here. After an error, the copy is dropped and the leader sends another. May be nil. It is not
-	// called if there is a Copier.
-	CheckCopy func(io.Reader) error
-	// Copier moves the state of an FSM that is OnDisk between members. Default (nil): a copy is written
-	// to a snapshot and restored from there, and a broken transfer starts again.
-	Copier Copier
 	// Spare returns the free bytes on the disk that the log may use. With it, a log in segments keeps
 	// the entries that other members still need: see retention.go. It may be called from any
 	// goroutine. Default (nil): only TrailingLogs counts.

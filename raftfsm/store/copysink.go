@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// copySink is the sink of a member with a Copier. It passes anything longer than a mark to
+// copySink is the sink of a member whose state is OnDisk. It passes anything longer than a mark to
 // Copier.Stage, and writes only the mark that Stage returns. So a snapshot never holds a whole state.
 type copySink struct {
 	*snapSink

@@ -16,9 +16,7 @@ type OnDisk interface {
 	// Index returns the last entry that the state has. After a restart, ApplyBatch gets entries
 	// that the state has already, and must skip them.
 	Index() uint64
-	// Copy returns the whole state in the form that Restore reads, and its size. It begins with a
-	// mark: an entry behind which the copy has nothing, in eight bytes.
-	Copy() (io.ReadCloser, int64, error)
+	Copier
 }
 
 // Copier moves the files of an OnDisk state between members, so that they are written only once. Its
@@ -29,7 +27,7 @@ type Copier interface {
 	Send(to io.ReadWriter) (receipt []byte, err error)
 	// Receive stores a copy beside the state. After a failure it keeps what a later call can use.
 	Receive(from io.ReadWriter) error
-	// Stage reads a receipt, or what OnDisk.Copy returned, up to io.EOF. It returns the last entry
+	// Stage reads a receipt, or a whole state from a backup, up to io.EOF. It returns the last entry
 	// and the size of that copy once the copy is checked and durable. Restore then gets a mark of
 	// that entry, perhaps after a restart, and must replace the state by the copy.
 	Stage(r io.Reader) (index uint64, size int64, err error)

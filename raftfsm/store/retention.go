@@ -181,7 +181,7 @@ func (p progress) reached() uint64 {
 
 // cheaperThanCopy compares entries, which a member writes twice, with a copy, which it writes once.
 func (s *Store) cheaperThanCopy(logBytes uint64) bool {
-	return logBytes <= s.smallLogBytes() || s.cfg.Copier != nil && 2*logBytes <= s.cfg.Copier.Size()
+	return logBytes <= s.smallLogBytes() || s.snaps.state != nil && 2*logBytes <= s.snaps.state.Size()
 }
 
 // mayRelease reports whether snapshots would halve a log that is large, or has kept entries for a member.

@@ -12,7 +12,6 @@ import (
 
 // A side stream shares Raft's layer, and carries a request that Raft does not have. Its first byte
 // names the request, and is no type of Raft's. The peer returns that byte if it knows the request.
-// Release 0.5.0 and earlier ones close the stream instead.
 const (
 	sideCopy   = 0x80 // then Copier.Send talks to Copier.Receive
 	sideNeeded = 0x81 // the answer is neededFrom in eight bytes
@@ -21,8 +20,6 @@ const (
 // copyTimeouts is how many times Config.RPCTimeout a copy may make no progress. Both ends pause to
 // check and sync whole files.
 const copyTimeouts = 12
-
-var errUnknownRequest = errors.New("the member does not know the request")
 
 // dialSide opens a side stream, on which each read and write may take timeout.
 func (t *transport) dialSide(target raft.ServerAddress, request byte, timeout time.Duration) (net.Conn, error) {
@@ -34,9 +31,6 @@ func (t *transport) dialSide(target raft.ServerAddress, request byte, timeout ti
 	b := []byte{request}
 	if _, err = conn.Write(b); err == nil {
 		_, err = io.ReadFull(conn, b)
-	}
-	if errors.Is(err, io.EOF) {
-		err = errUnknownRequest
 	}
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -51,10 +45,10 @@ func (s *Store) serveSide(request byte, conn net.Conn) {
 	case request == sideNeeded:
 		answer := binary.BigEndian.AppendUint64([]byte{request}, s.neededFrom())
 		_, _ = conn.Write(answer) // the follower asks again before its next snapshot
-	case request == sideCopy && s.cfg.Copier != nil:
+	case request == sideCopy && s.snaps.state != nil:
 		_, err := conn.Write([]byte{request})
 		if err == nil {
-			err = s.cfg.Copier.Receive(conn)
+			err = s.snaps.state.Receive(conn)
 		}
 		if err != nil && s.ctx.Err() == nil {
 			s.cfg.Logger.Warn("a copy of the state has not arrived completely; the leader tries again", "err", err)

@@ -175,9 +175,6 @@ func (k *snapSink) Close() error {
 		k.s.failed("finish", k.tmp, err)
 		return errors.Join(err, os.Remove(k.tmp))
 	}
-	if k.err = k.checkCopy(); k.err != nil {
-		return errors.Join(k.err, os.Remove(k.tmp))
-	}
 	k.meta.Size = max(k.size, k.copied)
 	if err := k.s.install(k.tmp, &k.meta); err != nil {
 		k.s.failed("finish", k.tmp, err)

@@ -32,8 +32,6 @@ type snapStore struct {
 	fail      *failStop
 	installed func(*raft.SnapshotMeta) // called once a snapshot is safe on the disk
 	state     OnDisk                   // nil: snapshots hold the whole state
-	checkCopy func(io.Reader) error    // see Config.CheckCopy
-	copier    Copier                   // may be nil
 
 	mu     sync.Mutex
 	names  []string           // guarded by mu: the complete files, newest first
@@ -130,8 +128,8 @@ func (s *snapStore) Create(version raft.SnapshotVersion, index, term uint64, c r
 	if _, err := k.w.Write(head); err != nil {
 		return nil, errors.Join(err, k.Cancel())
 	}
-	if s.copier != nil {
-		return &copySink{snapSink: k, copier: s.copier}, nil
+	if s.state != nil {
+		return &copySink{snapSink: k, copier: s.state}, nil
 	}
 	return k, nil
 }

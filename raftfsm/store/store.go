@@ -132,7 +132,6 @@ func (s *Store) openDisk() error {
 		s.disk.configs.installed(m)
 	}
 	s.snaps.installed = s.snapshotInstalled
-	s.snaps.checkCopy, s.snaps.copier = s.cfg.CheckCopy, s.cfg.Copier
 	s.snaps.state, _ = s.cfg.FSM.(OnDisk)
 	return nil
 }

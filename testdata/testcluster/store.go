@@ -12,7 +12,6 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/node/history/postgres/pgtest"
 	"imroute/testdata/tier"
 	"imroute/testdata/wait"
 )

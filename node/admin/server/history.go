@@ -86,10 +86,10 @@ func setMember(member bool) handler {
 		if err != nil {
 			return nil, err
 		}
-		return done{}, r.changes().SetMember(r.ctx, group, user.ID, member)
+		return done{}, r.calls().SetMember(r.ctx, group, user.ID, member)
 	})
 }
 
 func forgetUser(r *request, user wire.ClientID) (any, error) {
-	return r.changes().ForgetUser(r.ctx, user)
+	return r.calls().ForgetUser(r.ctx, user)
 }

@@ -11,13 +11,14 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 )
 
 // TestCallsInFlight: a server takes as many calls as the manual says from operators, and as many
 // again from back ends. The back end holds each call until the test ends, so no time-out frees a place.
 func TestCallsInFlight(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
-	b := &fake{onSend: func(context.Context, Message) (admin.SendResult, error) {
+	b := &fake{onSend: func(context.Context, chat.Message) (admin.SendResult, error) {
 		entered <- struct{}{}
 		<-release
 		return admin.SendResult{}, nil

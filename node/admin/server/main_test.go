@@ -20,6 +20,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
+	"imroute/node/internal/api/chat"
 )
 
 // patience ends a test that hangs. No test may depend on its length.
@@ -75,7 +76,7 @@ type fake struct {
 	rules    []admin.StoreRule
 
 	onCall func(ctx context.Context) error // if set, runs in every method with a context
-	onSend func(ctx context.Context, m Message) (admin.SendResult, error)
+	onSend func(ctx context.Context, m chat.Message) (admin.SendResult, error)
 	watch  func(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error
 }
 
@@ -346,7 +347,7 @@ func (f *fake) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked
 	return f.revoked, f.called(ctx, "RevokeAPIKey", id)
 }
 
-func (f *fake) Send(ctx context.Context, m Message) (admin.SendResult, error) {
+func (f *fake) Send(ctx context.Context, m chat.Message) (admin.SendResult, error) {
 	if err := f.called(ctx, "Send", m); err != nil {
 		return admin.SendResult{}, err
 	}

@@ -10,10 +10,11 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/api/apiid"
+	"imroute/node/internal/api/chat"
 )
 
 // checkMessage checks a SendRequest field by field. The trace context is that of the HTTP request.
-func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
+func checkMessage(r *request, q *admin.SendRequest) (m chat.Message, err error) {
 	if parents := r.Header.Values("Traceparent"); len(parents) == 1 && wire.ValidTrace(parents[0]) {
 		m.Trace = parents[0]
 	}
@@ -103,7 +104,7 @@ func messageID(q *admin.SendRequest, e apiid.Envelope) (wire.MessageID, error) {
 }
 
 // repeatsSeenID tells whether a request gave the id that recipients see, and is sent under another.
-func repeatsSeenID(given string, m *Message) bool {
+func repeatsSeenID(given string, m *chat.Message) bool {
 	id, err := wire.ParseMessageID(given)
 	return err == nil && id != m.ID
 }

@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/seam/adminseam"
 )
 
 func (f *fake) MQTTSessions(ctx context.Context, q admin.GroupQuery) (admin.MQTTSessionPage, error) {
@@ -27,7 +26,7 @@ func (f *fake) DeleteRetained(ctx context.Context, tenant, topic string) error {
 	return f.called(ctx, "DeleteRetained", tenant, topic)
 }
 
-func (f *fake) PublishMQTT(ctx context.Context, p adminseam.Publication) (admin.PublishResult, error) {
+func (f *fake) PublishMQTT(ctx context.Context, p Publication) (admin.PublishResult, error) {
 	return admin.PublishResult{Result: admin.PublishStored, Dropped: true}, f.called(ctx, "PublishMQTT", p)
 }
 

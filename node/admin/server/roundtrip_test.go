@@ -14,6 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
+	"imroute/node/internal/api/chat"
 )
 
 // fill gives every field of v a value other than zero, different from its neighbours. 64-bit
@@ -142,7 +143,7 @@ func TestEveryCall(t *testing.T) {
 		{"Unban", func() (any, error) { return none(c.Unban(ctx, alice)) }, nil, []any{alice}},
 		{"Bans", func() (any, error) { return c.Bans(ctx, nil) }, []admin.Ban{b.banned}, []any{(*string)(nil)}},
 		{"Bans", func() (any, error) { return c.Bans(ctx, new("")) }, []admin.Ban{b.banned}, []any{new("")}},
-		{"Send", func() (any, error) { return c.Send(ctx, msg) }, b.sent, []any{Message{
+		{"Send", func() (any, error) { return c.Send(ctx, msg) }, b.sent, []any{chat.Message{
 			From: "ops", To: wire.ClientID{Tenant: "acme", ID: "bob/é"}, Payload: []byte("hi <&>\n"), Ack: wire.AckClient,
 			Timeout: 1500 * time.Millisecond, ID: wire.MessageID{Instance: 255, Counter: 7},
 		}}},
@@ -314,13 +315,13 @@ func TestListsAreNeverNull(t *testing.T) {
 func TestSendNamesMessage(t *testing.T) {
 	b := &fake{}
 	s, c := pair(t, b)
-	id := func() wire.MessageID { _, args := b.last(); return args[0].(Message).ID }
+	id := func() wire.MessageID { _, args := b.last(); return args[0].(chat.Message).ID }
 	if _, err := c.Send(t.Context(), admin.SendRequest{To: "bob", PayloadB64: ptr("AP8=")}); err != nil {
 		t.Fatal(err)
 	}
 	first := id()
 	_, args := b.last()
-	if m := args[0].(Message); first.Instance == 0 || first.Counter == 0 || string(m.Payload) != "\x00\xff" || m.Ack != wire.AckOwner || m.Timeout != admin.DefaultSendTimeout {
+	if m := args[0].(chat.Message); first.Instance == 0 || first.Counter == 0 || string(m.Payload) != "\x00\xff" || m.Ack != wire.AckOwner || m.Timeout != admin.DefaultSendTimeout {
 		t.Errorf("%+v", m)
 	}
 	if code, body, _ := raw(t, s, "POST", "/v1/messages", `{"to":"bob","payload":""}`); code != 200 {
@@ -336,7 +337,7 @@ func TestSendNamesMessage(t *testing.T) {
 func TestSendMayOutlastCallTimeout(t *testing.T) {
 	b := &fake{}
 	left := make(chan time.Duration, 2)
-	b.onSend = func(ctx context.Context, m Message) (admin.SendResult, error) {
+	b.onSend = func(ctx context.Context, m chat.Message) (admin.SendResult, error) {
 		d, _ := ctx.Deadline()
 		left <- time.Until(d)
 		return admin.SendResult{Result: "timeout", Code: wire.Timeout}, nil

@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 	"imroute/node/internal/api/order"
 	"imroute/node/internal/base/budget"
 	"imroute/node/internal/base/fair"
@@ -181,6 +182,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		s.fail(w, bad)
 		return
 	}
+	if err := s.checkLevel(hr.Context(), rt); err != nil {
+		s.fail(w, asError(err))
+		return
+	}
 	holder := who.holder()
 	hr = hr.WithContext(fair.With(hr.Context(), holder))
 	r := &request{Request: hr, ctx: hr.Context(), s: s, rt: rt, params: params, w: w, who: who}
@@ -204,6 +209,17 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	}
 	s.call(r, arrived)
 }
+
+// checkLevel lets the routes that only report a state pass at any feature level, so that operators can see why a node waits.
+func (s *Server) checkLevel(ctx context.Context, rt *route) error {
+	if rt.open || rt.scope == anyScope || rt.scope == wire.ScopeRead || rt.scope == wire.ScopeMetrics {
+		return nil
+	}
+	return s.cfg.Backend.CheckLevel(ctx)
+}
+
+// calls returns what carries out the request's changes in their order.
+func (r *request) calls() chat.Request { return r.s.cfg.Backend.For(r.call) }
 
 // call runs a handler and writes its answer. Its time counts from start, because the check of a key may have waited.
 func (s *Server) call(r *request, start time.Time) {

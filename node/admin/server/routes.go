@@ -81,19 +81,19 @@ func table() []route {
 		{method: del, path: "/v1/groups/{group}", query: "tenant", scope: history, action: "group.delete", handle: noBody(deleteGroup)},
 		{
 			method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
-			action: "group.mute", handle: setListed(chat.Changes.SetMuted, true),
+			action: "group.mute", handle: setListed(chat.Request.SetMuted, true),
 		},
 		{
 			method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
-			action: "group.unmute", handle: setListed(chat.Changes.SetMuted, false),
+			action: "group.unmute", handle: setListed(chat.Request.SetMuted, false),
 		},
 		{
 			method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
-			action: "group.add-writer", handle: setListed(chat.Changes.SetWriter, true),
+			action: "group.add-writer", handle: setListed(chat.Request.SetWriter, true),
 		},
 		{
 			method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
-			action: "group.remove-writer", handle: setListed(chat.Changes.SetWriter, false),
+			action: "group.remove-writer", handle: setListed(chat.Request.SetWriter, false),
 		},
 		{method: get, path: "/v1/group-defaults", handle: noBody(groupDefaults)},
 		{method: put, path: "/v1/group-defaults", action: "group.default", handle: body(setGroupDefault)},

@@ -16,6 +16,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
+	"imroute/node/internal/api/chat"
 )
 
 func TestPanicIsAnAnswer(t *testing.T) {
@@ -393,7 +394,7 @@ func TestIdleConnectionsGiveWay(t *testing.T) {
 // TestRoomForOperators: programs with API keys cannot take all slots for calls.
 func TestRoomForOperators(t *testing.T) {
 	began, finish := make(chan struct{}), make(chan struct{})
-	b := &fake{onSend: func(context.Context, Message) (admin.SendResult, error) {
+	b := &fake{onSend: func(context.Context, chat.Message) (admin.SendResult, error) {
 		close(began)
 		<-finish
 		return admin.SendResult{}, nil

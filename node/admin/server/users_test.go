@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/seam/adminseam"
+	"imroute/node/internal/api/chat"
 )
 
 func (f *fake) SetPreferences(ctx context.Context, of admin.ConversationRef, change admin.PreferenceChange) error {
@@ -27,6 +27,6 @@ var anImport = admin.ImportRequest{Messages: []admin.ImportedMessage{
 
 var someImported = admin.ImportResult{Messages: []admin.ImportedAs{{Seq: 7}}}
 
-func (f *fake) Import(ctx context.Context, tenant string, messages []adminseam.Imported) (admin.ImportResult, error) {
+func (f *fake) Import(ctx context.Context, tenant string, messages []chat.Imported) (admin.ImportResult, error) {
 	return someImported, f.called(ctx, "Import", tenant, len(messages))
 }

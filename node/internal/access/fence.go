@@ -44,8 +44,7 @@ type FenceRequest struct {
 	Emptying *Emptying `cbor:"3,keyasint,omitempty"` // a pointer keeps the type comparable
 }
 
-// Emptying takes every session out of the group of a Scope, whose members have all left. It needs
-// raftfsm.ChatFeatureLevel.
+// Emptying takes every session out of the group of a Scope, whose members have all left.
 type Emptying struct {
 	Users []string `cbor:"1,keyasint,omitempty"` // some of those members
 }

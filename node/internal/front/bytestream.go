@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/front/wsconn"
-	"imroute/node/internal/seam"
 )
 
 // Certificate implements ByteStream. The name is the subject's common name.
@@ -48,7 +48,7 @@ func (s *Stream) KeepAlive() {
 		case *net.TCPConn:
 			_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) // fails only for a closed socket
 			return
-		case seam.Wrapper:
+		case netconn.Wrapper:
 			conn = c.NetConn()
 		default:
 			return

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
+	"imroute/node/internal/base/netconn"
 )
 
 // HTTPConn is a client's connection for the HTTP server.
@@ -53,7 +53,7 @@ func (c *HTTPConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-var _ seam.Wrapper = (*HTTPConn)(nil)
+var _ netconn.Wrapper = (*HTTPConn)(nil)
 
 // NetConn returns the connection below TLS.
 func (c *HTTPConn) NetConn() net.Conn { return c.stream.raw.Conn }

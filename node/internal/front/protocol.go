@@ -57,6 +57,16 @@ type Protocol interface {
 
 	// AppendKick appends the packet that stands for a kick frame, if there is one.
 	AppendKick(dst []byte, f *wire.Frame) []byte
+
+	// Claimed returns the id that the login names, before that is checked. namedBy returns whom a token
+	// names, or nobody.
+	Claimed(namedBy func(token string) wire.ClientID) wire.ClientID
+	// Terms returns nil until the client is welcome. The caller must not change the Will.
+	Terms() *Terms
+	// OwnTopics returns the subscriptions that the protocol serves without the router.
+	OwnTopics() []string
+	// HidesRefusal reports whether the client is not told that a message was refused.
+	HidesRefusal(ack wire.AckMode) bool
 }
 
 // ByteStream is a Transport whose client sends a stream of bytes.

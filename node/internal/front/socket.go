@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/overlapped"
-	"imroute/node/internal/seam"
 )
 
 // socket is the lowest layer of every transport, below TLS and WebSocket. It tells the session when
@@ -31,8 +31,8 @@ type socket struct {
 }
 
 var (
-	_ seam.Wrapper = (*socket)(nil)
-	_ syscall.Conn = (*socket)(nil)
+	_ netconn.Wrapper = (*socket)(nil)
+	_ syscall.Conn    = (*socket)(nil)
 )
 
 func (k *socket) open(c net.Conn) {

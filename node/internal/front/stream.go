@@ -10,7 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/guard"
-	"imroute/node/internal/seam"
+	"imroute/node/internal/base/netconn"
 )
 
 // lingerBytes bounds what is read and dropped from a client that goes on talking after its kick.
@@ -111,7 +111,7 @@ func (s *Stream) Linger(code wire.Code, most time.Duration) {
 	_ = s.raw.SetDeadline(until)
 	if !s.plain() {
 		_ = s.tls.CloseWrite()
-	} else if h, ok := s.raw.Conn.(seam.HalfCloser); ok {
+	} else if h, ok := s.raw.Conn.(netconn.HalfCloser); ok {
 		_ = h.CloseWrite()
 	}
 	_ = s.raw.SetDeadline(until) // TLS has set its own for its farewell

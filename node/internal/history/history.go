@@ -7,9 +7,6 @@
 // This package is the contract of the store: the table of kinds (kinds.go), the rules (Draft), the
 // queries, and the interfaces Home and Storage. The packages embedded and postgres implement it, and
 // it imports neither.
-//
-// The public package imroute/node/history has aliases of most types here. A new method would become
-// public with its type, so helpers are functions.
 package history
 
 import (

@@ -34,6 +34,8 @@ type Home interface {
 	Tend(ctx context.Context) error
 	// Remedy runs beside Tend until ctx ends, and removes what keeps the cluster from storing.
 	Remedy(ctx context.Context)
+	// RehearseUpgrade returns what would keep this node from migrating the store. It needs no Tend, and changes nothing.
+	RehearseUpgrade(ctx context.Context) error
 	// Close follows the end of all other calls.
 	Close() error
 
@@ -119,7 +121,7 @@ type Host struct {
 	CopiesSuffice func([]Copy) bool
 	// AskToCompact calls Home.Compact at another node, if that answers.
 	AskToCompact func(context.Context, wire.NodeID)
-	// Resign calls Home.Dismiss for this node at the writer. It returns 0 if that runs an older release.
+	// Resign calls Home.Dismiss for this node at the writer.
 	Resign func(ctx context.Context, writer wire.NodeID) (uint64, error)
 	// Reached asks another node whether its copy has a change.
 	Reached func(context.Context, wire.NodeID, At) bool

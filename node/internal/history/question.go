@@ -1,15 +1,12 @@
 package history
 
 import (
-	"context"
-	"time"
-
 	"imroute/mesh/wire"
 )
 
 // This file is the edge towards the releases. Nothing else reads the fields of a Question.
 
-// Question is a Query as nodes send it to each other, and as the released functions take it. The
+// Question is a Query as nodes send it to each other. The
 // fields mean what they do in the type that QueryOf chooses.
 type Question struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
@@ -97,12 +94,6 @@ func QueryOf(q Question) Query {
 		return q.device()
 	}
 	return q.device().SyncQuery
-}
-
-// StoreQueryOf is QueryOf for Store.Ask, which leaves Device to Question.Answer.
-func StoreQueryOf(q Question) Query {
-	q.Device = false
-	return QueryOf(q)
 }
 
 func (q *Question) feed() FeedQuery {
@@ -198,28 +189,3 @@ func (q RoomsQuery) question() Question  { return Question{Rooms: &q} }
 
 func (RulesQuery) question() Question { return Question{Rules: true} }
 func (UsageQuery) question() Question { return Question{Usage: true} }
-
-// Store is the released part of a Storage, with questions for queries. It cannot grow, so nodes do
-// not use it.
-type Store interface {
-	Append(ops []Op, done func([]Answer, error))
-	Ask(ctx context.Context, q Question, known At) (Reply, error)
-	Feed(ctx context.Context, after At) ([]Change, error)
-	Last() At
-	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
-	Pushed(ctx context.Context, since time.Time) (At, error)
-}
-
-// Answer asks a store. With Device, the reply is that to a DeviceQuery.
-func (q Question) Answer(ctx context.Context, s Store, known At) (Reply, error) {
-	r, err := s.Ask(ctx, q, known)
-	if err != nil || !q.Device {
-		return r, err
-	}
-	return q.device().complete(r, func(past PastQuery) (Reply, error) { return s.Ask(ctx, past.question(), r.At) })
-}
-
-// FillFeed is FeedQuery.Fill for a question.
-func (r *Reply) FillFeed(q *Question, some []Change, expired, last At) {
-	q.feed().Fill(r, some, expired, last)
-}

@@ -163,7 +163,7 @@ func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
 	if err != nil || len(r.Changes) == 0 || r.Changes[0].Seq != q.Seq {
 		return nil, false, err
 	}
-	if r.Changes[0].State == nil { // so an older writer never gets the next query
+	if r.Changes[0].State == nil { // it has no reactions
 		return nil, true, nil
 	}
 	keys := Under(messageKey(q.Seq, noteSet))

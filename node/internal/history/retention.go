@@ -50,7 +50,6 @@ type OldMarks struct {
 // A position advances only after its deletions, so the next pass makes up for one that has failed. Nothing is
 // stored: the first pass of a process takes every rule for a new one.
 type Retention struct {
-	DropsMarks bool // see Storage.DropMarks; without it, marks go only if every rule has an age
 	// Unsent reports whether a reader that must miss no change still lacks some up to a position. Marks then stay
 	// until their conversation's next deletion. It may be nil.
 	Unsent func(ctx context.Context, upTo At) bool
@@ -79,7 +78,7 @@ type pass struct {
 	store       Storage
 	limits      Limits
 	rulesChange func() bool
-	keepsMarks  bool // also once Unsent was true, which may take seconds to say so
+	keepsMarks  bool // once Unsent was true, which may take seconds to say so
 }
 
 // Pass applies the rules once. It ends early if rulesChange reports that a rule was set since the call began.
@@ -90,10 +89,10 @@ func (r *Retention) Pass(ctx context.Context, s Storage, now time.Time, rulesCha
 		return err
 	}
 	if life := s.Life().From; r.rules == nil || life != r.life || last < r.counted { // the store may be another one
-		*r = Retention{DropsMarks: r.DropsMarks, Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
+		*r = Retention{Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
 	}
 	r.follow(limits)
-	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange, keepsMarks: !r.DropsMarks}
+	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange}
 	steps := []func() error{
 		p.deleteOld,
 		p.checkGroups,

@@ -3,20 +3,17 @@ package mqtt
 import (
 	"strings"
 
+	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/seam"
+	"imroute/node/route"
 )
 
 // This file has what operators learn about a connection beyond that which the router knows.
 
 var (
-	_ seam.Subscriber = (*conn)(nil)
-	_ seam.Claimant   = (*conn)(nil)
-	_ seam.Hider      = (*conn)(nil)
-	_ seam.Hider      = (*receipt)(nil)
-	_ seam.Hider      = (*unanswered)(nil)
-	_ seam.Negotiator = (*conn)(nil)
-	_ seam.Queuer     = (*publication)(nil)
+	_ route.Hider  = (*receipt)(nil)
+	_ route.Hider  = (*unanswered)(nil)
+	_ route.Queuer = (*publication)(nil)
 )
 
 // maxSentName bounds the bytes that a connection keeps of its user name, which may have 64 KiB.
@@ -25,7 +22,7 @@ const maxSentName = 255
 // said is what outlives the CONNECT, beside the terms.
 type said struct {
 	userName string
-	will     *seam.Will // nil: none
+	will     *front.Will // nil: none
 }
 
 func (c *conn) keepConnect(hello *packet.Connect) {
@@ -38,18 +35,18 @@ func (c *conn) keepConnect(hello *packet.Connect) {
 	}
 	c.said = &said{userName: name}
 	if w := hello.Will; w != nil {
-		c.said.will = &seam.Will{Topic: w.Topic, Delay: w.Delay, Size: uint16(len(w.Payload)), QoS: w.QoS, Retain: w.Retain}
+		c.said.will = &front.Will{Topic: w.Topic, Delay: w.Delay, Size: uint16(len(w.Payload)), QoS: w.QoS, Retain: w.Retain}
 	}
 }
 
 // Terms describes the CONNECT.
-func (c *conn) Terms() *seam.Terms {
+func (c *conn) Terms() *front.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.out.welcomed { // the login may still be writing these fields
 		return nil
 	}
-	t := &seam.Terms{Version: c.version.String(), KeepAlive: c.keepAlive}
+	t := &front.Terms{Version: c.version.String(), KeepAlive: c.keepAlive}
 	if c.v31 {
 		t.Version = "3.1"
 	}

@@ -9,14 +9,13 @@ import (
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/routing/message"
-	"imroute/node/internal/seam"
 )
 
 // This file keeps texts that were recalled, deleted or edited from the client.
 
 var (
-	_ seam.Withdrawer[*removed.Set] = (*conn)(nil)
-	_ seam.Withdrawer[*removed.Set] = (*delivery)(nil)
+	_ removed.Withdrawer = (*conn)(nil)
+	_ removed.Withdrawer = (*delivery)(nil)
 )
 
 // Withdraw looks at the messages that are no letters: retained ones that wait for room, and those that

@@ -19,7 +19,6 @@ import (
 	"imroute/node/guard"
 	"imroute/node/internal/base/budget"
 	"imroute/node/internal/base/fair"
-	"imroute/node/internal/seam"
 	"imroute/node/webhook"
 )
 
@@ -251,7 +250,7 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	if h.cfg.OnFailure == "allow" {
 		return false, nil
 	}
-	if _, ok := errors.AsType[seam.Answered](err); ok {
+	if errors.Is(err, webhook.ErrUnusable) {
 		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log says why", d.name)
 	}
 	return false, wire.Errorf(d.failure, "the back end must allow each %s, and does not answer: try again later", d.name)

@@ -10,18 +10,18 @@ import (
 	"imroute/node/internal/api/refusal"
 )
 
-// Message is server.Message, which explains the fields.
+// Message is a checked admin.SendRequest.
 type Message struct {
-	From    string
-	To      wire.ClientID
+	From    string        // empty, or a valid client id
+	To      wire.ClientID // the tenant, and the recipient as Kind understands it
 	Kind    wire.Kind
 	Payload []byte
 	Ack     wire.AckMode
-	Timeout time.Duration
-	ID      wire.MessageID
-	Keep    bool
-	Refs    []wire.Ref
-	Trace   string
+	Timeout time.Duration  // more than 0, at most admin.MaxSendTimeout
+	ID      wire.MessageID // never zero: the server makes one if the caller gave none
+	Keep    bool           // store the message
+	Refs    []wire.Ref     // stored messages that it passes on
+	Trace   string         // the caller's trace context, a W3C traceparent; empty: none
 }
 
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.

@@ -7,10 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/history"
-	"imroute/node/internal/seam/adminseam"
 )
-
-var _ adminseam.Users = (*Calls)(nil)
 
 // SetPreferences changes a user's preferences for a conversation.
 func (a *Calls) SetPreferences(ctx context.Context, of admin.ConversationRef, change admin.PreferenceChange) error {

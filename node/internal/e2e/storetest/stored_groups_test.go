@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
+	"imroute/node/internal/base/netconn"
 )
 
 // Listener returns l, with a *Conn for each connection from a trusted proxy.
@@ -55,9 +55,9 @@ type Conn struct {
 }
 
 var (
-	_ seam.Proxied    = (*Conn)(nil)
-	_ seam.HalfCloser = (*Conn)(nil)
-	_ syscall.Conn    = (*Conn)(nil)
+	_ netconn.Proxied    = (*Conn)(nil)
+	_ netconn.HalfCloser = (*Conn)(nil)
+	_ syscall.Conn       = (*Conn)(nil)
 )
 
 // Of returns the *Conn that c is or wraps, or nil.
@@ -66,7 +66,7 @@ func Of(c net.Conn) *Conn {
 		switch outer := c.(type) {
 		case *Conn:
 			return outer
-		case seam.Wrapper:
+		case netconn.Wrapper:
 			c = outer.NetConn()
 		default:
 			return nil
@@ -134,7 +134,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // CloseWrite closes one direction, if the connection can do that.
 func (c *Conn) CloseWrite() error {
-	if half, ok := c.Conn.(seam.HalfCloser); ok {
+	if half, ok := c.Conn.(netconn.HalfCloser); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

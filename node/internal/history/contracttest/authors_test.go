@@ -22,7 +22,7 @@ func byAuthor(author uint64, kind history.Kind, seq history.Seq, offset uint64, 
 }
 
 // staySilent applies what the writer does once all authors have been silent for so long.
-func staySilent(t *testing.T, s history.Store, long time.Duration) {
+func staySilent(t *testing.T, s testStore, long time.Duration) {
 	t.Helper()
 	var silence history.Silence
 	ask := func(q history.Query) (history.Reply, error) {
@@ -40,7 +40,7 @@ func staySilent(t *testing.T, s history.Store, long time.Duration) {
 }
 
 // expectCodes applies ops in one batch.
-func expectCodes(t *testing.T, s history.Store, want string, ops ...history.Op) {
+func expectCodes(t *testing.T, s testStore, want string, ops ...history.Op) {
 	t.Helper()
 	var got []wire.Code
 	for _, a := range appendOps(t, s, ops...) {
@@ -52,7 +52,7 @@ func expectCodes(t *testing.T, s history.Store, want string, ops ...history.Op) 
 }
 
 func TestSuccessors(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		device := newScreen("bob")
 		shows := func(want string) {
 			t.Helper()
@@ -102,7 +102,7 @@ const authorSample = sample("../../../../testdata/formats/7/authors")
 
 func TestFrozenAuthors(t *testing.T) {
 	if *freezeLedger {
-		authorSample.freeze(t, func(t *testing.T, s history.Store) {
+		authorSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			appendOps(t, s, inRoom(history.Join, "bob", 0, 0, ""), byAuthor(1, history.Send, 1, 0, "stopped"),
 				byAuthor(2, history.Send, 2, 0, "stalled"), byAuthor(3, history.Send, 3, 0, "former"))

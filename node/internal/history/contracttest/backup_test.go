@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"testing"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 func TestBackupHasNoDeletedText(t *testing.T) {

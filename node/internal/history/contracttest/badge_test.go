@@ -8,7 +8,7 @@ import (
 )
 
 func TestBadgeLooksOnlyAtUnreadConversations(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		mute := func(with string) history.Op { return history.Preference{Muted: new(true)}.Op("t", "bob", to(with)) }
 		appendOps(t, s, inRoom(history.Join, "bob", 0, 0, ""))
 		for i, from := range []string{"ann", "cem"} {

@@ -18,7 +18,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
 	"imroute/testdata/seed"
 	"imroute/testdata/wait"
 )
@@ -205,7 +206,7 @@ type cutGroup struct {
 	random  *rand.Rand
 	disks   [3]*vfs.MemFS // with the states
 	power   *power
-	members []*history.Group
+	members []*embeddedStore
 	stored  [3][]history.Answer // by sender; the message with id 1 comes first
 }
 
@@ -214,7 +215,7 @@ func (g *cutGroup) open() {
 	p := &power{Rand: rand.New(rand.NewPCG(g.random.Uint64(), 1))}
 	g.power, g.members = p, nil
 	for i, disk := range g.disks {
-		g.members = append(g.members, h.member(g.t, g.dir, wire.NodeID(i+1), func(c *history.GroupConfig) {
+		g.members = append(g.members, h.member(g.t, g.dir, wire.NodeID(i+1), func(c *embedded.GroupConfig) {
 			c.FS, c.Raft.SegmentFS = disk, logFS{fs.New(), p}
 			c.Raft.Heartbeat, c.Raft.Election, c.Raft.CommitInterval = 50*time.Millisecond, 50*time.Millisecond, 5*time.Millisecond
 			c.Raft.Fatal = func(err error) {
@@ -252,7 +253,7 @@ func (g *cutGroup) talk() {
 const mostAtOnce = 20 // messages in one call
 
 // send sends the next messages of a sender. After a failure they are sent again.
-func (g *cutGroup) send(to *history.Group, sender, messages int) error {
+func (g *cutGroup) send(to *embeddedStore, sender, messages int) error {
 	var ops []history.Op
 	for i := range messages {
 		id := len(g.stored[sender]) + i + 1

@@ -20,7 +20,7 @@ func TestFrozenDeletions(t *testing.T) {
 	deleteEve := withStamp(7, 5, history.DeletionOfUser(wire.ClientID{Tenant: "t", ID: "eve"}))
 	eveJoins := withStamp(8, 3, op(history.Join, "eve"))
 	if *freezeLedger {
-		deletionSample.freeze(t, func(t *testing.T, s history.Store) {
+		deletionSample.freeze(t, func(t *testing.T, s testStore) {
 			finished, piece := deleteEve, byAuthor(1, history.Append, 1, 2, "tp")
 			finished.ID, piece.Screened = history.DeletionFinished, true
 			appendOps(t, s, history.Op{Kind: history.Upgrade})

@@ -21,7 +21,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/tier"
 	"imroute/testdata/wait"
@@ -140,7 +141,7 @@ func TestFrozenDump(t *testing.T) {
 }
 
 // compare checks everything that a store has, before and after its upgrade.
-func (s sample) compare(t *testing.T, store history.Store, answers string) {
+func (s sample) compare(t *testing.T, store testStore, answers string) {
 	t.Helper()
 	for _, when := range []string{"as it was written", "after an upgrade"} {
 		if diff := cmp.Diff(string(s.read(t, "contents.txt")), contents(t, store)); diff != "" {
@@ -160,7 +161,7 @@ func (s sample) compare(t *testing.T, store history.Store, answers string) {
 	}
 }
 
-func appendOps(t *testing.T, s history.Store, ops ...history.Op) (answers []history.Answer) {
+func appendOps(t *testing.T, s testStore, ops ...history.Op) (answers []history.Answer) {
 	t.Helper()
 	done := make(chan error, 1)
 	s.Append(ops, func(a []history.Answer, err error) {
@@ -173,7 +174,7 @@ func appendOps(t *testing.T, s history.Store, ops ...history.Op) (answers []hist
 	return answers
 }
 
-func askStore(t *testing.T, s history.Store, q history.Question) history.Reply {
+func askStore(t *testing.T, s testStore, q history.Question) history.Reply {
 	t.Helper()
 	r, err := s.Ask(t.Context(), q, 0)
 	if err != nil {
@@ -187,7 +188,7 @@ func askStore(t *testing.T, s history.Store, q history.Question) history.Reply {
 func count(seq history.Seq) uint64 { return min(uint64(seq), 4) }
 
 // additions describes what only format 3 has.
-func additions(t *testing.T, s history.Store) string {
+func additions(t *testing.T, s testStore) string {
 	t.Helper()
 	var b strings.Builder
 	for _, u := range askStore(t, s, history.Question{Usage: true}).Usage {
@@ -209,7 +210,7 @@ func additions(t *testing.T, s history.Store) string {
 }
 
 // contents describes a store, without times and positions. compareMessages has those.
-func contents(t *testing.T, s history.Store) string {
+func contents(t *testing.T, s testStore) string {
 	t.Helper()
 	var b strings.Builder
 	kinds := map[history.Kind]string{history.Send: "send", history.Recall: "recall", history.Read: "read", history.Join: "join", history.Leave: "leave"}
@@ -245,7 +246,7 @@ func contents(t *testing.T, s history.Store) string {
 }
 
 // compareMessages compares full numbers and times with what the release answered.
-func (s sample) compareMessages(t *testing.T, store history.Store, answers string) {
+func (s sample) compareMessages(t *testing.T, store testStore, answers string) {
 	t.Helper()
 	var pages []admin.MessagePage
 	if err := json.Unmarshal(s.read(t, answers), &pages); err != nil || len(pages) == 0 {
@@ -267,7 +268,7 @@ func (s sample) compareMessages(t *testing.T, store history.Store, answers strin
 }
 
 // compareSenders repeats messages. The store must still know each of them.
-func compareSenders(t *testing.T, s history.Store) {
+func compareSenders(t *testing.T, s testStore) {
 	t.Helper()
 	last := s.Last()
 	for _, c := range everything(t, s) {
@@ -284,10 +285,10 @@ func compareSenders(t *testing.T, s history.Store) {
 }
 
 // openGroupAs opens the only member of an existing group, and waits until it has applied its log.
-func openGroupAs(t *testing.T, dir string, id wire.NodeID) *history.Group {
+func openGroupAs(t *testing.T, dir string, id wire.NodeID) *embeddedStore {
 	t.Helper()
 	h := &hub{layers: map[raft.ServerAddress]*layer{}}
-	g := h.member(t, t.TempDir(), id, func(cfg *history.GroupConfig) {
+	g := h.member(t, t.TempDir(), id, func(cfg *embedded.GroupConfig) {
 		cfg.Dir, cfg.Founders, cfg.WasMember = dir, nil, true
 		cfg.Raft.Heartbeat, cfg.Raft.Election = 20*time.Millisecond, 20*time.Millisecond
 	})

@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
 	"imroute/raftfsm/store"
 	"imroute/testdata/tier"
 	"imroute/testdata/wait"
@@ -59,20 +60,20 @@ func (l *layer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, er
 }
 
 // member opens a member of a group of three that keeps little log.
-func (h *hub) member(t *testing.T, dir string, id wire.NodeID, change ...func(*history.GroupConfig)) *history.Group {
+func (h *hub) member(t *testing.T, dir string, id wire.NodeID, change ...func(*embedded.GroupConfig)) *embeddedStore {
 	t.Helper()
 	l := &layer{alone{make(chan struct{})}, h, make(chan net.Conn)}
 	h.mu.Lock()
 	h.layers[raft.ServerAddress(id.String())] = l
 	h.mu.Unlock()
-	cfg := history.GroupConfig{Dir: fmt.Sprint(dir, "/", id), Founders: []wire.NodeID{1, 2, 3}, Raft: store.Config{
+	cfg := embedded.GroupConfig{Dir: fmt.Sprint(dir, "/", id), Founders: []wire.NodeID{1, 2, 3}, Raft: store.Config{
 		Local: id, Layer: l, Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) },
 		Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, TrailingLogs: 1, SegmentBytes: 16 << 10,
 	}}
 	for _, f := range change {
 		f(&cfg)
 	}
-	g, err := history.OpenGroup(cfg)
+	g, err := openEmbedded(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +85,7 @@ func (h *hub) member(t *testing.T, dir string, id wire.NodeID, change ...func(*h
 func TestMemberFarBehind(t *testing.T) {
 	tier.Long(t, "writes and copies many megabytes")
 	dir, h := t.TempDir(), &hub{layers: map[raft.ServerAddress]*layer{}}
-	members := map[wire.NodeID]*history.Group{}
+	members := map[wire.NodeID]*embeddedStore{}
 	for id := range wire.NodeID(3) {
 		members[id+1] = h.member(t, dir, id+1)
 	}
@@ -157,7 +158,7 @@ func TestMemberFarBehind(t *testing.T) {
 // TestMinority: a leader without a majority stores nothing, and nobody hears of such a message.
 func TestMinority(t *testing.T) {
 	dir, h := t.TempDir(), &hub{layers: map[raft.ServerAddress]*layer{}}
-	var members []*history.Group
+	var members []*embeddedStore
 	for id := range wire.NodeID(3) {
 		members = append(members, h.member(t, dir, id+1))
 	}
@@ -184,7 +185,7 @@ func TestMinority(t *testing.T) {
 	}
 }
 
-func leaderOf(t *testing.T, members []*history.Group) (leader *history.Group) {
+func leaderOf(t *testing.T, members []*embeddedStore) (leader *embeddedStore) {
 	t.Helper()
 	wait.Until(t, "a leader", func() bool {
 		for _, g := range members {
@@ -201,9 +202,9 @@ func leaderOf(t *testing.T, members []*history.Group) (leader *history.Group) {
 // applies them, so the successor's state must replace a state that is further on.
 func TestRecoverDropsOverruled(t *testing.T) {
 	h, dir := &hub{layers: map[raft.ServerAddress]*layer{}}, t.TempDir()
-	recovered := func(id wire.NodeID, voters ...wire.NodeID) *history.Group {
-		cfg := history.GroupConfig{Dir: fmt.Sprint(dir, "/", id), Raft: store.Config{Local: id, Logger: slog.New(slog.DiscardHandler)}}
-		if err := history.Recover(cfg, voters); err != nil {
+	recovered := func(id wire.NodeID, voters ...wire.NodeID) *embeddedStore {
+		cfg := embedded.GroupConfig{Dir: fmt.Sprint(dir, "/", id), Raft: store.Config{Local: id, Logger: slog.New(slog.DiscardHandler)}}
+		if err := embedded.Recover(cfg, voters); err != nil {
 			t.Fatal(err)
 		}
 		return h.member(t, dir, id)

@@ -6,8 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	inner "imroute/node/internal/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 )
 
@@ -23,7 +22,7 @@ func questionOp(n int) history.Op {
 	return history.Op{Kind: history.Send, Tenant: "t", From: fmt.Sprint(n), To: to("shop"), Sender: 1, ID: uint64(n)}
 }
 
-func tellJobsStory(t *testing.T, s history.Store) {
+func tellJobsStory(t *testing.T, s testStore) {
 	appendOps(t, s, history.Op{Kind: history.Upgrade})
 	ops := []history.Op{{Kind: history.Join, Tenant: "t", From: "shop", To: to("#team")}, openOp("pub", nil)}
 	for i := range 130 {
@@ -38,9 +37,9 @@ func tellJobsStory(t *testing.T, s history.Store) {
 		ops = append(ops, openOp(id, nil), subscribeOp(id, "", "all"), leave)
 	}
 	appendOps(t, s, ops...)
-	appendOps(t, s, inner.Preference{Muted: new(true)}.Op("t", "shop", inner.AddressOf(wire.ToUser, "1")))
+	appendOps(t, s, history.Preference{Muted: new(true)}.Op("t", "shop", history.AddressOf(wire.ToUser, "1")))
 	for range 2 {
-		appendOps(t, s, history.Op{Kind: inner.Index})
+		appendOps(t, s, history.Op{Kind: history.Index})
 	}
 	appendOps(t, s, publishOp("all", "first", false, 0), reopenOp("1"))
 }
@@ -54,15 +53,15 @@ func TestFrozenJobs(t *testing.T) {
 		if got := showLedger(t, s); !strings.Contains(got, "after 0: all=first all=second;") {
 			t.Errorf("the session has %s", got)
 		}
-		ask := func(q inner.Query) history.Reply { return askStore(t, s, inner.QuestionOf(q)) }
-		if heads := ask(inner.BadgeQuery("t", "shop")).Heads; len(heads) != 2 || inner.Badge(heads) != 130 {
+		ask := func(q history.Query) history.Reply { return askStore(t, s, history.QuestionOf(q)) }
+		if heads := ask(history.BadgeQuery("t", "shop")).Heads; len(heads) != 2 || history.Badge(heads) != 130 {
 			t.Errorf("the total is made of %v", heads)
 		}
-		page := ask(inner.ListQuery{Tenant: "t", User: "shop", Most: 2}).Heads
+		page := ask(history.ListQuery{Tenant: "t", User: "shop", Most: 2}).Heads
 		if len(page) != 2 || page[0].To.Name != "131" || page[1].To.Name != "130" {
 			t.Errorf("the list begins with %v", page)
 		}
-		if rooms := ask(inner.RoomsQuery{Tenant: "t", Limit: 5}).Rooms; fmt.Sprint(rooms) != "[{team 1}]" {
+		if rooms := ask(history.RoomsQuery{Tenant: "t", Limit: 5}).Rooms; fmt.Sprint(rooms) != "[{team 1}]" {
 			t.Errorf("the groups are %v", rooms)
 		}
 	})

@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
@@ -35,7 +35,7 @@ var freezeLedger = flag.Bool("freeze-ledger", false, "write the sample of the le
 var samplePins = []filter.Pin{{Share: filter.ShareID("share"), Node: 2, Incarnation: 3}}
 
 // tellFieldsStory leaves the rows of fieldsSample.
-func tellFieldsStory(t *testing.T, s history.Store) {
+func tellFieldsStory(t *testing.T, s testStore) {
 	t.Helper()
 	const distant = 1 << 50 // a time of expiry
 	publish := func(m message.Message) history.Op {
@@ -188,7 +188,7 @@ func (s sample) inEachStore(t *testing.T, check func(*testing.T, withLedger)) {
 }
 
 // freeze writes a sample of the ledger.
-func (s sample) freeze(t *testing.T, tell func(*testing.T, history.Store)) {
+func (s sample) freeze(t *testing.T, tell func(*testing.T, testStore)) {
 	s.freezeEmbedded(t, tell)
 	url := pgrig.Start(t).URL("imroute")
 	tell(t, openPostgres(t, url))
@@ -199,7 +199,7 @@ func (s sample) freeze(t *testing.T, tell func(*testing.T, history.Store)) {
 	s.write(t, "postgres.sql", regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil)) // without commands of psql
 }
 
-func (s sample) freezeEmbedded(t *testing.T, tell func(*testing.T, history.Store)) {
+func (s sample) freezeEmbedded(t *testing.T, tell func(*testing.T, testStore)) {
 	g := openGroup(t, t.TempDir())
 	defer g.Close()
 	tell(t, g)

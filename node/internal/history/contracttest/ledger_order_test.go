@@ -7,8 +7,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	inner "imroute/node/internal/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 )
 
@@ -24,12 +23,12 @@ func commandAs(id string, c ledger.Command) history.Op {
 	return history.CommandOf(ledger.Op{Client: wire.ClientID{Tenant: "t", ID: id}, Command: c.Encode()})
 }
 
-func revised(t *testing.T, s history.Store, op history.Op) history.Answer {
+func revised(t *testing.T, s testStore, op history.Op) history.Answer {
 	t.Helper()
-	return appendOps(t, s, op, inner.FactsOp(&ledger.Facts{}))[0]
+	return appendOps(t, s, op, history.FactsOp(&ledger.Facts{}))[0]
 }
 
-func tellOrderStory(t *testing.T, s history.Store) {
+func tellOrderStory(t *testing.T, s testStore) {
 	t.Helper()
 	refused := commandAs("pub", publishFrom(ledger.Connection{Epoch: 2}))
 	refused.Seq = history.NoRoom

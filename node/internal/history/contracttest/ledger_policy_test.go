@@ -7,8 +7,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	contract "imroute/node/internal/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 )
 
@@ -20,9 +19,9 @@ var (
 	declineTeam = ledger.Command{Ack: &ledger.Ack{Declined: []ledger.Declined{{Place: 1, Group: "team"}}}}
 )
 
-func inTeam(t *testing.T, s history.Store, ops ...history.Op) {
+func inTeam(t *testing.T, s testStore, ops ...history.Op) {
 	t.Helper()
-	for i, a := range appendOps(t, s, append(ops, contract.FactsOp(teamFacts))...) {
+	for i, a := range appendOps(t, s, append(ops, history.FactsOp(teamFacts))...) {
 		if a.Code != wire.OK && a.Code != wire.Joined && a.Code != wire.Left {
 			t.Fatalf("op %d is answered %+v", i, a)
 		}
@@ -34,7 +33,7 @@ func teamOp(kind history.Kind, user string) history.Op {
 }
 
 // tellPolicyStory leaves the rows of policySample. Ann declines a job, which passes eve and goes to bob.
-func tellPolicyStory(t *testing.T, s history.Store) {
+func tellPolicyStory(t *testing.T, s testStore) {
 	t.Helper()
 	appendOps(t, s, history.Op{Kind: history.Upgrade})
 	inTeam(t, s, teamOp(history.Join, "pub"), teamOp(history.Join, "ann"), teamOp(history.Join, "bob"), teamOp(history.Join, "eve"))

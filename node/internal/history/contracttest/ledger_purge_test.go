@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 )
 
@@ -37,7 +37,7 @@ func purgePub(t *testing.T, s withLedger) (first *ledger.Command) {
 func TestFrozenLedgerPurge(t *testing.T) {
 	if *freezeLedger {
 		var c *ledger.Command
-		purgeSample.freeze(t, func(t *testing.T, s history.Store) {
+		purgeSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			inTeam(t, s, openOp("pub", nil), openOp("bob", nil), subscribeOp("bob", "", "#"), publishOp("a", "deleted", true, 0))
 			c = purgePub(t, s.(withLedger))

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/message"
 	"imroute/node/internal/testkit/pgrig"
@@ -21,7 +21,7 @@ import (
 
 // withLedger is what both stores can do.
 type withLedger interface {
-	history.Store
+	testStore
 	ReadLedger(context.Context, func(*ledger.Ledger, ledger.Rows) error) error
 }
 
@@ -58,7 +58,7 @@ func numberedPublish() history.Op {
 }
 
 // tellLedgerStory leaves a row of each kind. The frozen samples have its result.
-func tellLedgerStory(t *testing.T, s history.Store) {
+func tellLedgerStory(t *testing.T, s testStore) {
 	t.Helper()
 	direct := history.Op{Kind: history.Send, Tenant: "t", From: "ann", To: to("bob"), Sender: 1, ID: 1, Payload: []byte("direct")}
 	recalled := direct

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/tier"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // list shows all pages of a user's list, each conversation as "name unread last".

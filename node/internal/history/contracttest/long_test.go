@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/seed"
 	"imroute/testdata/tier"
@@ -24,7 +24,7 @@ func TestSameAnswersOnLongHistories(t *testing.T) {
 		t.Run(format, func(t *testing.T) {
 			g := openGroup(t, t.TempDir())
 			defer g.Close()
-			l := &longRun{t: t, seed: seed.Of(t), stores: []history.Store{g}, said: map[string][]*said{}, read: map[[2]string]history.Seq{}}
+			l := &longRun{t: t, seed: seed.Of(t), stores: []testStore{g}, said: map[string][]*said{}, read: map[[2]string]history.Seq{}}
 			l.random, l.ids = rand.New(rand.NewPCG(l.seed, 2)), map[string]uint64{}
 			rounds := 2
 			if tier.RunsLong() {
@@ -52,7 +52,7 @@ type longRun struct {
 	seed     uint64
 	round    int
 	random   *rand.Rand
-	stores   []history.Store
+	stores   []testStore
 	upgraded bool
 
 	ids  map[string]uint64         // the last of each user
@@ -77,7 +77,7 @@ func nameOf(user string, with history.Address) string {
 }
 
 // agree returns the result of the first store, which must be that of the others.
-func agree[T any](l *longRun, what any, get func(history.Store) T) T {
+func agree[T any](l *longRun, what any, get func(testStore) T) T {
 	l.t.Helper()
 	first := get(l.stores[0])
 	for _, s := range l.stores[1:] {
@@ -96,7 +96,7 @@ func agree[T any](l *longRun, what any, get func(history.Store) T) T {
 
 func (l *longRun) do(ops ...history.Op) []history.Answer {
 	l.t.Helper()
-	return agree(l, ops[0], func(s history.Store) []history.Answer {
+	return agree(l, ops[0], func(s testStore) []history.Answer {
 		got := make(chan []history.Answer, 1)
 		s.Append(slices.Clone(ops), func(a []history.Answer, err error) {
 			if err != nil {
@@ -132,7 +132,7 @@ type summary struct {
 
 func (l *longRun) ask(q history.Question) reply {
 	l.t.Helper()
-	return agree(l, q, func(s history.Store) reply {
+	return agree(l, q, func(s testStore) reply {
 		r, err := q.Answer(l.t.Context(), s, 0)
 		if err != nil {
 			l.t.Fatal(err)
@@ -235,7 +235,7 @@ func (l *longRun) retain(rule history.Rules) {
 		l.t.Fatal(err)
 	}
 	l.do(history.Op{Kind: history.Rule, Payload: payload})
-	ops := agree(l, rule, func(s history.Store) []history.Op {
+	ops := agree(l, rule, func(s testStore) []history.Op {
 		ops, _, err := s.Outdated(l.t.Context(), l.mark.Add(time.Hour), nil)
 		if err != nil {
 			l.t.Fatal(err)
@@ -280,7 +280,7 @@ func (l *longRun) check() {
 		l.checkPages("u1", with)
 	}
 	l.checkRepeats()
-	agree(l, "usage", func(s history.Store) []history.Usage {
+	agree(l, "usage", func(s testStore) []history.Usage {
 		r, err := s.Ask(l.t.Context(), history.Question{Usage: true}, 0)
 		if err != nil {
 			l.t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 
 // A node that was cut off may bring a client's revision after the client's next one.
 func TestOvertakenRevisionChangesNothing(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "first", false))
 		for _, step := range []struct {
 			kind       history.Kind

@@ -13,7 +13,7 @@ const prunedSample = sample("../../../../testdata/formats/8/pruned")
 
 func TestFrozenPrunedRows(t *testing.T) {
 	if *freezeLedger {
-		prunedSample.freezeEmbedded(t, func(t *testing.T, s history.Store) {
+		prunedSample.freezeEmbedded(t, func(t *testing.T, s testStore) {
 			join, leave := inRoom(history.Join, "bob", 0, 0, ""), inRoom(history.Leave, "bob", 0, 0, "")
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			appendOps(t, s, history.Op{Kind: history.Index})

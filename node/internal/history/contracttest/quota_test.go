@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/historytest"
 	"imroute/node/internal/testkit/pgrig"
 )
 
 // inEachStore runs a test with a new, empty store of each kind.
-func inEachStore(t *testing.T, test func(*testing.T, history.Store)) {
+func inEachStore(t *testing.T, test func(*testing.T, testStore)) {
 	t.Run("embedded", func(t *testing.T) {
 		g := openGroup(t, t.TempDir())
 		defer g.Close()
@@ -28,7 +28,7 @@ func inEachStore(t *testing.T, test func(*testing.T, history.Store)) {
 }
 
 func TestQuota(t *testing.T) {
-	inEachStore(t, func(t *testing.T, s history.Store) {
+	inEachStore(t, func(t *testing.T, s testStore) {
 		id := uint64(0)
 		message := func(tenant string, counts int) history.Op {
 			id++
@@ -83,7 +83,7 @@ func TestQuota(t *testing.T) {
 
 // TestUsageIsWhatIsStored compares the counts with the messages after random ops of all kinds.
 func TestUsageIsWhatIsStored(t *testing.T) {
-	inEachStore(t, func(t *testing.T, s history.Store) {
+	inEachStore(t, func(t *testing.T, s testStore) {
 		random := rand.New(rand.NewPCG(1, 2))
 		next := historytest.Chatter(random)
 		const upgradeAt = 20
@@ -120,7 +120,7 @@ func TestUsageIsWhatIsStored(t *testing.T) {
 	})
 }
 
-func countMessages(t *testing.T, s history.Store) map[string]history.Usage {
+func countMessages(t *testing.T, s testStore) map[string]history.Usage {
 	all := map[string]history.Usage{}
 	for _, c := range everything(t, s) {
 		if c.Kind == history.Send {
@@ -132,7 +132,7 @@ func countMessages(t *testing.T, s history.Store) map[string]history.Usage {
 }
 
 func TestIdleSendersAreRetired(t *testing.T) {
-	inEachStore(t, func(t *testing.T, s history.Store) {
+	inEachStore(t, func(t *testing.T, s testStore) {
 		idle := func(after time.Duration) (ops []history.Op, kept int) {
 			t.Helper()
 			search := s.(interface {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestForwardedMessageHasNoReactions(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "helo", false))
 		forward := sayInRoom("ann", 2, "see", false)
 		forward.To, forward.Refs = to("eve"), []history.Ref{{Kind: wire.ToGroup, To: "room", Seq: 1}}
@@ -28,7 +28,7 @@ func TestForwardedMessageHasNoReactions(t *testing.T) {
 
 // TestReactionsAreCounted: a key counts once for each user, however often it is set and removed.
 func TestReactionsAreCounted(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""), inRoom(history.Join, "bob", 0, 0, ""), sayInRoom("ann", 1, "hello", false))
 		for _, key := range []string{"a", "b", "a"} {
 			appendOps(t, s, inRoom(history.React, "ann", 1, 0, key), inRoom(history.Unreact, "ann", 1, 0, key))

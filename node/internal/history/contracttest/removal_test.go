@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/tier"
 )
 
 // inUpgradedStores runs a test on both stores in their newest format.
-func inUpgradedStores(t *testing.T, test func(*testing.T, history.Store)) {
-	run := func(t *testing.T, s history.Store) {
+func inUpgradedStores(t *testing.T, test func(*testing.T, testStore)) {
+	run := func(t *testing.T, s testStore) {
 		(&user{t: t, s: s, name: "-"}).do(history.Op{Kind: history.Upgrade})
 		test(t, s)
 	}
@@ -186,7 +186,7 @@ func (w *world) check(d *cache, before history.At, limited bool) {
 // TestDevicesFollowTheModel: devices come back at random moments, while users join, leave, recall,
 // and are deleted.
 func TestDevicesFollowTheModel(t *testing.T) {
-	inUpgradedStores(t, func(t *testing.T, s history.Store) {
+	inUpgradedStores(t, func(t *testing.T, s testStore) {
 		w := &world{random: rand.New(rand.NewPCG(1, 2)), members: map[string]bool{}}
 		var devices []*cache
 		for i := range 3 {
@@ -207,7 +207,7 @@ func TestDevicesFollowTheModel(t *testing.T) {
 
 // TestRemovalsOutliveTheirChanges: retention takes the recall, the leave, and at last its own change.
 func TestRemovalsOutliveTheirChanges(t *testing.T) {
-	inUpgradedStores(t, func(t *testing.T, s history.Store) {
+	inUpgradedStores(t, func(t *testing.T, s testStore) {
 		alice, bob := &user{t: t, s: s, name: "alice", sender: 1}, newCache(&user{t: t, s: s, name: "bob"})
 		bob.do(history.Op{Kind: history.Join, To: to("#g")})
 		direct, group := alice.say("bob", "direct"), alice.say("#g", "group")
@@ -242,7 +242,7 @@ func TestRemovalsOutliveTheirChanges(t *testing.T) {
 
 // TestLongPast: more messages and recalls of an ended membership than one reply has.
 func TestLongPast(t *testing.T) {
-	inUpgradedStores(t, func(t *testing.T, s history.Store) {
+	inUpgradedStores(t, func(t *testing.T, s testStore) {
 		alice, bob := &user{t: t, s: s, name: "alice"}, newCache(&user{t: t, s: s, name: "bob"})
 		bob.do(history.Op{Kind: history.Join, To: to("#g")})
 		var sends, recalls []history.Op
@@ -294,7 +294,7 @@ func TestHugePast(t *testing.T) {
 
 // TestEraseLeavesNoMarks: only the changes that tell the devices still name the user.
 func TestEraseLeavesNoMarks(t *testing.T) {
-	inUpgradedStores(t, func(t *testing.T, s history.Store) {
+	inUpgradedStores(t, func(t *testing.T, s testStore) {
 		bob, carol := &user{t: t, s: s, name: "bob", sender: 1}, &user{t: t, s: s, name: "carol/phone", sender: 2}
 		carol.do(history.Op{Kind: history.Join, To: to("#g")})
 		var last history.Seq

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/testdata/tier"
 )
 

@@ -20,8 +20,8 @@ import (
 )
 
 // inBothStores runs a test against a new store of each kind, at format 3.
-func inBothStores(t *testing.T, test func(*testing.T, history.Store)) {
-	run := func(t *testing.T, s history.Store) {
+func inBothStores(t *testing.T, test func(*testing.T, testStore)) {
+	run := func(t *testing.T, s testStore) {
 		appendOps(t, s, history.Op{Kind: history.Upgrade})
 		test(t, s)
 	}
@@ -165,11 +165,11 @@ func (s *screen) take(changes []history.Change) {
 	}
 }
 
-func (s *screen) sync(t *testing.T, store history.Store) {
+func (s *screen) sync(t *testing.T, store testStore) {
 	t.Helper()
 	for more := true; more; {
 		q := history.Question{Tenant: "t", User: s.user, Device: true, Since: s.at, Limit: history.MaxPage}
-		r, err := q.Answer(t.Context(), store, store.Last())
+		r, err := store.Ask(t.Context(), q, store.Last())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,7 +178,7 @@ func (s *screen) sync(t *testing.T, store history.Store) {
 	}
 }
 
-func (s *screen) follow(t *testing.T, store history.Store) {
+func (s *screen) follow(t *testing.T, store testStore) {
 	t.Helper()
 	for s.at < store.Last() {
 		some, err := store.Feed(t.Context(), s.at)
@@ -201,14 +201,14 @@ func newScreen(user string) *screen {
 	return &screen{user: user, messages: map[uint64]*client.Message{}}
 }
 
-func roomPage(t *testing.T, s history.Store, user string) []string {
+func roomPage(t *testing.T, s testStore, user string) []string {
 	t.Helper()
 	page := newScreen(user)
 	page.take(askStore(t, s, history.Question{Tenant: "t", User: user, With: to("#room"), Limit: history.MaxPage}).Changes)
 	return page.shown()
 }
 
-func usageOf(t *testing.T, s history.Store) (bytes int64) {
+func usageOf(t *testing.T, s testStore) (bytes int64) {
 	t.Helper()
 	for _, u := range askStore(t, s, history.Question{Usage: true}).Usage {
 		bytes += u.Bytes
@@ -219,7 +219,7 @@ func usageOf(t *testing.T, s history.Store) (bytes int64) {
 // TestRevisionsFollowAModel compares a model with the history, the usage, a device that follows every
 // change, and one that is often away. Revisions of one message share batches, whose last op is repeated.
 func TestRevisionsFollowAModel(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		model := &room{Rand: rand.New(rand.NewPCG(seed.Of(t), 40))}
 		for _, user := range roomUsers {
 			appendOps(t, s, inRoom(history.Join, user, 0, 0, ""))
@@ -264,7 +264,7 @@ func TestRevisionsFollowAModel(t *testing.T) {
 
 // TestSilence: only an author who has said nothing for the whole time loses a message.
 func TestSilence(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""))
 		appendOps(t, s, sayInRoom("ann", 1, "silent", true), sayInRoom("ann", 2, "slow", true), sayInRoom("ann", 3, "recalled", true))
 		var silence history.Silence
@@ -301,7 +301,7 @@ func TestSilence(t *testing.T) {
 // TestManyPieces: a piece leaves the message's row alone, and nothing of it outlives the end. The deletion of
 // an open message with more pieces than PostgreSQL deletes at once leaves nothing either.
 func TestManyPieces(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		const pieces = 3000
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "", true), sayInRoom("ann", 2, "", true))
 		var ops []history.Op
@@ -359,7 +359,7 @@ const revisionSample = sample("../../../../testdata/formats/6/revisions")
 
 func TestFrozenRevisions(t *testing.T) {
 	if *freezeLedger {
-		revisionSample.freeze(t, func(t *testing.T, s history.Store) {
+		revisionSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			for _, op := range []history.Op{
 				inRoom(history.Join, "ann", 0, 0, ""), inRoom(history.Join, "bob", 0, 0, ""),

@@ -16,7 +16,7 @@ func TestFrozenRooms(t *testing.T) {
 	bob, written := wire.ClientID{Tenant: "t", ID: "bob"}, time.Date(2024, 5, 1, 12, 0, 0, 0, time.UTC)
 	imported := history.ImportOf(inRoom(history.Send, "ann", 0, 0, "old"), "k1", written)
 	if *freezeLedger {
-		roomSample.freeze(t, func(t *testing.T, s history.Store) {
+		roomSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			for _, op := range []history.Op{
 				history.RoomSetting{Data: new("1")}.Op("t", "deleted"), history.RoomOp(history.DeleteRoom, "t", "deleted"),

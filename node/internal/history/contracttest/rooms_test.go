@@ -62,7 +62,7 @@ func (r *roomModel) op() history.Op {
 // TestRoomsFollowAModel compares a model with what members read, their lists, the roster, and a device
 // that is often away. Settings share batches with the joins that depend on them.
 func TestRoomsFollowAModel(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		model := &roomModel{Rand: rand.New(rand.NewPCG(seed.Of(t), 42)), seats: map[string]*seat{}}
 		appendOps(t, s, inRoom(history.Join, "watcher", 0, 0, ""))
 		ask := func(q history.Query) (history.Reply, error) {
@@ -112,7 +112,7 @@ func TestRoomsFollowAModel(t *testing.T) {
 
 // TestLongerSpanStaysOpen: a deletion that passes the end of a replaced span leaves messages of the later one.
 func TestLongerSpanStaysOpen(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, setRoom(history.RoomSetting{AllHistory: new(true)}))
 		for id := range uint64(2) {
 			for _, op := range []history.Op{inRoom(history.Join, "ann", 0, 0, ""), sayInRoom("host", id+1, "x", false), inRoom(history.Leave, "ann", 0, 0, "")} {
@@ -158,7 +158,7 @@ func TestBackupHasNoDeletedRoom(t *testing.T) {
 
 // TestForgetWithoutANumber: a repeated deletion of a room needs the last number for its notice to the queues.
 func TestForgetWithoutANumber(t *testing.T) {
-	inBothStores(t, func(t *testing.T, s history.Store) {
+	inBothStores(t, func(t *testing.T, s testStore) {
 		appendOps(t, s, sayInRoom("ann", 1, "x", false), sayInRoom("ann", 2, "y", false))
 		appendOps(t, s, inRoom(history.Forget, "ann", 2, 0, ""))
 		if a := appendOps(t, s, history.RoomOp(history.Forget, "t", "room"))[0]; a != (history.Answer{Code: wire.OK, Seq: 2}) {

@@ -19,9 +19,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
 	"imroute/node/internal/history/historytest"
+	"imroute/node/internal/history/postgres"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/raftfsm/store"
 	"imroute/testdata/seed"
@@ -44,9 +45,9 @@ func (alone) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-func openGroup(t *testing.T, dir string) *history.Group {
+func openGroup(t *testing.T, dir string) *embeddedStore {
 	t.Helper()
-	g, err := history.OpenGroup(history.GroupConfig{Dir: dir, Founders: []wire.NodeID{1}, Raft: store.Config{
+	g, err := openEmbedded(embedded.GroupConfig{Dir: dir, Founders: []wire.NodeID{1}, Raft: store.Config{
 		Local: 1, Layer: alone{make(chan struct{})}, Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) },
 		Heartbeat: 20 * time.Millisecond, Election: 20 * time.Millisecond,
 	}})
@@ -96,7 +97,7 @@ func TestGroup(t *testing.T) {
 }
 
 // testBackup replaces what is stored by a backup.
-func testBackup(t *testing.T, g *history.Group) {
+func testBackup(t *testing.T, g *embeddedStore) {
 	walter := &user{t: t, s: g, name: "walter", sender: 1 << 40}
 	walter.say("trent", "old")
 	sum := func() uint64 {
@@ -143,14 +144,14 @@ func testBackup(t *testing.T, g *history.Group) {
 	walter.say("trent", "newer")
 }
 
-func openPostgres(t *testing.T, url string) *postgres.Store {
+func openPostgres(t *testing.T, url string) *databaseStore {
 	t.Helper()
 	p, err := postgres.Open(t.Context(), url, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Close)
-	return p
+	return &databaseStore{p}
 }
 
 func TestPostgres(t *testing.T) {
@@ -199,13 +200,13 @@ func sameAnswers(t *testing.T, upgrade bool) {
 			o := op()
 			ops = []history.Op{{Kind: history.Erase, From: o.From, To: o.To, Seq: o.Seq}}
 		}
-		same(t, seed, round, ops, func(s history.Store) any {
+		same(t, seed, round, ops, func(s testStore) any {
 			got := make(chan []history.Answer, 1)
 			s.Append(slices.Clone(ops), func(a []history.Answer, _ error) { got <- a })
 			return <-got
 		}, g, p)
 		if upgrade && round >= 10 && round%10 == 1 {
-			same(t, seed, round, "the feed", func(s history.Store) any { return wholeFeed(t, s) }, g, p)
+			same(t, seed, round, "the feed", func(s testStore) any { return wholeFeed(t, s) }, g, p)
 		}
 		for range 10 {
 			q := question(random, uint64(g.Last()))
@@ -214,8 +215,8 @@ func sameAnswers(t *testing.T, upgrade bool) {
 				q.Tops = !q.Usage && random.IntN(10) == 0
 				q.Device = !q.Usage && !q.Tops && q.With == history.Address{} && random.IntN(2) == 0
 			}
-			same(t, seed, round, q, func(s history.Store) any {
-				r, err := q.Answer(t.Context(), s, 0)
+			same(t, seed, round, q, func(s testStore) any {
+				r, err := s.Ask(t.Context(), q, 0)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -257,9 +258,9 @@ func question(random *rand.Rand, last uint64) history.Question {
 }
 
 // same fails the test unless both stores give the same result, but for the time.
-func same(t *testing.T, seed uint64, round int, what any, get func(history.Store) any, a, b history.Store) {
+func same(t *testing.T, seed uint64, round int, what any, get func(testStore) any, a, b testStore) {
 	t.Helper()
-	show := func(s history.Store) string {
+	show := func(s testStore) string {
 		return regexp.MustCompile(`Time:[^}]*}| before:\d+`).ReplaceAllString(fmt.Sprintf("%+v", get(s)), "")
 	}
 	if x, y := show(a), show(b); x != y {
@@ -268,7 +269,7 @@ func same(t *testing.T, seed uint64, round int, what any, get func(history.Store
 }
 
 // wholeFeed reads the feed to its end. The stores may end their pages at different places.
-func wholeFeed(t *testing.T, s history.Store) (all []history.Change) {
+func wholeFeed(t *testing.T, s testStore) (all []history.Change) {
 	t.Helper()
 	for r := (history.Reply{More: true}); r.More; {
 		var err error
@@ -282,7 +283,7 @@ func wholeFeed(t *testing.T, s history.Store) (all []history.Change) {
 }
 
 // everything returns all changes.
-func everything(t *testing.T, s history.Store) (all []history.Change) {
+func everything(t *testing.T, s testStore) (all []history.Change) {
 	t.Helper()
 	for at := history.At(0); at < s.Last(); at = all[len(all)-1].At {
 		some, err := s.Feed(t.Context(), at)
@@ -297,7 +298,7 @@ func everything(t *testing.T, s history.Store) (all []history.Change) {
 // user talks to a Store as one program of a user.
 type user struct {
 	t      *testing.T
-	s      history.Store
+	s      testStore
 	name   string
 	sender uint64
 	id     uint64

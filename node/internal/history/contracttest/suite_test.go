@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // suite is what every Store does. Both stores must pass it.
-func suite(t *testing.T, s history.Store) {
+func suite(t *testing.T, s testStore) {
 	n := uint64(0)
 	as := func(name string) *user {
 		n++
@@ -320,7 +320,7 @@ func testRules(rupert, sybil *user) {
 	sybil.want("numbers go on", rupert.say("sybil", "4").Count(), "4")
 }
 
-func testFeed(t *testing.T, s history.Store, u *user) {
+func testFeed(t *testing.T, s testStore, u *user) {
 	last := s.Last()
 	u.say("#feed", "x")
 	some, err := s.Feed(t.Context(), last)

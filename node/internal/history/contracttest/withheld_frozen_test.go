@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/testkit/pgrig"
 )
 
@@ -17,7 +17,7 @@ import (
 const withheldSample = sample("../../../../testdata/formats/3/blocks")
 
 func TestFrozenWithheld(t *testing.T) {
-	check := func(t *testing.T, s history.Store) {
+	check := func(t *testing.T, s testStore) {
 		ann, bob, eve := &user{t: t, s: s, name: "ann"}, &user{t: t, s: s, name: "bob"}, &user{t: t, s: s, name: "eve"}
 		ann.wantNews("frozen", "bob last 1 read 0 seen 0 unread 1 first 1", "b1:one")
 		eve.wantNews("frozen", "", "")

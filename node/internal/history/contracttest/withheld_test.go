@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/testkit/pgrig"
 )
 
@@ -36,7 +36,7 @@ func (u *user) wantNews(what, heads, missed string) {
 	u.want(what+", messages of "+u.name, gotMissed, missed)
 }
 
-func testWithheld(t *testing.T, s history.Store) {
+func testWithheld(t *testing.T, s testStore) {
 	ann, bob := &user{t: t, s: s, name: "ann", sender: 1}, &user{t: t, s: s, name: "bob/web", sender: 2}
 	ann.do(history.Op{Kind: history.Upgrade})
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -45,7 +44,7 @@ type GroupConfig struct {
 	// FreeDisk returns the free disk space in bytes. Default (nil): as FS reports it.
 	FreeDisk func() (uint64, error)
 
-	Raft store.Config // all fields but Dir, FSM, Copier and RequireState
+	Raft store.Config // all fields but Dir, FSM and RequireState
 }
 
 // openMachine opens the state, and completes the configuration of its Raft group.
@@ -59,7 +58,6 @@ func openMachine(cfg *GroupConfig) (*machine, error) {
 		m.state, err = OpenState(m.StateConfig)
 	}
 	cfg.Raft.Dir, cfg.Raft.FSM, cfg.Raft.RequireState = filepath.Join(cfg.Dir, logDir), m, cfg.WasMember
-	cfg.Raft.Copier = m
 	// An entry has up to half a megabyte, so a few of them fill a request.
 	cfg.Raft.MaxAppendEntries, cfg.Raft.Overlap = 16, true
 	cfg.Raft.TrailingLogs, cfg.Raft.SegmentBytes = cmp.Or(cfg.Raft.TrailingLogs, 128), cmp.Or(cfg.Raft.SegmentBytes, segmentBytes)
@@ -181,10 +179,7 @@ type machine struct {
 	ops    []history.Op // of the last entry; the next one takes their memory
 }
 
-var (
-	_ store.OnDisk = (*machine)(nil)
-	_ store.Copier = (*machine)(nil)
-)
+var _ store.OnDisk = (*machine)(nil)
 
 // segmentBytes is the size of a file of the log. The disk reserves it at once, and gets it back only
 // as a whole, so it must be small beside a small disk.
@@ -268,22 +263,6 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 		defer m.mu.RUnlock()
 		return m.state.Flush()
 	}}, nil
-}
-
-// Copy implements store.OnDisk. Only members of release 0.5.0 and earlier ones get this form.
-func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
-	dir := m.newCopyDir()
-	index, err := m.copyTo(dir)
-	if err == nil {
-		err = m.checkOutgoing(dir)
-	}
-	if err == nil {
-		r, size, err = openCopy(m.FS, dir, index)
-	}
-	if err != nil {
-		return nil, 0, errors.Join(err, m.FS.RemoveAll(dir))
-	}
-	return r, size, nil
 }
 
 // newCopyDir returns an unused name beside the state.

@@ -270,8 +270,7 @@ func (m *machine) stage(r io.Reader) error {
 	return syncFolder(m.FS, m.FS.PathDir(m.Dir))
 }
 
-// receiveStream unpacks and checks a copy that comes as one stream, after its mark: a backup, or the
-// state of a writer that runs release 0.5.0 or an earlier one.
+// receiveStream unpacks and checks a copy that comes as one stream, after its mark, as a backup does.
 func (m *machine) receiveStream(r io.Reader) error {
 	in, dir := &m.incoming, m.Dir+partialSuffix
 	if err := m.discardIncoming(); err != nil {

@@ -15,9 +15,8 @@ import (
 
 // Retainer fills a store of the newest format, and applies its rules.
 type Retainer struct {
-	T          testing.TB
-	Store      history.Storage
-	KeepsMarks bool // see history.Retention.DropsMarks
+	T     testing.TB
+	Store history.Storage
 
 	retention history.Retention
 	sent      uint64
@@ -67,7 +66,6 @@ func (r *Retainer) Keep(tenant, group string, rules *history.Rules) {
 // Pass applies the rules as they are at a time.
 func (r *Retainer) Pass(now time.Time) {
 	r.T.Helper()
-	r.retention.DropsMarks = !r.KeepsMarks
 	r.must(r.retention.Pass(r.T.Context(), r.Store, now, func() bool { return false }))
 }
 

@@ -4,6 +4,7 @@ package homes
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"imroute/mesh/wire"
@@ -65,6 +66,14 @@ func (*absent) Problem(context.Context) string { return "" }
 func (*absent) Copied() history.At             { return 0 }
 func (*absent) Compact()                       {}
 func (*absent) Filling() bool                  { return false }
+
+// RehearseUpgrade leaves the decision about a database to the nodes that can connect to it.
+func (a *absent) RehearseUpgrade(context.Context) error {
+	if a.Table.Settings().Database {
+		return errors.New("this program was built without the store: start a node that has --store with this version")
+	}
+	return nil
+}
 
 func (*absent) Inspect(context.Context) error                        { return nil }
 func (*absent) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, history.ErrNotWriter }

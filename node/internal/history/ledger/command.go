@@ -183,9 +183,8 @@ func (a Answer) Scanned() int { return int(a.Vacant) }
 // Limits.
 const (
 	// MaxCommand leaves room for the longest topic and some properties beside the largest payload
-	// that a node may allow. MaxOlderCommand is what nodes below raftfsm.SizeFeatureLevel can pass on.
-	MaxCommand      = 16<<20 + 512<<10
-	MaxOlderCommand = 1<<20 + 256<<10
+	// that a node may allow.
+	MaxCommand = 16<<20 + 512<<10
 	// Window is how many places after its first unacknowledged one a session may get.
 	Window = 8192
 	// MaxSubscriptions is for one session, and MaxShapes for all sessions of a tenant.

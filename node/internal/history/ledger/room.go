@@ -16,7 +16,7 @@ const (
 )
 
 // Limit says which one an op has reached. It is the At of an answer with wire.Full, also for
-// conversations. A writer of 0.3.0 gives 0. Numbers are append-only.
+// conversations. Numbers are append-only.
 type Limit uint64
 
 const (

@@ -52,8 +52,6 @@ type ClientConfig struct {
 	Leader func() wire.NodeID
 	// Voters returns the nodes to try if neither the copy nor another node names a writer.
 	Voters func() ([]wire.NodeID, error)
-	// Selective reports whether all nodes know the frames about interests.
-	Selective func() bool
 	// Full reports whether this node's copy has no room. Call Client.Wake after a change.
 	Full func() bool
 	// Cause returns why this node cannot store messages, in words for clients, or "".
@@ -398,9 +396,7 @@ func (l *Client) read(in *bufio.Reader) error {
 				return err
 			}
 		case frameAlive:
-			if l.cfg.Selective() {
-				l.wants.selectOnly()
-			}
+			l.wants.selectOnly()
 		default:
 			return fmt.Errorf("a frame of type %d", kind)
 		}

@@ -20,12 +20,12 @@ import (
 //	hello   CBOR: lineHello to the writer, lineWelcome back
 //	op      number of the op, eight bytes · a change as package history encodes it
 //	answer  number of the op, eight bytes · code, two bytes · seq and at, eight bytes each
-//	refusal number of the op, eight bytes · why the database rejected it; from feature level 8 on
+//	refusal number of the op, eight bytes · why the database rejected it
 //	change  a change as package history encodes it
 //	room    one byte: 1 if the node's disk has room for more messages
 //	alive   nothing; from the writer, see Silence
 //
-// From feature level 8 on, a node says which changes it needs. All numbers have eight bytes:
+// A node says which changes it needs. All numbers have eight bytes:
 //
 //	want      interest · since · when; see want
 //	unwant    interest

@@ -123,7 +123,7 @@ func (w *wants) restart(at history.At) {
 }
 
 // selectOnly names all interests to the writer, which then sends no other changes. It may be
-// repeated. The cluster must be at raftfsm.RevisionFeatureLevel.
+// repeated.
 func (w *wants) selectOnly() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/postgres"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/wait"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
 
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/postgres"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/wait"
 )

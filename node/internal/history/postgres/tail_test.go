@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/postgres"
 	"imroute/node/internal/testkit/pgrig"
 )
 

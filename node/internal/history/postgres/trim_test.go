@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/postgres"
 	"imroute/node/internal/testkit/pgrig"
 )
 

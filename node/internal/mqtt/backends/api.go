@@ -10,11 +10,11 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/admin/server"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/message"
-	"imroute/node/internal/seam/adminseam"
 	"imroute/node/internal/session"
 )
 
@@ -26,13 +26,11 @@ type API struct {
 	Now        func() time.Time // the cluster's time
 }
 
-var _ adminseam.Publisher = (*API)(nil)
-
 func badRequest(format string, args ...any) *admin.Error {
 	return admin.Errorf(admin.StatusBadRequest, format, args...)
 }
 
-func (a *API) PublishMQTT(ctx context.Context, p adminseam.Publication) (admin.PublishResult, error) {
+func (a *API) PublishMQTT(ctx context.Context, p server.Publication) (admin.PublishResult, error) {
 	props, err := propertiesFrom(p.Properties)
 	if err != nil {
 		return admin.PublishResult{}, err

@@ -39,7 +39,7 @@ func (st *Store) compareACLs() {
 	}
 }
 
-// peerDigests asks each other node that is up once. An older node answers with an error.
+// peerDigests asks each other node that is up once.
 func (st *Store) peerDigests() (digests []string, known bool) {
 	ctx, cancel := context.WithTimeout(st.ctx, askWait)
 	defer cancel()

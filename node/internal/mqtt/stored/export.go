@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/routing/message"
 )
 
-// This file reads what is stored of a user. It needs raftfsm.DeliveryFeatureLevel.
+// This file reads what is stored of a user.
 
 // Visit gets the messages of an export. Its error ends the export.
 type Visit func(*message.Message) error
@@ -31,7 +31,7 @@ func (st *Store) export(ctx context.Context, q ledger.ExportQuestion, visit Visi
 
 // SessionsOf returns the ids of a user's clients that have a stored session or a will.
 func (st *Store) SessionsOf(ctx context.Context, user wire.ClientID) ([]string, error) {
-	if !st.used() {
+	if !st.cfg.Keeper.Stores() {
 		return nil, nil
 	}
 	e, err := st.export(ctx, ledger.ExportQuestion{Tenant: user.Tenant, User: user.ID}, nil)
@@ -80,7 +80,7 @@ func (st *Store) VisitQueue(ctx context.Context, client wire.ClientID, visit Vis
 // VisitPublished visits the messages that Purge would delete, each one once.
 func (st *Store) VisitPublished(ctx context.Context, user wire.ClientID, visit Visit) error {
 	visited := map[uint64]bool{}
-	for search := (&ledger.Search{Tenant: user.Tenant, User: user.ID}); search != nil && st.used(); {
+	for search := (&ledger.Search{Tenant: user.Tenant, User: user.ID}); search != nil && st.cfg.Keeper.Stores(); {
 		r, err := st.ask(ctx, &question{Search: search})
 		if err != nil {
 			return err

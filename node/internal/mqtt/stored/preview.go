@@ -33,7 +33,7 @@ func (st *Store) Preview(client wire.ClientID) *Preview {
 			p.head = &r.Head
 		}
 	}
-	if !st.used() || !st.group.Go(read) {
+	if !st.cfg.Keeper.Stores() || !st.group.Go(read) {
 		return nil
 	}
 	return p

@@ -30,7 +30,7 @@ func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, aft
 
 // RetainedAhead is Retained, and fills Page.Others for the filters that the caller will ask for next.
 func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter, after string, others []string) (Page, error) {
-	if !st.used() {
+	if !st.cfg.Keeper.Stores() {
 		return Page{Others: make([]Page, len(others))}, nil
 	}
 	q := &question{Retained: &ledger.RetainedQuestion{Tenant: client.Tenant, Filter: filter, After: []byte(after)}, Others: others}

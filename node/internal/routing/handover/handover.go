@@ -27,7 +27,7 @@ const (
 	// In a goaway, with a deadline. It follows the last message.
 	Sealed uint32 = 8
 
-	// In a pong, where a program of an earlier release ignores them.
+	// In a pong.
 	Wanted    uint32 = 9  // with the deadline of a taker
 	Withdrawn uint32 = 10 // the taker has given up
 

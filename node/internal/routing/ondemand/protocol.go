@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
+	"imroute/node/internal/base/netconn"
 )
 
 const (
@@ -70,7 +70,7 @@ type Reply struct {
 	Text  string     `cbor:"3,keyasint,omitempty"`
 	Epoch wire.Epoch `cbor:"4,keyasint,omitempty"`
 
-	Released string `cbor:"5,keyasint,omitempty"` // for a Trial; older instances release none
+	Released string `cbor:"5,keyasint,omitempty"` // for a Trial
 }
 
 // NotHeld is the reply of an instance whose login for the id was refused.
@@ -111,7 +111,7 @@ func Serve(c net.Conn, answer func(Request) Reply) {
 // exchange is the other side of Serve. It closes c.
 func exchange(ctx context.Context, c net.Conn, q Request) (reply Reply, err error) {
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { seam.Abort(c) })()
+	defer context.AfterFunc(ctx, func() { netconn.Abort(c) })()
 	if err = write(c, q); err == nil {
 		err = read(c, &reply)
 	}
@@ -126,7 +126,7 @@ func write(c net.Conn, v any) error {
 	if _, err := c.Write(b); err != nil {
 		return err
 	}
-	return c.(seam.HalfCloser).CloseWrite()
+	return c.(netconn.HalfCloser).CloseWrite()
 }
 
 func read(c net.Conn, v any) error {

@@ -38,7 +38,6 @@ type listKey struct {
 	Serial   uint64        `cbor:"3,keyasint,omitempty"` // of the ticket; 0: the client does not resume
 	Received uint64        `cbor:"4,keyasint,omitempty"` // live messages
 
-	// Release 0.7.0 knows neither, and its lists have no stored messages.
 	Stored     storedNeed `cbor:"5,keyasint,omitempty"`
 	NextStored uint32     `cbor:"6,keyasint,omitempty"` // the first that the client lacks, from 1; 0: it does not count them
 }

@@ -201,7 +201,7 @@ func (s *Notices) broadcast(ctx context.Context, n notice) {
 	defer cancel()
 	s.toOthers(n, func(to wire.NodeID, encoded []byte) {
 		if s.cfg.Mesh.Connected(to) {
-			_, _ = s.cfg.Mesh.Call(ctx, to, wire.CallGone, encoded) // older versions refuse it
+			_, _ = s.cfg.Mesh.Call(ctx, to, wire.CallGone, encoded) // it only saves time
 		}
 	})
 }

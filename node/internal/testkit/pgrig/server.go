@@ -41,12 +41,6 @@ type Server struct {
 func Start(t testing.TB) *Server {
 	t.Helper()
 	tier.Long(t, "starts PostgreSQL")
-	return StartInAnyTier(t)
-}
-
-// StartInAnyTier is for the released packages, whose callers in other modules pass none of our build tags.
-func StartInAnyTier(t testing.TB) *Server {
-	t.Helper()
 	if testing.Short() {
 		t.Skip("long: needs PostgreSQL")
 	}

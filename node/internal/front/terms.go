@@ -1,4 +1,4 @@
-package seam
+package front
 
 // Terms is what a client has said in its login, for operators. It travels between nodes.
 type Terms struct {
@@ -15,18 +15,4 @@ type Will struct {
 	Size   uint16 `cbor:"3,keyasint,omitempty"` // of the payload as the client has sent it, in bytes
 	QoS    uint8  `cbor:"4,keyasint,omitempty"`
 	Retain bool   `cbor:"5,keyasint,omitempty"`
-}
-
-// Negotiator completes front.Protocol for one whose login has terms.
-type Negotiator interface {
-	// Terms returns nil until the client is welcome. The caller must not change the Will.
-	Terms() *Terms
-}
-
-// TermsOf adapts a front.Protocol, which may be nil. It returns nil if that has no terms.
-func TermsOf(released any) *Terms {
-	if n, ok := released.(Negotiator); ok {
-		return n.Terms()
-	}
-	return nil
 }

@@ -1,4 +1,5 @@
-package seam
+// Package netconn names the methods that some connections have beside those of net.Conn.
+package netconn
 
 import "net"
 

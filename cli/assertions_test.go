@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/types"
 	"path"
-	"strings"
 	"testing"
 )
 
@@ -36,9 +35,7 @@ func TestNoMethodIsLookedUp(t *testing.T) {
 			if _, literal := to.(*ast.InterfaceType); literal {
 				interfaces[name] = true
 			}
-			if !strings.HasSuffix(pkg, "seam") { // its small interfaces are parts of checked ones
-				asserted[name] = true
-			}
+			asserted[name] = true
 		}
 	})
 	if !asserted["route.Restricted"] || !interfaces["route.Restricted"] {
@@ -46,7 +43,7 @@ func TestNoMethodIsLookedUp(t *testing.T) {
 	}
 	for name := range asserted {
 		if interfaces[name] && !checked[name] && !foreignMethods[name] {
-			t.Errorf("%s is looked up at run time: add the method to an internal interface, or to package seam", name)
+			t.Errorf("%s is looked up at run time: add the method to the interface that the caller has, or declare var _ I = (*T)(nil)", name)
 		}
 	}
 }
