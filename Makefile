@@ -20,7 +20,7 @@ WITHOUT_PROFILE = $(filter off,$(PGO))
 # out the data for debuggers, and collecting the compiler's garbage less often, saves a fifth of the time.
 QUICK_BUILD = -trimpath -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/simnet ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo ./testdata/tier ./testdata/fixedorder
+TEST_HELPERS = ./testdata/pgrig ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/simnet ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo ./testdata/tier ./testdata/fixedorder
 
 # With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")

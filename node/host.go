@@ -86,7 +86,7 @@ func (n *Node) attachClock(lastRun time.Time) {
 // Parts is not for users. The tests of this module inspect an open node through it.
 func (n *Node) Parts() parts.Node {
 	return parts.Node{
-		Ops: n.ops, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
+		Ops: n.ops, Request: n.chatCalls().For(nil), Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
 		Backends: n.backends, Files: n.files, Routed: n.routed(),
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // clockFaults give nodes a wrong time of day, in both stores. Only the matrix has them: see builtShiftable.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/ports"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // mqttFaults are faults of nodes and of the database while MQTT clients work.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	mqtt "imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // orderFaults cut the writer off from the other nodes, while it still reaches its database and its clients.

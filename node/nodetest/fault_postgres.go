@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // database is the PostgreSQL of a cluster, with the fewest rights.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	mqtt "imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // servingFaults are those that clients must get through while the fault still lasts. They use leases of

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/node/datadir"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // fleetFaults have the events of TestFleet on real processes, with each store.

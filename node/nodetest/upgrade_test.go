@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/internal/testkit/release"
 	"imroute/raftfsm"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

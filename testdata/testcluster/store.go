@@ -12,6 +12,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 	"imroute/testdata/wait"
 )
@@ -115,7 +116,7 @@ func EachStore(t *testing.T, test func(t *testing.T, c *Cluster, store func(*nod
 	t.Run("postgres", func(t *testing.T) {
 		tier.Long(t, "starts PostgreSQL")
 		t.Parallel()
-		url := pgtest.Start(t).URL()
+		url := pgrig.Start(t).URL("imroute")
 		test(t, New(t), func(cfg *node.Config) { cfg.Store = url })
 	})
 }

@@ -4,6 +4,7 @@ package parts
 import (
 	"imroute/node/backend"
 	"imroute/node/datadir"
+	"imroute/node/internal/api/chat"
 	"imroute/node/lead"
 	"imroute/node/member"
 	"imroute/node/ops"
@@ -12,9 +13,10 @@ import (
 	"imroute/node/route"
 )
 
-// Node has only types of released packages, because a release freezes all that it mentions.
+// Node is what Node.Parts returns.
 type Node struct {
-	*ops.Ops // the operations of the admin API. Its Config has most parts, such as Table and Mesh
+	*ops.Ops     // the operations of the admin API. Its Config has most parts, such as Table and Mesh
+	chat.Request // its changes, without an order
 
 	Dir      *datadir.Dir
 	Lead     *lead.Leader

@@ -17,6 +17,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/node/gateway"
+	"imroute/node/internal/api/chat"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )
@@ -76,7 +77,7 @@ func TestTenantsNeverMeet(t *testing.T) {
 			us[tenant]["alice"].SendsTo(client.ToOthers(), tenant+" to the others", wire.AckOwner, wire.Delivered, 3+more)
 			us[tenant]["alice"].SendsTo(client.ToAll(), tenant+" to all", wire.AckOwner, wire.Delivered, 4+more)
 			at := []*node.Node{n3, n1, n2}[i].Parts()
-			for _, m := range []server.Message{
+			for _, m := range []chat.Message{
 				{Kind: wire.ToClient, To: wire.ClientID{ID: "bob"}, Payload: []byte(tenant + " API direct")},
 				{Kind: wire.ToGroup, To: wire.ClientID{ID: "lobby"}, Payload: []byte(tenant + " API group")},
 				{Kind: wire.ToPrefix, To: wire.ClientID{ID: "bo"}, Payload: []byte(tenant + " API prefix")},

@@ -16,7 +16,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )

@@ -15,7 +15,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/datadir"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )

@@ -12,7 +12,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

@@ -8,7 +8,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

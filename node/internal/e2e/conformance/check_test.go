@@ -14,7 +14,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/member"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

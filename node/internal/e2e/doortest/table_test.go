@@ -16,7 +16,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/access"
 	"imroute/node/internal/history/ledger"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

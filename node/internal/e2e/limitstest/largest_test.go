@@ -18,8 +18,8 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/raftfsm"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

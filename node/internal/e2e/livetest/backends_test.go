@@ -16,6 +16,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/client"
+	"imroute/node/internal/api/chat"
 	"imroute/node/webhook"
 	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
@@ -158,15 +159,15 @@ func TestBackEnds(t *testing.T) {
 		t.Log("a message with the same id is delivered once, whichever node gets it, and has the first outcome")
 		id := wire.MessageID{Instance: 77, Counter: 5}
 		for _, n := range []*node.Node{n1, n2, n3} {
-			m := server.Message{From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("once"), Ack: wire.AckOwner, Timeout: patience, ID: id}
-			if r, err := n.Parts().Send(c.Ctx, m); err != nil || r.Code != wire.Delivered || r.ID != id.String() {
+			m := chat.Message{From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("once"), Ack: wire.AckOwner, Timeout: patience, ID: id}
+			if r, err := n.Parts().SendMessage(c.Ctx, m, false, nil); err != nil || r.Code != wire.Delivered || r.ID != id.String() {
 				t.Errorf("%s: %+v %v", n.Name(), r, err)
 			}
 		}
-		if r, err := n1.Parts().Send(c.Ctx, server.Message{
+		if r, err := n1.Parts().SendMessage(c.Ctx, chat.Message{
 			From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("twice"), Ack: wire.AckOwner,
 			Timeout: patience, ID: wire.MessageID{Instance: 77, Counter: 6},
-		}); err != nil || r.Code != wire.Delivered {
+		}, false, nil); err != nil || r.Code != wire.Delivered {
 			t.Errorf("%+v %v", r, err)
 		}
 		phone.Hears("once")

@@ -13,6 +13,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/client"
+	"imroute/node/internal/api/chat"
 	"imroute/testdata/testcluster"
 )
 
@@ -93,10 +94,10 @@ func TestGroups(t *testing.T) {
 		if !slices.Equal(members, []string{"alice@n1", "bob@n2", "carol@n2", "dave@n3"}) {
 			t.Errorf("members: %v", members)
 		}
-		res, err := ops.Send(c.Ctx, server.Message{
+		res, err := ops.SendMessage(c.Ctx, chat.Message{
 			Kind: wire.ToGroup, To: wire.ClientID{ID: "lobby"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 			Ack: wire.AckOwner, Timeout: patience, Payload: []byte("from ops"),
-		})
+		}, false, nil)
 		if err != nil || res.Code != wire.Delivered || res.Count != 4 {
 			t.Errorf("API send: %+v, %v", res, err)
 		}
@@ -192,11 +193,11 @@ func TestOthersOfTheAPI(t *testing.T) {
 		c.Dial("bob/phone", n1)
 		c.Dial("api", n3)
 		for from, want := range map[string]uint32{"alice": 3, "bob": 2, "bob/phone": 3, "": 4, "api": 3} {
-			m := server.Message{
+			m := chat.Message{
 				From: from, Kind: wire.ToOthers, Payload: []byte("api's"), Ack: wire.AckOwner,
 				Timeout: patience, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 			}
-			if r, err := n3.Parts().Send(c.Ctx, m); err != nil || r.Code != wire.Delivered || r.Count != want {
+			if r, err := n3.Parts().SendMessage(c.Ctx, m, false, nil); err != nil || r.Code != wire.Delivered || r.Count != want {
 				t.Errorf("to others than %q: %+v %v, want %d", from, r, err, want)
 			}
 		}

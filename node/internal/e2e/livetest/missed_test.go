@@ -9,8 +9,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
-	"imroute/node/admin/server"
 	"imroute/node/client"
+	"imroute/node/internal/api/chat"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )
@@ -64,10 +64,10 @@ func TestMissed(t *testing.T) {
 		check("a group", client.ToGroup("lobby"), wire.Delivered, 2, three...)
 		check("nobody acknowledges", client.ToPrefix("mute"), wire.Timeout, 0, three...)
 		c.Until("the API", func() error {
-			res, err := n3.Parts().Send(c.Ctx, server.Message{
+			res, err := n3.Parts().SendMessage(c.Ctx, chat.Message{
 				Kind: wire.ToPrefix, To: wire.ClientID{ID: "mute"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 				Ack: wire.AckClient, Timeout: timeout,
-			})
+			}, false, nil)
 			if slices.Sort(res.MissedIDs); err != nil || res.Missed != 3 || !slices.Equal(res.MissedIDs, three) {
 				return fmt.Errorf("%+v, %w", res, err)
 			}

@@ -12,9 +12,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
-	"imroute/node/admin/server"
 	"imroute/node/auth"
 	"imroute/node/client"
+	"imroute/node/internal/api/chat"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )
@@ -129,10 +129,10 @@ func TestServices(t *testing.T) {
 			page.Services[0].Instances != 3 || fmt.Sprint(page.Services[0].Nodes) != "[n1 n2]" {
 			t.Errorf("services: %+v, %v", page, err)
 		}
-		res, err := n3.Parts().Send(c.Ctx, server.Message{
+		res, err := n3.Parts().SendMessage(c.Ctx, chat.Message{
 			Kind: wire.ToService, To: wire.ClientID{ID: "echo"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 			Ack: wire.AckOwner, Timeout: patience, Payload: []byte("one way"),
-		})
+		}, false, nil)
 		if err != nil || res.Code != wire.Delivered {
 			t.Errorf("API: %+v, %v", res, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"imroute/node/admin/server"
 	"imroute/node/client"
 	"imroute/node/clock"
+	"imroute/node/internal/api/chat"
 	"imroute/node/own"
 	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
@@ -109,10 +110,10 @@ func TestClusterRoutes(t *testing.T) {
 		t.Log("a send through the API")
 		sent := make(chan admin.SendResult, 1)
 		go func() {
-			r, err := n3.Parts().Send(c.Ctx, server.Message{
+			r, err := n3.Parts().SendMessage(c.Ctx, chat.Message{
 				From: "ops", To: wire.ClientID{ID: "bob"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 				Ack: wire.AckClient, Timeout: patience, Payload: []byte("from ops"),
-			})
+			}, false, nil)
 			if err != nil {
 				t.Error(err)
 			}
@@ -249,10 +250,10 @@ func TestLostMajority(t *testing.T) {
 		alone(c, n1)
 		unavailable := func(to string) {
 			t.Helper()
-			r, err := n1.Parts().Send(c.Ctx, server.Message{
+			r, err := n1.Parts().SendMessage(c.Ctx, chat.Message{
 				From: "ops", To: wire.ClientID{ID: to}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
 				Ack: wire.AckOwner, Timeout: 300 * time.Millisecond, Payload: []byte("x"),
-			})
+			}, false, nil)
 			if err != nil || r.Code != wire.Unavailable {
 				t.Errorf("to %s without a quorum: %+v, %v", to, r, err)
 			}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

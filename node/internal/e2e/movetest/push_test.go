@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"imroute/node"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/webhook"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )

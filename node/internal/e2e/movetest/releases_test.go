@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // TestBackupsOfReleases moves them through PgBouncer, and compares with the answers that each release gave.

@@ -14,8 +14,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/nodetest"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testpython"
 	"imroute/testdata/wait"
 )

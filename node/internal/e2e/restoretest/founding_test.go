@@ -17,7 +17,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )

@@ -12,7 +12,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 )
 

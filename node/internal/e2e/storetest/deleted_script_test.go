@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )

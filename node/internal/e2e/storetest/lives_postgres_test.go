@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/node"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 )
 

@@ -10,7 +10,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )

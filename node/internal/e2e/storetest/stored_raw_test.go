@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/admin/server"
+	"imroute/node/internal/api/chat"
 	"imroute/testdata/testcluster"
 )
 
@@ -81,10 +81,10 @@ func TestIDsOfTheAPI(t *testing.T) {
 			if f, _ := r.Ask(wire.Frame{Type: wire.TypeSend, To: "bob", ID: 1000, Keep: 1}); f.Code != wire.Stored {
 				t.Fatalf("%s: %+v", name, f)
 			}
-			m := server.Message{
+			m := chat.Message{
 				From: "shop", To: wire.ClientID{ID: "bob"}, Keep: true, Timeout: patience, ID: wire.MessageID{Instance: 77, Counter: uint64(i + 1)},
 			}
-			if got, err := n.Parts().Send(c.Ctx, m); err != nil || got.Code != wire.Stored {
+			if got, err := n.Parts().SendMessage(c.Ctx, m, false, nil); err != nil || got.Code != wire.Stored {
 				t.Errorf("after a message of %s: %+v, %v", name, got, err)
 			}
 		}

@@ -21,8 +21,8 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/webhook"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )

@@ -14,8 +14,8 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/raftfsm"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )

@@ -23,7 +23,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/embedded"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 	"imroute/testdata/wait"
 )

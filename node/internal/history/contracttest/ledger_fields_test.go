@@ -23,7 +23,7 @@ import (
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // fieldsSample has the rows and fields that ledgerSample lacks. Package ledger checks that none is

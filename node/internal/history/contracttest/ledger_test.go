@@ -16,7 +16,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/message"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // withLedger is what both stores can do.

@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/seed"
 	"imroute/testdata/tier"
 )

@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/historytest"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // inEachStore runs a test with a new, empty store of each kind.

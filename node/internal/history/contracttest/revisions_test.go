@@ -14,7 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/seed"
 	"imroute/testdata/wait"
 )

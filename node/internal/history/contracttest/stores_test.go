@@ -23,8 +23,8 @@ import (
 	"imroute/node/internal/history/embedded"
 	"imroute/node/internal/history/historytest"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/raftfsm/store"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/seed"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // In these samples bob/web has sent "one" to "four" to ann and "five" to eve. All but "one" are

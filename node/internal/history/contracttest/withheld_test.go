@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 func TestWithheld(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // BenchmarkMove backs up a store, and restores it into a new database. Build it without cgo, as releases are:

@@ -19,7 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/embedded"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/seed"
 )
 

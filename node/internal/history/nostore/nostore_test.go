@@ -19,8 +19,8 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/member"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // awkward are passwords whose parts "zq…" must never be shown.

@@ -9,7 +9,7 @@ import (
 
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/historytest"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/seed"
 )
 

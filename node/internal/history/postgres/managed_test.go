@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

@@ -18,7 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 	"imroute/testdata/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 // TestWriterForgetsRecalledText: a node that writes again must not feed other nodes from its memory

@@ -11,7 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/pgrig"
 )
 
 func do(t *testing.T, s *postgres.Store, ops ...history.Op) {
