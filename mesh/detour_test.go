@@ -106,21 +106,6 @@ func TestNoDetourToAnAddressWithoutPort(t *testing.T) {
 	}
 }
 
-// An older version would log each stream of a tunnel as one of unknown kind.
-func TestNoTunnelOverAnOlderVersion(t *testing.T) {
-	c := newCluster(t)
-	a, b := c.start(1), c.start(2)
-	mustCall(t, a, 2, wire.CallDetail, "hello")
-	conn := a.peer(2).slots[kindData].current().conn
-	for theirs, want := range map[*hello]bool{b.hello(1, false): true, {Node: 2, Process: 1}: false} {
-		p := newPeer(a, 2)
-		p.slots[kindData].cur = newLink(conn, kindData, theirs, time.Now())
-		if got := p.carrier(kindData) != nil; got != want {
-			t.Errorf("after the hello %+v, the connection carries tunnels: %t", theirs, got)
-		}
-	}
-}
-
 func TestBadRequestsForTunnels(t *testing.T) {
 	c := newCluster(t)
 	a, _ := c.start(1), c.start(2)

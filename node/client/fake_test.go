@@ -93,7 +93,7 @@ func (nd *fakeNode) welcome(epoch wire.Epoch) *fakeConn {
 	nd.t.Helper()
 	fc := nd.accept()
 	fc.login = fc.want(wire.TypeLogin)
-	fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: epoch, Node: "node-" + nd.addr, IdleMS: 30000, MaxPayload: 1 << 20})
+	fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "node-" + nd.addr, IdleMS: 30000, MaxPayload: 1 << 20})
 	return fc
 }
 

@@ -66,7 +66,7 @@ func TestMoveIsNotASupersession(t *testing.T) {
 		if s := st.want(t, Closed); s.Code != wire.Draining || !s.Retrying || s.After != 0 || !strings.Contains(s.Text, "asked to connect elsewhere") {
 			t.Errorf("%+v", s)
 		}
-		fresh.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 2, Node: "b", IdleMS: 30000, MaxPayload: 1 << 20})
+		fresh.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 2, Node: "b", IdleMS: 30000, MaxPayload: 1 << 20})
 		st.want(t, Connected)
 
 		// Without a goaway, the code has its usual meaning.

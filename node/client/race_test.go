@@ -63,7 +63,7 @@ func (nd *fakeNode) welcomeNaming(epoch wire.Epoch, addrs []string) *fakeConn {
 	nd.t.Helper()
 	fc := nd.accept()
 	fc.want(wire.TypeLogin)
-	fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: epoch, Node: "node-" + nd.addr, Addr: nd.addr, Addrs: addrs})
+	fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "node-" + nd.addr, Addr: nd.addr, Addrs: addrs})
 	return fc
 }
 

@@ -182,7 +182,7 @@ func TestMalformedServerFrames(t *testing.T) {
 		"absurd length":     {0xff, 0xff, 0xff, 0xff},
 		"no type":           {0, 0, 0, 1, 0xa0},
 		"login":             frame(wire.Frame{Type: wire.TypeLogin}),
-		"second welcome":    frame(wire.Frame{Type: wire.TypeWelcome, Epoch: 3, Node: "n"}),
+		"second welcome":    frame(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 3, Node: "n"}),
 		"deliver without":   frame(wire.Frame{Type: wire.TypeDeliver, From: "bob"}),
 		"result without id": frame(wire.Frame{Type: wire.TypeResult, Code: wire.Delivered}),
 		"kick without code": frame(wire.Frame{Type: wire.TypeKick}),

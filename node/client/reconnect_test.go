@@ -206,7 +206,7 @@ func TestToldAddresses(t *testing.T) {
 		c := open(t, n.config("a:1", "b:1"), func() {
 			fc = n.nodes["a:1"].accept()
 			fc.want(wire.TypeLogin)
-			fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100, Addrs: []string{"x:1"}})
+			fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100, Addrs: []string{"x:1"}})
 		})
 		fc.kick(wire.Frame{Code: wire.Draining, Addrs: []string{"y:1", "not an address"}})
 		fc = n.nodes["y:1"].welcomeNaming(2, []string{"x:1"}) // the address in the kick comes first
@@ -282,7 +282,7 @@ func TestWaitingExtendsTheLogin(t *testing.T) {
 			fc.want(wire.TypeLogin)
 			fc.send(wire.Frame{Type: wire.TypeWaiting, TimeoutMS: 30000})
 			time.Sleep(29 * time.Second) // longer than LoginTimeout
-			fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100})
+			fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100})
 		})
 		if w := st.want(t, Waiting); w.Left != 30*time.Second || w.Addr != "a:1" {
 			t.Errorf("state %q", w)
@@ -315,7 +315,7 @@ func TestSlowLoginAtTheOnlyNode(t *testing.T) {
 			fc := n.nodes["a:1"].accept()
 			fc.want(wire.TypeLogin)
 			time.Sleep(9 * time.Second)
-			fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100})
+			fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 1, Node: "a", IdleMS: 30000, MaxPayload: 100})
 		})
 		if d := n.dialed(); len(d) != 1 {
 			t.Errorf("dialled %v", d)

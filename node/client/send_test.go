@@ -458,7 +458,7 @@ func TestNothingIsLostAcrossCuts(t *testing.T) {
 				if fc.next() == nil {
 					continue
 				}
-				fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: epoch, Node: "n", IdleMS: 30000, MaxPayload: 1000})
+				fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "n", IdleMS: 30000, MaxPayload: 1000})
 				last := uint64(0)
 				for i := 0; ; i++ {
 					f := fc.next()

@@ -57,7 +57,7 @@ func (w *welcoming) serve(conn net.Conn) {
 			w.count++
 			w.mu.Unlock()
 			_, _ = conn.Write(wire.AppendFrame(nil, &wire.Frame{
-				Type: wire.TypeWelcome, Epoch: wire.Epoch(w.epoch.Add(1)), Instance: f.Instance, Node: "n", IdleMS: 30_000, MaxPayload: wire.MaxPayload,
+				Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: wire.Epoch(w.epoch.Add(1)), Instance: f.Instance, Node: "n", IdleMS: 30_000, MaxPayload: wire.MaxPayload,
 			}))
 		case wire.TypePing:
 			_, _ = conn.Write(wire.AppendFrame(nil, &wire.Frame{Type: wire.TypePong}))

@@ -69,7 +69,7 @@ func TestRenew(t *testing.T) {
 		if err := c.Renew(t.Context(), "third"); err != nil { // during the login
 			t.Fatal(err)
 		}
-		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 2, TokenMS: 60_000})
+		fc.send(wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 2, TokenMS: 60_000})
 		fc.send(wire.Frame{Type: wire.TypeResult, ID: fc.want(wire.TypeRenew).ID, Code: wire.OK, TokenMS: 60_000})
 
 		go func() { fc.result(fc.want(wire.TypeRenew).ID, wire.BadToken) }()

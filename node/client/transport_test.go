@@ -48,7 +48,7 @@ func (e *echo) serve(read func(*wire.Frame) error, write func(*wire.Frame) error
 			e.logins = append(e.logins, *f.Clone())
 			e.mu.Unlock()
 			from, instance = f.Clone().Client, f.Instance
-			out = []wire.Frame{{Type: wire.TypeWelcome, Epoch: epoch, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20}}
+			out = []wire.Frame{{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20}}
 		case wire.TypeSend:
 			out = []wire.Frame{{
 				Type: wire.TypeDeliver, From: from, Instance: instance, ID: f.ID, Epoch: epoch, Ack: f.Ack, Payload: f.Payload,

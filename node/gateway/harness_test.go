@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/mesh/wire"
+	"imroute/node/auth"
 	"imroute/testdata/wait"
 )
 
@@ -500,3 +501,7 @@ func both(t *testing.T, change func(c *Config, n *fakeNode), run func(t *testing
 func message(counter uint64, ack wire.AckMode, payload string) *wire.Forward {
 	return &wire.Forward{To: "bob", From: "alice", Instance: 7, Counter: counter, Ack: ack, Ref: counter, Payload: []byte(payload)}
 }
+
+func (*fakeNode) Permit(context.Context, *Session) (*auth.Grants, error) { return nil, nil }
+func (*fakeNode) Regranted(*Session)                                     {}
+func (*fakeNode) Advertised(string) string                               { return "" }

@@ -180,3 +180,8 @@ func TestLetters(t *testing.T) {
 	}
 	exchange("", "replaced\n")
 }
+
+func (*lines) Claimed(func(string) wire.ClientID) wire.ClientID { return wire.ClientID{} }
+func (*lines) Terms() *front.Terms                              { return nil }
+func (*lines) OwnTopics() []string                              { return nil }
+func (*lines) HidesRefusal(wire.AckMode) bool                   { return false }

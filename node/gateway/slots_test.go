@@ -417,13 +417,12 @@ func TestIdleSlotHasNoGoroutineAndNoTimer(t *testing.T) {
 
 func TestProgramHasSlotsWithoutTokens(t *testing.T) {
 	r := newRig(t, func(c *Config, _ *fakeNode) { c.MaxSessions = 1 })
-	nc, err := r.Connect(t.Context(), func() {})
+	nc, err := r.connectOwnSlots(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &tcpClient{t, nc}
 	defer c.hangUp()
-	r.loginHolder(c, 0)
 	for n := uint32(1); n <= 3; n++ {
 		if _, inside := r.hold(c, slotLogin(n, fmt.Sprint("room", n))).Program(); !inside {
 			t.Error("the slot of a program belongs to none")

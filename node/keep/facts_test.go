@@ -23,19 +23,13 @@ func atLevel(t *testing.T, level uint32) Config {
 	return cfg
 }
 
-// A copy of an older release would ignore a fact, and so store other rows than the writer.
-func TestFactsWaitForTheirLevel(t *testing.T) {
-	for level, want := range map[uint32]ledger.Facts{
-		raftfsm.ChatFeatureLevel - 1:       {},
-		raftfsm.DeliveryFeatureLevel - 1:   {Indexed: true},
-		raftfsm.MembershipFeatureLevel - 1: {Indexed: true, WholeStreams: true},
-		raftfsm.MembershipFeatureLevel:     {Indexed: true, WholeStreams: true, OpensOnce: true},
-	} {
-		k := Keeper{cfg: atLevel(t, level)}
-		k.writer.init(&k)
-		ops, err := k.writer.withFacts(&batches{ledger: ledger.New()}, []history.Op{{Kind: history.Command}})
-		if err != nil || len(ops) != 2 || !bytes.Equal(ops[1].Payload, want.Encode()) {
-			t.Errorf("level %d: the batch is %+v with the error %v, want the facts %+v", level, ops, err, want)
-		}
+// The copies apply a batch without these facts as its writer did before level 15, also those of 0.8.0.
+func TestBatchHasAllFacts(t *testing.T) {
+	want := ledger.Facts{Indexed: true, WholeStreams: true, OpensOnce: true}
+	k := Keeper{cfg: atLevel(t, raftfsm.MinFeatureLevel)}
+	k.writer.init(&k)
+	ops, err := k.writer.withFacts(&batches{ledger: ledger.New()}, []history.Op{{Kind: history.Command}})
+	if err != nil || len(ops) != 2 || !bytes.Equal(ops[1].Payload, want.Encode()) {
+		t.Errorf("the batch is %+v with the error %v, want the facts %+v", ops, err, want)
 	}
 }

@@ -33,13 +33,17 @@ func (s *writingSession) Uncork() {
 // keptSession makes a writingSession a Session.
 type keptSession struct {
 	Session
-	seam.Corked[*own.Cork]
+	writing *writingSession
+}
+
+func (s keptSession) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
+	return s.writing.QueueCorked(f, cork)
 }
 
 func newGathering() *gathering {
 	return &gathering{give: func(h own.Holder, changes ...*live) {
 		for _, c := range changes {
-			c.gather.queue(keptSession{Corked: h.(seam.Corked[*own.Cork])}, c.shared)
+			c.gather.queue(keptSession{writing: h.(*writingSession)}, c.shared)
 		}
 	}}
 }
@@ -96,15 +100,5 @@ func TestGatheringCopiesPayload(t *testing.T) {
 	g.flush()
 	if kept := r.later[0]; string(kept.Payload) != "text" || kept.gather != nil {
 		t.Errorf("the reader keeps %q, with the gathering %p", kept.Payload, kept.gather)
-	}
-}
-
-func TestDefaultQueueStoredUsesTheCork(t *testing.T) {
-	var k Keeper
-	var cork own.Cork
-	k.setDefaults()
-	s := &writingSession{}
-	if k.cfg.QueueStored(keptSession{Corked: s}, &own.Cast{Frame: wire.NewShared(&wire.Frame{At: 1})}, &cork); len(s.queued) != 1 {
-		t.Errorf("the session has queued %v with the cork", s.queued)
 	}
 }

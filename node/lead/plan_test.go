@@ -144,7 +144,7 @@ func TestPlansAskBeforeTheyTake(t *testing.T) {
 	}
 }
 
-// A leader of this release must not take votes away while the cluster may still return to 0.7.0.
+// A leader that waits for the minimum level must not take votes away, because only the raise sets KeepsSurplus.
 func TestLowerTargetNeedsTheFeatureLevel(t *testing.T) {
 	m := parseCluster("X X X X X", raftfsm.Settings{Voters: 3})
 	m.level = raftfsm.ReplayFeatureLevel

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/raftfsm"
@@ -133,3 +134,11 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 	}
 	return out.String()
 }
+
+func (*tidyHolder) Age() time.Duration        { return 0 }
+func (*tidyHolder) Describe(*wire.ProbeReply) {}
+func (*tidyHolder) Abandoned() bool           { return false }
+func (*tidyHolder) Forgetful() bool           { return false }
+func (*tidyHolder) InBackground() bool        { return false }
+func (*tidyHolder) HandsOver() bool           { return false }
+func (*tidyHolder) CloseCode() wire.Code      { return wire.None }

@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 )
 
 // FuzzRequest sends any request to the whole server. The answer is JSON of this API or the
@@ -78,7 +79,7 @@ func FuzzRequest(f *testing.F) {
 // checkArg checks the promises that the server makes to a Backend.
 func checkArg(arg any) error {
 	switch v := arg.(type) {
-	case Message:
+	case chat.Message:
 		if v.Timeout <= 0 || v.Timeout > admin.MaxSendTimeout || v.ID.Instance == 0 || v.ID.Counter == 0 || len(v.Payload) > 1<<10 || v.Ack > wire.AckClient {
 			return errors.New("out of bounds")
 		}

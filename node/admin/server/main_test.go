@@ -21,6 +21,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/internal/api/chat"
+	"imroute/node/internal/api/order"
 )
 
 // patience ends a test that hangs. No test may depend on its length.
@@ -30,11 +31,14 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fake is a Backend whose answers are set by the test. The zero value answers zero values.
 type fake struct {
+	chat.Request // nil: the tests of whole nodes make the calls that fake lacks
+
 	mu    sync.Mutex
 	calls []string // guarded by mu
 	args  []any    // guarded by mu: of the last call
 	err   error    // guarded by mu: what every method returns
 
+	levelErr error
 	ready    admin.Readiness
 	version  admin.VersionInfo
 	nodes    []admin.Node
@@ -107,6 +111,9 @@ func (f *fake) count() int {
 	defer f.mu.Unlock()
 	return len(f.calls)
 }
+
+func (f *fake) For(*order.Call) chat.Request     { return f }
+func (f *fake) CheckLevel(context.Context) error { return f.levelErr }
 
 func (f *fake) Ready() admin.Readiness     { return f.ready }
 func (f *fake) Version() admin.VersionInfo { return f.version }
@@ -347,7 +354,7 @@ func (f *fake) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked
 	return f.revoked, f.called(ctx, "RevokeAPIKey", id)
 }
 
-func (f *fake) Send(ctx context.Context, m chat.Message) (admin.SendResult, error) {
+func (f *fake) SendMessage(ctx context.Context, m chat.Message, _ bool, _ *wire.Terms) (admin.SendResult, error) {
 	if err := f.called(ctx, "Send", m); err != nil {
 		return admin.SendResult{}, err
 	}

@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"errors"
-	"strings"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -323,15 +322,6 @@ func TestMuteDuringTheWaitCounts(t *testing.T) {
 	r.onRead = func() { r.setRules(raftfsm.GroupRule{Group: "team", User: "ann", Flags: raftfsm.GroupMuted}) }
 	if why := send(r, user("ann"), "team"); codeOf(why) != wire.Forbidden {
 		t.Errorf("got %v", why)
-	}
-}
-
-func TestClusterBeforeGroups(t *testing.T) {
-	r := newRig(t, raftfsm.BaseFeatureLevel, nil)
-	for _, why := range []*wire.Error{join(r, user("bob"), "park"), r.MayServe(user("echo"), "echo"), subscribe(r, user("bob"), "#")} {
-		if why == nil || !strings.Contains(why.Text, "imctl cluster upgrade") {
-			t.Errorf("got %v, want the remedy", why)
-		}
 	}
 }
 

@@ -131,20 +131,6 @@ func TestNewNodeLearnsWhichBackupsAreOurs(t *testing.T) {
 	})
 }
 
-// TestNewNodeRotatesTheBackupsOfAnOlderPeer: a cluster is upgraded by replacing its nodes.
-func TestNewNodeRotatesTheBackupsOfAnOlderPeer(t *testing.T) {
-	alone(t, func(c *cluster) {
-		newest := time.Now().Add(-time.Minute)
-		c.places[1].has = []time.Time{newest.Add(-2 * period), newest.Add(-period), newest}
-		c.start(1)
-		c.after(time.Minute, 0)
-		c.node(1).notePeer(2, Report{HasPlace: true, Listed: true, Newest: newest.Unix()})
-		c.after(2*period, 2)
-		c.expectKept(keep)
-		c.expectHint("")
-	})
-}
-
 func TestKeepAll(t *testing.T) {
 	alone(t, func(c *cluster) {
 		const periods, every = recentTimes + 5, 2 * time.Minute

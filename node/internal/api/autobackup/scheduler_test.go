@@ -217,14 +217,6 @@ func TestOneWorkingPlaceIsEnough(t *testing.T) {
 	})
 }
 
-func TestOlderReleaseDelaysNoBackup(t *testing.T) {
-	withBothPlaces(t, func(c *cluster) {
-		c.older, c.places[1] = 1, nil
-		c.start(1, 2, 3)
-		c.after(20*period+period/2, 21)
-	})
-}
-
 func TestBriefOutageRevivesNoFormerFailure(t *testing.T) {
 	withBothPlaces(t, func(c *cluster) {
 		c.places[2] = &place{cluster: c, full: true}

@@ -86,7 +86,7 @@ func TestTenantsNeverMeet(t *testing.T) {
 			} {
 				m.To.Tenant, m.Ack, m.Timeout, m.From = tenant, wire.AckOwner, patience, "alice"
 				m.ID = wire.MessageID{Instance: wire.NewID(), Counter: 1}
-				if r, err := at.Send(c.Ctx, m); err != nil || r.Code != wire.Delivered {
+				if r, err := at.SendMessage(c.Ctx, m, false, nil); err != nil || r.Code != wire.Delivered {
 					t.Errorf("%s: %+v, %v", m.Payload, r, err)
 				}
 			}

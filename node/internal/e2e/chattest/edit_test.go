@@ -6,10 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node"
 	"imroute/node/client"
-	"imroute/raftfsm"
-	"imroute/testdata/testcluster"
 )
 
 func TestEdit(t *testing.T) {
@@ -130,13 +127,4 @@ func editIsForItsReaders(w *world) {
 		}
 		d.mu.Unlock()
 	}
-}
-
-func TestEditNeedsTheFeatureLevel(t *testing.T) {
-	older := func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ChatFeatureLevel - 1 }
-	w := &world{Cluster: testcluster.Start(t, 1, older), t: t}
-	ann := w.device("ann")
-	seq := ann.say("bob", "hello")
-	w.refused("by the SDK", ann.edit("bob", seq, "x"), wire.Refused)
-	w.same("over HTTP", statusOf(w.Admin.Edit(w.ctx(), w.ref("ann", "bob"), seq, nil)), "conflict")
 }

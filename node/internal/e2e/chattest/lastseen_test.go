@@ -4,7 +4,6 @@ package chattest
 
 import (
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -95,16 +94,4 @@ type countingStore struct {
 func (s *countingStore) Do(_ history.Op, _ time.Duration, answer func(history.Answer, *wire.Error)) {
 	s.writes.Add(1)
 	answer(history.Answer{Code: wire.OK}, nil)
-}
-
-func TestLastSeenWaitsForTheFeatureLevel(t *testing.T) {
-	var store countingStore
-	var asked atomic.Int32
-	book := lastseen.New(&store, func() bool { return asked.Add(1) > 1 }, time.Now, slog.New(slog.DiscardHandler))
-	book.Count(wire.ClientID{ID: "ann"}, 1)
-	go book.Run(t.Context())
-	wait.Until(t, "the time is written", func() bool { return store.writes.Load() > 0 })
-	if asked.Load() < 2 {
-		t.Error("the time was written before all nodes knew the op")
-	}
 }

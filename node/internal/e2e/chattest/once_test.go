@@ -12,12 +12,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/lossy"
-	"imroute/raftfsm"
-	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
 
@@ -269,19 +266,4 @@ func conditionalEdits(w *world) {
 	}
 	rivals.Wait()
 	w.same("edits of one version that succeeded", winners.Load(), "1")
-}
-
-func TestChangesBelowTheLevelOfStamps(t *testing.T) {
-	older := func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ChatFeatureLevel }
-	w := &world{Cluster: testcluster.Start(t, 1, older), t: t}
-	for _, tg := range w.toggles() {
-		if tg.name == "data" {
-			continue
-		}
-		w.check(tg.http(w.ctx(), true))
-		w.same(tg.name, tg.isOn(), "true")
-	}
-	m := w.stored("ann", "bob")[0]
-	w.refused("a condition", w.device("ann").EditIf(w.ctx(), address("bob"), m.Seq, m.Version, nil), wire.Refused)
-	w.same("over HTTP", statusOf(w.Admin.EditIf(w.ctx(), w.ref("ann", "bob"), m.Seq, m.Version, nil)), "conflict")
 }

@@ -16,8 +16,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/client"
-	"imroute/raftfsm"
-	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
 
@@ -218,14 +216,4 @@ func (w *world) unread(user string) uint32 {
 	n, err := w.Admin.Unread(w.ctx(), w.id(user))
 	w.check(err)
 	return n.Unread
-}
-
-func TestPreferencesAndImportsNeedTheFeatureLevel(t *testing.T) {
-	older := func(cfg *node.Config) { cfg.FeatureLevel, cfg.LastSeen = raftfsm.ChatFeatureLevel-1, true }
-	w := &world{Cluster: testcluster.Start(t, 1, older), t: t}
-	ann := w.device("ann")
-	ann.say("bob", "hello")
-	w.refused("muting", ann.SetMuted(w.ctx(), address("bob"), true), wire.Refused)
-	w.same("an import", w.importStatus(imported("1", "ann", "bob", "old")), "conflict")
-	w.same("the total, which needs none", w.unread("bob"), "1")
 }

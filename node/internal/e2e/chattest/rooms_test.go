@@ -16,7 +16,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -33,20 +32,6 @@ func TestRooms(t *testing.T) {
 		"rooms with nobody online":      roomsWithNobodyOnline,
 		"a deleted room leaves nothing": deletedRoomLeavesNothing,
 	})
-}
-
-func TestRoomsNeedTheFeatureLevel(t *testing.T) {
-	older := func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ChatFeatureLevel - 1 }
-	w := &world{Cluster: testcluster.Start(t, 1, older), t: t}
-	w.addMembers("board", "ann")
-	w.same("the history", w.setRoom("board", admin.GroupChange{Access: admin.AccessMembers}).History, "joined")
-	_, err := w.Admin.SetGroup(w.ctx(), "board", admin.GroupChange{History: admin.HistoryAll})
-	w.same("a setting", statusOf(err), "conflict")
-	_, err = w.Admin.Groups(w.ctx(), admin.GroupQuery{All: true})
-	w.same("all groups", statusOf(err), "conflict")
-	w.same("a deletion", statusOf(w.Admin.DeleteGroup(w.ctx(), "", "board")), "conflict")
-	_, err = w.device("ann").Roster(w.ctx(), "board", "")
-	w.refused("the roster", err, wire.Refused)
 }
 
 // TestRoomsWithoutAStore: nothing was stored yet, so the cluster has no store to ask.

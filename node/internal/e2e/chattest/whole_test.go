@@ -4,18 +4,14 @@ package chattest
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
-	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/testdata/testcluster"
-	"imroute/testdata/wait"
 )
 
 func TestStreamArrivesWhole(t *testing.T) {
@@ -162,40 +158,4 @@ func wholeOverMQTT(w *world) {
 	c := subscribe("new", "$u/new", false) // of its two unread messages, one has ended
 	c.Take("$u/new", "answer")
 	check("new", "$u/new", c, end)
-}
-
-// TestOldSDKReadsNoOpenTail speaks as an SDK of 0.3.0, whose threads keep what they have read.
-func TestOldSDKReadsNoOpenTail(t *testing.T) {
-	w := &world{t: t, Cluster: testcluster.Start(t, 1)}
-	conn, err := net.Dial("tcp", w.Nodes[0].Addrs().ClientTCP)
-	w.check(err)
-	defer conn.Close()
-	w.check(conn.SetDeadline(time.Now().Add(wait.Patience)))
-	frames := wire.NewFrameReader(conn, 0)
-	ask := func(f wire.Frame) (entries []string) {
-		_, err := conn.Write(wire.AppendFrame(nil, &f))
-		w.check(err)
-		for f.Type != wire.TypeWelcome && f.Type != wire.TypeResult {
-			w.check(frames.Next(&f))
-			if f.Type == wire.TypeEntry {
-				entries = append(entries, string(f.Payload))
-			}
-		}
-		return entries
-	}
-	ask(wire.Frame{Type: wire.TypeLogin, Version: wire.ProtocolVersion, Client: "bob", Instance: 1, Attempt: 1, Keep: 1})
-	ask(wire.Frame{Type: wire.TypeSync, ID: 1})
-	bot := w.device("bot")
-	bot.say("bob", "one")
-	second := bot.say("bob", "two")
-	w.begin("bob")
-	w.same("the last page", ask(wire.Frame{Type: wire.TypeFetch, ID: 2, To: "bot", Limit: 2}), "[one two]")
-	w.same("newer messages", ask(wire.Frame{Type: wire.TypeFetch, ID: 3, To: "bot", After: second}), "[]")
-	w.same("the list", ask(wire.Frame{Type: wire.TypeList, ID: 4}), "[]")
-	bot.say("bob", "later")
-	w.same("after another one", ask(wire.Frame{Type: wire.TypeFetch, ID: 5, To: "bot", After: second}), "[an later]")
-	wait.Until(t, "health names the client", func() bool {
-		health, _ := w.Admin.Node(w.ctx(), w.Nodes[0].Name())
-		return strings.Contains(fmt.Sprint(health.Detail), "upgrade the SDK")
-	})
 }

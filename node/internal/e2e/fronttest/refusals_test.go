@@ -5,9 +5,7 @@ package fronttest
 import (
 	"testing"
 
-	"imroute/node"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/raftfsm"
 )
 
 // TestRefusalFreesThePacketID: no PUBREL follows a PUBREC that refuses, so the next message with
@@ -31,10 +29,4 @@ func TestRefusalFreesThePacketID(t *testing.T) {
 	writer.PublishWith(order("second"))
 	writer.Publish("orders", "third", 2)
 	reader.Take("orders", "second")
-}
-
-func TestFounderBelowTheFeatureLevel(t *testing.T) {
-	c := start(t, 1, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.RevisionFeatureLevel })
-	nodes := must(c.admin.Nodes(patient(t)))(t)
-	expect(t, "address in the table", nodes[0].MQTT, "")
 }

@@ -18,7 +18,6 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/raftfsm"
 	"imroute/testdata/pgrig"
 	"imroute/testdata/tier"
 )
@@ -92,20 +91,6 @@ func TestLargestPayloadInPostgreSQL(t *testing.T) {
 	t.Run("stored conversation", p.inConversation)
 	t.Run("MQTT 3.1.1", func(t *testing.T) { p.overMQTT(t, packet.V311) })
 	t.Run("persistent groups", p.joinAtOnce)
-}
-
-// Nodes of release 0.3.0 would break their streams over these messages.
-func TestLargestPayloadWaitsForTheUpgrade(t *testing.T) {
-	p := startPair(t, 2<<20, func(cfg *node.Config) {
-		if cfg.Bootstrap {
-			cfg.FeatureLevel = raftfsm.SizeFeatureLevel - 1
-		}
-	})
-	publisher := mqtttest.Connect(t, p.nodes[1].MQTTAddr(), packet.Connect{Version: packet.V5, ClientID: "p", CleanStart: true})
-	if got := publisher.TryPublish(packet.Publish{Topic: "t", QoS: 1, Retain: true, Payload: p.payload[:3<<19]}); !got.Failed() {
-		t.Errorf("a large retained message is answered %v", got)
-	}
-	publisher.PublishWith(packet.Publish{Topic: "t", QoS: 1, Retain: true, Payload: p.payload[:1<<20]})
 }
 
 func longest(prefix string) string { return prefix + strings.Repeat("n", wire.MaxClientID-len(prefix)) }

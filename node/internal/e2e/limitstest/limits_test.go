@@ -288,3 +288,5 @@ func names(n int) (all []string) {
 func list(n int) string { return `["` + strings.Join(names(n), `","`) + `"]` }
 
 func text(n int) string { return `"` + strings.Repeat("x", n) + `"` }
+
+func (r *rig) AdminToken() string { return r.Parts().Secrets.Secrets().AdminToken }

@@ -9,7 +9,6 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/raftfsm"
 	"imroute/testdata/wait"
 )
 
@@ -70,14 +69,6 @@ func TestUnreadableMessagesAreNotQueued(t *testing.T) {
 	}
 	s.rewrite(s.acl, narrowACL+"topic read plant\n")
 	wait.Until(t, "the absent session to get its new right", func() bool { return s.queues("plant") })
-}
-
-func TestOlderClustersQueueUnreadableMessages(t *testing.T) {
-	s := startNarrow(t, 1, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.DeliveryFeatureLevel - 1 })
-	s.leaveSession()
-	if !s.queues("plant") {
-		t.Error("the writer uses a rule that older copies lack")
-	}
 }
 
 func TestDifferentACLFilesLoseNothing(t *testing.T) {

@@ -2,7 +2,6 @@ package membertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
@@ -111,33 +109,6 @@ func TestLowerTargetTakesEffect(t *testing.T) {
 		c.Must(err)
 		awaitStatus(c, nodes[0], "three voters", func(s admin.ClusterStatus) bool { return s.Voters == 3 && s.MayFail == 1 })
 		c.Reads("carol", 0, nodes[4]).Gets("alice:before")
-	})
-}
-
-// In 0.7.0 a lower target took no vote away, so a cluster may have had one for years.
-func TestUpgradeKeepsVotersBeyondTheTarget(t *testing.T) {
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		old := c.Found("old", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ReplayFeatureLevel })
-		n2, n3 := c.Join("n2", old), c.Join("n3", old)
-		c.AwaitVoters(3, old, n2, n3)
-		lower := func() {
-			_, err := n2.Parts().ChangeSettings(c.Ctx, admin.SettingsChange{TargetVoters: new(uint32(1))})
-			c.Must(err)
-		}
-		lower()
-		at := old.Addrs()
-		c.Stop(old)
-		c.StartNode(c.Again("old", at))
-		c.Until("the upgrade", func() error {
-			_, err := n2.Parts().RaiseFeatureLevel(c.Ctx)
-			return err
-		})
-		time.Sleep(5 * time.Second) // many plans of the leader
-		if s, err := n2.Parts().ClusterStatus(c.Ctx); err != nil || s.Voters != 3 || s.Settings.TargetVoters != 1 {
-			t.Fatalf("after the upgrade: %+v, %v", s, err)
-		}
-		lower()
-		awaitStatus(c, n2, "one voter", func(s admin.ClusterStatus) bool { return s.Voters == 1 })
 	})
 }
 
@@ -275,33 +246,6 @@ func TestNewNodesGetTheirShare(t *testing.T) {
 				t.Errorf("%v has moved %d times", u.ID(), logins-1)
 			}
 		}
-	})
-}
-
-// A cluster with nodes of 0.7.0 refuses the settings, and ignores the flags until it is upgraded.
-func TestAutomationNeedsItsFeatureLevel(t *testing.T) {
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		old := c.Found("old", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ReplayFeatureLevel })
-		a1, b1 := c.Join("a1", old, inZone), c.Join("b1", old, inZone, leavesOnStop)
-		awaitStatus(c, a1, "a hint at the flags", func(s admin.ClusterStatus) bool {
-			return len(s.HeldBackBy) == 1 && len(s.Zones) == 0 && strings.Contains(strings.Join(s.Hints, ""), "--zone and --leave-on-stop have no effect")
-		})
-		for _, change := range []admin.SettingsChange{{AutoRebalance: new(true)}, {RemoveAfterSeconds: new(uint32(600))}} {
-			_, err := a1.Parts().ChangeSettings(c.Ctx, change)
-			if e, ok := errors.AsType[*admin.Error](err); !ok || !strings.Contains(e.Text, "feature level 15") || !strings.Contains(e.Hint, "upgrade old") {
-				t.Errorf("%+v: %v", change, err)
-			}
-		}
-		c.AwaitVoters(3, old, a1, b1)
-		at := old.Addrs()
-		c.Stop(old)
-		c.StartNode(c.Again("old", at))
-		c.Until("the upgrade", func() error {
-			_, err := a1.Parts().RaiseFeatureLevel(c.Ctx)
-			return err
-		})
-		awaitStatus(c, a1, "the zones, without a restart", func(s admin.ClusterStatus) bool { return len(s.Zones) == 2 && s.ZoneMayFail })
-		c.Dial("alice", a1).Sends("bob", "hello", wire.AckOwner, wire.Offline, patience)
 	})
 }
 

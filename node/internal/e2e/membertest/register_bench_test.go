@@ -132,3 +132,11 @@ func benchmarkRegister(b *testing.B, flying int) {
 	b.ReportMetric(micros(.99), "p99-µs")
 	b.ReportMetric(float64(b.N)/float64(index-before), "ops/entry")
 }
+
+func (*registering) Age() time.Duration        { return 0 }
+func (*registering) Describe(*wire.ProbeReply) {}
+func (*registering) Abandoned() bool           { return false }
+func (*registering) Forgetful() bool           { return false }
+func (*registering) InBackground() bool        { return false }
+func (*registering) HandsOver() bool           { return false }
+func (*registering) CloseCode() wire.Code      { return wire.None }

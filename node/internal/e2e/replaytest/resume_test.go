@@ -15,7 +15,6 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/simnet"
 	"imroute/testdata/testcluster"
@@ -138,16 +137,6 @@ func TestPersistentMember(t *testing.T) {
 		ann.say(room, "typing")
 		bob.sees("gap")
 	})
-}
-
-func TestOlderClusterReportsAGapAtEachReturn(t *testing.T) {
-	three(t, func(_ *testing.T, r *rig) {
-		bob := r.app(r.config("bob", 1, true, "room"))
-		for range 2 {
-			bob.leave()
-			bob.sees("gap")
-		}
-	}, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ReplayFeatureLevel - 1 })
 }
 
 func TestOneTenantCannotUseAllMemory(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )
@@ -341,53 +340,5 @@ func TestSlowDeviceGetsNoRecalledText(t *testing.T) {
 		if m := bob.Receives(); !m.Recalled || len(m.Payload) > 0 {
 			t.Errorf("bob gets %q", m.Payload)
 		}
-	})
-}
-
-// TestGoneBeforeTheUpgrade: at the earlier feature level, deletions have no number and nodes lack
-// the calls for a proof. Deleting the user again after the upgrade tells the devices.
-func TestGoneBeforeTheUpgrade(t *testing.T) {
-	tier.CI(t, "a long story in virtual time")
-	testcluster.EachStore(t, func(t *testing.T, c *testcluster.Cluster, store func(*node.Config)) {
-		c.Three(store, testcluster.KeepLease, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.RevisionFeatureLevel - 1 })
-		alice, gone := c.Dial("alice", c.Running()[0]), wire.ClientID{ID: "alice"}
-		var since uint64
-		for _, n := range c.Running() {
-			bob, api := c.Dial("bob/"+n.Name(), n), c.API(n)
-			since = alice.Stores(client.ToClient("bob"), "secret").At
-			c.Until("the deletion", func() error {
-				_, err := api.ForgetUser(c.Ctx, gone)
-				return err
-			})
-			c.Until("the history", func() error { // the writer may change on a busy machine
-				texts, errs := served(c, bob, api)
-				if texts != "" {
-					t.Fatalf("%s serves %q", n.Name(), texts)
-				}
-				return errors.Join(errs...)
-			})
-		}
-
-		var n *node.Node
-		for _, old := range c.Running() {
-			cfg := c.Config(old.Name())
-			cfg.Mesh.Bind = old.Addrs().Mesh
-			store(&cfg)
-			testcluster.KeepLease(&cfg)
-			c.Stop(old)
-			n = c.StartNode(cfg)
-		}
-		c.Until("the upgrade", func() error {
-			_, err := n.Parts().RaiseFeatureLevel(c.Ctx)
-			if n.Parts().Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-				return fmt.Errorf("not yet: %w", err)
-			}
-			return nil
-		})
-		c.Until("the deletion", func() error {
-			_, err := n.Parts().ForgetUser(c.Ctx, gone)
-			return err
-		})
-		dialPhone(c, "bob/phone", since, 0, n).learns("erased alice")
 	})
 }

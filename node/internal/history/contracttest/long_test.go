@@ -133,7 +133,7 @@ type summary struct {
 func (l *longRun) ask(q history.Question) reply {
 	l.t.Helper()
 	return agree(l, q, func(s testStore) reply {
-		r, err := q.Answer(l.t.Context(), s, 0)
+		r, err := s.Ask(l.t.Context(), q, 0)
 		if err != nil {
 			l.t.Fatal(err)
 		}

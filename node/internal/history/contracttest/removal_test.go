@@ -51,7 +51,7 @@ func (d *cache) sync(limit int) {
 	d.t.Helper()
 	for more := true; more; {
 		q := history.Question{Tenant: "t", User: d.name, Since: d.at, Limit: limit, Device: true}
-		r, err := q.Answer(d.t.Context(), d.s, d.s.Last())
+		r, err := d.s.Ask(d.t.Context(), q, d.s.Last())
 		if err != nil || r.More && r.At <= d.at {
 			d.t.Fatalf("from %d to %d: %v", d.at, r.At, err)
 		}

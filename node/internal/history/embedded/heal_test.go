@@ -136,11 +136,10 @@ func TestSenderReliesOnCheckUntilDamageIsFound(t *testing.T) {
 	defer g.Close()
 	storeBatch()
 	send := func() error {
-		r, _, err := g.machine.Copy()
-		if err != nil {
-			return err
-		}
-		return r.Close()
+		dir := g.machine.newCopyDir()
+		_, err := g.machine.copyTo(dir)
+		succeed(t, err)
+		return errors.Join(g.machine.checkOutgoing(dir), g.machine.FS.RemoveAll(dir))
 	}
 	succeed(t, g.machine.state.Flush())
 	succeed(t, send())

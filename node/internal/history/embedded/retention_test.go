@@ -85,26 +85,6 @@ func TestRuleChangeEndsPass(t *testing.T) {
 	(&historytest.Retainer{T: t, Store: onlyMember(t)}).RuleChangeEndsPass()
 }
 
-// TestRetentionKeepsTheFormat: during a rolling upgrade, the other copies may not know a later one.
-func TestRetentionKeepsTheFormat(t *testing.T) {
-	m := onlyMember(t)
-	r := &historytest.Retainer{T: t, Store: m, KeepsMarks: true}
-	room := history.AddressOf(wire.ToGroup, "short")
-	r.Keep("", room.Name, &history.Rules{Count: 2})
-	for seq := range history.Seq(10) {
-		r.Apply(
-			history.Op{Kind: history.Join, From: "bob", To: room},
-			r.Message("", "ann", room),
-			history.Op{Kind: history.Read, From: "bob", To: room, Seq: seq + 1},
-			history.Op{Kind: history.Leave, From: "bob", To: room},
-		)
-	}
-	r.Pass(time.Now())
-	if format := m.machine.state.now().format; format > history.Format7 || r.Count(history.Read) != 10 || r.Count(history.Send) != 2 {
-		t.Errorf("format %d, %d marks, %d messages", format, r.Count(history.Read), r.Count(history.Send))
-	}
-}
-
 func BenchmarkIdlePass(b *testing.B) {
 	historytest.BenchmarkIdlePass(b, func(t testing.TB) history.Storage { return onlyMember(t) })
 }

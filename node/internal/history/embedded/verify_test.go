@@ -104,9 +104,8 @@ func TestDamageStaysOnItsDisk(t *testing.T) {
 			if _, _, err := transfer(m, receiver.machine, unlimited); !errors.Is(err, errReported) {
 				t.Fatalf("%s, byte %d: the transfer returns %v", pattern, at, err)
 			}
-			_, _, copying := m.Copy()
-			if checking := sender.checkFiles(t.Context(), unpaced); !errors.Is(checking, errReported) || !errors.Is(copying, errReported) {
-				t.Fatalf("%s, byte %d: the check returns %v, and the copy %v", pattern, at, checking, copying)
+			if checking := sender.checkFiles(t.Context(), unpaced); !errors.Is(checking, errReported) {
+				t.Fatalf("%s, byte %d: the check returns %v", pattern, at, checking)
 			}
 			if hasBlocks(file) {
 				if err := sendUnchecked(); !strings.Contains(fmt.Sprint(err), "not installed") {

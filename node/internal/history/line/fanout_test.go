@@ -308,27 +308,6 @@ func TestJumpReachesAll(t *testing.T) {
 	})
 }
 
-// TestOlderNodeGetsEverything: it names no interests, and would end the line at an unknown frame.
-func TestOlderNodeGetsEverything(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		r := &lineRig{t: t, outlet: f.open(0, make(chan struct{}, 1))}
-		large := toUser("away")
-		large.Payload = make([]byte, outletBytes/3)
-		for range 20 {
-			s.add(large)
-		}
-		for r.writerWrites() {
-			if r.outlet.bytes > 2*outletBytes {
-				t.Fatalf("%d bytes wait for the line", r.outlet.bytes)
-			}
-		}
-		other := slices.IndexFunc(r.down, func(f []byte) bool { return f[0] != frameChange })
-		if len(r.down) != 20 || other >= 0 {
-			t.Errorf("%d frames; frame %d is no change", len(r.down), other)
-		}
-	})
-}
-
 // TestNothingMissed interleaves logins, logouts, joins, messages, single frames and changes of the
 // writer at random. A node must dispatch each change that is stored while a session needs it.
 func TestNothingMissed(t *testing.T) {

@@ -47,7 +47,7 @@ func TestSilenceBeforeUpgrade(t *testing.T) {
 	way.Silence(true)
 	// If a probe notices the silence first, the upgrade goes to the second host and succeeds.
 	if err := beginUpgrade(t, s)(); err != nil {
-		if f, ok := errors.AsType[*postgres.Failure](err); !ok || !f.Unreachable {
+		if f, ok := errors.AsType[*history.Failure](err); !ok || !f.Unreachable {
 			t.Errorf("the upgrade ended with %v", err)
 		}
 	}
@@ -90,7 +90,7 @@ func TestSilenceDuringMigration(t *testing.T) {
 	result := beginUpgrade(t, s)
 	awaitMigration(t, server, "0 seconds")
 	way.Silence(true)
-	if f, ok := errors.AsType[*postgres.Failure](result()); !ok || !f.Unreachable {
+	if f, ok := errors.AsType[*history.Failure](result()); !ok || !f.Unreachable {
 		t.Errorf("the upgrade ended with %v", f)
 	}
 	way.Silence(false)

@@ -56,7 +56,7 @@ func troubled(t *testing.T, s *postgres.Store, want string) {
 
 func count(t *testing.T, s *postgres.Store) int {
 	t.Helper()
-	r, err := s.Ask(t.Context(), history.Question{User: "bob", With: history.Address{Name: "alice"}, Limit: 100}, s.Last())
+	r, err := s.Ask(t.Context(), history.QueryOf(history.Question{User: "bob", With: history.Address{Name: "alice"}, Limit: 100}), s.Last())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestFewestRights(t *testing.T) {
 	// A missing right is noticed without a write, and named by one.
 	server.Exec("revoke insert on imroute.change from guest")
 	troubled(t, s, "permission denied for insert on imroute.change")
-	var f *postgres.Failure
+	var f *history.Failure
 	if _, err := say(s, 3); !errors.As(err, &f) || !f.Refused || !strings.Contains(f.Cause, "permission denied for table change") {
 		t.Errorf("%v: %+v", err, f)
 	}

@@ -88,7 +88,7 @@ func TestWriters(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, a, 1)
-	if _, err := b.Ask(t.Context(), history.Question{}, 1); err != nil {
+	if _, err := b.Ask(t.Context(), history.QueryOf(history.Question{}), 1); err != nil {
 		t.Error(err)
 	}
 	if some, err := b.Feed(t.Context(), 0); err != nil || len(some) != 1 || string(some[0].Payload) != "hi" {
