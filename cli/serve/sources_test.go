@@ -55,7 +55,7 @@ func TestFlagThenEnvironmentThenFile(t *testing.T) {
 		"BACK_END":                    "shop: #1\n",
 	}, "\uFEFF---\r\nidle: 3s\r\nlanes: 9\r\nlogin-rate: 5\r\nwebhook-secret: ${UNSET}\r\nany-origin: yes\r\nclient-bytes: 1MB\r\n"+
 		"client-issuer: ${BACK_END}/${UNSET:-v1}/$${x}/pa$$word\r\n---\r\n",
-		"--idle", "1s", "--client-tcp", "127.0.0.1:2")
+		"--idle", "1s", "--client", "127.0.0.1:2")
 	if s == nil {
 		t.Fatal(report)
 	}

@@ -3267,7 +3267,7 @@ components:
           type: string
         mqtt:
           $ref: '#/components/schemas/MQTTConnection'
-          description: of a confirmed MQTT client, unless its node has release 0.3.0
+          description: of a confirmed MQTT client
         node:
           description: the owner's name
           type: string
@@ -4102,7 +4102,6 @@ components:
           pattern: ^[0-9]+$
           type: string
         total_bytes:
-          description: an estimate if the writer runs an older release
           pattern: ^[0-9]+$
           type: string
       required:

@@ -14,9 +14,9 @@ import (
 // lasts, and returns to it after a loss. It dials no inner address.
 func TestThroughBalancer(t *testing.T) {
 	for name, hello := range map[string]wire.Frame{
-		"same":         {Addr: "lb:1", Addrs: []string{"lb:1", "lb:1"}},
-		"inner":        {Addr: "pod1:1", Addrs: []string{"pod2:1", "pod3:1"}},
-		"an older one": {Addrs: []string{"pod2:1", "pod3:1"}},
+		"same":    {Addr: "lb:1", Addrs: []string{"lb:1", "lb:1"}},
+		"inner":   {Addr: "pod1:1", Addrs: []string{"pod2:1", "pod3:1"}},
+		"unnamed": {Addrs: []string{"pod2:1", "pod3:1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -15,7 +15,7 @@ func (nd *fakeNode) greet(f wire.Frame) *fakeConn {
 	nd.t.Helper()
 	fc := nd.accept()
 	fc.login = fc.want(wire.TypeLogin)
-	f.Type, f.IdleMS, f.MaxPayload = wire.TypeWelcome, 30000, 1000
+	f.Type, f.Revision, f.IdleMS, f.MaxPayload = wire.TypeWelcome, wire.NodeRevision, 30000, 1000
 	fc.send(f)
 	return fc
 }

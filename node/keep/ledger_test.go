@@ -21,7 +21,11 @@ type batches struct {
 }
 
 func (b *batches) Append(ops []history.Op, done func([]history.Answer, error)) {
-	b.sizes = append(b.sizes, len(ops))
+	size := len(ops)
+	if ops[size-1].Kind == history.FactsOp(&ledger.Facts{}).Kind {
+		size--
+	}
+	b.sizes = append(b.sizes, size)
 	done(make([]history.Answer, len(ops)), nil)
 }
 

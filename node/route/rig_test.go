@@ -283,3 +283,5 @@ func (s *fakeSession) wants(t *testing.T, want string) {
 }
 
 func (g *routerRig) retriesEmpty() bool { return g.retries.n.Load() == 0 }
+
+func (*fakeSession) CloseCode() wire.Code { return wire.None }

@@ -7,16 +7,12 @@ import "net"
 type Stream interface {
 	net.Conn
 	HalfCloser
-	aborter
-}
-
-type aborter interface {
 	// Abort ends both directions at once. The other side gets an error.
 	Abort()
 }
 
 // Abort aborts a Stream.
-func Abort(stream net.Conn) { stream.(aborter).Abort() }
+func Abort(stream net.Conn) { stream.(Stream).Abort() }
 
 // HalfCloser is a connection that can end its own direction, as a *net.TCPConn can.
 type HalfCloser interface{ CloseWrite() error }

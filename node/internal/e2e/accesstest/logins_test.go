@@ -15,7 +15,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/access/audience"
 	"imroute/node/internal/testkit/issuertest"
-	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
 )
@@ -73,47 +72,6 @@ func TestIdentityProviders(t *testing.T) {
 			if hints := n.Parts().Hints(); len(hints) > 0 {
 				t.Errorf("hints: %q", hints)
 			}
-		})
-	}
-}
-
-// TestAudienceRule: only a cluster that an older version founded accepts tokens for anybody, also
-// after its upgrade and a restart. Both kinds say what to set, and stay healthy.
-func TestAudienceRule(t *testing.T) {
-	tier.Long(t, "restarts nodes")
-	p := issuertest.Keycloak()
-	for level, hint := range map[uint32]string{raftfsm.BackupFeatureLevel: "are accepted too", raftfsm.MaxFeatureLevel: "are refused"} {
-		t.Run(fmt.Sprint("founded at ", level), func(t *testing.T) {
-			c := testcluster.Parallel(t)
-			c.Stop(c.Found("n1", func(cfg *node.Config) { cfg.Dev, cfg.FeatureLevel = false, level }))
-			cfg := c.Config("n1")
-			cfg.Dev, cfg.ClientJWKS = false, p.Serve(t)
-			n := c.StartNode(cfg)
-			c.Until("the upgrade", func() error {
-				_, err := n.Parts().RaiseFeatureLevel(c.Ctx)
-				if n.Parts().Table.FeatureLevel() == raftfsm.MaxFeatureLevel {
-					return nil
-				}
-				return fmt.Errorf("level %d, %v", n.Parts().Table.FeatureLevel(), err)
-			})
-			c.Stop(n)
-			n = c.StartNode(cfg)
-
-			mustDialWith(c, n, p.User+"/a", p.Token(t, time.Hour, issuertest.Object{"aud": nil}))
-			_, err := dialWith(c, n, p.User+"/b", p.Token(t, time.Hour, nil))
-			if level == raftfsm.MaxFeatureLevel {
-				err = refusedWith(err, wire.BadToken, "--client-audience")
-			}
-			if err != nil {
-				t.Error(err)
-			}
-			c.Until("the hint", func() error {
-				s, err := n.Parts().ClusterStatus(c.Ctx)
-				if s.Health != admin.HealthOK || len(s.Hints) != 1 || !strings.Contains(s.Hints[0], hint+": start every node with --client-audience") {
-					return fmt.Errorf("%s, %q, %q, %v", s.Health, s.Problems, s.Hints, err)
-				}
-				return nil
-			})
 		})
 	}
 }
@@ -183,4 +141,24 @@ func TestIssuerRevokesAllKeys(t *testing.T) {
 	if err := refusedWith(err, wire.BadToken, "is not known here"); err != nil {
 		t.Error(err)
 	}
+}
+
+// TestAudienceRule: without --client-audience, a token for some audience is refused, and health says what to set.
+func TestAudienceRule(t *testing.T) {
+	tier.Long(t, "serves keys on a socket")
+	p := issuertest.Keycloak()
+	c := testcluster.Parallel(t)
+	n := c.Found("n1", func(cfg *node.Config) { cfg.Dev, cfg.ClientJWKS = false, p.Serve(t) })
+	mustDialWith(c, n, p.User+"/a", p.Token(t, time.Hour, issuertest.Object{"aud": nil}))
+	_, err := dialWith(c, n, p.User+"/b", p.Token(t, time.Hour, nil))
+	if err := refusedWith(err, wire.BadToken, "--client-audience"); err != nil {
+		t.Error(err)
+	}
+	c.Until("the hint", func() error {
+		s, err := n.Parts().ClusterStatus(c.Ctx)
+		if s.Health != admin.HealthOK || len(s.Hints) != 1 || !strings.Contains(s.Hints[0], "are refused: start every node with --client-audience") {
+			return fmt.Errorf("%s, %q, %q, %v", s.Health, s.Problems, s.Hints, err)
+		}
+		return nil
+	})
 }

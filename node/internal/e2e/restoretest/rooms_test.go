@@ -5,11 +5,16 @@ package restoretest
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fxamacker/cbor/v2"
 
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -253,16 +258,34 @@ func TestDatabaseKeepsItsRoomsPrivate(t *testing.T) {
 	}
 }
 
+// atLevel changes the feature level in a backup that has only a head.
+func atLevel(t *testing.T, backup []byte, level uint32) []byte {
+	t.Helper()
+	const beforeLength, beforeHead, levelKey = 10, 18, 3
+	var fields map[int]any
+	if err := cbor.Unmarshal(backup[beforeHead:], &fields); err != nil {
+		t.Fatal(err)
+	}
+	fields[levelKey] = level
+	head, err := cbor.Marshal(fields)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := binary.BigEndian.AppendUint32(slices.Clone(backup[:beforeLength]), uint32(len(head)))
+	out = binary.BigEndian.AppendUint32(out, crc32.Checksum(head, crc32.MakeTable(crc32.Castagnoli)))
+	return append(out, head...)
+}
+
 // TestDatabaseWithoutRecord: release 0.5.0 has written the database and the backup.
 func TestDatabaseWithoutRecord(t *testing.T) {
 	db := pgrig.Start(t)
 	store, ann := db.URL("imroute"), wire.ClientID{ID: "ann"}
-	old := start(t, store, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.DeliveryFeatureLevel })
+	old := start(t, store)
 	old.open("", "lobby", admin.AccessDefault)
 	db.Exec("update imroute.change set time = time - interval '1 hour'")
 	_, err := old.Admin.SetGroup(t.Context(), "announced", admin.GroupChange{Access: admin.AccessOpen})
 	old.check(err)
-	backup := old.backup()
+	backup := atLevel(t, old.backup(), raftfsm.DeliveryFeatureLevel)
 	old.say("", "lobby")
 	old.open("", "announced", admin.AccessOpen)
 	old.open("", "ticket", admin.AccessMembers)
