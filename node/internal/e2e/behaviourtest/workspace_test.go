@@ -23,16 +23,20 @@ var releasedImport = regexp.MustCompile(`"(?:imroute)/([\w/]+)"`)
 // todaysImport begins the import of one of today's packages. "make module" rewrites it.
 const todaysImport = `"imroute/`
 
-// redirect gives a release's tests today's package for each public one that still exists. They keep the
-// others for themselves: their clients, codecs and rigs, which no promise covers.
+// clusterKit starts nodes and reaches into their parts, which change freely, so it must be as new as they are.
+var clusterKit = []string{"testdata/testcluster", "testdata/simnet"}
+
+// redirect gives a release's tests today's clusterKit, and today's package for each public one that still
+// exists. They keep the others for themselves: their clients, codecs and rigs, which no promise covers.
 func redirect(quoted []byte) []byte {
 	pkg := string(releasedImport.FindSubmatch(quoted)[1])
 	folders := strings.Split(pkg, "/")
 	sources, _ := filepath.Glob(filepath.Join(today, pkg, "*.go")) // the pattern is valid
-	if len(sources) == 0 || slices.Contains(folders, "internal") || slices.Contains(folders, "testdata") {
-		return []byte(`"released/` + pkg + `"`)
+	public := len(sources) > 0 && !slices.Contains(folders, "internal") && !slices.Contains(folders, "testdata")
+	if public || slices.Contains(clusterKit, pkg) {
+		return []byte(todaysImport + pkg + `"`)
 	}
-	return []byte(todaysImport + pkg + `"`)
+	return []byte(`"released/` + pkg + `"`)
 }
 
 // workspace returns a folder with the tests of a release, as the module "released".

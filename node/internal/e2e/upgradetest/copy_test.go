@@ -9,20 +9,20 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/internal/testkit/release"
+	"imroute/testdata/tier"
 	"imroute/testdata/wait"
 )
 
-// A node gets a whole copy of the store from a writer of 0.5.0, which sends one stream. It then goes
-// back to 0.5.0 with that folder, and gets a copy from a writer of this release.
+// A node gets a whole copy of the store from a writer of the last release. It then goes back to that
+// release with its folder, and gets a copy from a writer of this program.
 func TestCopiesBetweenReleases(t *testing.T) {
-	c := found(t, release.Format5)
+	tier.Long(t, "stores 2 MB, one message at a time")
+	c := found(t, release.Last)
 	for _, n := range c.nodes {
 		n.Flags = append(n.Flags, "--store-log", "16384")
 	}
 	c.restartAll(c.old)
-	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{c.nodes[0].Admin}, Token: c.adminToken})
-	check(t, err)
-	defer api.Close()
+	api := c.api(c.nodes[0])
 	store := func(messages int) {
 		for range messages {
 			wait.For(t, "a stored message", func() error {
@@ -42,20 +42,13 @@ func TestCopiesBetweenReleases(t *testing.T) {
 		late.start(receiver)
 		store(20)
 		late.process().prints(installed)
-		wait.For(t, "three equal copies", func() error {
-			v, err := api.VerifyStore(t.Context())
-			if err == nil && (!v.Agree || len(v.Nodes) != 3) {
-				err = fmt.Errorf("%+v", v)
-			}
-			return err
-		})
+		awaitEqualCopies(t, api, len(c.nodes))
 		same(t, "copies", strings.Count(late.Output(), installed), 1)
 	}
 	store(1)
 	copyTo(c.new)
 	for _, n := range c.nodes[:2] {
-		stop(n.process())
-		n.start(c.new).prints(ready)
+		c.restart(n, c.new).prints(ready)
 	}
 	copyTo(c.old)
 }

@@ -56,11 +56,16 @@ func (r *running) as(token string) *admin.Client {
 // oldCredentials reads the sample's admin token, and signs a login token with its key. Call it
 // before the first start.
 func (s *sample) oldCredentials() (adminToken, loginToken string) {
+	return s.read("n1/secrets/admin.token"), s.loginToken("carol")
+}
+
+// loginToken signs with the key that the release used. A frozen token would expire within a year.
+func (s *sample) loginToken(id string) string {
 	keys, err := auth.ParseKeys([]byte(s.read("n1/secrets/client.key")))
 	check(s.t, err)
-	loginToken, err = auth.Sign(keys[0], auth.Token{Client: wire.ClientID{ID: "carol"}, Begins: time.Now(), TTL: time.Hour})
+	token, err := auth.Sign(keys[0], auth.Token{Client: wire.ClientID{ID: id}, Begins: time.Now(), TTL: time.Hour})
 	check(s.t, err)
-	return s.read("n1/secrets/admin.token"), loginToken
+	return token
 }
 
 func (r *running) with(adminToken, loginToken string) *running {
@@ -83,6 +88,7 @@ func (r *running) accepts(s *sample) {
 	t := r.t
 	t.Helper()
 	check(t, r.login())
+	r.hasLevel15(r.admin)
 	status, err := r.admin.ClusterStatus(t.Context())
 	check(t, err)
 	same(t, "cluster", status.ClusterID, s.Status.ClusterID)
@@ -102,13 +108,19 @@ func refused(err error) bool {
 	return ok && e.Status == admin.StatusUnauthorized
 }
 
-// upgrade raises the feature level, and waits until the node has done what follows from it.
-func (r *running) upgrade(s *sample) {
+func (r *running) hasLevel15(api *admin.Client) {
 	r.t.Helper()
-	u, err := r.admin.RaiseFeatureLevel(r.t.Context())
+	status, err := api.ClusterStatus(r.t.Context())
 	check(r.t, err)
-	same(r.t, "levels", [2]uint32{u.From, u.Level}, [2]uint32{s.Level, raftfsm.MaxFeatureLevel})
-	wait.For(r.t, "the folder's new version and the node's own login key", func() error {
+	if status.FeatureLevel < raftfsm.MembershipFeatureLevel {
+		r.t.Errorf("%s serves at feature level %d", r.Name(), status.FeatureLevel)
+	}
+}
+
+// awaitMigration waits until the node has done what follows from its new feature level.
+func (s *sample) awaitMigration() {
+	s.t.Helper()
+	wait.For(s.t, "the folder's new version and the node's own login key", func() error {
 		version, key := s.read("n1/node.json"), s.read("n1/secrets/client.key")
 		if !strings.Contains(version, `"version":3`) || !strings.Contains(key, `"node-`) {
 			return fmt.Errorf("node.json is %s", version)
@@ -117,17 +129,14 @@ func (r *running) upgrade(s *sample) {
 	})
 }
 
-// A node starts on each frozen folder. The credentials of its release are valid before and after
-// the upgrade, and after a restart from a snapshot, until they are rotated.
+// A node starts on each frozen folder, and raises the feature level by itself. The credentials of the
+// release stay valid, also after a restart from a snapshot, until they are rotated.
 func TestFrozenFoldersKeepCredentials(t *testing.T) {
 	eachSample(t, func(t *testing.T, s *sample) {
 		adminToken, loginToken := s.oldCredentials()
-		identity := s.read("n1/node.json")
 		r := start(t, config(s.data())).with(adminToken, loginToken)
 		r.accepts(s)
-		same(t, "node.json before the upgrade", s.read("n1/node.json"), identity)
-
-		r.upgrade(s)
+		s.awaitMigration()
 		r.accepts(s)
 		_, err := r.admin.TakeSnapshot(t.Context())
 		check(t, err)
@@ -147,18 +156,6 @@ func TestFrozenFoldersKeepCredentials(t *testing.T) {
 			t.Errorf("the admin token after its rotation: %v", err)
 		}
 	})
-}
-
-// Before the upgrade of a cluster of format 1, a change of one setting still leaves the others.
-func TestSettingsChangeBeforeUpgrade(t *testing.T) {
-	t.Parallel()
-	s := thaw(t, raftfsm.KeyFeatureLevel)
-	r := start(t, config(s.data())).with(s.oldCredentials())
-	_, err := r.admin.ChangeSettings(t.Context(), admin.SettingsChange{DuplicateLogin: new("reject")})
-	check(t, err)
-	got, err := r.admin.ChangeSettings(t.Context(), admin.SettingsChange{TargetVoters: new(uint32(3))})
-	check(t, err)
-	same(t, "settings", got, admin.Settings{DuplicateLogin: "reject", OnePerClass: true, TargetVoters: 3})
 }
 
 // A backup of a cluster of format 1 brings its login tokens into a new cluster, but not its admin

@@ -13,10 +13,10 @@ import (
 	"imroute/testdata/wait"
 )
 
-// That node has no slots, so each id takes a stream.
-func TestGuestAtANodeOfFormat5(t *testing.T) {
+// A program may be rebuilt before its cluster is upgraded.
+func TestGuestAtANodeOfTheLastRelease(t *testing.T) {
 	const secret = "a secret of enough length, for sure"
-	old := imctl{&machine{t: t, dir: t.TempDir()}, release.Binary(t, release.Format5)}
+	old := imctl{&machine{t: t, dir: t.TempDir()}, release.Binary(t, release.Last)}
 	n1 := newMember(t, "n1", "--cluster", "rooms", "--secret", secret, "--bootstrap-expect", "1")
 	n1.Flags = append(n1.Flags, "--join", n1.Mesh)
 	n1.start(old).prints("is ready")

@@ -32,7 +32,6 @@ func TestIssuerAloneKeepsItsLogins(t *testing.T) {
 			n1.start(old).prints("is ready")
 			stop(n1.process())
 			n1.start(now).prints("is ready")
-			now.run("cluster", "upgrade")
 			n2 := newMember(t, "n2", append(flags, "--join", n1.Mesh, "--token", now.run("cluster", "token", "create", "-q"))...)
 			n2.start(now).prints("is ready")
 			for _, n := range []*member{n1, n2} {

@@ -8,7 +8,6 @@ import (
 
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/raftfsm"
 	"imroute/testdata/wait"
 )
 
@@ -16,22 +15,9 @@ func (c *cluster) hello(id string) packet.Connect {
 	return packet.Connect{Version: packet.V5, ClientID: id, CleanStart: true, Password: []byte(c.loginTokens[id])}
 }
 
-// servesMQTT checks that nodes of this release refuse MQTT clients until the upgrade, and serve them
-// afterwards without a restart.
-func (c *cluster) servesMQTT(level uint32) {
+// servesMQTT checks that all nodes announce MQTT, and that a message crosses the cluster.
+func (c *cluster) servesMQTT() {
 	c.t.Helper()
-	if level < raftfsm.FilterFeatureLevel {
-		for _, n := range c.nodes {
-			if !n.listensForMQTT() {
-				continue
-			}
-			ack := mqtttest.Dial(c.t, n.mqtt, packet.V5).Login(c.hello("bob"))
-			if ack.Reason != packet.ServerUnavailable || !strings.Contains(ack.ReasonString, "cluster upgrade") {
-				c.t.Errorf("%s at level %d: %+v", n.Name, level, ack)
-			}
-		}
-		return
-	}
 	bob := mqtttest.Connect(c.t, c.nodes[len(c.nodes)-1].mqtt, c.hello("bob")) // its table may be behind
 	for _, n := range c.nodes {
 		wait.For(c.t, "the MQTT address of "+n.Name, func() error {

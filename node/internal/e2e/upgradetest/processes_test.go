@@ -136,8 +136,6 @@ func newMember(t *testing.T, name string, flags ...string) *member {
 
 func (m *member) process() *process { return &process{m.Process, m.t} }
 
-func (m *member) listensForMQTT() bool { return slices.Contains(m.Flags, "--mqtt="+m.mqtt) }
-
 // under returns the node with the flags that a release knows.
 func (m *member) under(c imctl) *child.Node {
 	m.Flags = slices.DeleteFunc(m.Flags, func(flag string) bool { return flag == "--mqtt="+m.mqtt })

@@ -16,8 +16,10 @@ import (
 	"imroute/raftfsm"
 )
 
-// sample is a copy of a frozen data folder, with what its release reported about it.
-// testdata/formats/freeze-folders.sh wrote both.
+const formats = "../../../../testdata/formats/"
+
+// sample is a copy of frozen data folders, with what their release reported about them. The scripts in
+// testdata/formats wrote both.
 type sample struct {
 	Level  uint32
 	Status admin.ClusterStatus
@@ -26,13 +28,14 @@ type sample struct {
 	Tokens []admin.JoinTokenInfo
 	Keys   []admin.APIKeyInfo
 	Bans   []admin.Ban
+	Pages  []admin.MessagePage
 
 	t   *testing.T
 	dir string
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 14
+const lastFrozenLevel = 15
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {
@@ -46,31 +49,20 @@ func eachSample(t *testing.T, test func(*testing.T, *sample)) {
 
 func thaw(t *testing.T, level uint32) *sample {
 	t.Helper()
-	format := 1
-	if level >= raftfsm.TrustFeatureLevel {
-		format = 2
+	files, _ := filepath.Glob(fmt.Sprintf("%s*/folder-level%d.zip", formats, level)) // the pattern is valid
+	if len(files) != 1 {
+		t.Fatalf("the samples of level %d: %q", level, files)
 	}
-	if level >= raftfsm.RevisionFeatureLevel {
-		format = 3
-	}
-	if level >= raftfsm.SizeFeatureLevel {
-		format = 4
-	}
-	if level >= raftfsm.DeliveryFeatureLevel {
-		format = 5
-	}
-	if level >= raftfsm.ClockFeatureLevel {
-		format = 6
-	}
-	if level >= raftfsm.ReplayFeatureLevel {
-		format = 7
-	}
-	base := fmt.Sprintf("../../../../testdata/formats/%d/folder-level%d", format, level)
-	s := unzip(t, base+".zip")
-	reported, err := os.ReadFile(base + ".json")
-	check(t, err)
-	check(t, json.Unmarshal(reported, s))
+	s := unzip(t, files[0])
+	s.readAnswers(strings.TrimSuffix(files[0], ".zip") + ".json")
 	return s
+}
+
+func (s *sample) readAnswers(file string) {
+	s.t.Helper()
+	reported, err := os.ReadFile(file)
+	check(s.t, err)
+	check(s.t, json.Unmarshal(reported, s))
 }
 
 // unzip returns a sample that has only its files.
