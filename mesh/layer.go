@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,6 +37,7 @@ type raftLayer struct {
 	incoming chan *streamConn
 	open     context.Context // ends with Close
 	close    context.CancelFunc
+	taken    atomic.Bool // Layer has returned it
 }
 
 func newRaftLayer(m *Mesh, l Layer) *raftLayer {
@@ -53,6 +55,7 @@ func (m *Mesh) Layer(l Layer) raft.StreamLayer {
 	if m.layers[l].open.Err() != nil && m.ctx.Err() == nil {
 		m.layers[l] = newRaftLayer(m, l)
 	}
+	m.layers[l].taken.Store(true)
 	return m.layers[l]
 }
 
@@ -78,7 +81,9 @@ func (r *raftLayer) deliver(c *streamConn) {
 	case <-r.open.Done():
 		_ = c.Close()
 	case <-time.After(acceptWait):
-		r.m.log.Warn("a peer's stream was refused: nobody accepts", "peer", c.remote, "layer", int(r.layer))
+		if r.taken.Load() { // otherwise the layer's user has not started, and reports the cause itself
+			r.m.log.Warn("a peer's stream was refused: nobody accepts", "peer", c.remote, "layer", int(r.layer))
+		}
 		_ = c.Close()
 	}
 }

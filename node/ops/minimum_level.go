@@ -93,7 +93,8 @@ func (o *Ops) raiseToMinimum(ctx context.Context) *admin.Error {
 	if err == nil {
 		return nil
 	}
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.Refused {
+	// A leader that does not know the level cannot read the command, and answers BadRequest.
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && (refusal.Code == wire.Refused || refusal.Code == wire.BadRequest) {
 		if running := o.runningVersions(); len(running) > 0 {
 			return o.levelTooLow("nodes of an earlier release still run: " + strings.Join(running, ", ")).
 				WithHint("start these nodes with release 0.8.0 or with this version")
