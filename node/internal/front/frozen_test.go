@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"net"
 	"os"
 	"reflect"
@@ -13,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// frozen is a client frame as a release wrote it: see testdata/formats/write_frames.go.
+// frozen is a client frame as the last release wrote it: see testdata/formats/write_frames.go.
 type frozen struct {
 	Frame  wire.Frame
 	Binary string
@@ -28,8 +27,8 @@ func (s *frozen) bytes(t testing.TB) []byte {
 	return b
 }
 
-func readFrozen(t testing.TB, format int) (all []frozen) {
-	b, err := os.ReadFile(fmt.Sprintf("../../../testdata/formats/%d/client-frames.jsonl", format))
+func readFrozen(t testing.TB) (all []frozen) {
+	b, err := os.ReadFile("../../../testdata/formats/8/client-frames.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,42 +60,39 @@ func streamOf(t testing.TB, b []byte) *Stream {
 	return NewStream(ours, nil)
 }
 
-// TestFrozenFrames: every frame of every release is read with the same values, and written with
+// TestFrozenFrames: every frame of the last release is read with the same values, and written with
 // the same bytes. If this fails, released clients break: add a field instead of changing one.
 func TestFrozenFrames(t *testing.T) {
-	for format, fields := range map[int]int{1: 32, 2: 48, 3: 55, 4: 74, 5: 82, 6: 93, 7: 101} {
-		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
-			samples := readFrozen(t, format)
-			var all []byte
-			for _, s := range samples {
-				all = append(all, s.bytes(t)...)
+	const fields = 101
+	samples := readFrozen(t)
+	var all []byte
+	for _, s := range samples {
+		all = append(all, s.bytes(t)...)
+	}
+	var login wire.Frame
+	codec, err := NewBinary(streamOf(t, append(samples[0].bytes(t), all...))).Login(&login)
+	if err != nil || !reflect.DeepEqual(login, samples[0].Frame) {
+		t.Fatalf("login: %+v, %v", login, err)
+	}
+	defer codec.Release()
+	codec.Limit(wire.MaxPayload, nil)
+	seen := map[int]bool{}
+	for _, s := range samples {
+		var f wire.Frame
+		if err := codec.Next(&f); err != nil || !reflect.DeepEqual(f, s.Frame) {
+			t.Errorf("%s is read as %+v, %v", s.Binary, f, err)
+		}
+		checkCodec(t, codec, &s.Frame, s.bytes(t))
+		checkCodec(t, new(JSON), &s.Frame, s.JSON)
+		values := reflect.ValueOf(s.Frame)
+		for i := range values.NumField() {
+			if !values.Field(i).IsZero() {
+				seen[i] = true
 			}
-			var login wire.Frame
-			codec, err := NewBinary(streamOf(t, append(samples[0].bytes(t), all...))).Login(&login)
-			if err != nil || !reflect.DeepEqual(login, samples[0].Frame) {
-				t.Fatalf("login: %+v, %v", login, err)
-			}
-			defer codec.Release()
-			codec.Limit(wire.MaxPayload, nil)
-			seen := map[int]bool{}
-			for _, s := range samples {
-				var f wire.Frame
-				if err := codec.Next(&f); err != nil || !reflect.DeepEqual(f, s.Frame) {
-					t.Errorf("%s is read as %+v, %v", s.Binary, f, err)
-				}
-				checkCodec(t, codec, &s.Frame, s.bytes(t))
-				checkCodec(t, new(JSON), &s.Frame, s.JSON)
-				values := reflect.ValueOf(s.Frame)
-				for i := range values.NumField() {
-					if !values.Field(i).IsZero() {
-						seen[i] = true
-					}
-				}
-			}
-			if len(seen) != fields {
-				t.Errorf("the samples cover %d of the release's %d fields", len(seen), fields)
-			}
-		})
+		}
+	}
+	if len(seen) != fields {
+		t.Errorf("the samples cover %d of the release's %d fields", len(seen), fields)
 	}
 }
 

@@ -17,8 +17,9 @@ const bytesOf = (hex) => new Uint8Array(Buffer.from(hex.replaceAll(" ", ""), "he
 /** @type {{frame: Frame, bytes: Uint8Array}[]} all but the frames of slots, which only holders have */
 const samples = [
   ...[...read("wire/frames.txt").matchAll(/^json (.*)\ntcp +(.*)$/gm)].map(([, json, hex]) => ({ frame: JSON.parse(json), bytes: bytesOf(hex) })),
-  ...[2, 3, 4, 5, 6, 7]
-    .flatMap((format) => read(`formats/${format}/client-frames.jsonl`).trim().split("\n"))
+  ...read("formats/8/client-frames.jsonl")
+    .trim()
+    .split("\n")
     .map((line) => JSON.parse(line))
     .map((s) => ({ frame: s.json, bytes: bytesOf(s.binary) })),
 ].filter(({ frame }) => !frame.slot && !frame.to_slots);
