@@ -92,7 +92,7 @@ func (all *stubs) add(obj types.Object) {
 		if imported := s.imports[m[1]]; imported != nil {
 			pkg = imported
 		}
-		if t, ok := pkg.Scope().Lookup(m[2]).(*types.TypeName); ok {
+		if t, ok := pkg.Scope().Lookup(m[2]).(*types.TypeName); ok && !all.omits(pkg, t.Name()) {
 			all.add(t)
 		}
 	}
