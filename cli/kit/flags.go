@@ -128,6 +128,16 @@ func givenSecrets(cmd *cobra.Command) string {
 	return strings.Join(names, " and ")
 }
 
+// checkProtective refuses a protective flag that the command line gives without a value.
+func checkProtective(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if flagkind.IsProtective(f) && flagkind.IsEmpty(f) {
+			err = Usage("give it a value, or leave the flag out", "--%s is empty", f.Name)
+		}
+	})
+	return err
+}
+
 type sliceValue interface {
 	pflag.Value
 	pflag.SliceValue

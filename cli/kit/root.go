@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"strings"
@@ -26,7 +27,7 @@ func NewRoot(a *App) *cobra.Command {
 		Use: "imctl", Short: "Run and operate imroute clusters", Long: rootLong,
 		SilenceErrors: true, SilenceUsage: true,
 		Args: cobra.ArbitraryArgs, RunE: runGroup,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.checkGlobals() },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cmp.Or(a.checkGlobals(), checkProtective(cmd)) },
 	}
 	f := root.PersistentFlags()
 	flagkind.Addresses(f, &a.Addrs, "addr", "addresses of nodes, tried in order: admin addresses, or client addresses for \"client\", \"chat\" and \"bench\"")

@@ -51,14 +51,12 @@ files, such as those of --client-keys and --secret-file. With --store, the conve
 database: back them up with its own tools, for example pg_dump.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.file = args[0]
-			if cmd.Flags().Changed("encrypt-to") && len(o.encryptTo) == 0 {
-				return kit.Usage("", "--encrypt-to is empty")
-			}
 			return o.run(cmd.Context())
 		},
 	}
 	flagkind.Folder(c.Flags(), &o.data, "data", "", "back up the data folder of a stopped node instead of a running cluster")
 	flagkind.Names(c.Flags(), &o.encryptTo, "encrypt-to", backups.EncryptUsage)
+	flagkind.Protective(c.Flags(), "encrypt-to")
 	s3Flags(a, c.Flags(), &o.s3)
 	flagkind.Text(c.Flags(), &o.s3.Encryption, "s3-encryption", "", backups.EncryptionUsage)
 	return c

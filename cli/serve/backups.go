@@ -23,14 +23,7 @@ func (o *startOptions) planBackups() error {
 		source.Chosen = func(hints []string) { choice = hints }
 		o.RestoreFrom, o.RestoreHints = source.Open, func() []string { return choice }
 	}
-	var hints []string
-	switch {
-	case b.To == "" && o.sources.mentions("backup-to"):
-		hints = []string{"--backup-to is empty in the file or the environment, so the node makes no backups: set its variable, or remove the setting"}
-	case b.To != "" && len(b.EncryptTo) == 0 && o.sources.mentions("backup-encrypt-to"):
-		hints = []string{"--backup-encrypt-to is empty in the file or the environment, so backups are not encrypted: set its variable, or remove the setting"}
-	}
-	hints = append(hints, b.RestoreHints(o.sources.mentions)...)
+	hints := b.RestoreHints(o.sources.mentions)
 	o.BackupHints = func() []string { return hints }
 	if b.To == "" {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/reload"
 )
@@ -114,12 +115,20 @@ func (s *sources) applyValue(flag *pflag.Flag, n *yaml.Node) error {
 	case s.overridden(flag):
 		return nil // its variables need not be set
 	}
-	text, err := s.expand(text)
-	if err != nil {
+	expanded, err := s.expand(text)
+	if err != nil || hasVariable(text) && expanded == "" { // an optional variable leaves the default
 		return err
 	}
-	return set(flag, text)
+	if err := set(flag, expanded); err != nil {
+		return err
+	}
+	if flagkind.IsProtective(flag) && flagkind.IsEmpty(flag) {
+		return errEmptyValue
+	}
+	return nil
 }
+
+var errEmptyValue = errors.New("the value is empty: give one, or remove the key")
 
 const quoteHint = "; put null, and text that begins with #, ! or &, in quotes"
 
@@ -156,10 +165,19 @@ func (s *sources) expand(value string) (_ string, err error) {
 			return ""
 		}
 		text, set := s.env(m[1])
-		if !set && m[2] == "" {
-			err = cmp.Or(err, fmt.Errorf("the variable %s is not set", m[1]))
+		text = strings.TrimSpace(text)
+		switch {
+		case m[2] != "":
+		case !set:
+			err = cmp.Or(err, fmt.Errorf("the variable %s is not set; write ${%[1]s:-} if it is optional", m[1]))
+		case text == "":
+			err = cmp.Or(err, fmt.Errorf("the variable %s is empty; write ${%[1]s:-} if it is optional", m[1]))
 		}
-		return cmp.Or(strings.TrimSpace(text), m[3])
+		return cmp.Or(text, m[3])
 	})
 	return value, err
+}
+
+func hasVariable(written string) bool {
+	return strings.Contains(strings.ReplaceAll(written, "$${", ""), "${")
 }

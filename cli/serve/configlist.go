@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -32,6 +33,10 @@ func (s *sources) applyItems(flag *pflag.Flag, nodes []*yaml.Node) error {
 	if s.overridden(flag) {
 		return nil
 	}
+	optional := slices.ContainsFunc(nodes, func(n *yaml.Node) bool { return hasVariable(n.Value) })
+	if len(all) == 0 && !optional && flagkind.IsProtective(flag) {
+		return errEmptyValue
+	}
 	return flag.Value.(pflag.SliceValue).Replace(all)
 }
 
@@ -55,8 +60,7 @@ func (s *sources) itemsOf(flag *pflag.Flag, n *yaml.Node) ([]string, error) {
 		return nil, err
 	}
 	kind := flagkind.Of(flag)
-	hasVariable := strings.Contains(strings.ReplaceAll(written, "$${", ""), "${")
-	if kind == flagkind.IsNames && !hasVariable && !strings.Contains(text, "\n") {
+	if kind == flagkind.IsNames && !hasVariable(written) && !strings.Contains(text, "\n") {
 		return []string{text}, nil
 	}
 	return kind.Split(text)

@@ -89,12 +89,11 @@ func TestListInTheFile(t *testing.T) {
 		"\n  - ${TWO}\n  - ${EMPTY:-}":             {"a b", "c"},
 		"|\n  +/+\n\n  #\n":                        {"+/+", "#"},
 		"[&a x, *a, 7]":                            {"x", "x", "7"},
-		"\n  - a\n  - ${EMPTY}\n  - ' '\n  - ~":    {"a"},
+		"\n  - a\n  - ${EMPTY:-}\n  - ' '\n  - ~":  {"a"},
 		"\n  -\n  - # old/+\n  - a":                {"a"},
-		"a,${EMPTY},b":                             {"a", "b"},
+		"a,${EMPTY:-},b":                           {"a", "b"},
 		"a/# b/+;c":                                {"a/#", "b/+", "c"},
 		"['a/#,b/#']":                              {"a/#", "b/#"},
-		"[]":                                       {},
 	} {
 		if s, report := startWith(t, env, "mqtt-refuse-filters: "+list); s == nil {
 			t.Errorf("%q: %s", list, report)

@@ -106,7 +106,7 @@ func variableOf(flag string) string {
 }
 
 // variable returns the value that the environment has for a flag, and the name of its variable. An
-// empty variable counts as unset, because Compose passes unset ones on like that.
+// empty variable counts as unset, because Compose passes unset ones on like that; but see checkEmptyVariables.
 func (s *sources) variable(f *pflag.Flag) (name, value string, err error) {
 	if s.overridden(f) {
 		return "", "", nil

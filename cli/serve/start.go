@@ -98,6 +98,9 @@ other machines need --client-cert and --client-key. The default data folder is .
 					return err
 				}
 			}
+			if err := o.sources.checkEmptyVariables(); err != nil {
+				return err
+			}
 			o.StoreFile = o.sources.files["store"]
 			o.MQTTOptions.CertTopics = separateFilters(o.MQTTOptions.CertTopics)
 			o.MQTTOptions.RefuseFilters = separateFilters(o.MQTTOptions.RefuseFilters)
@@ -114,6 +117,7 @@ other machines need --client-cert and --client-key. The default data folder is .
 		"exit code of a node that was removed, or is started after it has left, so that a supervisor can stop restarting it")
 	c.Flags().BoolVar(&o.parentPipe, "parent-pipe", false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden("parent-pipe") // the flag exists
+	markProtective(c.Flags())
 	describeFlags(c)
 	return c
 }

@@ -132,6 +132,9 @@ var ErrSignature = errors.New("the signature is invalid")
 // tolerance of 0 accepts any time. The secret may be the content of the nodes' file, with its line
 // end and its byte order mark, which UTF-16 needs.
 func Verify(secret, header string, body []byte, now time.Time, tolerance time.Duration) error {
+	if strings.TrimSpace(secret) == "" { // anybody could sign with it
+		return fmt.Errorf("%w: the secret is empty", ErrSignature)
+	}
 	var t string
 	var sums []string
 	for part := range strings.SplitSeq(header, ",") {

@@ -20,6 +20,8 @@ func TestVerifyTakesTheContentOfASecretFile(t *testing.T) {
 		{secret + " ", secret + " ", true},
 		{secret, secret + "x\n", false},
 		{"", "\n", false},
+		{"", "", false},
+		{"\n", "\n", false},
 	} {
 		if err := Verify(c.given, Sign(c.signed, now, nil), nil, now, 0); (err == nil) != c.valid {
 			t.Errorf("signed with %q, verified with %q: %v", c.signed, c.given, err)

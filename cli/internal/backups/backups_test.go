@@ -21,7 +21,6 @@ import (
 
 	"filippo.io/age"
 	"github.com/minio/minio-go/v7"
-	"github.com/spf13/pflag"
 
 	"imroute/cli/internal/s3test"
 )
@@ -266,11 +265,6 @@ func TestFlagsAreChecked(t *testing.T) {
 	} {
 		expect(t, flags.Check(), want)
 	}
-	var flags Flags
-	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	flags.Define(set)
-	expect(t, set.Parse([]string{"--backup-to=b", "--backup-encrypt-to="}), "")
-	expect(t, flags.Check(), "--backup-encrypt-to is empty")
 }
 
 func TestLibraryLinksNeitherS3NorAge(t *testing.T) {

@@ -58,6 +58,7 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 		"when this node founds the cluster, restore the newest whole backup in this `place`, or this backup, before any client is admitted. "+
 			"Remove it afterwards")
 	flagkind.File(f, &b.RestoreIdentity, "restore-identity", "file with the private key for --restore-from; read only for that restore")
+	flagkind.Protective(f, "backup-to", "backup-encrypt-to", "backup-s3-encryption")
 }
 
 // Check finds what is wrong on any machine. It trims the place.
@@ -73,8 +74,6 @@ func (b *Flags) Check() error {
 		return kit.Usage("", "use --backup-keep or --backup-keep-all, not both")
 	case b.To == "" && (b.Every != defaultEvery || b.Keep != defaultKeep || len(b.EncryptTo) > 0 || b.KeepAll):
 		return kit.Usage("name a folder or s3://BUCKET/PREFIX", "--backup-to is missing: where should the backups go?")
-	case b.To != "" && b.set != nil && b.set.Changed("backup-encrypt-to") && len(b.EncryptTo) == 0:
-		return kit.Usage("leave it out for backups that are not encrypted", "--backup-encrypt-to is empty")
 	case b.Endpoint != "" && !usesS3:
 		return kit.Usage("", "--backup-s3-endpoint needs --backup-to s3://BUCKET/PREFIX")
 	case b.Addressing+b.Encryption != "" && !usesS3:
