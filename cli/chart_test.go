@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"imroute/cli/internal/flagkind"
 )
 
 func chartValues(t *testing.T) (values map[string]any) {
@@ -40,10 +42,16 @@ func valueFacts(path string, values map[string]any) (facts []string) {
 func TestManualReferenceOfTheChart(t *testing.T) {
 	const path = "deploy/chart/known.json"
 	start, flags := commandAt(t, compatRoot(t), "node start"), map[string]string{}
+	var protective []string
 	for _, set := range []*pflag.FlagSet{start.InheritedFlags(), start.LocalFlags()} {
-		set.VisitAll(func(f *pflag.Flag) { flags[f.Name] = f.Value.Type() })
+		set.VisitAll(func(f *pflag.Flag) {
+			flags[f.Name] = f.Value.Type()
+			if flagkind.IsProtective(f) {
+				protective = append(protective, f.Name)
+			}
+		})
 	}
-	want, err := json.MarshalIndent(map[string]any{"values": chartValues(t), "flags": flags}, "", " ")
+	want, err := json.MarshalIndent(map[string]any{"values": chartValues(t), "flags": flags, "protective": protective}, "", " ")
 	want = append(want, '\n')
 	if err == nil && *updateManual {
 		err = os.WriteFile(path, want, 0o644)

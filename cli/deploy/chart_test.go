@@ -113,6 +113,7 @@ func TestValuesOfTheChart(t *testing.T) {
 		"ingress: {enabled: true, host: a.example}":       {"kind: Ingress", `host: "a.example"`, "port: {name: websocket}", `PROXY_HOST, value: "a.example"`},
 		"{replicaCount: 5, flags: {bootstrap-expect: 4}}": {",chat-4.chat-nodes"},
 
+		"flags: {client-rate: 0, restrict-slots: false}": {"--client-rate=0", "--restrict-slots=false"},
 		"scaleTo: 0":                                     {"replicas: 0\n"},
 		"{replicaCount: 1, scaleTo: 3}":                  {"replicas: 3\n", "--bootstrap-expect=1"},
 		"securityContext: {runAsUser: 7}":                {`"fsGroupChangePolicy":"Always"`},
@@ -134,13 +135,20 @@ func TestValuesOfTheChart(t *testing.T) {
 			}
 		}
 	}
-	if out, err := rendered(t, "chat", "prod", "service: {type: NodePort}"); err != nil || strings.Contains(out, "{name: admin, port: 7903}") {
+	if out, err := rendered(t, "chat", "prod", "service: {type: NodePort, tlsProxy: a.example}"); err != nil || strings.Contains(out, "{name: admin, port: 7903}") {
 		t.Errorf("a Service for the outside has the admin API: %v\n%s", err, out)
 	}
 	for values, want := range map[string]string{
 		"backups: {keepAll: true}":                    "need backups.to",
 		"backups: {to: /b, s3: {addressing: path}}":   "backups.s3 needs",
 		`backups: {to: "s3://acme\n--dev"}`:           "on one line",
+		"service: {type: LoadBalancer}":               "name the proxy that ends TLS",
+		"service: {type: NodePort}":                   "name the proxy that ends TLS",
+		"flags: {login-webhook: ''}":                  "flags.login-webhook is empty",
+		"flags: {--mqtt-acl-file: null}":              "flags.--mqtt-acl-file is empty",
+		"flags: {mqtt-cert-topics: []}":               "flags.mqtt-cert-topics is empty",
+		"backups: {to: /b, encryptTo: ''}":            "backups.encryptTo is empty",
+		"backups: {to: /b, encryptTo: null}":          "backups.encryptTo is empty",
 		"replicaCount: 0":                             "want 1 to 9",
 		"scaleTo: all":                                "want 0 to 9",
 		"fullnameOverride: 1st":                       "a letter first",

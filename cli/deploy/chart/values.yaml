@@ -39,7 +39,8 @@ tls:
   existingSecret: "" # of the type kubernetes.io/tls; default: NAME-tls
 
 service:
-  type: "" # default: see tls. Without tls.host, LoadBalancer and NodePort need a balancer that ends TLS
+  type: "" # default: see tls. LoadBalancer and NodePort need tls.host or tlsProxy
+  tlsProxy: "" # the host under which clients reach a proxy or balancer that ends TLS for all ports of the Service
   annotations: {}
 
 # For WebSocket clients, at wss://HOST/v1/ws. The Ingress ends TLS, so leave tls.host empty.
@@ -85,7 +86,7 @@ serviceMonitor:
   # Its key "key" has an API key with the scope metrics, and "ca.crt" has the output of "imctl context ca".
   existingSecret: "" # default: NAME-metrics
 
-# Any further flags of "imctl node start", by name. A list repeats the flag.
+# Any further flags of "imctl node start", by name. A list repeats the flag. A protective flag must not be empty.
 #   flags:
 #     client-rate: 20
 #     last-seen: true

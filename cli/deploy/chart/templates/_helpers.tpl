@@ -211,7 +211,7 @@ start
 {{- end }}
 {{- end -}}
 
-{{/* Refuses values that would give a cluster that does not work. */}}
+{{/* Refuses values that would give a cluster that does not work, or one without a protection that they name. */}}
 {{- define "imroute.check" -}}
 {{- if or (lt (int .Values.replicaCount) 1) (gt (int .Values.replicaCount) 9) -}}
 {{- fail "replicaCount: want 1 to 9" -}}
@@ -221,6 +221,15 @@ start
 {{- end -}}
 {{- if and .Values.tls.existingSecret (not .Values.tls.host) -}}
 {{- fail "tls.existingSecret needs tls.host" -}}
+{{- end -}}
+{{- if and (has .Values.service.type (list "LoadBalancer" "NodePort")) (not .Values.tls.host) (not (trim .Values.service.tlsProxy)) -}}
+{{- fail (printf "service.type %s would expose the client ports without TLS: set tls.host, or name the proxy that ends TLS in service.tlsProxy. An Ingress needs only the type ClusterIP" .Values.service.type) -}}
+{{- end -}}
+{{- $protective := (.Files.Get "known.json" | fromJson).protective -}}
+{{- range $flag, $value := .Values.flags -}}
+{{- if and (has (trimPrefix "--" $flag) $protective) (kindIs "slice" $value | ternary $value (list $value) | join "" | trim | empty) -}}
+{{- fail (printf "flags.%s is empty: give it a value, or remove the key" $flag) -}}
+{{- end -}}
 {{- end -}}
 {{- $backups := .Values.backups -}}
 {{- range $text := concat (list $backups.to .Values.restore.from .Values.tls.host) (values $backups.s3) $backups.encryptTo -}}

@@ -5,6 +5,11 @@ known.json has its content and the flags of "imctl node start". "make docs" writ
 
 {{/* Gives empty values their defaults, which Helm removes. Each template begins with this. */}}
 {{- define "imroute.defaults" -}}
+{{- if kindIs "map" .Values.backups -}}
+{{- if and .Values.backups.to (not .Values.backups.encryptTo) (not (kindIs "slice" .Values.backups.encryptTo)) -}}
+{{- fail "backups.encryptTo is empty: give a key, or [] for backups without encryption" -}}
+{{- end -}}
+{{- end -}}
 {{- include "imroute.fill" (list .Values (.Files.Get "known.json" | fromJson).values "") -}}
 {{- with .Values.backups -}}
 {{- if kindIs "string" .encryptTo }}{{ $_ := set . "encryptTo" (compact (list .encryptTo)) }}{{ end -}}
