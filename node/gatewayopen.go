@@ -54,6 +54,9 @@ func (n *Node) newGateway() (err error) {
 		return err
 	}
 	cfg.Auth = n.verifier
+	if n.cfg.ClientKeys+n.cfg.ClientJWKS == "" {
+		cfg.ConfirmKeys = n.confirmLoginKeys
+	}
 	if c := n.cfg.ClientTLS; c.CertFile != "" || c.KeyFile != "" {
 		if cfg.TLS, err = n.files.Certificate("--client-cert and --client-key", c.CertFile, c.KeyFile); err != nil {
 			return err

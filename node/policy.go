@@ -4,8 +4,10 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin/server"
 	"imroute/node/auth"
 	"imroute/node/backend"
+	"imroute/node/clock"
 	"imroute/node/internal/access"
 	"imroute/node/internal/access/audience"
 	"imroute/node/internal/routing/message"
@@ -73,6 +75,17 @@ func (n *Node) clientAuth() (*auth.Verifier, error) {
 	v.SetOptions(described)
 	more = n.files.Follow("--client-jwks", n.cfg.ClientJWKS, v.ReadJWKS)
 	return v, nil
+}
+
+// confirmLoginKeys implements gateway.Config.ConfirmKeys for the cluster's own keys, which are in the table.
+// Without a lease it does not wait, so that the client soon tries another node.
+func (n *Node) confirmLoginKeys() *wire.Error {
+	ctx, cancel := context.WithTimeout(n.ctx, server.KeyWait)
+	defer cancel()
+	if !n.lease.Holds(clock.Now()) || n.own.ConfirmTable(ctx) != nil {
+		return wire.Errorf(wire.NoQuorum, "this node reaches no quorum, so it cannot confirm that the token is valid")
+	}
+	return nil
 }
 
 func (n *Node) keyFileAuth(o auth.Options) (*auth.Verifier, error) {

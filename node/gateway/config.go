@@ -50,6 +50,9 @@ type Config struct {
 	Auth    *auth.Verifier // checks login tokens. Required without DevMode
 	DevMode bool           // believes every login without a token that Auth knows. Only for loopback addresses
 
+	// ConfirmKeys is called before Auth. It returns an error if Auth might have a key that was revoked. It may be nil.
+	ConfirmKeys func() *wire.Error
+
 	Idle         time.Duration // a session ends after such a silence. Default 30 s
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
 	DrainTimeout time.Duration // the longest that a session stays after a drain's goaway, while others keep moving. Default 5 min

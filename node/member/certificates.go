@@ -34,12 +34,16 @@ type secretsReply struct {
 }
 
 // handleSecrets answers another member. Voters hold the CA key, other nodes refuse.
-func (m *Member) handleSecrets(_ context.Context, from wire.NodeID, q *secretsRequest) (*secretsReply, error) {
+func (m *Member) handleSecrets(ctx context.Context, from wire.NodeID, q *secretsRequest) (*secretsReply, error) {
 	ca := m.self.ca(q.CA)
 	if ca == nil {
 		return nil, wire.Errorf(wire.NotReady, "this node does not hold the CA key")
 	}
 	if q.CAKey {
+		// An old snapshot may list a voter that was removed since.
+		if err := m.Quorum.Refresh(ctx); err != nil {
+			return nil, wire.Errorf(wire.NotReady, "this node cannot confirm who is a voter: %v", err)
+		}
 		if !m.isVoter(from) {
 			return nil, wire.Errorf(wire.Refused, "only voters hold the CA key")
 		}

@@ -52,8 +52,19 @@ func parseKey(key string) (id, secret string, ok bool) {
 	return id, secret, true
 }
 
-// CheckKey implements server.Config.KeyCheck. It reads this node's table, so a node without a
-// connection learns of a revocation only after it reconnects.
+var errUnconfirmed = admin.Errorf(admin.StatusUnavailable, "this node reaches no quorum, so it cannot confirm that the key or token is valid").
+	WithHint("the token in its own data folder, secrets/admin.token, opens it at any time; `imctl cluster health` then says what is missing")
+
+// ConfirmCaller implements server.Config.Confirm. The node's own token needs no confirmed table, because
+// operators must see into a node without a quorum.
+func (o *Ops) ConfirmCaller(ctx context.Context, secret string) error {
+	if wire.Key(sha256.Sum256([]byte(secret))) != o.Secrets.Keys().Admin && o.Owner.ConfirmTable(ctx) != nil {
+		return errUnconfirmed
+	}
+	return nil
+}
+
+// CheckKey implements server.Config.KeyCheck.
 func (o *Ops) CheckKey(key string) (server.Key, bool) {
 	id, secret, ok := parseKey(key)
 	if !ok {
@@ -82,8 +93,7 @@ func (o *Ops) KeyCatchUp(ctx context.Context, key string) error {
 		return nil
 	}
 	if err := o.Quorum.CatchUp(ctx); err != nil {
-		return admin.Errorf(admin.StatusUnavailable, "this node has no quorum and does not know that key").
-			WithHint("the token in its own data folder, secrets/admin.token, opens it at any time; `imctl cluster health` then says what is missing")
+		return errUnconfirmed
 	}
 	return nil
 }
@@ -94,8 +104,11 @@ func (o *Ops) CheckToken(token string) bool {
 	if hash == o.Member.Inherited().Admin {
 		return true
 	}
-	// The own token also opens a node that has no quorum and has just started.
-	return hash == o.Secrets.Keys().Admin || slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.Keys.Admin == hash })
+	if hash == o.Secrets.Keys().Admin { // it also opens a node whose table is still empty
+		self, _ := o.Table.Node(o.Self)
+		return hash != self.Ended.Admin
+	}
+	return slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.Keys.Admin == hash })
 }
 
 func (o *Ops) keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
@@ -148,7 +161,8 @@ func (o *Ops) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked,
 	if _, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindKeyRevoke, ID: id}); err != nil {
 		return out, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	// A node that is cut off accepts the key until its lease ends.
+	ctx, cancel := context.WithTimeout(ctx, o.Timings.Lease+answerWait)
 	defer cancel()
 	// The key is revoked. If Refresh fails, the list of nodes may be slightly out of date.
 	if err := o.Quorum.Refresh(ctx); err != nil {

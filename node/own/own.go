@@ -123,6 +123,7 @@ type Owner struct {
 	stopping atomic.Bool   // no further incarnation begins
 
 	overdueAt atomic.Int64 // see Overdue
+	confirmed Lease        // see ConfirmTable; only its end is used
 
 	stats Stats
 }

@@ -82,6 +82,7 @@ func (l *Life) startRenewal(outcomes chan<- renewal) time.Duration {
 		case outcomes <- r:
 		case <-l.ctx.Done():
 		}
+		l.noteConfirmed(r)
 	})
 	return sent
 }

@@ -23,8 +23,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          meaning: The node is down, cut off, or refuses the key of Prometheus. Its clients log in elsewhere.
-          remedy: Start the node again. If it is lost for good, `imctl node remove NAME`. If it runs, check its admin port and the API key.
+          meaning: The node is down, cut off or without a quorum, or refuses the key of Prometheus. Its clients log in elsewhere.
+          remedy: Start the node again. If it is lost for good, `imctl node remove NAME`. If it runs, ask `imctl cluster health` with its own admin token, and check its admin port and the API key.
       - alert: ImrouteNoLease
         expr: imroute_lease_left_seconds < 0
         for: 15s

@@ -17,8 +17,8 @@ import (
 // caller is the sender of a request. The zero value may do everything: an operator, or any program
 // in development mode.
 type caller struct {
-	key   *Key
-	holds func() bool // whether key is still valid
+	key    *Key
+	secret string // empty: the call needed none
 }
 
 // holder returns whose part of the shared limits the caller uses. All keys of a tenant have the same.
@@ -44,48 +44,45 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 			WithHint("send the header Authorization: Bearer TOKEN, with imctl --token-file FILE; " +
 				"each node has a token in its data folder, secrets/admin.token")
 	}
-	check := s.cfg.KeyCheck
-	keyed := check != nil && strings.HasPrefix(token, admin.KeyPrefix)
-	var k Key
-	known := func() (ok bool) {
-		if keyed {
-			k, ok = check(token)
-			return ok
-		}
-		return s.cfg.TokenCheck(token)
+	ctx, cancel := context.WithTimeout(r.Context(), callTimeout(r, KeyWait))
+	defer cancel()
+	if err := s.confirm(ctx, token); err != nil {
+		return who, asError(err)
 	}
-	if !known() || s.recheck(r, token) && !known() {
-		ctx, cancel := context.WithTimeout(r.Context(), KeyWait)
-		defer cancel()
-		if err := s.cfg.KeyCatchUp(ctx, token); err != nil {
-			return who, asError(err)
-		}
-		if !known() {
-			if keyed {
-				return who, admin.Errorf(admin.StatusUnauthorized, "the API key is not known, was revoked or has expired").WithHint(admin.HintAPIKeys)
-			}
-			return who, admin.Errorf(admin.StatusUnauthorized, "no member of this cluster has made that token").
-				WithHint("each node has one in its data folder, secrets/admin.token: is this another cluster, or was the token replaced?")
-		}
+	if who, ok := s.lookUp(token); ok {
+		return who, nil
 	}
-	if keyed {
-		who = caller{key: &k, holds: func() bool { _, ok := check(token); return ok }}
+	if err := s.cfg.KeyCatchUp(ctx, token); err != nil {
+		return who, asError(err)
 	}
-	return who, nil
+	if who, ok := s.lookUp(token); ok {
+		return who, nil
+	}
+	if s.isKey(token) {
+		return who, admin.Errorf(admin.StatusUnauthorized, "the API key is not known, was revoked or has expired").WithHint(admin.HintAPIKeys)
+	}
+	return who, admin.Errorf(admin.StatusUnauthorized, "no member of this cluster has made that token").
+		WithHint("each node has one in its data folder, secrets/admin.token: is this another cluster, or was the token replaced?")
 }
 
-// recheck takes at most half of a read's time. A change gets the whole wait, or a short time-out would let a revoked key make it.
-func (s *Server) recheck(r *http.Request, token string) (learnt bool) {
-	if s.cfg.KeyRecheck == nil {
-		return false
+func (s *Server) confirm(ctx context.Context, secret string) error {
+	if s.cfg.Confirm == nil {
+		return nil
 	}
-	wait := KeyWait
-	if r.Method == http.MethodGet {
-		wait = callTimeout(r, 2*KeyWait) / 2
+	return s.cfg.Confirm(ctx, secret)
+}
+
+func (s *Server) isKey(secret string) bool {
+	return s.cfg.KeyCheck != nil && strings.HasPrefix(secret, admin.KeyPrefix)
+}
+
+// lookUp returns the caller that an API key or an admin token stands for.
+func (s *Server) lookUp(secret string) (who caller, ok bool) {
+	if !s.isKey(secret) {
+		return caller{secret: secret}, s.cfg.TokenCheck(secret)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), wait)
-	defer cancel()
-	return s.cfg.KeyRecheck(ctx, token)
+	key, ok := s.cfg.KeyCheck(secret)
+	return caller{key: &key, secret: secret}, ok
 }
 
 // checkLocal refuses requests that a web page may have caused. Development mode has no token, and a
@@ -138,16 +135,39 @@ func (r *request) tenant(asked string) (string, error) {
 		WithHint("leave the tenant out, or use a key of that tenant")
 }
 
-// errKeyGone ends a stream whose API key is no longer valid.
-var errKeyGone = admin.Errorf(admin.StatusUnauthorized, "the API key was revoked or has expired").WithHint(admin.HintAPIKeys)
+// Errors that end a long call.
+var (
+	errKeyGone   = admin.Errorf(admin.StatusUnauthorized, "the API key was revoked or has expired").WithHint(admin.HintAPIKeys)
+	errTokenGone = admin.Errorf(admin.StatusUnauthorized, "the admin token was replaced, or its node is no longer a member").
+			WithHint("each node has one in its data folder, secrets/admin.token")
+)
 
-// keyLook is the time between two checks of a stream's key.
+// recheck returns why a caller whose call is running may not continue, or nil.
+func (s *Server) recheck(ctx context.Context, who caller) error {
+	if who.secret == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, KeyWait)
+	defer cancel()
+	if err := s.confirm(ctx, who.secret); err != nil {
+		return asError(err)
+	}
+	switch _, ok := s.lookUp(who.secret); {
+	case ok:
+		return nil
+	case who.key != nil:
+		return errKeyGone
+	}
+	return errTokenGone
+}
+
+// keyLook is the time between two checks of a stream's key or token.
 const keyLook = 250 * time.Millisecond
 
-// whileAllowed runs f, which may take long. When the caller's key is no longer valid, it ends the
-// request's context with errKeyGone. This also ends a write that waits for a slow reader.
+// whileAllowed runs f, which may take long. When recheck fails, it ends the request's context with
+// that error. This also ends a write that waits for a slow reader.
 func (s *Server) whileAllowed(r *request, w http.ResponseWriter, f func()) {
-	if r.who.key == nil {
+	if r.who.secret == "" {
 		f()
 		return
 	}
@@ -165,8 +185,8 @@ func (s *Server) whileAllowed(r *request, w http.ResponseWriter, f func()) {
 				return
 			case <-look.C:
 			}
-			if !r.who.holds() {
-				cancel(errKeyGone)
+			if err := s.recheck(ctx, r.who); err != nil && ctx.Err() == nil {
+				cancel(err)
 				s.writeDeadline(w, keyLook)
 				return
 			}

@@ -76,8 +76,9 @@ func (s *Server) events(r *request, w http.ResponseWriter, run func(ctx context.
 	if err == nil {
 		err = failed
 	}
-	switch cause := context.Cause(r.Context()); {
-	case errors.Is(cause, errKeyGone), errors.Is(cause, errShutdown):
+	cause := context.Cause(r.Context())
+	switch _, byServer := errors.AsType[*admin.Error](cause); {
+	case byServer:
 		err = cause
 	case cause != nil:
 		return // the caller is gone

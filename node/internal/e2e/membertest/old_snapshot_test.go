@@ -1,7 +1,6 @@
 package membertest
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
@@ -67,33 +66,5 @@ func TestStartingNodeHeedsABlock(t *testing.T) {
 		}
 		cat.Stores(client.ToUser("bob"), "last")
 		bob.Hears("last")
-	})
-}
-
-// The check of another node's token waits for a leader in vain, and the answer must still come before the caller gives up.
-func TestStartingNodeWithoutALeaderAnswersInTime(t *testing.T) {
-	testcluster.NeedsVirtualTime(t)
-	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		n1, n2, n3 := c.Three(func(cfg *node.Config) { cfg.Dev = false })
-		token := n1.Parts().Secrets.Secrets().AdminToken
-		n3 = restartBehind(c, n3, func() {
-			c.Kill(n1)
-			c.Kill(n2)
-		})
-		api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{n3.Addrs().Admin}, Token: token, DialContext: c.DialContext})
-		c.Must(err)
-		defer api.Close()
-		within := func(timeout time.Duration) context.Context {
-			ctx, cancel := context.WithTimeout(c.Ctx, timeout)
-			t.Cleanup(cancel)
-			return ctx
-		}
-		if _, err := api.Version(within(500 * time.Millisecond)); err != nil {
-			t.Errorf("a quick read has the error %v", err)
-		}
-		_, err = api.CreateAPIKey(within(2*time.Second), admin.APIKeyRequest{Scopes: []string{"read"}})
-		if refusal, is := errors.AsType[*admin.Error](err); !is || refusal.Status != admin.StatusUnavailable {
-			t.Errorf("a change has the error %v", err)
-		}
 	})
 }
