@@ -59,10 +59,12 @@ func (n *Node) clientAuth() (*auth.Verifier, error) {
 	}
 	standard := auth.Options{RefuseAudience: n.audienceRule().Refuses, Log: n.log}
 	described := standard
-	described.UserClaim, described.TenantClaim, described.SubIsUser = n.cfg.ClientUserClaim, n.cfg.ClientTenantClaim, n.cfg.ClientSubIsUser
+	described.UserClaim, described.TenantClaim = n.cfg.ClientUserClaim, n.cfg.ClientTenantClaim
 	if n.cfg.ClientJWKS == "" {
+		described.SubIsUser, described.CheckUser = n.cfg.ClientSubIsUser, checkPersonName
 		return n.keyFileAuth(described)
 	}
+	described.SubIsUser, described.CheckUser, described.NoOwnService = !n.cfg.ClientSubIsID, n.checkProviderName, true
 	if n.cfg.ClientKeys != "" {
 		// The names of claims describe the identity provider. The SDKs' signers write sub and tenant.
 		var err error

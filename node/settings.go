@@ -22,7 +22,7 @@ func (c *Config) comparedFlags() []settings.Group {
 		file("client-keys", c.ClientKeys), value("client-jwks", c.ClientJWKS), value("client-issuer", c.ClientIssuer),
 		set("client-audience", strings.FieldsFunc(c.ClientAudience, func(r rune) bool { return r == ',' || r == ' ' })),
 		value("client-user-claim", c.ClientUserClaim, "sub"), value("client-tenant-claim", c.ClientTenantClaim),
-		on("client-sub-is-user", c.ClientSubIsUser), value("login-webhook", w.LoginURL),
+		value("client-sub-is-user", c.subIsUser()), value("login-webhook", w.LoginURL),
 	)
 	add("hooks",
 		value("message-webhook", w.MessageURL), set("message-webhook-kinds", c.Hooks.Kinds), on("message-webhook-stored", c.Hooks.StoredOnly),
@@ -93,4 +93,15 @@ func (c *Config) unsetFlags() (unset []string) {
 		}
 	}
 	return unset
+}
+
+// subIsUser returns the value of --client-sub-is-user, or "" if it is absent or its false changes nothing.
+func (c *Config) subIsUser() string {
+	switch {
+	case c.ClientJWKS != "" && c.ClientSubIsID:
+		return "false"
+	case c.ClientSubIsUser:
+		return "true"
+	}
+	return ""
 }

@@ -313,3 +313,17 @@ func TestExitCodeForAnAddressInUse(t *testing.T) {
 		_ = parent.Close()
 	}
 }
+
+func TestSubIsUserTellsFalseFromAbsent(t *testing.T) {
+	for file, want := range map[string][2]bool{
+		"name: n1\n": {}, "client-sub-is-user: true\n": {true, false}, "client-sub-is-user: false\n": {false, true},
+	} {
+		s, f := nodeFlags()
+		if err := applyNodeConfig([]byte(file), f); err != nil {
+			t.Fatal(err)
+		}
+		if got := [2]bool{s.ClientSubIsUser, s.ClientSubIsID}; got != want {
+			t.Errorf("%q sets %v, want %v", file, got, want)
+		}
+	}
+}

@@ -186,3 +186,18 @@ func FuzzClaims(f *testing.F) {
 		}
 	})
 }
+
+// A lenient JSON reader takes each of these names for "ann\ufffd", and so makes one user of several people.
+func TestNamesThatAreNoUnicodeAreRefused(t *testing.T) {
+	key, now := Key{"k", AlgHS256, bytes.Repeat([]byte{1}, 32)}, time.Now()
+	for _, opts := range []Options{{}, {UserClaim: "sub", TenantClaim: "tenant"}} {
+		v := newVerifier(t, Issued{}, key)
+		v.SetOptions(opts)
+		for _, names := range []string{`"sub":"ann\ud800","tenant":"t"`, "\"sub\":\"ann\xff\",\"tenant\":\"t\"", `"sub":"u","tenant":"ann\udc00"`} {
+			token := signRaw(t, key, rawHeader, fmt.Sprintf(`{%s,"exp":%d}`, names, now.Add(time.Hour).Unix()))
+			if id, err := v.Verify(token, "", now); err == nil {
+				t.Errorf("%q logs in as %q", names, id.Client)
+			}
+		}
+	}
+}

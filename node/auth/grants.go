@@ -56,6 +56,14 @@ type source struct {
 	send, join, watch *patterns // nil: the source does not decide
 	kinds             []pattern // see Declare
 	slots             bool      // see Slots
+	noOwnService      bool      // see Options.NoOwnService
+}
+
+var noOwnService = &Grants{[]source{{by: ByToken, noOwnService: true}}}
+
+// servesOwnName reports whether the client may serve the service of its user's name without a pattern for it.
+func (g *Grants) servesOwnName() bool {
+	return g == nil || !slices.ContainsFunc(g.sources, func(s source) bool { return s.noOwnService })
 }
 
 // ByToken names login tokens as the source of patterns.

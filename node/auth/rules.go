@@ -37,13 +37,17 @@ func refuseSend(who string, kind wire.Kind, to string) *wire.Error {
 
 // Serve returns an error if a client may not be an instance of a service. An instance reads all
 // requests to the service. Without grants, the client id has to be the service's name, possibly
-// with a device.
+// with a device. See also Options.NoOwnService.
 func (r Rules) Serve(g *Grants, client wire.ClientID, service string) *wire.Error {
 	may, decided, by := g.Join(wire.TopicService, service)
 	switch {
 	case decided && !may:
 		return wire.Errorf(wire.Forbidden, "%s does not let this client serve %s", by, service)
-	case decided, r.Dev, client.User() == service:
+	case decided, r.Dev:
+		return nil
+	case !g.servesOwnName():
+		return wire.Errorf(wire.Forbidden, "an identity provider's token names a person, who may serve %s only if the token or the login webhook grants service:%[1]s", service)
+	case client.User() == service:
 		return nil
 	}
 	return wire.Errorf(wire.Forbidden, "only the client %s, its devices %s/..., and clients whose token grants service:%[1]s may serve %[1]s", service, service)

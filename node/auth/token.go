@@ -61,6 +61,13 @@ type Options struct {
 	// "/", "*" and "%" are then written as %2F, %2A and %25.
 	SubIsUser bool
 
+	// The next two apply to the same tokens as SubIsUser, and only with it.
+
+	// CheckUser returns an error, written for the client, if no person may be this user. It may be nil.
+	CheckUser func(wire.ClientID) error
+	// NoOwnService takes away the right to serve the service that has the user's name.
+	NoOwnService bool
+
 	// RefuseAudience reports whether tokens that name an audience are refused while Issued has
 	// none. Nil: they are accepted.
 	RefuseAudience func() bool
@@ -76,7 +83,7 @@ type Options struct {
 type Identity struct {
 	Client  wire.ClientID
 	Expires time.Time
-	Grants  *Grants // nil: the token has neither send nor join
+	Grants  *Grants // nil: the token leaves everything to the node
 }
 
 // NewFollower returns a Verifier whose keys come later, through SetKeys. When a token names an
@@ -178,7 +185,15 @@ func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identit
 	if err := id.Client.Validate(); err != nil {
 		return id, err
 	}
+	if v.namesPerson(c) && v.opts.CheckUser != nil {
+		if err := v.opts.CheckUser(wire.ClientID{Tenant: c.Tenant, ID: id.Client.User()}); err != nil {
+			return id, err
+		}
+	}
 	id.Grants, err = ParseGrants(ByToken, c.Lists)
+	if v.namesPerson(c) && v.opts.NoOwnService {
+		id.Grants = id.Grants.And(noOwnService)
+	}
 	id.Grants = id.Grants.withKinds(c.Declare)
 	if c.Slots {
 		id.Grants = id.Grants.And(&Grants{[]source{{by: ByToken, slots: true}}})
@@ -186,13 +201,16 @@ func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identit
 	return id, err
 }
 
+// namesPerson reports whether the subject is a person's name, and not a client id.
+func (v *Verifier) namesPerson(c *claims) bool { return v.opts.SubIsUser && !c.subIsID }
+
 // userEscapes maps different names to different users.
 var userEscapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 
 // clientOf returns the client id of a login that asks for an id with a token of these claims.
 func (v *Verifier) clientOf(c *claims, asked string) (string, error) {
 	own := c.Subject
-	if v.opts.SubIsUser && !c.subIsID {
+	if v.namesPerson(c) {
 		own = userEscapes.Replace(c.Subject)
 	}
 	switch {

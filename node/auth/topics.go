@@ -74,7 +74,8 @@ func (s source) hasTemplates() bool { return s.send.hasTemplates() || s.join.has
 func (p *patterns) hasTemplates() bool { return p != nil && len(p.templates) > 0 }
 
 // of fills in the templates. A name with a wildcard fills in none: the client "#" must not get the
-// topics of all.
+// topics of all. Nor does a name make a pattern begin with "$": under %u/#, the user "$u" would reach
+// every inbox.
 func (p *patterns) of(client wire.ClientID) *patterns {
 	if !p.hasTemplates() {
 		return p
@@ -87,8 +88,9 @@ func (p *patterns) of(client wire.ClientID) *patterns {
 		if strings.Contains(template, ownID) {
 			name = client.ID
 		}
-		if !strings.ContainsAny(name, "+#") {
-			own.topics = append(own.topics, fill.Replace(template))
+		filled := fill.Replace(template)
+		if !strings.ContainsAny(name, "+#") && strings.HasPrefix(filled, "$") == strings.HasPrefix(template, "$") {
+			own.topics = append(own.topics, filled)
 		}
 	}
 	return &own

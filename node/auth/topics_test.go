@@ -76,3 +76,24 @@ func TestBadTopicPatterns(t *testing.T) {
 		t.Error("a topic was taken for something that has presence")
 	}
 }
+
+func TestANameOpensNoReservedTopic(t *testing.T) {
+	g, err := ParseGrants(ByToken, Lists{Join: &[]string{"topic:%u/#", "topic:$presence/%u"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		user, filter string
+		want         bool
+	}{
+		{"ann", "ann/#", true},
+		{"ann", "$presence/ann", true},
+		{"$u", "$u/bob", false},
+		{"$SYS", "$SYS/#", false},
+		{"$presence", "$presence/bob", false},
+	} {
+		if may, _, _ := g.For(wire.ClientID{ID: c.user}).Subscribe(c.filter); may != c.want {
+			t.Errorf("%s may subscribe to %s: %t", c.user, c.filter, may)
+		}
+	}
+}

@@ -36,9 +36,9 @@ func (d *Directory) Named(user, clientID string) *Account {
 // Revoked reports whether the password file has lost the user, or has another hash for it.
 func (a *Account) Revoked() bool { return a.proof != nil && a.proof.revoked.Load() }
 
-// The id of an account is idPrefix, the user, a tilde and the client id.
+// The id of an account is IDPrefix, the user, a tilde and the client id.
 const (
-	idPrefix    = "mqtt~"
+	IDPrefix    = "mqtt~"
 	maxUserPart = 100 // bytes
 )
 
@@ -47,13 +47,13 @@ const (
 // The id has no "/". Devices of one user would share an inbox, and could be only 1,000, whereas whole
 // fleets log in to Mosquitto under one name or none.
 func (a *Account) ID() wire.ClientID {
-	id := idPrefix + escape(a.User, "%/*+#~", maxUserPart) + "~"
+	id := IDPrefix + escape(a.User, "%/*+#~", maxUserPart) + "~"
 	return wire.ClientID{Tenant: a.tenant, ID: id + escape(a.ClientID, "%/*+#", wire.MaxClientID-len(id))}
 }
 
 // namesIn is the reverse of ID. It fails if id is no account's, or if a hash has replaced a part of it.
 func namesIn(id string) (user, clientID string, ok bool) {
-	names, prefixed := strings.CutPrefix(id, idPrefix)
+	names, prefixed := strings.CutPrefix(id, IDPrefix)
 	user, clientID, separated := strings.Cut(names, "~")
 	if !prefixed || !separated {
 		return "", "", false

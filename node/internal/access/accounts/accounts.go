@@ -210,8 +210,8 @@ func (d *Directory) Enter(s Session, a *Account) *wire.Error {
 	switch id := s.Client(); {
 	case d == nil:
 		return nil
-	case a == nil && (id.Tenant == "" || id.Tenant == d.cfg.Tenant) && strings.HasPrefix(id.ID, idPrefix):
-		return wire.Errorf(wire.Forbidden, "ids that begin with %s are reserved for MQTT clients that log in by user name", idPrefix)
+	case a == nil && (id.Tenant == "" || id.Tenant == d.cfg.Tenant) && strings.HasPrefix(id.ID, IDPrefix):
+		return wire.Errorf(wire.Forbidden, "ids that begin with %s are reserved for MQTT clients that log in by user name", IDPrefix)
 	case a == nil || a.proof == nil:
 		return nil
 	}

@@ -42,7 +42,7 @@ func TestKeysBesideAProvider(t *testing.T) {
 	n := testcluster.Start(t, 1, func(cfg *node.Config) {
 		cfg.Dev, cfg.ClientKeys, cfg.ClientJWKS = false, file, p.Serve(t)
 		cfg.ClientIssuer, cfg.ClientAudience = p.Issuer, p.Audience
-		cfg.ClientUserClaim, cfg.ClientTenantClaim, cfg.ClientSubIsUser = "login", "org", true
+		cfg.ClientUserClaim, cfg.ClientTenantClaim = "login", "org"
 	}).Nodes[0]
 	own := func(key auth.Key, issued auth.Issued) string {
 		token, err := auth.Sign(key, auth.Token{Client: wire.ClientID{ID: "server/1"}, Issued: issued, Begins: time.Now(), TTL: time.Hour})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 
 	"imroute/mesh/wire"
@@ -32,10 +33,12 @@ func Prefix(pattern string) (string, error) {
 	return prefix, nil
 }
 
+// ProgramPrefixes begin the ids of programs themselves.
+var ProgramPrefixes = []string{kindUser, "node:", "guest:"}
+
 // startable excludes devices, which would get their user's messages, and the ids of programs themselves.
 func startable(id string) bool {
-	return !strings.Contains(id, "/") &&
-		!strings.HasPrefix(id, kindUser) && !strings.HasPrefix(id, "node:") && !strings.HasPrefix(id, "guest:")
+	return !strings.Contains(id, "/") && !slices.ContainsFunc(ProgramPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 }
 
 // NewInstanceID returns an id by which a program announces a kind.

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/api/apiid"
+	"imroute/node/internal/history"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/ondemand"
+)
+
+// The cluster gives these ids a meaning in every tenant. A person with one would read what was sent to it or by it.
+var (
+	reservedNames    = []string{apiid.DefaultFrom, history.Nobody, stored.TapClient}
+	reservedPrefixes = slices.Concat(ondemand.ProgramPrefixes, []string{accounts.IDPrefix})
+)
+
+// checkPersonName implements auth.Options.CheckUser.
+func checkPersonName(user wire.ClientID) error {
+	if slices.Contains(reservedNames, user.ID) {
+		return fmt.Errorf("the name %q is reserved: a person needs another one", user.ID)
+	}
+	for _, prefix := range reservedPrefixes {
+		if strings.HasPrefix(user.ID, prefix) {
+			return fmt.Errorf("names that begin with %q are reserved: a person needs another one", prefix)
+		}
+	}
+	return nil
+}
+
+// checkProviderName is checkPersonName for an identity provider, which signs no tokens for the ids of kinds.
+func (n *Node) checkProviderName(user wire.ClientID) error {
+	if n.starter.Declared(user) {
+		return fmt.Errorf("the name %q is reserved for a kind that a server has declared: a person needs another one", user.ID)
+	}
+	return checkPersonName(user)
+}
