@@ -39,7 +39,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/member": parts(
 			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth",
 			"internal/history", "guard", "internal/history/homes", "internal/history/nostore",
-			"internal/access/audience", "reload",
+			"reload",
 		),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace", "internal/routing/succession"),
@@ -138,7 +138,6 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/history": parts("admin", "clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 
-		"imroute/node/internal/access/audience": {"imroute/raftfsm", "imroute/node/datadir"},
 		"imroute/node/internal/access": {
 			"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work",
 			"imroute/node/internal/routing/filter", "imroute/node/internal/routing/message",

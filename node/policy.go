@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"imroute/mesh/wire"
@@ -9,7 +10,6 @@ import (
 	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/internal/access"
-	"imroute/node/internal/access/audience"
 	"imroute/node/internal/routing/message"
 	"imroute/node/internal/session"
 	"imroute/raftfsm"
@@ -55,9 +55,11 @@ type (
 // Development mode knows only the cluster's own.
 func (n *Node) clientAuth() (*auth.Verifier, error) {
 	if n.cfg.Dev || n.cfg.ClientJWKS+n.cfg.ClientKeys == "" {
-		return auth.NewFinder(n.issued(), func(kid string) (auth.Key, bool) { return n.member.LoginKey(kid) }), nil
+		issued := n.issued()
+		issued.Audience = cmp.Or(issued.Audience, "any") // these keys sign for no other application
+		return auth.NewFinder(issued, func(kid string) (auth.Key, bool) { return n.member.LoginKey(kid) }), nil
 	}
-	standard := auth.Options{RefuseAudience: n.audienceRule().Refuses, Log: n.log}
+	standard := auth.Options{Log: n.log}
 	described := standard
 	described.UserClaim, described.TenantClaim = n.cfg.ClientUserClaim, n.cfg.ClientTenantClaim
 	if n.cfg.ClientJWKS == "" {
@@ -102,15 +104,6 @@ func (n *Node) issued() auth.Issued {
 	return auth.Issued{Issuer: n.cfg.ClientIssuer, Audience: n.cfg.ClientAudience}
 }
 
-func (n *Node) audienceRule() audience.Rule {
-	return audience.Rule{Table: n.fsm, Issuer: n.cfg.ClientIssuer != "", Marked: n.dir.HasSecret(audience.Mark)}
-}
-
-// lacksAudience reports whether the node takes an issuer's tokens without knowing whom they must be for.
-func (n *Node) lacksAudience() bool {
-	return !n.cfg.Dev && n.cfg.ClientAudience == "" && n.cfg.ClientKeys+n.cfg.ClientJWKS != ""
-}
-
 // loginProblems lists why nobody can log in.
 func (n *Node) loginProblems() []string {
 	if n.verifier == nil {
@@ -123,16 +116,4 @@ func (n *Node) loginProblems() []string {
 		return []string{"no client can log in until --client-jwks or --client-keys has a key again: " + err.Error()}
 	}
 	return nil
-}
-
-// loginHints advises operators whose issuer may serve other applications too. This is no problem of
-// health, because a problem would stop the rolling restart that brings the setting.
-func (n *Node) loginHints() []string {
-	if n.verifier == nil || !n.lacksAudience() {
-		return nil
-	}
-	if n.cfg.ClientJWKS == "" && !n.verifier.SawAudience() {
-		return nil
-	}
-	return []string{n.audienceRule().Hint()}
 }

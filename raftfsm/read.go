@@ -131,14 +131,6 @@ func (f *FSM) Settings() Settings { return f.meta().Settings }
 // FeatureLevel returns the agreed level: see Check.
 func (f *FSM) FeatureLevel() uint32 { return f.meta().FeatureLevel }
 
-// FoundedAt returns the feature level at which the cluster was founded, or 0 if that was below
-// RevisionFeatureLevel. Upgrades do not change it, so stricter defaults can spare older clusters.
-func (f *FSM) FoundedAt() uint32 {
-	f.metaMu.RLock()
-	defer f.metaMu.RUnlock()
-	return f.table.FoundedAt
-}
-
 // Generation returns the first part of new epochs. KindRecover raises it.
 func (f *FSM) Generation() uint16 { return f.meta().Generation }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -19,18 +18,6 @@ import (
 
 const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +
 	"that cluster's authority (--admin-node-cert) refuse this one: give them identity/ca.crt from a data folder of this cluster"
-
-const noAudience = "this cluster refuses login tokens that name an audience (aud), which the former one may have accepted: " +
-	"start every node with --client-audience, or with --client-audience any to accept all"
-
-// refusesAudiences reports whether a node is known to refuse tokens that name an audience. The answer
-// is only advice, so a failure must not prevent the restore.
-func refusesAudiences(ctx context.Context, c *admin.Client) bool {
-	overview, err := c.Overview(ctx)
-	return err == nil && slices.ContainsFunc(overview.Nodes, func(n admin.NodeDetail) bool {
-		return n.Detail != nil && n.Detail.RefusesAudiences
-	})
-}
 
 func newRestoreCmd(a *kit.App) *cobra.Command {
 	var replace bool
@@ -88,7 +75,6 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 			return err
 		}
 	}
-	refuses := refusesAudiences(ctx, c)
 	err := acrossElection(ctx, func() error { return c.Restore(ctx, upload, upload.total, replace) })
 	upload.end()
 	if err != nil {
@@ -101,15 +87,9 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 		"restored": fullName(file), "bytes": upload.total, "warning": newAuthority,
 		"rules_warning": missing, "lacks_messages": info.LacksMessages,
 	}
-	if refuses {
-		result["login_warning"] = noAudience
-	}
 	return a.Answer(result, func() {
 		a.Printf("the cluster has the content of %s\n", file)
 		a.Note("warning: %s", newAuthority)
-		if refuses {
-			a.Note("warning: %s", noAudience)
-		}
 		a.Note("warning: %s", missing)
 		if info.LacksMessages {
 			a.Note("warning: %s", info.Lack())

@@ -991,9 +991,6 @@ components:
             - candidate
             - leader
             - shutdown
-        refuses_audiences:
-          description: RefusesAudiences is true if the node lacks --client-audience, and refuses login tokens that name an audience.
-          type: boolean
         routes:
           description: live rows of its table
           format: int64

@@ -95,8 +95,6 @@ type Detail struct {
 
 	Webhooks []Webhook `json:"webhooks,omitempty"` // those that it has
 
-	// RefusesAudiences is true if the node lacks --client-audience, and refuses login tokens that name an audience.
-	RefusesAudiences bool `json:"refuses_audiences,omitempty"`
 	// UnsetFlags names the protective flags that are off by default and that the node lacks, such as backup-to.
 	UnsetFlags []string `json:"unset_flags,omitempty"`
 

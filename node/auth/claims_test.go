@@ -124,7 +124,7 @@ func TestTokenRefusalsArePlain(t *testing.T) {
 }
 
 // TestIssued: a node with an issuer or an audience in its settings accepts only their tokens. A
-// node without these settings accepts every issuer and audience.
+// node without these settings accepts every issuer, and no token that names an audience.
 func TestIssued(t *testing.T) {
 	key := Key{"k", AlgHS256, bytes.Repeat([]byte{1}, 32)}
 	now := time.Now()
@@ -134,7 +134,8 @@ func TestIssued(t *testing.T) {
 		want   string // "": accepted
 	}{
 		{Issued{}, ``, ""},
-		{Issued{}, `,"iss":"other","aud":["a","b"]`, ""},
+		{Issued{}, `,"iss":"other"`, ""},
+		{Issued{}, `,"aud":["a","b"]`, "--client-audience"},
 		{Issued{Issuer: "me"}, `,"iss":"me"`, ""},
 		{Issued{Issuer: "me"}, ``, "issuer (iss)"},
 		{Issued{Issuer: "me"}, `,"iss":""`, "issuer (iss)"},

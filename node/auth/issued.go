@@ -10,8 +10,8 @@ import (
 // anyone is the issuer or audience of an operator who accepts all on purpose.
 const anyone = "any"
 
-// Issued names the issuer and the audience of tokens. A field that is empty or "any" allows all.
-// If Audience is empty, see Options.RefuseAudience.
+// Issued names the issuer and the audience of tokens. A field that is "any" allows all, and so does an
+// empty Issuer. If Audience is empty, tokens that name an audience are refused.
 type Issued struct {
 	Issuer   string // claim iss
 	Audience string // must be in the claim aud; commas separate alternatives
@@ -59,10 +59,6 @@ func (v *Verifier) checkIssued(c *claims) error {
 	case v.issued.Audience != "" || len(audiences) == 0:
 		return nil
 	}
-	v.sawAudience.Store(true)
-	if v.opts.RefuseAudience == nil || !v.opts.RefuseAudience() {
-		return nil
-	}
 	return mismatch("it is for the audience %.200q (aud or client_id), and the nodes know none: "+
 		"start them with --client-audience, or with --client-audience any to accept all", strings.Join(audiences, ","))
 }
@@ -71,6 +67,3 @@ func (v *Verifier) checkIssued(c *claims) error {
 func mismatch(format string, args ...any) error {
 	return &plainError{fmt.Sprintf(format, args...), errors.New("compare --client-issuer and --client-audience with the token")}
 }
-
-// SawAudience reports whether a correctly signed token has named an audience while Issued has none.
-func (v *Verifier) SawAudience() bool { return v.sawAudience.Load() }

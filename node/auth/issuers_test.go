@@ -107,13 +107,13 @@ func TestWhomATokenNames(t *testing.T) {
 		{Options{TenantClaim: "https://a.example/org"}, object{"sub": "ann", "https://a.example/org": "acme"}, "", "acme:ann"},
 		{Options{TenantClaim: "https://a.example/x.org"}, object{"sub": "ann", "https://a.example/x": object{"org": "acme"}}, "", "acme:ann"},
 	} {
-		wantLogin(t, following(t, p, Issued{}, c.opts), p.Token(t, time.Hour, c.claims), c.client, c.want)
+		wantLogin(t, following(t, p, Issued{Audience: anyone}, c.opts), p.Token(t, time.Hour, c.claims), c.client, c.want)
 	}
 }
 
 func TestIssuersClockIsAhead(t *testing.T) {
 	p := issuertest.Keycloak()
-	v := following(t, p, Issued{}, Options{})
+	v := following(t, p, Issued{Audience: anyone}, Options{})
 	in := func(d time.Duration) int64 { return time.Now().Add(d).Unix() }
 	wantLogin(t, v, p.Token(t, time.Hour, object{"nbf": in(50 * time.Second), "iat": in(time.Minute)}), "", p.User)
 	wantLogin(t, v, p.Token(t, time.Hour, object{"nbf": in(30 * time.Minute)}), "", "! not valid yet")
@@ -123,25 +123,22 @@ func TestAudienceWithoutSettings(t *testing.T) {
 	p := issuertest.Keycloak()
 	for _, c := range []struct {
 		issued Issued
-		refuse bool
 		claims object
 		want   string
 	}{
-		{Issued{}, true, nil, "! --client-audience"},
-		{Issued{}, true, object{"aud": nil, "client_id": "web"}, "! --client-audience"},
-		{Issued{}, true, object{"aud": nil}, p.User},
-		{Issued{}, false, nil, p.User},
-		{Issued{Audience: "any"}, true, nil, p.User},
-		{Issued{Issuer: "any"}, true, nil, "! --client-audience"},
-		{Issued{Issuer: p.Issuer}, true, nil, "! --client-audience"},
-		{Issued{Issuer: p.Issuer}, true, object{"aud": nil}, p.User},
-		{Issued{Issuer: p.Issuer}, false, nil, p.User},
-		{Issued{Issuer: p.Issuer, Audience: "any"}, true, nil, p.User},
-		{Issued{Audience: "web, imroute"}, true, nil, p.User},
-		{Issued{Audience: "web,"}, true, object{"aud": ""}, "! audience (aud)"},
-		{Issued{Audience: "web"}, true, object{"client_id": "web"}, "! audience (aud)"}, // aud has the say
+		{Issued{}, nil, "! --client-audience"},
+		{Issued{}, object{"aud": nil, "client_id": "web"}, "! --client-audience"},
+		{Issued{}, object{"aud": nil}, p.User},
+		{Issued{Audience: "any"}, nil, p.User},
+		{Issued{Issuer: "any"}, nil, "! --client-audience"},
+		{Issued{Issuer: p.Issuer}, nil, "! --client-audience"},
+		{Issued{Issuer: p.Issuer}, object{"aud": nil}, p.User},
+		{Issued{Issuer: p.Issuer, Audience: "any"}, nil, p.User},
+		{Issued{Audience: "web, imroute"}, nil, p.User},
+		{Issued{Audience: "web,"}, object{"aud": ""}, "! audience (aud)"},
+		{Issued{Audience: "web"}, object{"client_id": "web"}, "! audience (aud)"}, // aud has the say
 	} {
-		v := following(t, p, c.issued, Options{RefuseAudience: func() bool { return c.refuse }})
+		v := following(t, p, c.issued, Options{})
 		wantLogin(t, v, p.Token(t, time.Hour, c.claims), "", c.want)
 	}
 }
@@ -155,12 +152,12 @@ func TestAlgorithms(t *testing.T) {
 		}
 		for _, stated := range []string{alg, ""} {
 			p.Set = object{"keys": []object{issuertest.JWK(p.Key, object{"kid": p.Header["kid"], "alg": stated})}}
-			wantLogin(t, following(t, p, Issued{}, Options{}), p.Token(t, time.Hour, nil), "", p.User)
+			wantLogin(t, following(t, p, Issued{Audience: anyone}, Options{}), p.Token(t, time.Hour, nil), "", p.User)
 		}
 	}
 	p := issuertest.Keycloak()
 	p.Alg = AlgRS256
-	wantLogin(t, following(t, p, Issued{}, Options{}), p.Token(t, time.Hour, nil), "", "! is for PS256")
+	wantLogin(t, following(t, p, Issued{Audience: anyone}, Options{}), p.Token(t, time.Hour, nil), "", "! is for PS256")
 }
 
 func TestOddKeys(t *testing.T) {
@@ -184,7 +181,7 @@ func TestOddKeys(t *testing.T) {
 		issuertest.JWK(issuertest.P256(), object{"kid": p.Header["kid"]}), good,
 	} {
 		p.Set = object{"keys": []any{odd, good}}
-		wantLogin(t, following(t, p, Issued{}, Options{}), token, "", p.User)
+		wantLogin(t, following(t, p, Issued{Audience: anyone}, Options{}), token, "", p.User)
 	}
 }
 
@@ -196,7 +193,7 @@ func TestSetWithoutKeysRevokes(t *testing.T) {
 		`{}`: false, `null`: false, `{"error":"try later"}`: false, `{"keys":7}`: false, `<html>`: false, ``: false, `{"jwks_uri":"x"}`: false,
 	} {
 		for _, read := range []func(*Verifier, []byte) error{(*Verifier).ReadJWKS, (*Verifier).loadKeys} {
-			v := following(t, p, Issued{}, Options{})
+			v := following(t, p, Issued{Audience: anyone}, Options{})
 			err := read(v, []byte(set))
 			_, refused := v.Verify(token, "", time.Now())
 			if (err == nil) != revokes || (refused != nil) != revokes || (v.KeysRevoked() != nil) != revokes {
@@ -212,7 +209,7 @@ func TestKeysWithoutKid(t *testing.T) {
 	named := p.Token(t, time.Hour, nil)
 	p.Header = nil
 	nameless := p.Token(t, time.Hour, nil)
-	wantLogin(t, following(t, p, Issued{}, Options{}), nameless, "", p.User)
+	wantLogin(t, following(t, p, Issued{Audience: anyone}, Options{}), nameless, "", p.User)
 
 	key := issuertest.RSA()
 	pkix, _ := x509.MarshalPKIXPublicKey(key.Public())
@@ -227,7 +224,7 @@ func TestKeysWithoutKid(t *testing.T) {
 		string(toJSON(t, object{"kty": "RSA", "x5c": []string{base64.StdEncoding.EncodeToString(negative)}})),
 		string(toJSON(t, []object{{"alg": "PS256", "key": issuertest.PEM("PUBLIC KEY", pkix)}})),
 	} {
-		v := NewFollower(Issued{}, func() bool { return false })
+		v := NewFollower(Issued{Audience: anyone}, func() bool { return false })
 		if err := v.loadKeys([]byte(file)); err != nil {
 			t.Fatalf("%.40s: %v", file, err)
 		}

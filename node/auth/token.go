@@ -37,7 +37,7 @@ const clockSkew = time.Minute
 //	declare            a list of kinds, see Grants.Declare
 //	slots              true, see Grants.Slots
 //	imroute_sub        "id" exempts the token from Options.SubIsUser
-//	iss, aud           must be those of Issued, if Issued names any
+//	iss, aud           must fit Issued
 //	client_id          stands in for aud where that is absent
 //
 // Options choose other claims for user and tenant.
@@ -47,8 +47,6 @@ type Verifier struct {
 	find   func(kid string) (Key, bool) // nil: keys has them
 	more   func() bool
 	keys   atomic.Pointer[keySet] // nil: none were read yet
-
-	sawAudience atomic.Bool // a valid token named an audience that nothing could be compared with
 }
 
 // Options adapt a Verifier to the tokens of an issuer.
@@ -67,10 +65,6 @@ type Options struct {
 	CheckUser func(wire.ClientID) error
 	// NoOwnService takes away the right to serve the service that has the user's name.
 	NoOwnService bool
-
-	// RefuseAudience reports whether tokens that name an audience are refused while Issued has
-	// none. Nil: they are accepted.
-	RefuseAudience func() bool
 
 	// Beside checks the tokens that its keys have signed, and all with an HMAC, by its own options.
 	// It may be nil.

@@ -20,5 +20,5 @@
 //	raft/             see package raftfsm/store
 //	raft.damaged/     the last log that was replaced
 //	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM); copies.key has the copies
-//	secrets/          admin.token, client.key, timings, and if they apply dev-mode, needs-audience and discovery
+//	secrets/          admin.token, client.key, timings, needs-audience, and if they apply dev-mode and discovery
 package datadir

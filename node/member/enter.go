@@ -293,7 +293,7 @@ func (s *Self) found() error {
 	if err := s.keepFounded(time.Now().Unix()); err != nil {
 		return err
 	}
-	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings, needsAudience: true}
+	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings}
 	s.secrets.Store(newSecrets())
 	return s.store(cert, key, ca.CertPEM(), ca.KeyPEM(), nil)
 }

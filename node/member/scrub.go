@@ -8,7 +8,6 @@ import (
 
 	"imroute/node/datadir"
 	"imroute/node/discover"
-	"imroute/node/internal/access/audience"
 	"imroute/node/internal/base/scrub"
 	"imroute/raftfsm/store"
 )
@@ -18,7 +17,7 @@ import (
 func (s *Self) protectFolder() error {
 	return s.cfg.Dir.Protect(
 		datadir.NodeCert, datadir.NodeKey, datadir.CACert, datadir.JoinedCA, datadir.AdminTok, datadir.ClientKey,
-		datadir.DevMode, datadir.Timings, datadir.Discovery, datadir.FoundAt, datadir.Guests, datadir.History, datadir.Founded, audience.Mark,
+		datadir.DevMode, datadir.Timings, datadir.Discovery, datadir.FoundAt, datadir.Guests, datadir.History, datadir.Founded, datadir.NeedsAudience,
 	)
 }
 

@@ -14,7 +14,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/datadir"
-	"imroute/node/internal/access/audience"
 )
 
 // Shared is what all members of a cluster know. The founder makes it, joiners receive it, and the
@@ -23,14 +22,12 @@ type Shared struct {
 	*Secrets         // only from a cluster below TrustFeatureLevel, where all nodes have the same ones
 	Dev      bool    `json:"dev,omitempty"` // the cluster is in development mode
 	Timings  Timings `json:"timings"`
-
-	needsAudience bool // see audience.Mark
 }
 
 // handedOver is Shared as a joiner receives it.
 type handedOver struct {
 	*Shared
-	NeedsAudience bool `json:"needs_audience,omitempty"`
+	NeedsAudience bool `json:"needs_audience,omitempty"` // always true; a joiner of 0.8.0 makes datadir.NeedsAudience from it
 }
 
 // Secrets are what one node makes and keeps to itself. The cluster agrees on their public sides,
@@ -101,17 +98,16 @@ func checkFlags(encoded []byte, cluster *Shared) error {
 
 // encode makes what a joiner receives.
 func (s *Shared) encode() []byte {
-	b, _ := json.Marshal(handedOver{s, s.needsAudience}) // strings and numbers cannot fail to encode
+	b, _ := json.Marshal(handedOver{s, true}) // strings and numbers cannot fail to encode
 	return b
 }
 
 func decodeShared(b []byte) (*Shared, error) {
-	got := handedOver{Shared: &Shared{}}
-	if err := json.Unmarshal(b, &got); err != nil {
+	s := &Shared{}
+	if err := json.Unmarshal(b, s); err != nil {
 		return nil, fmt.Errorf("cluster secrets: %w", err)
 	}
-	got.needsAudience = got.NeedsAudience
-	return got.Shared, nil
+	return s, nil
 }
 
 func loadShared(d *datadir.Dir) (*Shared, error) {
@@ -119,7 +115,7 @@ func loadShared(d *datadir.Dir) (*Shared, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Shared{Dev: d.HasSecret(datadir.DevMode), needsAudience: d.HasSecret(audience.Mark)}
+	s := &Shared{Dev: d.HasSecret(datadir.DevMode)}
 	if err = json.Unmarshal(b, &s.Timings); err == nil {
 		err = s.Timings.Validate()
 	}
@@ -150,12 +146,7 @@ func (s *Shared) store(d *datadir.Dir) error {
 	if s.Dev {
 		err = d.SetSecret(datadir.DevMode, []byte("this cluster is in development mode\n"))
 	}
-	return errors.Join(err, s.storeMarks(d), d.SetSecret(datadir.Timings, append(timings, '\n')))
-}
-
-func (s *Shared) storeMarks(d *datadir.Dir) error {
-	if !s.needsAudience {
-		return d.RemoveSecret(audience.Mark) // an interrupted founding may have left it
-	}
-	return d.SetSecret(audience.Mark, []byte("in this cluster, --client-issuer does not stand in for --client-audience\n"))
+	return errors.Join(err,
+		d.SetSecret(datadir.NeedsAudience, []byte("in this cluster, --client-issuer does not stand in for --client-audience\n")),
+		d.SetSecret(datadir.Timings, append(timings, '\n')))
 }

@@ -365,7 +365,6 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		d.LastBackup = o.LastBackup()
 	}
 	d.Slots, d.Holders = o.holders()
-	d.RefusesAudiences = o.RefusesAudiences != nil && o.RefusesAudiences()
 	if o.Hints != nil {
 		d.Hints = o.Hints()
 	}

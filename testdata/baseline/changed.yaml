@@ -3,3 +3,11 @@ commands.txt:
   imctl node start --client-tcp VALUE: "`--client-tcp` is removed"
 config.txt:
   client-tcp: "`--client-tcp` is removed"
+routes.txt:
+  Detail.refuses_audiences boolean: "`refuses_audiences` in a node's details"
+fields.txt:
+  node/admin Detail json refuses_audiences: "`refuses_audiences` in a node's details"
+go.txt:
+  "./node/admin: Detail.RefusesAudiences: removed": "`admin.Detail.RefusesAudiences`"
+  "./node/auth: (*Verifier).SawAudience: removed": "`auth.Verifier.SawAudience`"
+  "./node/auth: Options.RefuseAudience: removed": "`auth.Options.RefuseAudience`"

@@ -12,8 +12,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
-	"imroute/node/admin"
-	"imroute/node/internal/access/audience"
+	"imroute/node/auth"
+	"imroute/node/datadir"
 	"imroute/node/internal/testkit/issuertest"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/tier"
@@ -76,40 +76,6 @@ func TestIdentityProviders(t *testing.T) {
 	}
 }
 
-// TestIssuerIsNoAudience: in a new cluster an issuer alone admits no token that names an audience,
-// at the founder and at a joiner. A folder without the mark, as 0.3.0 wrote it, keeps its logins.
-func TestIssuerIsNoAudience(t *testing.T) {
-	tier.Long(t, "restarts nodes")
-	p := issuertest.Keycloak()
-	for marked, hint := range map[bool]string{true: "are refused", false: "are accepted too"} {
-		t.Run(hint, func(t *testing.T) {
-			c, keys := testcluster.Parallel(t), p.Serve(t)
-			start := func(cfg node.Config) *node.Node {
-				cfg.Dev, cfg.ClientJWKS, cfg.ClientIssuer = false, keys, p.Issuer
-				return c.StartNode(cfg)
-			}
-			n1 := c.Found("n1", func(cfg *node.Config) { cfg.Dev = false })
-			if !marked {
-				if err := n1.Parts().Dir.RemoveSecret(audience.Mark); err != nil {
-					t.Fatal(err)
-				}
-			}
-			c.Stop(n1)
-			n1 = start(c.Config("n1"))
-			for _, n := range []*node.Node{n1, start(c.Joining("n2", n1))} {
-				mustDialWith(c, n, p.User+"/a-"+n.Name(), p.Token(t, time.Hour, issuertest.Object{"aud": nil}))
-				_, err := dialWith(c, n, p.User+"/b-"+n.Name(), p.Token(t, time.Hour, issuertest.Object{"aud": "another application"}))
-				if marked {
-					err = refusedWith(err, wire.BadToken, "--client-audience")
-				}
-				if hints := n.Parts().Hints(); err != nil || len(hints) != 1 || !strings.Contains(hints[0], hint) {
-					t.Errorf("%s: %v, hints %q", n.Name(), err, hints)
-				}
-			}
-		})
-	}
-}
-
 // TestIssuerRevokesAllKeys: nobody logs in with a key that the issuer has withdrawn, and health says
 // why.
 func TestIssuerRevokesAllKeys(t *testing.T) {
@@ -143,22 +109,30 @@ func TestIssuerRevokesAllKeys(t *testing.T) {
 	}
 }
 
-// TestAudienceRule: without --client-audience, a token for some audience is refused, and health says what to set.
-func TestAudienceRule(t *testing.T) {
-	tier.Long(t, "serves keys on a socket")
-	p := issuertest.Keycloak()
-	c := testcluster.Parallel(t)
-	n := c.Found("n1", func(cfg *node.Config) { cfg.Dev, cfg.ClientJWKS = false, p.Serve(t) })
-	mustDialWith(c, n, p.User+"/a", p.Token(t, time.Hour, issuertest.Object{"aud": nil}))
-	_, err := dialWith(c, n, p.User+"/b", p.Token(t, time.Hour, nil))
-	if err := refusedWith(err, wire.BadToken, "--client-audience"); err != nil {
-		t.Error(err)
+// A provider's token without an audience may be another application's, and only the operator can tell.
+func TestAProviderNeedsAnAudience(t *testing.T) {
+	s := startSigners(t, func(*node.Config) {})
+	cfg := s.Config("n2")
+	cfg.Dev, cfg.Bootstrap, cfg.ClientJWKS = false, true, s.provider.Serve(t)
+	if _, err := node.New(cfg, nil); err == nil || !strings.Contains(err.Error(), "--client-jwks needs --client-audience") {
+		t.Errorf("without an audience, the error is %v", err)
 	}
-	c.Until("the hint", func() error {
-		s, err := n.Parts().ClusterStatus(c.Ctx)
-		if s.Health != admin.HealthOK || len(s.Hints) != 1 || !strings.Contains(s.Hints[0], "are refused: start every node with --client-audience") {
-			return fmt.Errorf("%s, %q, %q, %v", s.Health, s.Problems, s.Hints, err)
-		}
-		return nil
+	for _, audience := range []any{nil, "another application"} {
+		s.wantRefusal("ann", s.provider.Token(t, time.Hour, issuertest.Object{"sub": "ann", "aud": audience}), "audience")
+	}
+}
+
+// The founders of early releases wrote no datadir.NeedsAudience.
+func TestIssuerIsNoAudienceInAnOldFolder(t *testing.T) {
+	s := startSigners(t, func(cfg *node.Config) { cfg.ClientJWKS = "" })
+	s.Must(s.node.Parts().Dir.RemoveSecret(datadir.NeedsAudience))
+	s.Stop(s.node)
+	cfg := s.Config("n1")
+	cfg.Dev, cfg.ClientKeys, cfg.ClientIssuer = false, s.keyFile, "me"
+	s.node = s.StartNode(cfg)
+	token, err := auth.Sign(s.key, auth.Token{
+		Client: wire.ClientID{ID: "ann"}, Issued: auth.Issued{Issuer: "me", Audience: "recipes"}, Begins: time.Now(), TTL: time.Hour,
 	})
+	s.Must(err)
+	s.wantRefusal("ann", token, "--client-audience")
 }

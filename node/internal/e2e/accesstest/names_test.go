@@ -24,15 +24,16 @@ type signers struct {
 	node     *node.Node
 	provider *issuertest.Provider
 	key      auth.Key
+	keyFile  string
 }
 
 func startSigners(t *testing.T, change func(*node.Config)) *signers {
 	s := &signers{Cluster: testcluster.Parallel(t), provider: issuertest.Keycloak()}
 	s.key = auth.Key{ID: "app", Alg: auth.AlgHS256, Key: []byte(strings.Repeat("s", 32))}
-	file := filepath.Join(t.TempDir(), "keys.json")
-	s.Must(os.WriteFile(file, []byte(`[{"kid":"app","alg":"HS256","key":"`+base64.StdEncoding.EncodeToString(s.key.Key)+`"}]`), 0o600))
+	s.keyFile = filepath.Join(t.TempDir(), "keys.json")
+	s.Must(os.WriteFile(s.keyFile, []byte(`[{"kid":"app","alg":"HS256","key":"`+base64.StdEncoding.EncodeToString(s.key.Key)+`"}]`), 0o600))
 	s.node = s.Found("n1", func(cfg *node.Config) {
-		cfg.Dev, cfg.ClientKeys, cfg.ClientJWKS, cfg.ClientAudience = false, file, s.provider.Serve(t), s.provider.Audience
+		cfg.Dev, cfg.ClientKeys, cfg.ClientJWKS, cfg.ClientAudience = false, s.keyFile, s.provider.Serve(t), s.provider.Audience
 	}, change)
 	return s
 }
@@ -59,7 +60,7 @@ func (s *signers) wantRefusal(id, token, text string) {
 
 func (s *signers) wantID(token, want string) {
 	s.T.Helper()
-	mustDialWith(s.Cluster, s.node, "", token)
+	mustDialWith(s.Cluster, s.node, want, token)
 	if at, err := s.node.Where(s.Ctx, want); err != nil || !at.Found {
 		s.T.Errorf("nobody is logged in as %s: %v", want, err)
 	}

@@ -130,7 +130,7 @@ func TestIssuerRotatesKeys(t *testing.T) {
 		w.WriteHeader(http.StatusBadGateway)
 	}))
 	defer issuer.Close()
-	n := c.Found("n1", func(cfg *node.Config) { cfg.Dev, cfg.ClientJWKS = false, issuer.URL })
+	n := c.Found("n1", func(cfg *node.Config) { cfg.Dev, cfg.ClientJWKS, cfg.ClientAudience = false, issuer.URL, "any" })
 	c.Until("the problem", func() error {
 		if p := strings.Join(n.Parts().Files.Problems(), "\n"); !strings.Contains(p, "--client-jwks is wrong") || !strings.Contains(p, "502") {
 			return errors.New("the problems are: " + p)
