@@ -50,6 +50,9 @@ func (k *Keeper) handleChange(s Session, groups Groups, id uint64, op history.Op
 			k.Do(op, defaultTimeout, answer)
 		})
 		return
+	case history.Recall:
+		k.inSteps(k.Recall, op, defaultTimeout, answer)
+		return
 	case history.Leave:
 		// A session that follows the group stays until the op takes effect.
 		groups.Leave(group)

@@ -157,7 +157,7 @@ func (c *Clients) reviewStored(r *review) (done bool) {
 	}
 	answers, err := c.Keeper.DoAll(c.ctx, DefaultTimeout, *replacement)
 	if err == nil && answers[0].Code != wire.OK { // a quota or a block refuses the edit
-		_, err = c.Keeper.DoAll(c.ctx, DefaultTimeout, r.op(history.Recall, nil))
+		_, err = c.Keeper.Recall(c.ctx, DefaultTimeout, r.op(history.Recall, nil))
 	}
 	return err == nil
 }
@@ -239,7 +239,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *history.Change, text 
 		c.reviews.allow(r, text)
 	case why != nil && (why.Code == wire.Forbidden || why.Code == wire.TooLarge):
 		c.Hooks.NoteRecall(r.from, why)
-		_, _ = c.Keeper.DoAll(ctx, DefaultTimeout, r.op(history.Recall, nil)) // the next review repeats it
+		_, _ = c.Keeper.Recall(ctx, DefaultTimeout, r.op(history.Recall, nil)) // the next review repeats it
 	}
 	return nil, why
 }

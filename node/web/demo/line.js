@@ -63,7 +63,7 @@ function drawContent(line, m) {
   const why = Object(m.data).failure?.message; // an assistant's worker gives it
   line.classList.toggle("recalled", m.recalled);
   line.ariaBusy = String(m.open); // a screen reader waits for the end
-  line.hidden = m.imported && !m.recalled && m.text === ""; // such as the long parts of an answer
+  line.hidden = m.imported && m.text === ""; // such as the long parts of an answer
   writeWithLinks($(".bubble", line), textOf(m));
   write($(".mark", line), m.recalled ? "" : marks.filter(Boolean).join(", "));
   write($(".failure", line), m.incomplete ? `Failed: ${typeof why === "string" ? why : "the message broke off."}` : "");
