@@ -71,7 +71,7 @@ func BenchmarkStompRegistry(b *testing.B) {
 	for _, addr := range []string{relay(b, node, &sent), node, node} {
 		apps = append(apps, startAppAt(b, ports.Free(b), java("-Xmx3g", "-cp", classPath(b, "example"), "imroute.stomp.StompApp",
 			"--imroute.stomp.enabled=true", "--imroute.stomp.shared-user-registry=true", "--server.tomcat.max-connections=20000",
-			"--management.endpoints.web.exposure.include=metrics"), keyFile, "ws://"+addr))
+			"--spring.application.name=shop", "--management.endpoints.web.exposure.include=metrics"), keyFile, "ws://"+addr))
 	}
 	own, other := apps[0], apps[1]
 	own.awaitMeter(b, "stomp.peers", 2)

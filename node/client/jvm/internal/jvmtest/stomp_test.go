@@ -31,7 +31,7 @@ func startStomp(t testing.TB, java []string, keyFile string, nodes ...*nodetest.
 		property = "--imroute.enabled=false"
 	}
 	return startApp(t, append(java, "-Xmx1g", "-cp", classPath(t, "example"), "imroute.stomp.StompApp", property,
-		"--management.endpoints.web.exposure.include=health,metrics"), keyFile, nodes...)
+		"--spring.application.name=server", "--management.endpoints.web.exposure.include=health,metrics"), keyFile, nodes...)
 }
 
 func (i *instance) awaitMeter(t testing.TB, name string, value int) {

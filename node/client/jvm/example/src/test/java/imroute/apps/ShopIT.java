@@ -21,7 +21,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
-import org.springframework.boot.actuate.health.Status;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -72,6 +71,7 @@ final class ShopIT {
 
   private ConfigurableApplicationContext start(SpringApplicationBuilder app, String... arguments) {
     app.properties("server.address=127.0.0.1", "server.port=0", "spring.main.banner-mode=off")
+        .properties("spring.application.name=shop")
         .properties("imroute.stomp.enabled=true", "imroute.tenant=" + tenant);
     apps.add(app.run(arguments));
     return apps.get(apps.size() - 1);
@@ -108,26 +108,22 @@ final class ShopIT {
   }
 
   @Test
-  void anAppWithoutANameWarnsOfAnother() throws InterruptedException {
-    var shop = start("--spring.application.name=shop");
-    var second = start("--spring.application.name=shop");
-    Tab ann = new Tab(shop, "ann", NEWS);
-    send(second, NEWS, "from the same app");
-    ann.gets("from the same app");
-    assertEquals("", warning(shop));
+  void twoAppsShareNothing() throws InterruptedException {
+    var shop = start();
+    var forum = start("--spring.application.name=forum");
+    Tab ann = new Tab(shop, "ann", INBOX, NEWS);
+    Tab namesake = new Tab(forum, "ann", INBOX, NEWS);
+    var job = start("--spring.application.name=job", "--imroute.name=shop");
+    send(job, "ann", "private");
+    ann.gets("private");
+    send(job, NEWS, "public");
+    ann.gets("public");
+    send(forum, NEWS, "of the forum");
+    namesake.gets("of the forum");
     assertEquals(1, health(shop).getDetails().get("stompSessions"));
     assertEquals(1L, health(shop).getDetails().get("stompPeers"));
-    second.close();
-
-    var job = start("--spring.application.name=job", "--imroute.name=server");
-    send(job, NEWS, "from the job");
-    ann.gets("from the job");
-    assertTrue(warning(shop).contains("\"shop\" and \"job\""), warning(shop));
-    assertEquals(Status.UP, health(shop).getStatus());
-    assertEquals("", warning(job));
-    assertEquals(1, linesWith("imroute.name"));
-    job.close();
-    until(() -> warning(shop).isEmpty());
+    assertEquals(0L, health(forum).getDetails().get("stompPeers"));
+    assertEquals("", warning(shop));
   }
 
   @Test

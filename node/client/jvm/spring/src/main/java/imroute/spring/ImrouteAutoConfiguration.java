@@ -23,6 +23,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.DependsOn;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.env.Environment;
 
 /** Makes the starter's beans from the properties. */
 @AutoConfiguration
@@ -51,6 +52,11 @@ public class ImrouteAutoConfiguration {
         ImrouteOptions options) {
       return new StompBridge(context, sockets, properties, options);
     }
+  }
+
+  @Bean
+  static BeanPostProcessor imrouteDefaultName(Environment environment) {
+    return new DefaultName(environment);
   }
 
   @Bean

@@ -15,7 +15,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param urls WebSocket addresses of nodes, or of a balancer before them.
  * @param keyFile File with the secret that signs login tokens: the one that the nodes have in
  *     --client-keys, or only the secret in base64. Nodes in development mode need none.
- * @param name User under which the app itself connects and sends. No real user may have it.
+ * @param name User under which the app itself connects and sends. No real user may have it. The
+ *     default is spring.application.name. Without either it is "server", and STOMP does not start.
  * @param tenant Tenant of all ids. Empty means the default tenant.
  * @param timeout Time-out of a send or another call, including the wait for a connection.
  * @param ack What the result "delivered" proves. With "client", the message was written to the

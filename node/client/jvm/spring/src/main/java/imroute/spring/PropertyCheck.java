@@ -15,8 +15,8 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
- * Finds properties that do not do what they seem to. It only warns, because release 0.7.0 accepted
- * them, and an app may depend on their effect.
+ * Finds properties that do not do what they seem to. It refuses a name that is invalid, or that
+ * other apps would have too, and warns of the other mistakes.
  */
 final class PropertyCheck {
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("imroute");
@@ -30,7 +30,7 @@ final class PropertyCheck {
     name = properties.name();
     String stomp = context.getEnvironment().getProperty("imroute.stomp.enabled", "false");
     sharesStomp = !stomp.equalsIgnoreCase("false"); // as @ConditionalOnProperty reads it
-    checkName();
+    checkName(DefaultName.source(context.getEnvironment()), options.offline());
     checkSwitches(properties.enabled(), options.stomp());
     checkUnits(context.getEnvironment());
     checkKeys(context.getEnvironment());
@@ -41,17 +41,22 @@ final class PropertyCheck {
     return List.copyOf(warnings);
   }
 
-  private void checkName() {
-    String subject = "imroute.name \"" + name + "\" ";
-    if (name.isEmpty() || name.contains("/")) {
-      throw new IllegalStateException(subject + "must not be empty or contain a /");
+  private void checkName(String source, boolean offline) {
+    if (source.isEmpty() && sharesStomp && !offline) {
+      throw new IllegalStateException(
+          "imroute.stomp.enabled needs a name that no other app has: set spring.application.name"
+              + " or imroute.name");
+    }
+    String subject = source + " \"" + name + "\" ";
+    if (name.isEmpty() || name.matches("(?s).*[/*\\p{Cntrl}].*")) {
+      throw new IllegalStateException(
+          subject + "is empty, or has a /, a * or a control character: set another imroute.name");
     }
     if (name.contains("${")) {
-      warnings.add(
-          subject + "has an unresolved placeholder, so all apps with that mistake share one name");
-    } else if (name.matches("(?s).*[*\\p{Cntrl}].*")) {
-      warnings.add(subject + "has a * or a control character, which the nodes refuse");
-    } else if (name.matches("[ \"'].*|.*[ \"']")) {
+      throw new IllegalStateException(
+          subject + "has an unresolved placeholder: set its variable, or another imroute.name");
+    }
+    if (name.matches("[ \"'].*|.*[ \"']")) {
       warnings.add(
           subject
               + "begins or ends with a space or a quote, so this instance shares no STOMP messages"

@@ -3,7 +3,6 @@ package imroute.spring;
 import static imroute.spring.ImrouteSockets.LOG;
 
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -44,8 +43,7 @@ final class StompBridge
   private final ImrouteSockets sockets;
   private final ImrouteOptions options;
   private final long timeoutMillis;
-  private final StompApplicationName application;
-  private final StompDirectory directory;
+  private final StompDirectory directory = new StompDirectory();
   private final StompConnection connection;
   private final StompSessions sessions;
   final StompRouter router;
@@ -63,11 +61,8 @@ final class StompBridge
     this.sockets = sockets;
     this.options = options;
     timeoutMillis = properties.timeout().toMillis();
-    application = new StompApplicationName(context.getEnvironment());
-    directory = new StompDirectory(application::met);
     connection = new StompConnection(properties.name(), directory, this);
     router = connection.router;
-    router.declare(application.key());
     sessions = new StompSessions(router, connection::now, options.stomp().sharedUserRegistry());
   }
 
@@ -91,12 +86,8 @@ final class StompBridge
 
   /** Returns the mistakes in the configuration that affect this instance now. */
   List<String> warnings() {
-    List<String> warnings = new ArrayList<>(application.warnings(directory.applications()));
-    String ofConnection = connection.warning();
-    if (ofConnection != null) {
-      warnings.add(ofConnection);
-    }
-    return warnings;
+    String warning = connection.warning();
+    return warning == null ? List.of() : List.of(warning);
   }
 
   @Override

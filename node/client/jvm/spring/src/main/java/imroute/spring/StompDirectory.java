@@ -5,25 +5,17 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
 
 /**
- * The users, sessions, subscriptions and application names of the other instances, as their keys
- * announce them, in any order. Any thread may call it. Its lock comes after the router's.
+ * The users, sessions and subscriptions of the other instances, as their keys announce them, in any
+ * order. Any thread may call it. Its lock comes after the router's.
  */
 final class StompDirectory {
   /** Clients of SockJS choose their ids, so two instances may have the same one. */
   record Session(String instance, String id) {}
 
-  private final Consumer<String> onNewApplication;
   private final Map<String, Set<Session>> sessionsOfUser = new HashMap<>();
   private final Map<Session, Set<StompKeys.Subscription>> subscriptions = new HashMap<>();
-  private final Map<String, Set<String>> instancesOfApplication = new HashMap<>();
-
-  /** {@code onNewApplication} runs with the locks held. */
-  StompDirectory(Consumer<String> onNewApplication) {
-    this.onNewApplication = onNewApplication;
-  }
 
   synchronized void add(String instance, String key) {
     change(instance, key, true);
@@ -40,12 +32,6 @@ final class StompDirectory {
       change(sessionsOfUser, session.user(), new Session(instance, session.id()), present);
     } else if (subscription != null) {
       change(subscriptions, new Session(instance, subscription.session()), subscription, present);
-    } else if (key.startsWith(StompKeys.APPLICATION)) {
-      String name = key.substring(StompKeys.APPLICATION.length());
-      if (present && !instancesOfApplication.containsKey(name)) {
-        onNewApplication.accept(name);
-      }
-      change(instancesOfApplication, name, instance, present);
     }
   }
 
@@ -79,9 +65,5 @@ final class StompDirectory {
 
   synchronized List<StompKeys.Subscription> subscriptionsOf(Session session) {
     return List.copyOf(subscriptions.getOrDefault(session, Set.of()));
-  }
-
-  synchronized List<String> applications() {
-    return List.copyOf(instancesOfApplication.keySet());
   }
 }

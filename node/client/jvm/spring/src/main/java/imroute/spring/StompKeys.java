@@ -11,14 +11,12 @@ import org.jspecify.annotations.Nullable;
  * <p>An app may also give that prefix to the broker. A client can then subscribe to {@code
  * /user/bob/inbox} literally, without being bob, so such subscriptions have keys too.
  *
- * <p>The keys of applications and subscriptions select no messages. They only inform the other
- * instances, in a way that every release accepts.
+ * <p>The keys of subscriptions select no messages. They only inform the other instances, in a way
+ * that every release accepts.
  */
 record StompKeys(String userPrefix) {
   static final String USER = "u";
   static final String ANY_LITERAL = "*";
-
-  static final String APPLICATION = "a";
 
   private static final String LITERAL = "l";
   private static final String SESSION = "s";

@@ -66,7 +66,7 @@ final class StompUserRegistry extends DefaultSimpUserRegistry {
 
   private final DefaultSimpUserRegistry local;
   private final AtomicBoolean warned = new AtomicBoolean();
-  private volatile StompDirectory remote = new StompDirectory(application -> {});
+  private volatile StompDirectory remote = new StompDirectory();
   private volatile boolean shared;
 
   private StompUserRegistry(DefaultSimpUserRegistry local) {

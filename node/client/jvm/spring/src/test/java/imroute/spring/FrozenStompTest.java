@@ -100,9 +100,8 @@ final class FrozenStompTest {
   void readsAndWritesTheAdditionsOfRelease8() throws IOException {
     List<String> lines =
         Files.readAllLines(Path.of("../../../../testdata/formats/8/stomp/additions.txt"));
-    StompDirectory directory = new StompDirectory(name -> {});
+    StompDirectory directory = new StompDirectory();
     lines.subList(0, 2).forEach(key -> directory.add("a", key));
-    assertEquals(List.of("shop"), directory.applications());
     assertEquals(
         List.of(new StompKeys.Subscription("s1", "sub-0", "/topic/news")),
         directory.subscriptionsOf(new StompDirectory.Session("a", "s1")));

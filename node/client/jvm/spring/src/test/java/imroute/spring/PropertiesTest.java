@@ -96,9 +96,7 @@ final class PropertiesTest {
 
   @ParameterizedTest
   @CsvSource({
-    "name=${NO_SUCH_VARIABLE}, unresolved placeholder",
     "'name=shop ', ends with a space",
-    "name=shop*, imroute.name \"shop*\" has a *",
     "enabled=off, only imroute.enabled=false",
     "stomp.enable=true, unknown property imroute.stomp.enable",
     "ssl-bundle=nodes, unknown property imroute.ssl-bundle",
@@ -124,11 +122,30 @@ final class PropertiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "shop/a"})
+  @ValueSource(strings = {"", "shop/a", "shop*", "${NO_SUCH_VARIABLE}"})
   void anImpossibleNameIsNamed(String name) {
     Exception error =
         assertThrows(RuntimeException.class, () -> offlineHealth("--imroute.name=" + name));
     assertTrue(String.valueOf(error).contains("imroute.name \"" + name), error::toString);
+  }
+
+  @Test
+  void theNameDefaultsToThatOfTheApplication() {
+    String application = "--spring.application.name=shop";
+    assertEquals("shop", offlineHealth(application).get("name"));
+    assertEquals("server", offlineHealth(application, "--imroute.name=server").get("name"));
+    assertEquals("server", offlineHealth("--spring.application.name=").get("name"));
+
+    Exception error =
+        assertThrows(RuntimeException.class, () -> offlineHealth(application + "/eu"));
+    assertTrue(String.valueOf(error).contains("application.name \"shop/eu\""), error::toString);
+  }
+
+  @Test
+  void stompNeedsAName() {
+    Exception error =
+        assertThrows(RuntimeException.class, () -> Apps.start("--imroute.stomp.enabled=true"));
+    assertTrue(String.valueOf(error).contains("set spring.application.name"), error::toString);
   }
 
   @Test

@@ -17,7 +17,7 @@ final class StompGapTest implements StompConnection.Listener {
   private final CompletableFuture<Boolean> listenerMayReturn = new CompletableFuture<>();
   private final BlockingQueue<List<String>> affected = new LinkedBlockingQueue<>();
   private final StompConnection connection =
-      new StompConnection("shop", new StompDirectory(name -> {}), this);
+      new StompConnection("shop", new StompDirectory(), this);
   private final StompSessions sessions =
       new StompSessions(connection.router, connection::now, false);
 

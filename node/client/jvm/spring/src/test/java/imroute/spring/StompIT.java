@@ -39,8 +39,7 @@ final class StompIT {
           IllegalArgumentException.class, () -> sockets.attach(own.getId(), message -> {}));
       Held stranger = sockets.holder().hold("server/stomp", overheard::add);
       await(CompletableFuture.allOf(own.connected(), stranger.connected()));
-      StompConnection connection =
-          new StompConnection("server", new StompDirectory(name -> {}), new Deaf());
+      StompConnection connection = new StompConnection("server", new StompDirectory(), new Deaf());
       connection.open(sockets.holder());
       Recipient instance = Recipient.client(await(hello).getFrom());
       StompLink link = new StompLink(1, () -> {});

@@ -43,7 +43,7 @@ final class StompRouterTest {
     final StompRouter router = new StompRouter(this);
     final List<String> got = new ArrayList<>();
     final List<StompGapEvent> gaps = new ArrayList<>();
-    final StompDirectory directory = new StompDirectory(name -> {});
+    final StompDirectory directory = new StompDirectory();
     int misses;
     long sentBytes;
     long clockOffset;

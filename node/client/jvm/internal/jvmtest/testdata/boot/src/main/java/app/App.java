@@ -14,6 +14,7 @@ public class App implements WebSocketMessageBrokerConfigurer {
     try (ConfigurableApplicationContext app =
         new SpringApplicationBuilder(App.class)
             .properties("server.address=127.0.0.1", "server.port=0", "imroute.stomp.enabled=true")
+            .properties("spring.application.name=shop")
             .run(args)) {
       System.out.println(app.getBean(RestTemplateBuilder.class).build().getRequestFactory());
       if (app.containsBean("restClientBuilder")) { // since Spring Boot 3.2, and it has no getter
