@@ -121,6 +121,28 @@ async def test_long_parts_are_whole_and_no_news(aclient, conversation):
     assert [m["content"] for m in short] == ["Q", "Found it.", "next", "next"]
 
 
+async def test_recall_takes_long_parts_along(aclient):
+    ended = asyncio.Event()
+    own = direct("assistant", "ann")
+
+    async def reply(question, answer):
+        try:
+            answer.write_reasoning("secret " * 2000)
+            await answer.set_data({})
+            await aclient.recall(own, answer.seq)
+            answer.write_reasoning("secret " * 2000)
+            await answer.set_data({})
+        finally:
+            ended.set()
+
+    await aclient.send(ANN, "Q")
+    async with serving(aclient, reply):
+        await ended.wait()
+    messages = [m async for m in aclient.history(ANN)]
+    assert sum(m.recalled for m in messages) > 3
+    assert "secret" not in str([m.data for m in messages])
+
+
 async def test_text_never_overtakes_a_part(aclient, monkeypatch):
     stored, set_data = [], imroute.AsyncStream.set_data
     write = imroute.AsyncStream.write
