@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/quorum"
+	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
 
@@ -21,6 +22,8 @@ type renewRig struct {
 	delay  atomic.Int64                   // of the answer to a renewal
 	reads  map[wire.NodeID]wire.ReadReply // other voters are silent
 	closed atomic.Bool
+
+	applied atomic.Uint64 // the leader's index; this node's table stays at 0
 }
 
 func (*renewRig) Report() wire.RenewRequest   { return wire.RenewRequest{} }
@@ -40,7 +43,7 @@ func (r *renewRig) Call(ctx context.Context, to wire.NodeID, kind wire.CallKind,
 		return wire.Marshal(reply)
 	}
 	if kind == wire.CallRenew && clock.Sleep(ctx, time.Duration(r.delay.Load())) {
-		return wire.Marshal(wire.RenewReply{Code: wire.OK})
+		return wire.Marshal(wire.RenewReply{Code: wire.OK, Applied: r.applied.Load()})
 	}
 	<-ctx.Done()
 	return nil, ctx.Err()
@@ -48,7 +51,7 @@ func (r *renewRig) Call(ctx context.Context, to wire.NodeID, kind wire.CallKind,
 
 func (r *renewRig) start(t *testing.T) {
 	r.Owner = New(Config{
-		Node: 1, Host: r, Log: slog.New(slog.DiscardHandler),
+		Node: 1, Host: r, Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
 		Quorum: quorum.New(t.Context(), quorum.Config{Self: 1, Mesh: r, Raft: r}),
 		Lease:  NewLease(4*time.Second, 0), Renew: 500 * time.Millisecond, Quiet: 10 * time.Second,
 		TakeoverBurst: 1, TakeoverEvery: time.Second,
@@ -103,4 +106,19 @@ func TestHoldersStayWhileNoNodeIsBetterOff(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALeaseDoesNotConfirmATableThatLags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(renewRig)
+		r.start(t)
+		if err := r.ConfirmTable(t.Context()); err != nil {
+			t.Errorf("a table that has all that the leader has: %v", err)
+		}
+		r.applied.Store(1)
+		time.Sleep(4500 * time.Millisecond)
+		if err := r.ConfirmTable(t.Context()); err == nil || !r.cfg.Lease.Holds(clock.Now()) {
+			t.Errorf("a table that lags for longer than a lease has the error %v, and %v of its lease", err, r.cfg.Lease.Left(clock.Now()))
+		}
+	})
 }
