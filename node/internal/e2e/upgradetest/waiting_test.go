@@ -4,7 +4,6 @@ package upgradetest
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -82,16 +81,16 @@ func (c *cluster) isWaiting(n *member) {
 	}
 }
 
-// makeLeader transfers the leadership of the routing table to a node.
+// makeLeader transfers the leadership of the routing table to a node that waits. That node must hand it
+// back, or nobody would write to PostgreSQL.
 func (c *cluster) makeLeader(n *member) {
 	c.t.Helper()
 	api := c.api(c.nodes[0])
-	wait.For(c.t, n.Name+" to lead", func() error {
-		status, err := api.ClusterStatus(c.t.Context())
-		if err != nil || status.Leader == n.Name {
-			return err
+	wait.For(c.t, n.Name+" to lead and to yield", func() error {
+		if strings.Contains(n.Output(), "so another one leads") {
+			return nil
 		}
-		_, err = api.TransferLeadership(c.t.Context(), n.Name)
-		return errors.Join(fmt.Errorf("%s leads", status.Leader), err)
+		_, err := api.TransferLeadership(c.t.Context(), n.Name)
+		return errors.Join(errors.New("it has not yielded"), err)
 	})
 }
