@@ -1,10 +1,12 @@
 // @ts-check
-// Prints a sample of a storage with a refused message and a pending one. Run it with a release's SDK:
+// Prints a sample of the storage of a tab that has closed. It has a thread that was open in the middle, a refused
+// message and a pending one. Run it with a release's SDK, against a new node with --dev where the group "board" is
+// private:
 //
-//	node --experimental-detect-module freeze_storage.mjs > storage-VERSION-refused.json
+//	node --experimental-detect-module --experimental-websocket freeze_storage.mjs ws://127.0.0.1:7902 > storage-RELEASE.json
 
-import { Client, codes } from "../imroute.js";
-import { Line, settle } from "./fake_node.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "../imroute.js";
 
 /** @type {Record<string, string>} */
 const records = {};
@@ -14,28 +16,28 @@ const storage = {
   removeItem: (/** @type {string} */ key) => void delete records[key],
 };
 
-/** @type {Line[]} */
-const lines = [];
-class WebSocket extends Line {
-  constructor() {
-    super();
-    lines.push(this);
-  }
+/** @param {() => unknown} condition */
+async function until(condition) {
+  while (!condition()) await sleep(50);
 }
 
-const environment = { WebSocket, now: () => 0, random: () => 0, setTimeout() {}, clearTimeout() {} };
-const client = new Client({ client: "ann/phone", addrs: ["n1:1"], environment, storage });
-client.connect();
-await settle();
-await lines[0].open({ revision: 5, tenant: "acme" });
+const addrs = [process.argv[2]];
+const bob = new Client({ client: "bob", addrs });
+await bob.connect();
+for (let i = 1; i <= 100; i++) await bob.send("ann", `m${i}`, { keep: true });
+await bob.close();
 
-const board = client.inbox.thread({ kind: "group", to: "board" });
+const ann = new Client({ client: "ann", autoDevice: true, addrs, storage, saveViews: true });
+await ann.connect();
+const board = ann.inbox.thread({ kind: "group", to: "board" });
 board.enqueue("refused", { key: "k1" });
-await settle();
-lines[0].say({ type: "result", id: lines[0].take("send")[0].id, code: codes.forbidden, text: "no" });
-await settle();
-board.enqueue("größe", { key: "k2", refs: [{ kind: "client", to: "bob", seq: "4" }] });
-await settle();
-client.abandon();
-await client.close();
+await until(() => board.getSnapshot().outbox[0].status === "failed");
+
+const thread = ann.inbox.thread("bob");
+await thread.openAt("40");
+thread.subscribe(() => {});
+await until(() => Object.values(records).join().includes("more_newer"));
+thread.enqueue("größe", { key: "k2" });
+ann.abandon();
+await ann.close();
 console.log(JSON.stringify(records, null, 2));

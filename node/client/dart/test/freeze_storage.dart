@@ -1,22 +1,30 @@
-/// Writes a sample of a storage with a refused message and a pending one. Run it with a release's
-/// SDK: `dart test/freeze_storage.dart test/samples/storage-VERSION-refused`.
+/// Writes a sample of a storage with a thread that was open in the middle, a refused message and a
+/// pending one. Run it with a release's SDK, against a new node with --dev where the group "board" is
+/// private: `dart test/freeze_storage.dart ws://127.0.0.1:7902 test/samples/storage-RELEASE`.
 library;
 
 import 'package:imroute/imroute.dart';
 
-import 'fake_node.dart';
 import 'support.dart';
 
 Future<void> main(List<String> args) async {
-  final node =
-      await FakeNode.start()
-        ..tenant = 'acme';
-  final client = connect('ann/phone', at: node.url, storage: Storage.at(args.single));
-  final board = client.inbox.thread(const Recipient.group('board'));
+  final [address, place] = args;
+  final bob = connect('bob', at: address);
+  for (var i = 1; i <= 100; i++) {
+    await store(bob, 'ann', 'm$i');
+  }
+  await bob.close();
+
+  final storage = Storage.at(place);
+  final ann = connect('ann/phone', at: address, storage: storage, saveViews: true);
+  final board = ann.inbox.thread(const Recipient.group('board'));
   await board.enqueue('refused');
-  node.send({'type': 'result', 'id': (await node.next('send'))['id'], 'code': 10, 'text': 'no'});
   await board.snapshots.firstWhere((s) => s.outbox.single.error != null);
-  await client.inbox.thread(const Recipient.user('bob')).enqueue('größe', data: '[1]');
-  await client.close();
-  await node.close();
+  final thread = ann.inbox.thread(const Recipient.user('bob'))..openAt(BigInt.from(40));
+  await thread.snapshots.firstWhere((s) => s.hasNewer);
+  await ann.close();
+
+  final offline = connect('ann/phone', at: '$address/nowhere', storage: storage, saveViews: true);
+  await offline.inbox.thread(const Recipient.user('bob')).enqueue('größe', data: '[1]');
+  await offline.close();
 }

@@ -14,6 +14,7 @@ final offlineChecks = <String, Future<void> Function()>{
   'a storage of version 2 opens, also after it was written back': sampleOfVersion2,
   'a refused message of version 2 stays refused': refusedOfVersion2,
   'a saved middle has newer messages': savedMiddle,
+  'the storage of release 0.8.0 opens': sampleOfRelease8,
   'a logout erases what 0.7.0 has saved under another device name': eraseOtherDevice,
   'after its storage was cleared, a client saves only new messages': clearedStorage,
   'damaged views never harm the outbox': fuzzViews,
@@ -99,6 +100,20 @@ Future<void> savedMiddle() async {
   final client = connect('ann-dart/phone', at: node.url, storage: storage, saveViews: true);
   final shown = await client.inbox.thread(bob).snapshots.firstWhere((s) => s.messages.isNotEmpty);
   expect((shown.messages.last.text, shown.hasNewer), ('m80', true));
+  await node.close();
+}
+
+Future<void> sampleOfRelease8() async {
+  final storage = MemoryStorage(await Storage.at('$samples/storage-0.8.0').readAll());
+  final node = await FakeNode.start();
+  final client = await coldStart(storage, node);
+  final shown = await client.inbox.thread(bob).snapshots.firstWhere((s) => s.messages.isNotEmpty);
+  expect(shown.messages.map((m) => m.text).toList(), [for (var i = 41; i <= 70; i++) 'm$i']);
+  expect((shown.hasNewer, client.inbox.snapshot.unread), (true, 100));
+  final refused = client.inbox.thread(const Recipient.group('board')).snapshot.outbox.single;
+  expect((refused.text, refused.error?.code), ('refused', Code.forbidden));
+  final send = await node.next('send');
+  expect((send['to'], send['payload'], send['data']), ('bob', 'größe', '[1]'));
   await node.close();
 }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -123,7 +124,23 @@ final class OfflineTest {
     assertTrue(bob.hasNewer());
   }
 
-  /** Release 0.7.0 wrote this sample with testdata/formats/FreezeStorage.java. */
+  @Test
+  void opensTheStorageOfRelease8() throws Exception {
+    useSample("8/jvm-0.8.0");
+    Imroute ann = start("ann/phone");
+    ThreadState bob = thread(ann, "bob");
+    assertEquals(IntStream.rangeClosed(41, 70).mapToObj(i -> "m" + i).toList(), texts(bob));
+    assertTrue(bob.hasNewer());
+    assertEquals(List.of("one", "größe"), unsent(bob));
+    Outgoing refused = thread(ann, Recipient.group("board")).getOutbox().get(0);
+    assertEquals("refused", refused.getText());
+    assertTrue(refused.isFailed());
+    FakeNode.Peer peer = goOnline(ann);
+    assertEquals("1799171708728100", peer.read("sync").getString("at"));
+    assertEquals("one", peer.read("send").getString("payload"));
+  }
+
+  /** Release 0.7.0 wrote this sample. */
   @Test
   void aRefusedMessageOfVersion2StaysRefused() throws Exception {
     useSample(7);

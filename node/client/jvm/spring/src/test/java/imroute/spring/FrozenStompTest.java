@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.springframework.messaging.MessageHeaders;
 
 /**
- * Compares the starter with what release 0.7.0 sent in {@link StompStory}. If a test fails, an app
- * cannot be upgraded one instance at a time: change the code, never the sample.
+ * Compares the starter with what the releases 0.7.0 and 0.8.0 send in {@link StompStory}. If a test
+ * fails, an app cannot be upgraded one instance at a time: change the code, never the sample.
  */
 final class FrozenStompTest {
   private final List<String> sample =
