@@ -15,7 +15,7 @@
 
   <properties>
     <!-- "make dist" sets the version of the release. -->
-    <revision>0.8.0-SNAPSHOT</revision>
+    <revision>0.9.0-SNAPSHOT</revision>
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
