@@ -32,8 +32,8 @@ export interface SignerOptions {
 
 export interface FileSignerOptions extends Omit<SignerOptions, "key"> {
   /**
-   * A file with what `key` takes, in UTF-8 or UTF-16. A change is noticed within a second. The former key
-   * signs for two more minutes if the file still has it, and for as long as the file cannot be used.
+   * A file with what `key` takes, in UTF-8, or in UTF-16 with a byte order mark. A change is noticed within a second.
+   * The former key signs for two more minutes if the file still has it, and for as long as the file cannot be used.
    */
   keyFile: string | URL;
   /** Learns that the file cannot be used any more. Default: `console`. */

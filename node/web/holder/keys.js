@@ -4,11 +4,16 @@
 /** @import { KeyObject } from "node:crypto" */
 import { Buffer } from "node:buffer";
 import { createPrivateKey, createPublicKey, createSecretKey } from "node:crypto";
+import { readFileSync } from "node:fs";
 
 const MIN_SECRET = 32; // bytes
 const BASE64 = /^[\w+/-]+={0,2}$/;
 const ED25519_PKCS8 = Buffer.from("302e020100300506032b657004220420", "hex"); // precedes the seed
 const PUBLIC = "it is a public key, and signing needs the private one";
+const HAS_NUL = "has NUL characters, as UTF-16 has when it is read as UTF-8: save it as UTF-8";
+
+/** @type {Record<string, string>} by byte order mark */
+const ENCODINGS = { fffe: "UTF-16LE", feff: "UTF-16BE" };
 
 /** @type {Record<string, string[]>} by the type or the curve of a key; the first is the default */
 const ALGORITHMS = {
@@ -26,11 +31,30 @@ const ALGORITHMS = {
  */
 
 /**
- * Returns the keys that can sign, with that kid if one is given. Throws if there are none.
- * @type {(content: string | Uint8Array, kid?: string) => SigningKey[]}
+ * Returns the text of a file: UTF-16 if it has that byte order mark, and otherwise UTF-8.
+ * @type {(file: string | URL) => string}
  */
-export function readKeys(content, kid) {
-  const entries = entriesOf(textOf(content));
+export function readText(file) {
+  const bytes = readFileSync(file);
+  const encoding = ENCODINGS[bytes.toString("hex", 0, 2)] ?? "UTF-8";
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  let text;
+  try {
+    text = decoder.decode(bytes);
+  } catch (cause) {
+    throw new TypeError(`${file} is not valid ${encoding}: save it as UTF-8`, { cause });
+  }
+  if (text.includes("\0")) throw new TypeError(`${file} ${HAS_NUL}`);
+  return text;
+}
+
+/**
+ * Returns the keys that can sign, with that kid if one is given. Throws if there are none.
+ * @type {(text: string, kid?: string) => SigningKey[]}
+ */
+export function readKeys(text, kid) {
+  if (text.includes("\0")) throw new TypeError(`key: it ${HAS_NUL}`);
+  const entries = entriesOf(text.replace(/\r\n?/g, "\n").replace(/^\ufeff+/gm, "").trim());
   const named = entries.filter((e) => e.kid === kid);
   const keys = [];
   const problems = [];
@@ -44,16 +68,6 @@ export function readKeys(content, kid) {
   }
   if (keys.length > 0) return keys;
   throw new TypeError(`key: ${problems.join("; ") || (kid ? `none has the kid ${kid}` : "the file has no keys")}`);
-}
-
-/** @param {string | Uint8Array} content */
-function textOf(content) {
-  let text;
-  if (typeof content === "string") text = content.includes("\0") ? content.replace(/^\ufffd+|\0/g, "") : content; // UTF-16 that was read as UTF-8
-  else if (content[0] === 0xff || content[1] === 0) text = new TextDecoder("utf-16le").decode(content);
-  else if (content[0] === 0xfe || content[0] === 0) text = new TextDecoder("utf-16be").decode(content);
-  else text = new TextDecoder().decode(content);
-  return text.replace(/\r\n?/g, "\n").replace(/^\ufeff/gm, "").trim();
 }
 
 /** @type {(text: string) => Entry[]} */

@@ -5,8 +5,7 @@
 /** @import { SigningKey } from "./keys.js" */
 import { Buffer } from "node:buffer";
 import { constants, createHmac, sign } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { readKeys } from "./keys.js";
+import { readKeys, readText } from "./keys.js";
 
 const LIFETIME = 900_000;
 const READ_EVERY = 1_000;
@@ -50,7 +49,7 @@ function signWith({ key, alg, kid }) {
  * @type {(file: string | URL, kid: string | undefined, log: Pick<Log, "warn">) => Sign}
  */
 function followFile(file, kid, log) {
-  let content = readFileSync(file);
+  let content = readText(file);
   let keys = readKeys(content, kid);
   let [present] = keys;
   let signToken = signWith(present);
@@ -59,8 +58,8 @@ function followFile(file, kid, log) {
   let problem = "";
   const reload = () => {
     try {
-      const next = readFileSync(file);
-      if (!next.equals(content)) [keys, content, changedAt] = [readKeys(next, kid), next, readAt];
+      const next = readText(file);
+      if (next !== content) [keys, content, changedAt] = [readKeys(next, kid), next, readAt];
       problem = "";
     } catch (err) {
       if (problem !== String(err)) log.warn(`imroute: the former key still signs, because ${file} cannot be used: ${err}`);

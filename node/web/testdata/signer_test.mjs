@@ -41,13 +41,31 @@ test("each form signs alike, however an editor has saved it", () => {
   for (const [form, plain] of FORMS) {
     const want = signer({ key: plain, kid: "a", claims })("ann");
     for (const text of [form, `\ufeff${form}\n`.replaceAll("\n", "\r\n")]) {
-      for (const bytes of [Buffer.from(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+      assert.equal(signer({ key: text, kid: "a", claims })("ann"), want);
+      const wide = [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()];
+      for (const bytes of [Buffer.from(text), ...(text === form ? [] : wide)]) {
         writeFileSync(keyFile, bytes);
         assert.equal(signer({ keyFile, kid: "a", claims })("ann"), want);
-        assert.equal(signer({ key: bytes.toString(), kid: "a", claims })("ann"), want);
       }
     }
   }
+});
+
+test("a file that is no valid text is refused with its name and the encoding", () => {
+  const wide = (/** @type {string} */ text) => Buffer.from(text, "utf16le");
+  /** @type {[Buffer, string][]} */
+  const files = [
+    [Buffer.from(list("größe"), "latin1"), "is not valid UTF-8"],
+    [wide(`\ufeff${secret("a")}\ud800`), "is not valid UTF-16LE"],
+    [wide(`\ufeff${secret("a")}`).swap16().subarray(0, -1), "is not valid UTF-16BE"],
+    [wide(secret("a")), "has NUL characters, as UTF-16"],
+    [wide(secret("a")).swap16(), "has NUL characters, as UTF-16"],
+  ];
+  for (const [bytes, why] of files) {
+    writeFileSync(keyFile, bytes);
+    assert.throws(() => signer({ keyFile }), (err) => String(err).includes(`${keyFile} ${why}`));
+  }
+  assert.throws(() => signer({ key: wide(`\ufeff${secret("a")}`).toString() }), /has NUL characters, as UTF-16/);
 });
 
 test("a key signs with the algorithm that it states", () => {

@@ -16,7 +16,7 @@ import httpx
 
 from ._background import PerProcess, in_background
 from ._errors import Error, UnavailableError, parse_error
-from ._files import as_utf8, trusting
+from ._files import as_text, trusting
 from ._text import to_json, well_formed_data
 from ._types import Fields
 
@@ -141,7 +141,7 @@ class Nodes:
         if not self._urls:
             raise ValueError("name at least one node, such as 127.0.0.1:7903")
         headers = {"Content-Type": "application/json"}
-        if key := as_utf8(key or "").decode().strip():
+        if key := as_text(key or "", "the API key").strip():
             if not (key.isascii() and key.isprintable()):
                 raise ValueError("the API key has a line break or another character that none has")
             headers["Authorization"] = f"Bearer {key}"

@@ -7,7 +7,7 @@ import time
 from typing import Any
 
 from ._errors import SignatureError
-from ._files import as_utf8
+from ._files import as_text
 
 
 def verify_webhook(
@@ -18,10 +18,8 @@ def verify_webhook(
     `signature` is the header Imroute-Signature, and `body` the bytes as they arrived. The
     signature's time may differ from this machine's by `tolerance` seconds.
     """
-    key = secret.encode() if isinstance(secret, str) else secret
-    key = key.removeprefix(b"\xef\xbb\xbf").strip()
-    saved = as_utf8(secret).strip()  # as a node reads --webhook-secret-file
-    if not key or not saved:
+    key = as_text(secret, "the webhook secret").strip().encode()  # as a node reads its file
+    if not key:
         raise ValueError("the webhook secret is empty")
     parts = [part.strip().partition("=") for part in (signature or "").split(",")]
     signed_at = next((value for name, _, value in parts if name == "t"), "")
@@ -29,8 +27,8 @@ def verify_webhook(
     if not re.fullmatch("[0-9]{1,18}", signed_at) or not sums:
         raise SignatureError("bad_signature", "want the header Imroute-Signature: t=UNIX,v1=HEX")
     signed = signed_at.encode() + b"." + body
-    expected = [hmac.new(each, signed, "sha256").hexdigest() for each in {key, saved}]
-    if not any(hmac.compare_digest(each, given) for each in expected for given in sums):
+    expected = hmac.new(key, signed, "sha256").hexdigest()
+    if not any(hmac.compare_digest(expected, given) for given in sums):
         raise SignatureError("bad_signature", "the secret differs, or the body was changed")
     if abs(time.time() - int(signed_at)) > tolerance:
         raise SignatureError("bad_signature", f"its time is more than {tolerance:g} s off")

@@ -9,8 +9,12 @@ import 'socket.dart';
 final class Dialer {
   Dialer(String? authorities) {
     if (authorities == null) return;
-    // Byte order marks, and what remains of UTF-16 that was read as UTF-8 or Latin-1.
-    final pem = authorities.replaceAll(RegExp(r'[^\x01-\x7f]'), '');
+    if (authorities.contains('\x00')) {
+      throw ArgumentError(
+        'authorities has NUL characters, as UTF-16 has when it is read as UTF-8: save it as UTF-8',
+      );
+    }
+    final pem = authorities.replaceAll('\ufeff', ''); // files that were joined have several marks
     try {
       _context = SecurityContext()..setTrustedCertificatesBytes(utf8.encode(pem));
     } on TlsException catch (error) {
@@ -101,7 +105,9 @@ final class PlatformStorage implements SharedStorage {
       final name = file.uri.pathSegments.last;
       final key = name.substring(0, name.length - _suffix.length);
       try {
-        entries[key] = utf8.decode(await file.readAsBytes(), allowMalformed: true);
+        entries[key] = utf8.decode(await file.readAsBytes());
+      } on FormatException {
+        entries[key] = ''; // not UTF-8, so the client treats the entry as damaged
       } on PathNotFoundException {
         continue; // another client in this folder has just deleted it
       }

@@ -3,6 +3,7 @@ package imroute.client;
 import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
@@ -32,12 +33,19 @@ final class FolderStorage implements Storage {
     for (File file : files) {
       String name = file.getName();
       if (name.endsWith(COMPLETE)) {
-        try (BufferedSource in = Okio.buffer(Okio.source(file))) {
-          values.put(name.substring(0, name.length() - COMPLETE.length()), in.readUtf8());
-        }
+        values.put(name.substring(0, name.length() - COMPLETE.length()), read(file));
       }
     }
     return values;
+  }
+
+  /** A file that is not UTF-8 counts as empty, so that the client treats its value as damaged. */
+  private static String read(File file) throws IOException {
+    try (BufferedSource in = Okio.buffer(Okio.source(file))) {
+      return TextFiles.decode(in.readByteString(), StandardCharsets.UTF_8);
+    } catch (CharacterCodingException e) {
+      return "";
+    }
   }
 
   @Override

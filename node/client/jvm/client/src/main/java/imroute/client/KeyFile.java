@@ -4,7 +4,6 @@ import java.io.File;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.logging.Logger;
-import okio.ByteString;
 
 /**
  * Follows a file of keys through a rotation.
@@ -21,7 +20,7 @@ final class KeyFile implements Supplier<SigningKey> {
   private final boolean isRegular;
 
   // Guarded by this.
-  private ByteString content;
+  private String content;
   private List<SigningKey> keys;
   private SigningKey current;
   private long changedAt = Loop.now();
@@ -36,9 +35,9 @@ final class KeyFile implements Supplier<SigningKey> {
     current = keys.get(0);
   }
 
-  private static List<SigningKey> parse(File file, ByteString content) {
+  private static List<SigningKey> parse(File file, String content) {
     try {
-      return SigningKey.parse(content.utf8());
+      return SigningKey.parse(content);
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(file + ": " + e.getMessage(), e);
     }
@@ -57,7 +56,7 @@ final class KeyFile implements Supplier<SigningKey> {
 
   private void readAgain() {
     try {
-      ByteString latest = TextFiles.read(file);
+      String latest = TextFiles.read(file);
       if (!latest.equals(content)) {
         keys = parse(file, latest);
         content = latest;

@@ -2,57 +2,57 @@ package imroute.client;
 
 import java.io.File;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import okio.BufferedSource;
 import okio.ByteString;
 import okio.Okio;
-import org.jspecify.annotations.Nullable;
 
-/** Reads files of keys and secrets as the nodes do, however an editor has saved them. */
+/** Reads files of keys and secrets as the nodes do. */
 final class TextFiles {
   private static final int MAX_BYTES = 1 << 20;
-  private static final ByteString UTF8_MARK = ByteString.decodeHex("efbbbf");
+  private static final ByteString UTF16LE_MARK = ByteString.decodeHex("fffe");
+  private static final ByteString UTF16BE_MARK = ByteString.decodeHex("feff");
 
   private TextFiles() {}
 
-  /** Returns UTF-8 without a byte order mark. Bytes that are no text stay as they are. */
-  static ByteString read(File file) {
+  /** Returns the text of a file: UTF-16 if it has that byte order mark, and otherwise UTF-8. */
+  static String read(File file) {
+    ByteString bytes = bytesOf(file);
+    boolean isUtf16 = bytes.startsWith(UTF16LE_MARK) || bytes.startsWith(UTF16BE_MARK);
+    Charset encoding = isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8;
+    try {
+      return normalize(file.toString(), decode(bytes, encoding));
+    } catch (CharacterCodingException e) {
+      throw new IllegalArgumentException(
+          file + " is not valid " + encoding + ": save it as UTF-8", e);
+    }
+  }
+
+  private static ByteString bytesOf(File file) {
     try (BufferedSource in = Okio.buffer(Okio.source(file))) {
       if (in.request(MAX_BYTES + 1)) {
         throw new IOException("it is larger than " + MAX_BYTES + " bytes");
       }
-      return toUtf8(in.readByteString());
+      return in.readByteString();
     } catch (IOException e) {
       throw new IllegalArgumentException("cannot read " + file + ": " + e.getMessage(), e);
     }
   }
 
-  /**
-   * Repairs the text of a file that the application has read as UTF-8, if it was not quite that.
-   */
-  static String repair(String text) {
-    // The mark of UTF-16 has become two replacement characters, and ASCII has kept its bytes.
-    boolean wasUtf16 = text.startsWith("\ufffd\ufffd") && text.indexOf(0) >= 0;
-    return toUtf8(ByteString.encodeUtf8(wasUtf16 ? text.substring(2) : text)).utf8();
+  /** Unlike the constructors of String, this replaces no invalid bytes. */
+  static String decode(ByteString bytes, Charset encoding) throws CharacterCodingException {
+    return encoding.newDecoder().decode(bytes.asByteBuffer()).toString();
   }
 
-  private static ByteString toUtf8(ByteString bytes) {
-    Charset wide = utf16Of(bytes);
-    ByteString text = wide == null ? bytes : ByteString.encodeUtf8(bytes.string(wide));
-    return text.startsWith(UTF8_MARK) ? text.substring(UTF8_MARK.size()) : text;
-  }
-
-  /** Recognizes UTF-16 by its mark, or by the zero bytes of two ASCII characters. */
-  private static @Nullable Charset utf16Of(ByteString bytes) {
-    if (bytes.size() < 4 || bytes.size() % 2 != 0) {
-      return null;
+  /** Converts line ends, and removes byte order marks. Files that were joined have several. */
+  static String normalize(String name, String text) {
+    if (text.indexOf(0) >= 0) {
+      throw new IllegalArgumentException(
+          name + " has NUL characters, as UTF-16 has when it is read as UTF-8: save it as UTF-8");
     }
-    int start = bytes.asByteBuffer().getInt();
-    if (start >>> 16 == 0xfffe || (start & 0x00ff00ff) == 0) {
-      return StandardCharsets.UTF_16LE;
-    }
-    return start >>> 16 == 0xfeff || (start & 0xff00ff00) == 0 ? StandardCharsets.UTF_16BE : null;
+    return text.replaceAll("\r\n?", "\n").replaceAll("(^|\n)\ufeff", "$1");
   }
 
   /** Removes the white space that the nodes remove, which includes a no-break space. */

@@ -34,14 +34,15 @@ public final class TokenSigner implements IdTokens {
    * @throws IllegalArgumentException if there is no secret of at least 32 bytes
    */
   public static TokenSigner of(String keys) {
-    SigningKey first = SigningKey.parse(TextFiles.repair(keys)).get(0);
+    SigningKey first = SigningKey.parse(TextFiles.normalize("the text of the keys", keys)).get(0);
     return new TokenSigner(() -> first, new Frame(), LIFETIME_MILLIS);
   }
 
   /**
-   * Reads such a file, in UTF-8 or UTF-16, and follows its changes. A new first secret takes over
-   * after two minutes, so that all nodes have it, or as soon as the former one is removed. While
-   * the file cannot be used, its last keys stay in use, and the log has a warning.
+   * Reads such a file, in UTF-8 or in UTF-16 with a byte order mark, and follows its changes. A new
+   * first secret takes over after two minutes, so that all nodes have it, or as soon as the former
+   * one is removed. While the file cannot be used, its last keys stay in use, and the log has a
+   * warning.
    *
    * @throws IllegalArgumentException if the file cannot be read, or has no secret
    */

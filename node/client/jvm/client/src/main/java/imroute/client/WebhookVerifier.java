@@ -18,26 +18,24 @@ public final class WebhookVerifier {
 
   /** Takes the text of the file that the nodes have in {@code --webhook-secret-file}. */
   public WebhookVerifier(String secret) {
-    this.secret = ByteString.encodeUtf8(TextFiles.trim(TextFiles.repair(secret)));
+    this.secret = ByteString.encodeUtf8(TextFiles.trim(TextFiles.normalize("the secret", secret)));
     if (this.secret.size() == 0) {
       throw new IllegalArgumentException("the secret of the webhooks is empty");
     }
   }
 
   /**
-   * Reads that file, in UTF-8 or UTF-16. Like a node, it does so only once.
+   * Reads that file, in UTF-8 or in UTF-16 with a byte order mark. Like a node, it does so only
+   * once.
    *
    * @throws IllegalArgumentException if the file cannot be read, or has no secret as text
    */
   public static WebhookVerifier ofFile(File file) {
-    ByteString bytes = TextFiles.read(file);
-    if (!ByteString.encodeUtf8(bytes.utf8()).equals(bytes)) {
-      throw new IllegalArgumentException(file + " is neither UTF-8 nor UTF-16");
-    }
-    if (TextFiles.trim(bytes.utf8()).isEmpty()) {
+    String text = TextFiles.read(file);
+    if (TextFiles.trim(text).isEmpty()) {
       throw new IllegalArgumentException(file + " is empty");
     }
-    return new WebhookVerifier(bytes.utf8());
+    return new WebhookVerifier(text);
   }
 
   /** Returns whether the header signs exactly these bytes, and is at most five minutes old. */

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -15,11 +16,14 @@ import java.security.KeyPairGenerator;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import okio.ByteString;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Files of keys and secrets, as people save and change them. */
@@ -49,15 +53,38 @@ final class KeysTest {
     String secret = "sixteen characters, \u00e4";
     String header =
         "t=5,v1=" + ByteString.encodeUtf8("5.").hmacSha256(ByteString.encodeUtf8(secret)).hex();
-    for (String mark : List.of("", "\ufeff")) {
+    for (String mark : encoding.equals("UTF-8") ? List.of("", "\ufeff") : List.of("\ufeff")) {
       Files.writeString(file, mark + keys("main") + "\r\n", Charset.forName(encoding));
       assertEquals("main", kidOf(TokenSigner.ofFile(file.toFile())));
-      assertEquals(
-          "main",
-          kidOf(TokenSigner.of(new String(Files.readAllBytes(file), StandardCharsets.UTF_8))));
+      assertEquals("main", kidOf(TokenSigner.of(mark + keys("main") + "\r\n")));
       Files.writeString(file, mark + secret + "\u00a0\r\n", Charset.forName(encoding));
       assertTrue(WebhookVerifier.ofFile(file.toFile()).isValid(header, new byte[0], 5));
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "6772f6df65, is not valid UTF-8",
+    "fffe610000d8, is not valid UTF-16",
+    "feff006100, is not valid UTF-16",
+    "61006200, 'has NUL characters, as UTF-16'",
+    "00610062, 'has NUL characters, as UTF-16'"
+  })
+  void invalidTextIsRefused(String hex, String why, @TempDir Path folder) throws IOException {
+    File file =
+        Files.write(folder.resolve("file"), ByteString.decodeHex(hex).toByteArray()).toFile();
+    for (Executable reader :
+        List.<Executable>of(() -> TokenSigner.ofFile(file), () -> WebhookVerifier.ofFile(file))) {
+      String text = assertThrows(IllegalArgumentException.class, reader).toString();
+      assertTrue(text.contains(file + " " + why), text);
+    }
+  }
+
+  @Test
+  void aStoredValueGetsNoReplacementCharacters(@TempDir Path folder) throws IOException {
+    Files.writeString(folder.resolve("a.imroute"), "größe", StandardCharsets.ISO_8859_1);
+    Files.writeString(folder.resolve("b.imroute"), "größe");
+    assertEquals(Map.of("a", "", "b", "größe"), Storage.inFolder(folder.toFile()).load());
   }
 
   @Test
