@@ -14,14 +14,14 @@ import (
 	"imroute/node/nodetest"
 )
 
-// BenchmarkHold holds 20,000 ids with tokens in Node.js, in turns with the holder of 0.6.0, at one node.
+// BenchmarkHold holds 20,000 ids with tokens in Node.js, in turns with the last release's holder, at one node.
 func BenchmarkHold(b *testing.B) {
 	keys := filepath.Join(b.TempDir(), "keys.json")
 	if err := os.WriteFile(keys, fmt.Appendf(nil, `[{"alg":"HS256","key":%q}]`, holderSecret), 0o600); err != nil {
 		b.Fatal(err)
 	}
 	addr := nodetest.Start(b, nodetest.Options{Nodes: 1, Args: []string{"--dev=false", "--client-keys", keys}}).Nodes[0].ClientWS
-	released := filepath.Join(release.Source(b, release.Format6), "node/web")
+	released := filepath.Join(release.Source(b, release.Last), "node/web")
 	var then, now holdCost
 	for b.Loop() {
 		then.measure(b, released, addr)

@@ -199,7 +199,7 @@ export interface Sync {
    * messages of all conversations, up to `limit` of each.
    */
   since?: string;
-  /** Without `since`: begins with the first login, and replays nothing from before. Older nodes ignore it. */
+  /** Without `since`: begins with the first login, and replays nothing from before. */
   fromNow?: boolean;
   /**
    * How many missed messages of each conversation come by themselves, 1 to 1000. Default 100.
@@ -475,7 +475,7 @@ export interface ClientStorage {
 export interface InboxSnapshot extends Loading {
   /** The conversation with the latest message comes first. */
   readonly conversations: readonly Summary[];
-  /** As `Client.unread`: it includes conversations that are not loaded, except at nodes up to 0.3.0. */
+  /** As `Client.unread`: it includes conversations that are not loaded. */
   readonly unread: number;
 }
 
@@ -772,7 +772,7 @@ export interface Message {
   readonly mine: boolean;
   /**
    * This stored message came by catching up, and not as it was sent. The `unread` of its conversation
-   * includes it already. Older nodes mark none.
+   * includes it already.
    */
   readonly replayed: boolean;
   /** A back end has imported this stored message, with its original `time`. It never counts as unread. */
@@ -964,7 +964,7 @@ export class Client {
   history(conversation: ConversationName, page?: Page): Promise<Message[]>;
   /**
    * Whether this client id has sent a stored message with that `key`, also in an earlier run. It is false for
-   * exclusive streams, before the first login, and at nodes of 0.5.0 if only the token names a tenant.
+   * exclusive streams, and before the first login.
    */
   hasKey(message: Message, key: string): boolean;
   /**
@@ -1028,8 +1028,6 @@ export class Client {
    * reconnect: `exchange` rejects with `connection_lost`.
    */
   exchange(frame: { type: string; [field: string]: unknown }, options?: { timeout?: number }): Promise<{ code: number; reason: Reason; [field: string]: unknown }>;
-  /** @deprecated The former name of `exchange`. */
-  request(frame: { type: string; [field: string]: unknown }, options?: { timeout?: number }): Promise<{ code: number; reason: Reason; [field: string]: unknown }>;
   /**
    * Logs in at another node, whose session then replaces the present one. Resolves with the name of
    * that node. If the login fails, the present session stays.
@@ -1037,14 +1035,14 @@ export class Client {
   move(addr: string): Promise<string>;
   /**
    * Replaces the token of the open session, and resolves when its permissions are in force. Without
-   * a tokenSource, later logins use the token too. Without a session, or at a node of an older
-   * version, the token waits for the next login. After a rejection the former token stays in force.
+   * a tokenSource, later logins use the token too. Without a session, the token waits
+   * for the next login. After a rejection the former token stays in force.
    */
   renew(token: string): Promise<void>;
   /**
    * Says whether the application is out of its user's sight, for example `document.hidden`. Messages
    * still arrive. But if all connected devices of a user are in the background, the back end gets the
-   * event `kept` and can wake the phone. The setting survives reconnects; older nodes ignore it.
+   * event `kept` and can wake the phone. The setting survives reconnects.
    *
    * On the return to the foreground, a client without a session logs in at once. One with a session
    * checks it, and replaces it if the node stays silent. A page that becomes visible does that by itself.

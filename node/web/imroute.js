@@ -623,7 +623,7 @@ function badClient(id) {
   return badName(id) || (/^[^/]+(\/[^/]+)?$/.test(id) ? "" : "want USER or USER/DEVICE");
 }
 
-/** What is wrong with a name, or "". Older nodes end the session over a wrong one. */
+/** What is wrong with a name, or "". */
 function badName(s) {
   const bytes = byteLength(s);
   if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";
@@ -2125,75 +2125,6 @@ class Receiver {
   }
 }
 
-// ---- calls.js ----
-// Which nodes know which calls. A node ends the session over a frame that it does not know.
-
-/** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
-const CHAT_REVISION = 2;
-
-/** The one that brought the data of messages, and the authors and the stop of streams. */
-const STREAM_REVISION = 3;
-const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
-const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
-const REQUEST_REVISION = 5;
-const TENANT_REVISION = 5; // a welcome names the tenant
-
-/** @type {Record<string, [revision: number, what: string]>} by type of frame */
-const LATER_CALLS = {
-  list: [1, "list conversations"],
-  block: [1, "block users"],
-  unblock: [1, "block users"],
-  blocked: [1, "block users"],
-  edit: [CHAT_REVISION, "edit messages"],
-  append: [CHAT_REVISION, "stream messages"],
-  react: [CHAT_REVISION, "keep reactions"],
-  unreact: [CHAT_REVISION, "keep reactions"],
-  reactions: [CHAT_REVISION, "keep reactions"],
-  roster: [CHAT_REVISION, "list the members of a group"],
-  prefer: [CHAT_REVISION, "keep preferences"],
-  unread: [CHAT_REVISION, "count all unread messages"],
-  data: [STREAM_REVISION, "keep the data of messages"],
-  stop: [STREAM_REVISION, "stop streams or give them an author"],
-  once: [REQUEST_REVISION, "send at most once"],
-  if_version: [STREAM_REVISION, "check the version of an edit"],
-};
-
-/**
- * Returns the error for a frame that the node of a session must not get.
- * @param {Frame} frame
- * @param {{node: string, revision: number}} session
- * @returns {ImrouteError | null}
- */
-function tooOldFor(frame, session) {
-  const later = LATER_CALLS[callOf(frame)];
-  if (!later || session.revision >= later[0]) return null;
-  return new ImrouteError(codes.refused, `node ${session.node} is too old to ${later[1]}: upgrade the cluster`);
-}
-
-/**
- * A node ignores fields that it does not know, so a frame counts as the call that came with its newest one.
- * @param {Frame} frame
- * @returns {string}
- */
-function callOf(frame) {
-  if (frame.once) return "once";
-  if (frame.if_version) return "if_version";
-  if (frame.data) return "data";
-  if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
-  return frame.open ? "append" : frame.type;
-}
-
-/**
- * Adds the number of its call to a frame that changes something, if the node knows such numbers.
- * @param {Frame} frame
- * @param {number | undefined} order
- * @param {{revision: number}} session
- * @returns {Frame}
- */
-function withOrder(frame, order, session) {
-  return READS.has(frame.type) || session.revision < STREAM_REVISION ? frame : { ...frame, order: String(order) };
-}
-
 // ---- requests.js ----
 // Requests that wait for their answers.
 
@@ -2228,8 +2159,7 @@ class Requests {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const oldNode = (this.#core.session()?.revision ?? REQUEST_REVISION) < REQUEST_REVISION;
-      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
+      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),
@@ -2285,7 +2215,7 @@ class Resume {
   #ticket = "";
   #received = 0;
   #stored = 0;
-  #confirmed = false; // by the latest welcome
+  #confirmed = false; // by the latest welcome, unless the id is one that is handed over
   #sessions = 0;
   #owesGap = false; // it is reported after the joins, because a reload must not precede them
 
@@ -2297,13 +2227,13 @@ class Resume {
   /** @param {Frame} welcome */
   welcomed(welcome) {
     this.#confirmed = welcome.resume === true;
-    if (++this.#sessions > 1 && !this.#confirmed) this.oweGap();
+    this.#sessions++;
   }
 
   /** The new session has written its joins, and the former one is read to its end. */
   ask() {
-    if (!this.#confirmed) this.#ticket = "";
-    else if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
+    if (!this.#confirmed) return;
+    if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
     else this.#core.write({ type: "resume" });
   }
 
@@ -2352,36 +2282,15 @@ function keyNumber(key) {
   return String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
 }
 
-class Keys {
-  #link;
-  /** @type {string | null} null while it is unknown */
-  #tenant = null;
-  #guess = ""; // the last one that was checked
-
-  /** @param {Link} link */
-  constructor(link) {
-    this.#link = link;
-  }
-
-  /**
-   * Returns the instance of a message with a key, or "" while the tenant is unknown.
-   * @param {string} key
-   * @param {string} [id] of the sender
-   * @returns {string}
-   */
-  instanceOf(key, id = this.#link.id) {
-    // A node of 0.5.0 names no tenant, but the instance in its welcome confirms a guess.
-    const { tenant, instance, publicInstance } = this.#link;
-    const guess = `${publicInstance} ${tenant}`;
-    if (guess !== this.#guess && senderOf(tenant, this.#link.id, instance) === publicInstance) this.#tenant = tenant;
-    this.#guess = guess;
-    return this.#tenant === null ? "" : senderOf(this.#tenant, id, keyNumber(key));
-  }
-}
-
-/** @type {(tenant: string, id: string, number: string) => string} */
-function senderOf(tenant, id, number) {
-  return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(id)]);
+/**
+ * Returns the instance of a message with a key, or "" before the first login, which names the tenant.
+ * @param {Link} link
+ * @param {string} key
+ * @param {string} [id] of the sender
+ * @returns {string}
+ */
+function instanceOfKey({ tenant, grantedId }, key, id = grantedId) {
+  return grantedId && hashOf(keyNumber(key), [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(id)]);
 }
 
 // ---- session.js ----
@@ -2394,7 +2303,7 @@ const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on th
 
 /** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
 function deadline(s, now, left) {
-  if (!Number.isFinite(s.clockAhead)) return left; // a node of an earlier version, or a slot, which has no pings to follow the clock
+  if (!Number.isFinite(s.clockAhead)) return left; // a slot has no pings to follow the clock
   return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
 }
 
@@ -2422,7 +2331,7 @@ class Session {
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force
-  tokenEnds = NEVER; // stays so at a node that takes no renew frames
+  tokenEnds = NEVER; // stays so if the token does not expire
   renewAt = NEVER; // when to ask tokenSource
   since = 0;
   heard = 0;
@@ -2450,7 +2359,6 @@ class Session {
   groups = [];
   epoch = "";
   node = "";
-  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
   exchanged = false; // the application has written a frame of its own making
   idle = DEFAULT_IDLE;
   clockAhead = -Infinity; // of the node's clock before ours
@@ -2700,11 +2608,6 @@ class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
-      const refusal = tooOldFor(p.frame, s);
-      if (refusal) {
-        this.#settle(p, p.tries ? codes.unknown : refusal.code, { text: refusal.text });
-        continue;
-      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
@@ -2973,6 +2876,7 @@ async function renewFromSource(core, s) {
 // ---- sessions.js ----
 // The succession of a client's sessions, its one timer, and its end.
 
+const MIN_REVISION = 5; // of the protocol
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
 
 /**
@@ -3128,9 +3032,11 @@ class Sessions {
     if (isAfter(this.epoch, s.epoch)) {
       throw new Malformed(`welcomed with epoch ${s.epoch} although ${this.epoch} was seen: another cluster, or one set back to old data; if that is meant, start this client anew`);
     }
+    if (number(f.revision) < MIN_REVISION || (core.resume && !f.resume && !f.handover)) { // an id that is handed over cannot resume
+      return this.end(s, ending(codes.refused, `node ${text(f.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: true }));
+    }
     s.deadline = NEVER;
     s.node = text(f.node);
-    s.revision = number(f.revision);
     core.connector.welcomed(s, f);
     if (s.ended) return;
     this.next = null;
@@ -3400,6 +3306,7 @@ class Unfinished {
 /** The order in which waiting calls are sent. */
 const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
 
+const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -3419,7 +3326,6 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  */
 
 class Stored {
-  keys;
   #link;
   /** @type {Sync | undefined} */
   #sync;
@@ -3447,7 +3353,6 @@ class Stored {
    * @param {number} maxCalls
    */
   constructor(link, sync, maxCalls) {
-    this.keys = new Keys(link);
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
     this.#maxCalls = maxCalls;
@@ -3736,16 +3641,10 @@ class Stored {
   }
 
   #callNext() {
-    const session = this.#link.session();
-    while (session && this.#calls.length > 0) {
-      const refusal = tooOldFor(this.#calls[0].frame, session);
-      if (!refusal) break;
-      this.#calls.shift()?.reject(refusal);
-    }
     const call = this.#calls[0];
-    if (!call || !session) return;
+    if (!call || !this.#link.session()) return;
     call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call), (result) => {
       if (!result) return void (call.repeated = true); // the next session sends it again
       this.#calls.shift();
       this.#callNext(); // first, because the news may make the application call again
@@ -3778,15 +3677,13 @@ class Stored {
   /** @returns {Frame} */
   #syncFrame() {
     /** @type {Frame} */
-    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
-    const revision = this.#link.session()?.revision ?? 0;
-    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
-    this.#recounts = this.#preview !== undefined && revision >= RECOUNT_REVISION;
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true, revision: SYNC_REVISION };
+    this.#recounts = this.#preview !== undefined;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
-    else if (this.#sync?.fromNow && revision) frame.from_now = true;
+    else if (this.#sync?.fromNow) frame.from_now = true;
     return frame;
   }
 
@@ -3801,7 +3698,7 @@ class Stored {
     this.#calls = this.#calls.filter((c) => !isOver(c));
     if (this.#sync) {
       this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
-      if (!this.#link.wantsBacklog && this.#link.session()?.revision) [this.#at, this.#synced] = [0n, false];
+      if (!this.#link.wantsBacklog) [this.#at, this.#synced] = [0n, false];
       if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
     }
     this.#callNext();
@@ -3923,6 +3820,15 @@ class Stored {
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
+}
+
+/**
+ * Adds the number of its call to a frame that changes something.
+ * @param {Call} call
+ * @returns {Frame}
+ */
+function withOrder({ frame, order }) {
+  return READS.has(frame.type) ? frame : { ...frame, order: String(order) };
 }
 
 /**
@@ -4187,6 +4093,7 @@ class Core {
   instance = randomID(); // of the logins; a secret
   publicInstance = "0"; // the one that recipients see
   tenant = "";
+  grantedId = ""; // from the first welcome on; a token may change the id
   inBackground = false;
   evictsNobody = false; // also the first login is only for a free id
   wantsBacklog = false; // the application may listen for stored changes
@@ -4350,7 +4257,8 @@ class Core {
   welcomed(s, welcome) {
     this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
     this.publicInstance = numeral(welcome, "instance") || "0";
-    this.tenant = text(welcome.tenant) || this.tenant || this.cfg.tenant || "";
+    this.tenant = text(welcome.tenant);
+    this.grantedId = text(welcome.client) || this.id;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();
@@ -4361,7 +4269,7 @@ class Core {
     if (newer && newer !== s.token) renewToken(this, newer).catch(() => {}); // renew came during the login
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
-    this.saved?.welcomed(welcome);
+    this.saved?.welcomed();
     // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
     this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
     this.sending?.resendAll();
@@ -5802,7 +5710,6 @@ const NO_CONNECTION = /** @type {Failure} */ (new ImrouteError(codes.offline, "t
  * @property {boolean} [restored] from the storage
  *
  * @typedef {object} Owner the thread
- * @property {() => string} lastSeq of its messages
  * @property {() => Promise<boolean>} catchUp reads new messages; false if that will be tried again
  * @property {() => void} publish
  */
@@ -5815,10 +5722,9 @@ class Outbox {
   #core;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
-  /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
+  /** @type {{entry: Entry, cancel: AbortController} | null} */
   #sending = null;
   #awaitsResult = false;
-  #lastStored = "";
 
   /**
    * @param {Client} client
@@ -5950,14 +5856,13 @@ class Outbox {
     const last = messages.at(-1)?.seq ?? "";
     const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
     for (const [key, entry] of this.#entries) {
-      entry.instance ||= this.#core.stored.keys.instanceOf(key, entry.sender);
+      entry.instance ||= instanceOfKey(this.#core, key, entry.sender);
       if (!instances.has(entry.instance) && (!entry.seq || isAfter(entry.seq, last))) continue;
       this.#entries.delete(key);
       this.#core.saved?.outboxChanged();
     }
     this.#explainWaiting();
-    const arrived = this.#arrivedEarly(messages);
-    return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
+    return [...this.#entries.values()].map((entry) => entry.shown);
   }
 
   #explainWaiting() {
@@ -5966,18 +5871,6 @@ class Outbox {
       const waiting = isDue(entry) ? obstacle : null;
       if (waiting !== entry.shown.waiting) entry.shown = Object.freeze({ ...entry.shown, waiting });
     }
-  }
-
-  /**
-   * Returns the entry on its way if its message seems to have overtaken its result. This is only for nodes
-   * of 0.5.0 that leave its instance unknown. It goes by sender and payload, and decides only what is shown.
-   * @param {readonly Message[]} messages
-   */
-  #arrivedEarly(messages) {
-    if (!this.#sending || this.#sending.entry.instance) return null;
-    const { entry, after } = this.#sending;
-    const found = messages.some((m) => isAfter(m.seq, after) && m.from === (entry.sender ?? this.#client.id) && m.text === entry.shown.text);
-    return found ? entry : null;
   }
 
   /** @param {number} weight of a new message */
@@ -5998,9 +5891,8 @@ class Outbox {
     if (this.#core.saved?.unconfirmed) await this.#core.saved.unconfirmed.promise;
     const entry = !this.#sending && [...this.#entries.values()].find(isDue);
     if (!entry) return;
-    const last = this.#thread.lastSeq();
     const cancel = new AbortController();
-    this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
+    this.#sending = { entry, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
     if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
@@ -6023,7 +5915,7 @@ class Outbox {
       try {
         this.#awaitsResult = true;
         const { seq } = await this.#attempt(entry, timeout, signal);
-        entry.seq = this.#lastStored = seq;
+        entry.seq = seq;
         if (entry.shown.error) entry.shown = Object.freeze({ ...entry.shown, error: null });
         return;
       } catch (err) {
@@ -6166,7 +6058,7 @@ class ThreadView {
     this.#list = list;
     const publish = () => this.publish();
     this.reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
-    this.#outbox = new Outbox(client, of, { lastSeq: () => lastSeqOf(this.#range), catchUp: () => this.#catchUp(), publish }, core);
+    this.#outbox = new Outbox(client, of, { catchUp: () => this.#catchUp(), publish }, core);
     this.#mark = new ReadMark(client, of, core);
     /** @type {Thread} */
     this.api = Object.freeze({
@@ -6500,7 +6392,7 @@ class ThreadView {
 const TOTAL_PAUSE = 250; // between two reads, because each one visits all of the user's conversations
 
 class UnreadTotal {
-  /** @type {number | null} null until a node has said it, which older ones never do */
+  /** @type {number | null} null until a node has said it */
   count = null;
   #client;
   #env;
@@ -8127,12 +8019,10 @@ class Saved {
     if (views.owner === this.owner) this.#inbox.restoreViews(views);
   }
 
-  /** @param {Frame} welcome */
-  async welcomed(welcome) {
+  async welcomed() {
     await this.#loaded;
     const former = this.owner;
-    const tenant = number(welcome.revision) < TENANT_REVISION && former ? former.split(":")[0] : this.#core.tenant;
-    this.owner = `${tenant}:${userOf(text(welcome.client) || this.#core.id)}`;
+    this.owner = `${this.#core.tenant}:${userOf(this.#core.grantedId)}`;
     if (this.owner !== former) {
       if (former) this.#outbox.dropRestored(former);
       this.#outbox.restore();
@@ -8248,7 +8138,6 @@ class Saved {
 // goes out as the next one.
 
 const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
-const STREAM_ALIVE_RARE = 10_000; // enough to keep the message open
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
@@ -8270,9 +8159,8 @@ function openingOf({ exclusive, stoppableBy }) {
  * @typedef {object} Opened
  * @property {Conversation} of
  * @property {string} seq
- * @property {Stream["claim"]} [claim] an older cluster names none
+ * @property {Stream["claim"]} claim
  * @property {string} [author] if the stream is exclusive
- * @property {boolean} [stoppable] by others than its user
  * @property {Stream["setData"]} setData
  */
 
@@ -8290,7 +8178,6 @@ class StreamWriter {
   #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
-  #watched; // the program expects a stop or a successor: see #heartbeatDue
   #idle = false; // #run waits for something to send
   #wake = () => {}; // ends the present wait of #run
 
@@ -8300,15 +8187,10 @@ class StreamWriter {
    * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, { of, seq, author, stoppable, claim = author ? "held" : "won", setData }, signal) {
+  constructor(link, env, { of, seq, author, claim, setData }, signal) {
     this.#link = link;
     this.#env = env;
     this.#message = { ...of, seq, author };
-    this.#watched = Boolean(author || stoppable);
-    const watch = () => {
-      this.#watched = true;
-      return this.#failure.signal;
-    };
     const won = claim === "won";
     if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
@@ -8322,9 +8204,7 @@ class StreamWriter {
       seq,
       claim,
       won,
-      get signal() {
-        return watch();
-      },
+      signal: this.#failure.signal,
       write: this.#write.bind(this),
       end: () => this.#end({ end: true }),
       fail: () => this.#end({ end: true, incomplete: true }),
@@ -8383,7 +8263,7 @@ class StreamWriter {
 
   async #run() {
     while (!this.#error) {
-      for (let silence = 0; this.#hasNoNews() && !this.#heartbeatDue(silence); silence += STREAM_ALIVE) {
+      if (this.#hasNoNews()) {
         this.#idle = true;
         await this.#sleep(STREAM_ALIVE);
         this.#idle = false;
@@ -8398,17 +8278,6 @@ class StreamWriter {
 
   #hasNoNews() {
     return this.#pending.length === 0 && !this.#ending && !this.#error;
-  }
-
-  /**
-   * Older nodes count each heartbeat against the client's rate, so there the short interval is only for a
-   * program that needs it.
-   * @param {number} silence in milliseconds
-   */
-  #heartbeatDue(silence) {
-    const revision = this.#link.session()?.revision ?? HEARTBEAT_REVISION;
-    const often = revision >= (this.#watched ? STREAM_REVISION : HEARTBEAT_REVISION);
-    return silence >= (often ? STREAM_ALIVE : STREAM_ALIVE_RARE);
   }
 
   #takePending() {
@@ -8442,10 +8311,7 @@ class StreamWriter {
   #attempt(frame) {
     return new Promise((resolve) => {
       this.#wake = () => resolve(null);
-      const session = this.#link.session();
-      const refusal = session && tooOldFor(frame, session);
-      if (refusal) this.fail(refusal);
-      else if (session) this.#link.askUrgently(frame, resolve);
+      if (this.#link.session()) this.#link.askUrgently(frame, resolve);
       else resolve(null);
     });
   }
@@ -8537,7 +8403,6 @@ class Client {
   }
 
   request(to, payload, options = {}) {
-    if (typeof to?.type === "string") return this.exchange(to, payload);
     return this.#core.requests.request(to, payload, options);
   }
 
@@ -8583,7 +8448,7 @@ class Client {
    * @returns {boolean}
    */
   hasKey(message, key) {
-    return message.instance === this.#core.stored.keys.instanceOf(key);
+    return message.instance === instanceOfKey(this.#core, key);
   }
 
   markRead(conversation, seq, options) {
@@ -8620,7 +8485,7 @@ class Client {
     this.#core.checkAlive();
     const author = fields.exclusive ? fields.author : undefined;
     const setData = (value, call) => this.#core.stored.setData(of, seq, value, call, author);
-    const opened = { of, seq, claim, author, stoppable: Boolean(fields.stoppable_by), setData };
+    const opened = { of, seq, claim, author, setData };
     const writer = new StreamWriter(this.#core, this.#core.env, opened, signal);
     (this.#core.streams ??= new Set()).add(writer);
     writer.done.then(() => this.#core.streams.delete(writer));

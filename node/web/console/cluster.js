@@ -132,8 +132,6 @@ function drainCell(id) {
 function link(from, to) {
   if (!from.detail) return { text: "–", rank: 0 };
   const now = from.detail.links?.find((l) => l.to === to.name);
-  // An older version.
-  if (!now && from.detail.peers_up.includes(to.name)) return { text: "–", rank: 0 };
   if (!now) return { text: to.state === "down" ? "down" : "no link", kind: "bad", rank: 1e9 };
   const old = seen[0].nodes.find((n) => n.id === from.id)?.detail?.links?.find((l) => l.to === to.name);
   // A new connection counts from 0.

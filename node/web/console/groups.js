@@ -19,7 +19,7 @@ const PAGE = 50; // rows
 export async function refreshGroups({ tenant, cursor }, current) {
   const ask = (/** @type {{all?: boolean}} */ which) => call(query("/v1/groups", { tenant, cursor, limit: PAGE, ...which }));
   let stored = true;
-  // The store may be down, or the cluster not upgraded yet.
+  // The store may be down.
   const page = await ask({ all: true }).catch(() => {
     stored = false;
     return ask({});
@@ -41,7 +41,7 @@ export async function refreshGroup(params, current) {
   const { group, tenant } = params;
   write($("group-name"), group);
   const path = `/v1/groups/${encodeURIComponent(group)}`;
-  // Each part may fail alone: the store may be down, or the cluster not upgraded yet.
+  // Each part may fail alone: the store may be down.
   const [settings, lasting, present] = await Promise.allSettled([
     call(query(path, { tenant })),
     call(query(`${path}/members`, { tenant, limit: PAGE, cursor: params.lasting, lasting: true })),

@@ -51,8 +51,7 @@ export class Connection {
   advertised = ""; // the node's address
   slotHeard = 0; // when the last frame for a slot came
   fullUntil = 0;
-  /** @type {Receipts | undefined} if the node knows bundles */
-  receipts;
+  receipts = new Receipts((frame) => this.write(JSON.stringify(frame)));
 
   #socket;
   /** @type {import("node:net").Socket | undefined} */
@@ -221,7 +220,7 @@ export class Connection {
 
   /** @param {Frame} f a deliver, which is decoded here once for all its slots */
   #prepare(f) {
-    if (f.ack === "client" && f.kind) this.receipts?.expect(f, f.to_slots?.length ?? 1);
+    if (f.ack === "client" && f.kind) this.receipts.expect(f, f.to_slots?.length ?? 1);
     if (f.slot || typeof f.payload_b64 !== "string") return;
     f.payload_b64 = Buffer.from(f.payload_b64, "base64");
     f.payload = f.payload_b64.toString();
@@ -257,8 +256,8 @@ export class Connection {
    * @param {string} text
    */
   #welcome(f, text) {
-    if (!f.slots || (this.#owner.fenced && !f.fenced)) {
-      const why = new ImrouteError(codes.refused, `node ${f.node} is too old to let one connection hold many ids: upgrade the cluster`);
+    if (!f.slots || !f.bundles || (this.#owner.fenced && !f.fenced)) {
+      const why = new ImrouteError(codes.refused, `node ${f.node} is too old for this SDK: upgrade the cluster to 0.8.0 or later`);
       this.#owner.tooOld(why);
       return this.#end(why);
     }
@@ -267,7 +266,6 @@ export class Connection {
     this.#tokenLifetime = Number(f.token_ms) || 0;
     this.node = f.node;
     this.advertised = f.addr;
-    if (f.bundles) this.receipts = new Receipts((frame) => this.write(JSON.stringify(frame)));
     if (this.#owner.fenced) {
       this.#lease = new Lease(() => this.#leaseLost());
       this.#keepPinging();
@@ -331,7 +329,7 @@ export class Connection {
     this.#slots.clear();
     this.#owner.ended(this, why, slots.length);
     for (const slot of slots) slot.disconnected(why);
-    this.receipts?.flushAcks();
+    this.receipts.flushAcks();
     if (bye && welcomed) this.write('{"type":"bye"}');
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close(1000);

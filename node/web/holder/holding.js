@@ -237,8 +237,9 @@ export class Holding {
   }
 
   /** @type {import("./mailbox.js").Recipient["handled"]} */
-  handled({ message }, failure) {
-    if (failure) this.#handlerFailed(message, failure.error);
+  handled(call, failure) {
+    const { message } = call;
+    if (failure) this.#handlerFailed(call, failure.error);
     else if (!this.#manualAck) message.ack();
     if (!this.counts) return;
     this.counts.handled++;
@@ -275,16 +276,15 @@ export class Holding {
    * The state of the id is in doubt, so the id ends without onFinish. A live message stays unacknowledged, so
    * its sender gets unknown. A room acknowledges a stored one, which would otherwise end its successor too.
    * A user's next socket should get it.
-   * @param {Message} m
+   * @param {import("./mailbox.js").Call} call
    * @param {unknown} err
    */
-  #handlerFailed(m, err) {
+  #handlerFailed({ message: m, deadline }, err) {
     if (this.error) return; // the loss is the likely cause
     this.context.log.error(`imroute: ${this.held.id} is released without saving, because its handler failed:`, err);
     if (this.counts) this.counts.failures++;
     if (this.fenced) {
-      // The request of an older SDK looks like any live message, and SDKs drop an answer that nobody waits for.
-      if (m.kind === "client" && !m.at) m.replyFault(faults.internal, "the handler failed");
+      if (deadline !== Infinity) m.replyFault(faults.internal, "the handler failed");
       if (m.at) m.ack();
       this.#dropWaiting();
     }

@@ -32,7 +32,6 @@ export class Slot {
   groups = [];
   epoch = "";
   node = "";
-  revision = 0;
   foundFull = false; // its node has refused it for lack of capacity
 
   #core;
@@ -115,7 +114,7 @@ export class Slot {
   /** @param {Frame} f */
   write(f) {
     if (!this.open) return;
-    if (f.type === "bye" || f.handover) this.#connection?.receipts?.flushAcks(); // the node takes none after the slot's end
+    if (f.type === "bye" || f.handover) this.#connection?.receipts.flushAcks(); // the node takes none after the slot's end
     this.#connection?.write(`${JSON.stringify(f).slice(0, -1)},"slot":${this.#number}}`);
     if (!QUERIES.has(f.type)) return;
     this.#query = f.id;
@@ -160,8 +159,7 @@ export class Slot {
 
   returnCredit() {
     if (this.#used < CREDIT / 2 || !this.#holding.takesMore(this)) return;
-    if (this.#connection?.receipts) this.#connection.receipts.returnCredit(this.#used, this.#number);
-    else this.write({ type: "credit", credit: this.#used });
+    this.#connection?.receipts.returnCredit(this.#used, this.#number);
     this.#used = 0;
   }
 

@@ -161,7 +161,7 @@ export function badClient(id) {
   return badName(id) || (/^[^/]+(\/[^/]+)?$/.test(id) ? "" : "want USER or USER/DEVICE");
 }
 
-/** What is wrong with a name, or "". Older nodes end the session over a wrong one. */
+/** What is wrong with a name, or "". */
 function badName(s) {
   const bytes = byteLength(s);
   if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";

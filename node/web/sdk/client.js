@@ -8,6 +8,7 @@ import { Dialer } from "./dialer.js";
 import { NO_WEBSOCKET, browser } from "./environment.js";
 import { ImrouteError } from "./errors.js";
 import { InboxView } from "./inbox.js";
+import { instanceOfKey } from "./keys.js";
 import { Saved } from "./saved.js";
 import { openingOf, StreamWriter } from "./stream.js";
 import { renewToken } from "./tokens.js";
@@ -81,7 +82,6 @@ export class Client {
   }
 
   request(to, payload, options = {}) {
-    if (typeof to?.type === "string") return this.exchange(to, payload);
     return this.#core.requests.request(to, payload, options);
   }
 
@@ -127,7 +127,7 @@ export class Client {
    * @returns {boolean}
    */
   hasKey(message, key) {
-    return message.instance === this.#core.stored.keys.instanceOf(key);
+    return message.instance === instanceOfKey(this.#core, key);
   }
 
   markRead(conversation, seq, options) {
@@ -164,7 +164,7 @@ export class Client {
     this.#core.checkAlive();
     const author = fields.exclusive ? fields.author : undefined;
     const setData = (value, call) => this.#core.stored.setData(of, seq, value, call, author);
-    const opened = { of, seq, claim, author, stoppable: Boolean(fields.stoppable_by), setData };
+    const opened = { of, seq, claim, author, setData };
     const writer = new StreamWriter(this.#core, this.#core.env, opened, signal);
     (this.#core.streams ??= new Set()).add(writer);
     writer.done.then(() => this.#core.streams.delete(writer));

@@ -34,6 +34,7 @@ export class Core {
   instance = randomID(); // of the logins; a secret
   publicInstance = "0"; // the one that recipients see
   tenant = "";
+  grantedId = ""; // from the first welcome on; a token may change the id
   inBackground = false;
   evictsNobody = false; // also the first login is only for a free id
   wantsBacklog = false; // the application may listen for stored changes
@@ -197,7 +198,8 @@ export class Core {
   welcomed(s, welcome) {
     this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
     this.publicInstance = numeral(welcome, "instance") || "0";
-    this.tenant = text(welcome.tenant) || this.tenant || this.cfg.tenant || "";
+    this.tenant = text(welcome.tenant);
+    this.grantedId = text(welcome.client) || this.id;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();
@@ -208,7 +210,7 @@ export class Core {
     if (newer && newer !== s.token) renewToken(this, newer).catch(() => {}); // renew came during the login
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
-    this.saved?.welcomed(welcome);
+    this.saved?.welcomed();
     // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
     this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
     this.sending?.resendAll();

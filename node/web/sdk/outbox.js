@@ -14,6 +14,7 @@ import { decodeData, encodeData } from "./data.js";
 import { ImrouteError } from "./errors.js";
 import { encodePayload, isAfter, number, text } from "./frames.js";
 import { randomID } from "./ids.js";
+import { instanceOfKey } from "./keys.js";
 import { RETRY_MAX, RETRY_MIN, SLOWEST_WAY } from "./limits.js";
 import { Content, payloadFields } from "./message.js";
 
@@ -37,7 +38,6 @@ const NO_CONNECTION = /** @type {Failure} */ (new ImrouteError(codes.offline, "t
  * @property {boolean} [restored] from the storage
  *
  * @typedef {object} Owner the thread
- * @property {() => string} lastSeq of its messages
  * @property {() => Promise<boolean>} catchUp reads new messages; false if that will be tried again
  * @property {() => void} publish
  */
@@ -50,10 +50,9 @@ export class Outbox {
   #core;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
-  /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
+  /** @type {{entry: Entry, cancel: AbortController} | null} */
   #sending = null;
   #awaitsResult = false;
-  #lastStored = "";
 
   /**
    * @param {Client} client
@@ -185,14 +184,13 @@ export class Outbox {
     const last = messages.at(-1)?.seq ?? "";
     const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
     for (const [key, entry] of this.#entries) {
-      entry.instance ||= this.#core.stored.keys.instanceOf(key, entry.sender);
+      entry.instance ||= instanceOfKey(this.#core, key, entry.sender);
       if (!instances.has(entry.instance) && (!entry.seq || isAfter(entry.seq, last))) continue;
       this.#entries.delete(key);
       this.#core.saved?.outboxChanged();
     }
     this.#explainWaiting();
-    const arrived = this.#arrivedEarly(messages);
-    return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
+    return [...this.#entries.values()].map((entry) => entry.shown);
   }
 
   #explainWaiting() {
@@ -201,18 +199,6 @@ export class Outbox {
       const waiting = isDue(entry) ? obstacle : null;
       if (waiting !== entry.shown.waiting) entry.shown = Object.freeze({ ...entry.shown, waiting });
     }
-  }
-
-  /**
-   * Returns the entry on its way if its message seems to have overtaken its result. This is only for nodes
-   * of 0.5.0 that leave its instance unknown. It goes by sender and payload, and decides only what is shown.
-   * @param {readonly Message[]} messages
-   */
-  #arrivedEarly(messages) {
-    if (!this.#sending || this.#sending.entry.instance) return null;
-    const { entry, after } = this.#sending;
-    const found = messages.some((m) => isAfter(m.seq, after) && m.from === (entry.sender ?? this.#client.id) && m.text === entry.shown.text);
-    return found ? entry : null;
   }
 
   /** @param {number} weight of a new message */
@@ -233,9 +219,8 @@ export class Outbox {
     if (this.#core.saved?.unconfirmed) await this.#core.saved.unconfirmed.promise;
     const entry = !this.#sending && [...this.#entries.values()].find(isDue);
     if (!entry) return;
-    const last = this.#thread.lastSeq();
     const cancel = new AbortController();
-    this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
+    this.#sending = { entry, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
     if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
@@ -258,7 +243,7 @@ export class Outbox {
       try {
         this.#awaitsResult = true;
         const { seq } = await this.#attempt(entry, timeout, signal);
-        entry.seq = this.#lastStored = seq;
+        entry.seq = seq;
         if (entry.shown.error) entry.shown = Object.freeze({ ...entry.shown, error: null });
         return;
       } catch (err) {

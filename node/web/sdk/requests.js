@@ -4,7 +4,6 @@
 /** @import { Payload } from "../imroute.js" */
 /** @import { Core } from "./core.js" */
 /** @import { Ask, Frame } from "./types.js" */
-import { REQUEST_REVISION } from "./calls.js";
 import { warnOfUnknownOptions } from "./checks.js";
 import { codes } from "./codes.js";
 import { Fault, ImrouteError, errorOfFault } from "./errors.js";
@@ -43,8 +42,7 @@ export class Requests {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const oldNode = (this.#core.session()?.revision ?? REQUEST_REVISION) < REQUEST_REVISION;
-      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
+      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),

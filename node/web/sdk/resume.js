@@ -15,7 +15,7 @@ export class Resume {
   #ticket = "";
   #received = 0;
   #stored = 0;
-  #confirmed = false; // by the latest welcome
+  #confirmed = false; // by the latest welcome, unless the id is one that is handed over
   #sessions = 0;
   #owesGap = false; // it is reported after the joins, because a reload must not precede them
 
@@ -27,13 +27,13 @@ export class Resume {
   /** @param {Frame} welcome */
   welcomed(welcome) {
     this.#confirmed = welcome.resume === true;
-    if (++this.#sessions > 1 && !this.#confirmed) this.oweGap();
+    this.#sessions++;
   }
 
   /** The new session has written its joins, and the former one is read to its end. */
   ask() {
-    if (!this.#confirmed) this.#ticket = "";
-    else if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
+    if (!this.#confirmed) return;
+    if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
     else this.#core.write({ type: "resume" });
   }
 

@@ -14,13 +14,11 @@
 /** @import { ImrouteError } from "./errors.js" */
 /** @import { InboxView } from "./inbox.js" */
 /** @import { ErasedNotice } from "./tab_channel.js" */
-/** @import { Frame } from "./types.js" */
-import { TENANT_REVISION } from "./calls.js";
 import { codes } from "./codes.js";
 import { Directory } from "./directory.js";
 import { withResolvers } from "./environment.js";
 import { complain } from "./errors.js";
-import { number, text, userOf } from "./frames.js";
+import { userOf } from "./frames.js";
 import { SavedOutbox } from "./saved_outbox.js";
 import { SavedViews } from "./saved_views.js";
 import { RecordStorage } from "./storage.js";
@@ -98,12 +96,10 @@ export class Saved {
     if (views.owner === this.owner) this.#inbox.restoreViews(views);
   }
 
-  /** @param {Frame} welcome */
-  async welcomed(welcome) {
+  async welcomed() {
     await this.#loaded;
     const former = this.owner;
-    const tenant = number(welcome.revision) < TENANT_REVISION && former ? former.split(":")[0] : this.#core.tenant;
-    this.owner = `${tenant}:${userOf(text(welcome.client) || this.#core.id)}`;
+    this.owner = `${this.#core.tenant}:${userOf(this.#core.grantedId)}`;
     if (this.owner !== former) {
       if (former) this.#outbox.dropRestored(former);
       this.#outbox.restore();

@@ -4,7 +4,6 @@
 /** @import { Payload, SendOptions } from "../imroute.js" */
 /** @import { Core } from "./core.js" */
 /** @import { AnySession, Encoded, Frame, Pending, Post } from "./types.js" */
-import { tooOldFor } from "./calls.js";
 import { checkConversation, checkRefs, checkSignal, checkTimeout, checkTo, warnOfUnknownOptions } from "./checks.js";
 import { SENT, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
@@ -149,11 +148,6 @@ export class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
-      const refusal = tooOldFor(p.frame, s);
-      if (refusal) {
-        this.#settle(p, p.tries ? codes.unknown : refusal.code, { text: refusal.text });
-        continue;
-      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session

@@ -11,7 +11,7 @@ const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on th
 
 /** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
 export function deadline(s, now, left) {
-  if (!Number.isFinite(s.clockAhead)) return left; // a node of an earlier version, or a slot, which has no pings to follow the clock
+  if (!Number.isFinite(s.clockAhead)) return left; // a slot has no pings to follow the clock
   return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
 }
 
@@ -39,7 +39,7 @@ export class Session {
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force
-  tokenEnds = NEVER; // stays so at a node that takes no renew frames
+  tokenEnds = NEVER; // stays so if the token does not expire
   renewAt = NEVER; // when to ask tokenSource
   since = 0;
   heard = 0;
@@ -67,7 +67,6 @@ export class Session {
   groups = [];
   epoch = "";
   node = "";
-  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
   exchanged = false; // the application has written a frame of its own making
   idle = DEFAULT_IDLE;
   clockAhead = -Infinity; // of the node's clock before ours

@@ -11,6 +11,7 @@ import { DRAIN_OLD, DRAIN_POLL, LINGER_BYE, MAX_AFTER, MAX_FAILED_FETCHES, NEVER
 import { ending, kicked } from "./session.js";
 import { fetchToken, isFailedFetch, mayBeToken, renewFromSource } from "./tokens.js";
 
+const MIN_REVISION = 5; // of the protocol
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
 
 /**
@@ -166,9 +167,11 @@ export class Sessions {
     if (isAfter(this.epoch, s.epoch)) {
       throw new Malformed(`welcomed with epoch ${s.epoch} although ${this.epoch} was seen: another cluster, or one set back to old data; if that is meant, start this client anew`);
     }
+    if (number(f.revision) < MIN_REVISION || (core.resume && !f.resume && !f.handover)) { // an id that is handed over cannot resume
+      return this.end(s, ending(codes.refused, `node ${text(f.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: true }));
+    }
     s.deadline = NEVER;
     s.node = text(f.node);
-    s.revision = number(f.revision);
     core.connector.welcomed(s, f);
     if (s.ended) return;
     this.next = null;

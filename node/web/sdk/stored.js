@@ -3,13 +3,11 @@
 
 /** @import { Conversation, ConversationList, ListPage, Member, Message, Page, Payload, Revision, Sync, UserPage } from "../imroute.js" */
 /** @import { Frame, Link, News } from "./types.js" */
-import { CHAT_REVISION, RECOUNT_REVISION, STREAM_REVISION, tooOldFor, withOrder } from "./calls.js";
 import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkSignal, checkTo } from "./checks.js";
-import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
+import { READS, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
 import { ImrouteError, tell } from "./errors.js";
 import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64, userOf } from "./frames.js";
-import { Keys } from "./keys.js";
 import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
 import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
@@ -18,6 +16,7 @@ import { Unfinished } from "./unfinished.js";
 /** The order in which waiting calls are sent. */
 export const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
 
+const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -37,7 +36,6 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  */
 
 export class Stored {
-  keys;
   #link;
   /** @type {Sync | undefined} */
   #sync;
@@ -65,7 +63,6 @@ export class Stored {
    * @param {number} maxCalls
    */
   constructor(link, sync, maxCalls) {
-    this.keys = new Keys(link);
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
     this.#maxCalls = maxCalls;
@@ -354,16 +351,10 @@ export class Stored {
   }
 
   #callNext() {
-    const session = this.#link.session();
-    while (session && this.#calls.length > 0) {
-      const refusal = tooOldFor(this.#calls[0].frame, session);
-      if (!refusal) break;
-      this.#calls.shift()?.reject(refusal);
-    }
     const call = this.#calls[0];
-    if (!call || !session) return;
+    if (!call || !this.#link.session()) return;
     call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call), (result) => {
       if (!result) return void (call.repeated = true); // the next session sends it again
       this.#calls.shift();
       this.#callNext(); // first, because the news may make the application call again
@@ -396,15 +387,13 @@ export class Stored {
   /** @returns {Frame} */
   #syncFrame() {
     /** @type {Frame} */
-    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
-    const revision = this.#link.session()?.revision ?? 0;
-    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
-    this.#recounts = this.#preview !== undefined && revision >= RECOUNT_REVISION;
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true, revision: SYNC_REVISION };
+    this.#recounts = this.#preview !== undefined;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
-    else if (this.#sync?.fromNow && revision) frame.from_now = true;
+    else if (this.#sync?.fromNow) frame.from_now = true;
     return frame;
   }
 
@@ -419,7 +408,7 @@ export class Stored {
     this.#calls = this.#calls.filter((c) => !isOver(c));
     if (this.#sync) {
       this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
-      if (!this.#link.wantsBacklog && this.#link.session()?.revision) [this.#at, this.#synced] = [0n, false];
+      if (!this.#link.wantsBacklog) [this.#at, this.#synced] = [0n, false];
       if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
     }
     this.#callNext();
@@ -541,6 +530,15 @@ export class Stored {
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
+}
+
+/**
+ * Adds the number of its call to a frame that changes something.
+ * @param {Call} call
+ * @returns {Frame}
+ */
+function withOrder({ frame, order }) {
+  return READS.has(frame.type) ? frame : { ...frame, order: String(order) };
 }
 
 /**

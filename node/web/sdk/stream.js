@@ -4,14 +4,12 @@
 
 /** @import { Conversation, Environment, Payload, Stream, StreamOptions } from "../imroute.js" */
 /** @import { Frame, Link } from "./types.js" */
-import { HEARTBEAT_REVISION, STREAM_REVISION, tooOldFor } from "./calls.js";
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { encodePayload, number, payloadBytes, text } from "./frames.js";
 import { randomID } from "./ids.js";
 
 const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
-const STREAM_ALIVE_RARE = 10_000; // enough to keep the message open
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
@@ -33,9 +31,8 @@ export function openingOf({ exclusive, stoppableBy }) {
  * @typedef {object} Opened
  * @property {Conversation} of
  * @property {string} seq
- * @property {Stream["claim"]} [claim] an older cluster names none
+ * @property {Stream["claim"]} claim
  * @property {string} [author] if the stream is exclusive
- * @property {boolean} [stoppable] by others than its user
  * @property {Stream["setData"]} setData
  */
 
@@ -53,7 +50,6 @@ export class StreamWriter {
   #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
-  #watched; // the program expects a stop or a successor: see #heartbeatDue
   #idle = false; // #run waits for something to send
   #wake = () => {}; // ends the present wait of #run
 
@@ -63,15 +59,10 @@ export class StreamWriter {
    * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, { of, seq, author, stoppable, claim = author ? "held" : "won", setData }, signal) {
+  constructor(link, env, { of, seq, author, claim, setData }, signal) {
     this.#link = link;
     this.#env = env;
     this.#message = { ...of, seq, author };
-    this.#watched = Boolean(author || stoppable);
-    const watch = () => {
-      this.#watched = true;
-      return this.#failure.signal;
-    };
     const won = claim === "won";
     if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
@@ -85,9 +76,7 @@ export class StreamWriter {
       seq,
       claim,
       won,
-      get signal() {
-        return watch();
-      },
+      signal: this.#failure.signal,
       write: this.#write.bind(this),
       end: () => this.#end({ end: true }),
       fail: () => this.#end({ end: true, incomplete: true }),
@@ -146,7 +135,7 @@ export class StreamWriter {
 
   async #run() {
     while (!this.#error) {
-      for (let silence = 0; this.#hasNoNews() && !this.#heartbeatDue(silence); silence += STREAM_ALIVE) {
+      if (this.#hasNoNews()) {
         this.#idle = true;
         await this.#sleep(STREAM_ALIVE);
         this.#idle = false;
@@ -161,17 +150,6 @@ export class StreamWriter {
 
   #hasNoNews() {
     return this.#pending.length === 0 && !this.#ending && !this.#error;
-  }
-
-  /**
-   * Older nodes count each heartbeat against the client's rate, so there the short interval is only for a
-   * program that needs it.
-   * @param {number} silence in milliseconds
-   */
-  #heartbeatDue(silence) {
-    const revision = this.#link.session()?.revision ?? HEARTBEAT_REVISION;
-    const often = revision >= (this.#watched ? STREAM_REVISION : HEARTBEAT_REVISION);
-    return silence >= (often ? STREAM_ALIVE : STREAM_ALIVE_RARE);
   }
 
   #takePending() {
@@ -205,10 +183,7 @@ export class StreamWriter {
   #attempt(frame) {
     return new Promise((resolve) => {
       this.#wake = () => resolve(null);
-      const session = this.#link.session();
-      const refusal = session && tooOldFor(frame, session);
-      if (refusal) this.fail(refusal);
-      else if (session) this.#link.askUrgently(frame, resolve);
+      if (this.#link.session()) this.#link.askUrgently(frame, resolve);
       else resolve(null);
     });
   }

@@ -73,7 +73,7 @@ export class ThreadView {
     this.#list = list;
     const publish = () => this.publish();
     this.reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
-    this.#outbox = new Outbox(client, of, { lastSeq: () => lastSeqOf(this.#range), catchUp: () => this.#catchUp(), publish }, core);
+    this.#outbox = new Outbox(client, of, { catchUp: () => this.#catchUp(), publish }, core);
     this.#mark = new ReadMark(client, of, core);
     /** @type {Thread} */
     this.api = Object.freeze({

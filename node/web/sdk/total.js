@@ -8,7 +8,7 @@ import { Reader } from "./reader.js";
 const TOTAL_PAUSE = 250; // between two reads, because each one visits all of the user's conversations
 
 export class UnreadTotal {
-  /** @type {number | null} null until a node has said it, which older ones never do */
+  /** @type {number | null} null until a node has said it */
   count = null;
   #client;
   #env;

@@ -13,13 +13,15 @@ export interface Link {
   readonly id: string;
   /** As far as it is known. */
   readonly tenant: string;
+  /** The id as the cluster has it, or "" before the first login. */
+  readonly grantedId: string;
   /** Of the logins, and as recipients see it. */
   readonly instance: string;
   readonly publicInstance: string;
   /** Whether the application may listen for stored changes. Views alone need none that they have missed. */
   readonly wantsBacklog: boolean;
   /** The present session. */
-  session(): { node: string; revision: number } | null;
+  session(): { node: string } | null;
   /** The largest payload of the cluster, as far as it is known. */
   maxPayload(): number;
   /** Whether the client has ended, or is about to. */
@@ -59,7 +61,6 @@ export interface AnySession {
   groups: readonly string[];
   epoch: string;
   node: string;
-  revision: number;
   exchanged?: boolean;
   large?: string;
   write(frame: Frame): void;

@@ -62,7 +62,7 @@ class World {
         return this;
       }
       welcome(more) {
-        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", idle_ms: 30000, max_payload: 1000, ...more });
+        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, idle_ms: 30000, max_payload: 1000, ...more });
       }
       drop(code = 1006, reason = "") {
         this.readyState = 3;
@@ -174,15 +174,23 @@ class Chat {
     return f;
   }
   /** Stores a message without telling the client. */
-  store({ instance, payload }) {
+  async store({ instance: key, payload }) {
+    const instance = await instanceOfAnn(key);
     const seq = String(this.stored.length + 1);
     if (!this.stored.some((x) => x.instance === instance)) this.stored.push(deliver(1, { from: "ann", to: "bob", instance, payload, seq, at: seq }));
     return this.stored.find((x) => x.instance === instance);
   }
   async answer(f, reason = "stored") {
-    this.w.last.say({ type: "result", id: f.id, code: this.m.codes[reason], seq: reason === "stored" ? this.store(f).seq : undefined });
+    this.w.last.say({ type: "result", id: f.id, code: this.m.codes[reason], seq: reason === "stored" ? (await this.store(f)).seq : undefined });
     await this.answerReads();
   }
+}
+
+/** The instance that recipients see for a number of ann's, in the default tenant. */
+async function instanceOfAnn(number) {
+  const bytes = Uint8Array.of(...new Uint8Array(8), 0xff, ...new TextEncoder().encode("ann"));
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(number));
+  return String(new DataView(await crypto.subtle.digest("SHA-256", bytes)).getBigUint64(0));
 }
 
 /** Fails each dial for a while, and stops in a pause between two. */
@@ -199,7 +207,7 @@ const tests = {
     const chat = await Chat.open(m, w);
     chat.thread.enqueue("a");
     const lost = chat.next("a");
-    chat.store(lost);
+    await chat.store(lost);
     await outage(w, 20_000);
     chat.thread.enqueue("b");
     chat.thread.enqueue("b");
@@ -212,7 +220,7 @@ const tests = {
     equal(repeat.instance, lost.instance, "the key");
     await chat.answer(repeat);
     const second = chat.next("b");
-    w.last.say(chat.store(second)); // the message overtakes its result
+    w.last.say(await chat.store(second)); // the message overtakes its result
     await chat.answer(second);
     await chat.answer(chat.next("b"));
     equal(chat.views, ["| a", "| a b", "| a b b", "a | b b", "a b | b", "a b b |"]);
@@ -833,7 +841,7 @@ const tests = {
   async "an application that follows no revisions gets a streamed message at its end"(m) {
     for (const follows of [false, true]) {
       const w = new World();
-      const c = await w.up(m, { sync: {} }, { revision: 2 });
+      const c = await w.up(m, { sync: {} });
       if (follows) c.on("revision", () => {});
       const piece = { type: "append", from: "bob", to: "bob", seq: "1", time: "1" };
       w.last.say(deliver(1, { to: "ann", seq: "1", at: "1", open: true, payload: "" }));
@@ -1196,7 +1204,7 @@ const tests = {
     w.last.say({ type: "result", id: "1", code: 1, count: 4 });
     await w.clock.settle();
     equal([r.value.reason, r.value.count], ["delivered", 4]);
-    const lost = outcome(c.request({ type: "forecast", to: "eve" })); // its former name
+    const lost = outcome(c.exchange({ type: "forecast", to: "eve" }));
     w.last.drop();
     await w.clock.settle();
     equal(lost.error.reason, "connection_lost");
@@ -1494,7 +1502,7 @@ const tests = {
     const answer = (more) => w.last.say({ ...deliver(answers++), re: "1", re_instance: "55", ...more });
     const a = outcome(c.request("bob", "now?"));
     const sent = w.last.take("send");
-    equal(sent, { type: "send", id: "1", to: "bob", ack: "owner", payload: "now?", timeout_ms: 4750 });
+    equal(sent, { type: "send", id: "1", to: "bob", ack: "owner", request: true, payload: "now?", timeout_ms: 4750 });
     w.last.say({ type: "result", id: "1", code: 1 });
     answer({ from: "eve", payload: "forged" });
     answer({ from: "bobby", payload: "forged" });

@@ -65,8 +65,8 @@ export class Line {
   async open(fields) {
     this.readyState = 1;
     this.onopen();
-    const [{ slots, fenced }] = this.take("login");
-    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], slots, fenced, ...fields });
+    const [{ slots, bundles, fenced }] = this.take("login");
+    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, ...fields });
     await settle();
   }
 
@@ -79,7 +79,7 @@ export class Line {
     const logins = this.take("login");
     for (const { slot } of logins) {
       this.#epochs.set(slot, String(++counter));
-      this.say({ type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 1, ...fields });
+      this.say({ type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5, ...fields });
     }
     await settle();
     return logins;

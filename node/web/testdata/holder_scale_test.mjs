@@ -30,7 +30,7 @@ function broadcast(line, id, slots, fields) {
  * @param {Partial<HolderConfig>} [config]
  */
 async function holdMany(t, count, options, config) {
-  const rig = await startHolder(t, config, { bundles: true });
+  const rig = await startHolder(t, config);
   const ids = upTo(count).map((slot) => rig.holder.hold(`u${slot}`, options(slot)));
   for (let left = count; left > 0; ) left -= (await rig.line.welcome()).length;
   return { ...rig, ids, slots: upTo(count) };
@@ -155,7 +155,7 @@ test("a message is remembered beyond two minutes and an outage, and only for tho
   line.break();
   await pass(20_000);
   let next;
-  while (!next) next = await nextLine({ bundles: true }).catch(() => undefined); // it may be between two dials
+  while (!next) next = await nextLine().catch(() => undefined); // it may be between two dials
   holder.hold("u2", { onMessage });
   await next.welcome();
   broadcast(next, 1, [1, 2], { ack: "client" });

@@ -38,7 +38,10 @@ function gated() {
 const steps = (line) => line.take("ping").map((f) => f.handover);
 
 /** @param {Line} line */
-const credit = (line) => line.take("credit").reduce((sum, f) => sum + f.credit, 0);
+async function credit(line) {
+  await settle();
+  return line.take("credit").reduce((sum, f) => sum + f.credit, 0);
+}
 
 test("idle ids write nothing", async (t) => {
   const { holder, line, pass } = await startHolder(t);
@@ -132,19 +135,19 @@ test("a backlog withholds the credit of its own id, unless that awaits an answer
   await line.welcome();
   const flood = (/** @type {number} */ slot) => Array.from({ length: 64 }, () => line.deliver(slot, "x".repeat(4_000)));
   flood(1);
-  assert.equal(credit(line), 0);
+  assert.equal(await credit(line), 0);
   flood(2);
-  assert.equal(credit(line), 64);
+  assert.equal(await credit(line), 64);
 
   const answer = bob.request("ann", "?");
-  assert.equal(credit(line), 64);
+  assert.equal(await credit(line), 64);
   line.deliver(1, "!", { re: line.take("send")[0].id, re_instance: "9" });
   assert.equal((await answer).text, "!");
   flood(1);
-  assert.equal(credit(line), 0);
+  assert.equal(await credit(line), 0);
   bob.history("ann").catch(() => {});
   await settle();
-  assert.equal(credit(line), 65);
+  assert.equal(await credit(line), 65);
   await slow.open();
   assert.equal(slow.begun.length, 128);
 });
@@ -280,7 +283,7 @@ for (const fenced of [true, false]) {
     const onFinish = fenced ? t.mock.fn() : undefined;
     const [bad, good] = [holder.hold("bad", { onMessage, onFinish }), holder.hold("good")];
     await line.welcome();
-    line.deliver(1, "poison", { ack: "client" });
+    line.deliver(1, "poison", { ack: "client", ...REQUEST });
     line.deliver(1, "no request");
     line.deliver(1, "next", REQUEST);
     await settle();

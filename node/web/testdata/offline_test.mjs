@@ -69,7 +69,7 @@ async function start(t, config, timers = new Map()) {
     lines[0]?.break();
     client.connect();
     await settle();
-    await lines[0].open({ revision: 5, tenant });
+    await lines[0].open({ tenant });
     return lines[0];
   }
 
@@ -359,7 +359,7 @@ test("the sample with a closed tab opens, and only a free id of that tab sends i
   assert.deepEqual([texts(bob).at(-1), bob.getSnapshot().moreNewer, client.inbox.unsent?.getSnapshot()[0].with?.to], ["m31", true, "bob"]);
   assert.deepEqual((await login()).take("send"), []);
   const written = t.mock.method(lines[0], "send");
-  await lines[0].open({ revision: 5, tenant: "acme" });
+  await lines[0].open({ tenant: "acme" });
   const { client: id, if_free: ifFree } = JSON.parse(written.mock.calls[0].arguments[0]);
   assert.deepEqual([id, ifFree], ["ann/web-closed", true]);
   assert.deepEqual(lines[0].take("send").map((f) => f.payload), ["hello"]);

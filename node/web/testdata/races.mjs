@@ -43,16 +43,15 @@ class Socket {
   }
 }
 
-/** @param {number} revision */
-async function start(revision = 1, environment = {}) {
+async function start(environment = {}) {
   const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket, ...environment } });
   const { inbox } = client;
   client.connect();
   await settle();
   const node = Socket.last;
   node.onopen();
-  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision });
-  assert.equal(node.sent.find((f) => f.type === "sync").from_now, revision ? true : undefined);
+  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5 });
+  assert.equal(node.sent.find((f) => f.type === "sync").from_now, true);
   await node.answer("sync");
   return { client, inbox, node };
 }
@@ -123,14 +122,9 @@ async function aFailedReadIsRepeated() {
   assert.deepEqual([inbox.getSnapshot().error, inbox.getSnapshot().unread], [null, 4]);
 }
 
-async function anOlderNodeGetsNoList() {
-  const { inbox, node } = await start(0);
-  assert.deepEqual([inbox.getSnapshot().error?.reason, node.sent.map((f) => f.type)], ["refused", ["login"]]);
-}
-
 /** Go's compiler refuses these. */
 async function wrongTypesRejectTheCall() {
-  const { client, node } = await start(0);
+  const { client, node } = await start();
   const c = /** @type {any} */ (client);
   const calls = [
     c.send("bob", "x", { timeout: "5000" }),
@@ -217,7 +211,7 @@ async function versionsOfAMessageStayApart() {
 }
 
 async function aStreamJoinsWritesAndRepeatsPieces() {
-  const { client, node } = await start(2);
+  const { client, node } = await start();
   const opening = client.stream("bob");
   await node.say({ type: "result", id: node.sent.find((f) => f.open).id, code: codes.stored, seq: "1" });
   const stream = await opening;
@@ -239,53 +233,23 @@ async function aStreamJoinsWritesAndRepeatsPieces() {
   await ended;
 }
 
-/**
- * Returns after how many seconds a silent stream sends a heartbeat.
- * @param {number} revision of the node
- * @param {boolean} watched
- */
-async function secondsToHeartbeat(revision, watched) {
+async function aSilentStreamSendsAHeartbeatEachSecond() {
   /** @type {Map<() => void, number>} */
   const timers = new Map();
-  const { client, node } = await start(revision, {
+  const { client, node } = await start({
     now: () => 0,
     setTimeout: (/** @type {() => void} */ f, /** @type {number} */ ms) => (timers.set(f, ms), f),
     clearTimeout: (/** @type {() => void} */ f) => timers.delete(f),
   });
   const opening = client.stream("bob");
-  await node.say({ type: "result", id: node.sent.find((f) => f.open).id, code: codes.stored, seq: "1" });
-  const stream = await opening;
-  if (watched) assert.equal(stream.signal.aborted, false);
+  await node.say({ type: "result", id: node.sent.find((f) => f.open).id, code: codes.stored, seq: "1", claim: "won" });
+  await opening;
   let seconds = 0;
   for (; seconds < 20 && !node.sent.some((f) => f.type === "append"); seconds++) {
     for (const [f, ms] of [...timers]) if (ms === 1000 && timers.delete(f)) f();
     await settle();
   }
-  return seconds;
-}
-
-async function heartbeatsSpareTheRateOfOlderNodes() {
-  assert.equal(await secondsToHeartbeat(2, true), 10);
-  assert.equal(await secondsToHeartbeat(3, false), 10);
-  assert.equal(await secondsToHeartbeat(3, true), 1);
-  assert.equal(await secondsToHeartbeat(4, false), 1);
-}
-
-async function anOlderNodeGetsNoNewFrames() {
-  const { client, node } = await loaded();
-  const calls = [
-    client.edit("bob", "1", "x"),
-    client.react("bob", "1", "x"),
-    client.unreact("bob", "1", "x"),
-    client.reactors("bob", "1", "x"),
-    client.stream("bob"),
-    client.setMuted("bob", true),
-    client.setOwnData("bob", "x"),
-    client.unread(),
-    client.roster("club"),
-  ];
-  await Promise.all(calls.map((call) => assert.rejects(call, { reason: "refused", message: /n1 is too old to .*: upgrade/ })));
-  assert.deepEqual(node.sent.map((f) => f.type), ["login"]);
+  assert.equal(seconds, 1);
 }
 
 async function theLaterStateWins() {
@@ -298,25 +262,12 @@ async function theLaterStateWins() {
   assert.deepEqual([data, muted, ownData, inbox.getSnapshot().unread], [{ title: "new" }, false, "later", 5]);
 }
 
-async function anOlderNodeLeavesTheSumOfTheList() {
-  const { inbox, node } = await start();
-  while (node.sent.some((f) => f.type === "list")) {
-    const [{ id }] = node.sent.splice(node.sent.findIndex((f) => f.type === "list"), 1);
-    await node.say(...listed(3, 3).map((f) => ({ id, ...f })), { type: "result", id, code: codes.ok, before: "3" });
-  }
-  const { more, unread, error } = inbox.getSnapshot();
-  assert.deepEqual([more, unread, error, node.sent.map((f) => f.type)], [true, 3, null, ["login"]]);
-}
-
 async function theUnreadCountFollowsARecall() {
-  for (const revision of [4, 5]) {
-    const { inbox, node } = await start(revision);
-    while (node.sent.some((f) => f.type === "list")) await node.answer("list", listed(3, 3));
-    await node.say({ type: "recall", to: "bob", client: "bob", seq: "2", at: "4" });
-    if (revision === 4) await node.answer("list", listed(3, 2));
-    else await node.say({ type: "head", to: "bob", seq: "3", count: 2, recount: true });
-    assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login"]]);
-  }
+  const { inbox, node } = await start();
+  while (node.sent.some((f) => f.type === "list")) await node.answer("list", listed(3, 3));
+  await node.say({ type: "recall", to: "bob", client: "bob", seq: "2", at: "4" });
+  await node.say({ type: "head", to: "bob", seq: "3", count: 2, recount: true });
+  assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login"]]);
 }
 
 /**
@@ -331,15 +282,15 @@ function hashed(number, tenant) {
 }
 
 async function anOutboxKnowsItsMessagesByTheirKeys() {
-  for (const tenant of ["", "acme"]) {
-    const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket } });
+  for (const [tenant, id] of [["", "ann"], ["acme", "ann"], ["acme", "guest"]]) { // the token makes ann of the guest
+    const client = new Client({ client: id, addrs: ["n1:1"], environment: { WebSocket: Socket } });
     const thread = client.inbox.thread("bob");
     thread.subscribe(() => {});
     client.connect();
     await settle();
     const node = Socket.last;
     node.onopen();
-    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, node: "n1", revision: 5 });
+    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5 });
     assert.equal(node.sent[1].recount, true);
     for (let call; (call = node.sent.find((f) => f.type !== "login")); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
 
@@ -361,7 +312,7 @@ async function onlyLaterLoginsAskForAFreeID() {
     const logins = [];
     let node = Socket.last;
     client.connect();
-    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7" }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
+    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5 }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
       while (Socket.last === node) await settle();
       node = Socket.last;
       node.onopen();
@@ -382,15 +333,12 @@ const tests = [
   anOlderPageBringsNoTextBack,
   snapshotsAreStable,
   aFailedReadIsRepeated,
-  anOlderNodeGetsNoList,
   wrongTypesRejectTheCall,
   revisionsOvertakeAPage,
   versionsOfAMessageStayApart,
   aStreamJoinsWritesAndRepeatsPieces,
-  heartbeatsSpareTheRateOfOlderNodes,
-  anOlderNodeGetsNoNewFrames,
+  aSilentStreamSendsAHeartbeatEachSecond,
   theLaterStateWins,
-  anOlderNodeLeavesTheSumOfTheList,
 ];
 for (const test of tests) await test();
 console.log('"ok"');

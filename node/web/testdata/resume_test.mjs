@@ -46,17 +46,20 @@ test("a rejoin that fails for the moment is repeated, and then is a gap", async 
   assert.deepEqual([gaps, bob.groups.length], [[false, true], 65]);
 });
 
-test("at an older node the gap follows the joins, and the ticket is void", async (t) => {
-  const { line, nextLine, gaps } = await withTicket(t);
+test("an id whose node does not grant resume is lost with one refusal", async (t) => {
+  const { line, nextLine, bob, pass } = await withTicket(t);
   line.break();
   const older = await nextLine();
   await older.welcome();
-  assert.equal(gaps.length + older.take("resume").length, 0);
-  older.say({ type: "result", slot: 1, id: older.take("join")[0].id, code: codes.joined });
-  older.break();
-  const newer = await nextLine();
-  await newer.welcome({ resume: true });
-  assert.deepEqual(newer.take("resume"), [{ type: "resume", slot: 1 }]);
-  newer.say({ type: "resume", slot: 1, ticket: "b" });
-  assert.deepEqual(gaps, [true, true]);
+  await pass(5000);
+  assert.equal(bob.error?.message, "refused: node n1 is too old for this SDK: upgrade the cluster to 0.8.0 or later");
+  assert.deepEqual(older.written.map((f) => f.type), ["bye"]);
+});
+
+test("a fenced id needs no resume", async (t) => {
+  const { holder, line } = await startHolder(t, { resume: true, fenced: true });
+  const room = holder.hold("room");
+  await line.welcome({ handover: 1 });
+  assert.deepEqual([room.error, line.take("resume")], [null, []]);
+  await room.ready;
 });

@@ -54,6 +54,8 @@ final checks = <String, FutureOr<void> Function()>{
   'requests have faults, and a message with once is not repeated': requests,
   'the list and a thread have pages': pages,
   'groups have members, and users can be blocked': groups,
+  'what is no valid text is not repaired': invalidText,
+  'the refusal of an old node names the remedy': oldNode,
   ...offlineChecks,
 };
 
@@ -381,6 +383,28 @@ Future<void> causes() async {
     ).states.firstWhere((state) => state is Connecting && '${state.error}'.contains(cause));
   }
   await connect('marked', at: tlsUrl, authorities: '\ufeff$authority').connected;
+}
+
+Future<void> invalidText() async {
+  final utf16 = authority.split('').join('\x00');
+  final refusal = await Future(
+    () => connect('wide', at: tlsUrl, authorities: utf16),
+  ).then((_) => '', onError: (Object error) => '$error');
+  expect(refusal.contains('authorities has NUL characters, as UTF-16'), true);
+
+  final place = await Directory(folder).createTemp();
+  await File('${place.path}/a.imroute').writeAsString('größe', encoding: latin1);
+  expect(await Storage.at(place.path).readAll(), {'a': ''});
+}
+
+Future<void> oldNode() async {
+  final node = await FakeNode.start();
+  final refusal = errorOf(connect('bob', at: node.url).connected);
+  node.revision = 4;
+  await node.next('login');
+  const remedy = 'upgrade the cluster to 0.8.0 or later';
+  expect(await refusal, 'refused: node n1 is too old for this SDK: $remedy');
+  await node.close();
 }
 
 Future<void> lowerNumbers() async {

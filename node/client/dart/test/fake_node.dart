@@ -34,6 +34,7 @@ final class FakeNode {
   bool lacksKey = false;
   Duration latency = Duration.zero; // of a handshake
   int handshakes = 0;
+  int revision = 5;
   String tenant = '';
 
   String get url => 'ws://127.0.0.1:${_server.port}';
@@ -48,7 +49,8 @@ final class FakeNode {
           'epoch': '1',
           'node': 'n1',
           'idle_ms': 36000000,
-          'revision': 5,
+          'revision': revision,
+          'resume': _received.current['resume'],
           'tenant': tenant,
         });
       }

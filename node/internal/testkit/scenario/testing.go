@@ -37,10 +37,19 @@ func TestSeeds(t *testing.T, driver ...string) {
 	test(t, cfg)
 }
 
-// TestReleased is Test with the scenarios of a release, whose files are in the folder source.
+// withdrawn lists the scenarios of the last release whose rule has an upgrade step in docs/changelog.md.
+var withdrawn = []string{"core/resume-old-node.txt"}
+
+// TestReleased is Test with the scenarios of a release, whose files are in the temporary folder source.
 func TestReleased(t *testing.T, source string, driver ...string) {
 	t.Helper()
-	test(t, Config{Driver: driver, Dir: filepath.Join(source, "testdata", "scenarios")})
+	dir := filepath.Join(source, "testdata", "scenarios")
+	for _, name := range withdrawn {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	test(t, Config{Driver: driver, Dir: dir})
 }
 
 // ownDir returns the folder with the scenarios of this checkout.

@@ -178,7 +178,6 @@ final class Imroute {
     final call = Call(
       {'type': 'send', ...to.fields, 'ack': ack.name, 'once': tellsNode, 'payload': payload},
       timeout: timeout,
-      revision: tellsNode ? 5 : 0,
       onLoss: once || to.kind == RecipientKind.service ? OnLoss.giveUp : OnLoss.repeat,
     );
     SendResult delivered(Frame result) =>
@@ -226,7 +225,7 @@ final class Imroute {
 
   /// Stores an open message, and returns the writer that continues it.
   Future<MessageWriter> openMessage(Recipient peer) async {
-    final seq = await _awake(_session.store(peer, {'open': true}, revision: 2));
+    final seq = await _awake(_session.store(peer, {'open': true}));
     return createWriter(_session, peer, seq);
   }
 
@@ -255,7 +254,6 @@ final class Imroute {
         'payload': Payload.text(text),
       },
       timeout: timeout,
-      revision: once && !isService ? 5 : 0,
       onLoss: once || isService ? OnLoss.giveUp : OnLoss.repeat,
       isAnswer: isAnswer,
     );
@@ -326,7 +324,7 @@ final class Imroute {
 
   /// Returns up to 100 persistent members of [group], sorted by name, from the one [after] that user.
   Future<List<Member>> members(String group, {String? after}) async {
-    final parts = await _ask({'type': 'roster', 'kind': 'group', 'to': group, 'client': after}, 2);
+    final parts = await _ask({'type': 'roster', 'kind': 'group', 'to': group, 'client': after});
     return [for (final part in parts) Member(part.text('client'), part.big('read'))];
   }
 
@@ -341,7 +339,7 @@ final class Imroute {
   /// Replaces the text of one of the user's messages, with [ifVersion] only at that [Message.version].
   Future<void> edit(Recipient peer, BigInt seq, String text, {BigInt? ifVersion}) {
     final fields = {'seq': seq, 'if_version': ifVersion, 'payload': Payload.text(text)};
-    return _change('edit', peer, fields, revision: ifVersion == null ? 2 : 3);
+    return _change('edit', peer, fields);
   }
 
   /// Sets the user's reaction [key] on a message.
@@ -353,7 +351,7 @@ final class Imroute {
       _change('unreact', peer, {'seq': seq, 'key': key});
 
   /// Ends an open message whose author lets this user stop it.
-  Future<void> stop(Recipient peer, BigInt seq) => _change('stop', peer, {'seq': seq}, revision: 3);
+  Future<void> stop(Recipient peer, BigInt seq) => _change('stop', peer, {'seq': seq});
 
   /// Sets [Conversation.isMuted] for all devices of the user.
   Future<void> setMuted(Recipient peer, bool isMuted) =>
@@ -364,21 +362,21 @@ final class Imroute {
       _change('prefer', peer, {'set_own_data': true, 'own_data': data});
 
   /// Keeps the messages of [user] from reaching this client's user.
-  Future<void> block(String user) => _change('block', Recipient.user(user), {}, revision: 1);
+  Future<void> block(String user) => _change('block', Recipient.user(user), {});
 
   /// Ends a [block].
-  Future<void> unblock(String user) => _change('unblock', Recipient.user(user), {}, revision: 1);
+  Future<void> unblock(String user) => _change('unblock', Recipient.user(user), {});
 
   /// Returns the users who are blocked, sorted by name.
   Future<List<String>> blocked() async => [
-    for (final part in await _ask({'type': 'blocked'}, 1)) ...part.list<String>('ids'),
+    for (final part in await _ask({'type': 'blocked'})) ...part.list<String>('ids'),
   ];
 
-  Future<void> _change(String type, Recipient peer, Fields more, {int revision = 2}) =>
-      _session.call(Call({'type': type, ...peer.peerFields, ...more}, revision: revision));
+  Future<void> _change(String type, Recipient peer, Fields more) =>
+      _session.call(Call({'type': type, ...peer.peerFields, ...more}));
 
-  Future<List<Frame>> _ask(Fields fields, int revision) async {
-    final call = Call(fields, revision: revision);
+  Future<List<Frame>> _ask(Fields fields) async {
+    final call = Call(fields);
     await _session.call(call);
     return call.parts;
   }

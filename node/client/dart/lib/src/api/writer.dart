@@ -68,7 +68,7 @@ final class MessageWriter {
         'payload': piece,
       };
       try {
-        await _session.calls.add(Call(fields, timeout: _pieceTimeout, revision: 2));
+        await _session.calls.add(Call(fields, timeout: _pieceTimeout));
       } on ImrouteException catch (error) {
         _error = error;
         rethrow;

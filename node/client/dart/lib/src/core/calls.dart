@@ -20,14 +20,7 @@ enum OnLoss {
 
 /// A frame that waits for its result.
 final class Call {
-  Call(
-    this.fields, {
-    this.timeout,
-    this.revision = 0,
-    this.onLoss = OnLoss.repeat,
-    this.onSuccess,
-    this.isAnswer,
-  });
+  Call(this.fields, {this.timeout, this.onLoss = OnLoss.repeat, this.onSuccess, this.isAnswer});
 
   static const _queries = {'sync', 'fetch', 'list', 'unread', 'roster', 'reactions'};
   static const _ordered = {'edit', 'react', 'unreact', 'prefer', 'block', 'unblock'};
@@ -38,8 +31,6 @@ final class Call {
   /// Null for the client's default. A call that ends with its session has no default.
   final Duration? timeout;
 
-  /// The least revision of a node that knows the frame.
-  final int revision;
   final OnLoss onLoss;
 
   /// Gets the result before the next frame is handled, which a future does not promise.
@@ -187,16 +178,12 @@ final class Calls {
       'id': call._id,
       if (call._isOrdered) 'order': call._order,
       if (call._type == 'send') 'timeout_ms': millis.clamp(1, 60000),
-      if (_welcome.integer('revision') < 5) 'request': null,
     });
     if (call.fields['ack'] == 'none') _finish(call)._done.complete(Frame(const {}));
   }
 
   /// The error that is certain at this node, or null.
   ImrouteException? _refusalByNode(Call call) {
-    if (call.revision > _welcome.integer('revision')) {
-      return const ImrouteException(Code.refused, 'the node is too old for this call');
-    }
     final (payload, limit) = (call._payload, _welcome.integer('max_payload'));
     // A character has at most three bytes, so most texts need not be encoded here.
     if (payload != null && limit > 0 && payload.size * 3 > limit && payload.bytes.length > limit) {

@@ -6,7 +6,6 @@ import '../api/recipient.dart';
 import 'calls.dart';
 import 'frame.dart';
 import 'session.dart';
-import 'timing.dart';
 
 final class _Membership {
   _Membership(this.join);
@@ -49,26 +48,25 @@ final class Memberships {
   static Fields _fieldsOf(Recipient of) =>
       of.kind == RecipientKind.group ? {'to': of.name} : of.fields;
 
-  /// Completes when each join has had its first result.
-  Future<void> restore() => Future.wait([
-    for (final MapEntry(key: of, value: membership) in _all.entries)
-      if (membership.isConfirmed) _rejoin(of, membership),
-  ]);
+  void restore() {
+    for (final MapEntry(key: of, value: membership) in _all.entries) {
+      if (membership.isConfirmed) unawaited(_rejoin(of, membership));
+    }
+  }
 
   /// A group that is joined late was left out of the replay, which is a gap.
   Future<void> _rejoin(Recipient of, _Membership membership, {bool isLate = false}) {
-    final failed = Completer<void>();
-    final established = _session.establish(
+    var hasFailed = false;
+    return _session.establish(
       membership.join,
       isWanted: () => _all[of] == membership,
       onRefused: (error) => _end(of, error),
-      onRetry: failed.completeOnce,
+      onRetry: () => hasFailed = true,
       onSuccess: (_) {
         if (of.kind != RecipientKind.group) return;
-        if (isLate || failed.isCompleted) _session.resume?.report(gap: true);
+        if (isLate || hasFailed) _session.resume?.report(gap: true);
       },
     );
-    return Future.any([established, failed.future]);
   }
 
   void onLeave(Frame leave) {

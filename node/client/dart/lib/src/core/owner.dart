@@ -11,7 +11,7 @@ final class Owner {
     null => null,
   };
 
-  /// Null if the node is below revision 5, and does not name it.
+  /// Null in an entry that was saved after a login at a node of 0.5.0, which named none.
   final String? tenant;
   final String id;
 

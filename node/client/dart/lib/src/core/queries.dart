@@ -32,13 +32,13 @@ extension Queries on Session {
     OnLoss onLoss = OnLoss.repeat,
   }) async {
     final fields = {'type': 'list', ...?only?.peerFields, 'before': before, 'limit': limit};
-    final call = Call(fields, revision: 1, onLoss: onLoss);
+    final call = Call(fields, onLoss: onLoss);
     final result = await calls.add(call);
     return pageOf(call.parts, result, user);
   }
 
   Future<int> countUnread({OnLoss onLoss = OnLoss.repeat}) async =>
-      (await calls.add(Call({'type': 'unread'}, revision: 2, onLoss: onLoss))).integer('count');
+      (await calls.add(Call({'type': 'unread'}, onLoss: onLoss))).integer('count');
 
   /// Makes a change that the node does not send back. Without a result, the views must read it.
   Future<Frame> change(Call call) async {
@@ -63,19 +63,12 @@ extension Queries on Session {
     Recipient peer,
     Fields more, {
     Duration? timeout,
-    int revision = 0,
     OnLoss onLoss = OnLoss.repeat,
   }) async {
     void tellViews(Frame result) =>
         sync.onOwnChange({'type': 'stored', ...peer.peerFields, 'seq': result.text('seq')});
     final fields = {'type': 'send', ...peer.peerFields, 'keep': true, ...more};
-    final call = Call(
-      fields,
-      timeout: timeout,
-      revision: more['data'] == null ? revision : 3,
-      onLoss: onLoss,
-      onSuccess: tellViews,
-    );
+    final call = Call(fields, timeout: timeout, onLoss: onLoss, onSuccess: tellViews);
     return (await change(call)).big('seq');
   }
 }

@@ -22,29 +22,15 @@ final class Resume {
   int _sessions = 0;
   bool _isGapQueued = false;
 
-  bool get _isConfirmed => _session.welcome.flag('resume');
-
-  /// The gap at an older node is reported after [rejoined], because a reload must not precede that.
-  Future<void> onWelcome(Future<void> rejoined) async {
-    final number = ++_sessions;
-    if (_isConfirmed || number == 1) return;
-    await rejoined;
-    if (number == _sessions && _session.isOnline) report(gap: true);
-  }
+  void onWelcome() => _sessions++;
 
   /// The new session has sent its joins, and the former one is read to its end.
-  void ask(Link link) {
-    if (_isConfirmed) {
-      link.send({
-        'type': 'resume',
-        'ticket': _ticket,
-        if (_ticket != null) 'received': '$_received',
-        if (_ticket != null) 'count': _stored + 1,
-      });
-    } else {
-      _ticket = null;
-    }
-  }
+  void ask(Link link) => link.send({
+    'type': 'resume',
+    'ticket': _ticket,
+    if (_ticket != null) 'received': '$_received',
+    if (_ticket != null) 'count': _stored + 1,
+  });
 
   /// Returns whether [deliver] is a message to many.
   bool count(Frame deliver) {

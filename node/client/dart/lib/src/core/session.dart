@@ -45,6 +45,8 @@ typedef Options =
       Duration restAfter,
     });
 
+const _minRevision = 5; // of the protocol
+
 /// The state of one client across its logins. It gives each frame to the part that handles it.
 final class Session implements ConnectorListener {
   Session(this._options)
@@ -277,6 +279,10 @@ final class Session implements ConnectorListener {
   };
 
   @override
+  bool isTooOld(Frame welcome) =>
+      welcome.integer('revision') < _minRevision || resume != null && !welcome.flag('resume');
+
+  @override
   void onWelcome(Link link, Frame welcome) {
     // A move has little to catch up, and with resume the session must follow its groups at once.
     final mayReadEarly = resume == null && (_link?.isSilent ?? true);
@@ -288,8 +294,8 @@ final class Session implements ConnectorListener {
     _renewal = Renewal(this, _token, welcome.integer('token_ms'));
     if (rest.isInBackground) link.ping(fields: {'background': true});
     calls.resume(link, welcome, () {
-      final rejoined = memberships.restore();
-      unawaited(resume?.onWelcome(rejoined));
+      memberships.restore();
+      resume?.onWelcome();
       watches.restore();
       sync.start(mayReadEarly: mayReadEarly);
     });
@@ -300,10 +306,10 @@ final class Session implements ConnectorListener {
   }
 
   void _takeOwner() {
-    final owner = Owner(welcome.integer('revision') < 5 ? null : welcome.text('tenant'), id);
+    final owner = Owner(welcome.text('tenant'), id);
     final former = saved.owner;
     final isOther = former != null && !former.matches(owner);
-    if (former?.id != id || owner.tenant != null && owner.tenant != former?.tenant) {
+    if (former?.id != id || owner.tenant != former?.tenant) {
       saved.owner = owner;
       sync.onOwner(isOther: isOther);
     }

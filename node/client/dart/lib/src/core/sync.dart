@@ -92,7 +92,6 @@ final class Sync {
     if (!wantsBacklog) _position = BigInt.zero; // a restore may have lowered the numbers
     final isNew = _position == BigInt.zero;
     if (mayReadEarly && !isNew) views.readEarly();
-    final revision = _session.welcome.integer('revision');
     final fields = {
       'type': 'sync',
       'keep': true,
@@ -100,7 +99,7 @@ final class Sync {
       'at': isNew ? null : _position,
       'from_now': isNew && (_fromNow || !wantsBacklog),
       'limit': _catchUp?.limit,
-      'revision': revision < 2 ? null : revision.clamp(2, 3),
+      'revision': 3, // all kinds of revisions, and the data of messages
       'recount': true,
     };
     unawaited(_session.establish(fields, onSuccess: _onResult, onRefused: _onRefused));

@@ -256,8 +256,6 @@ final class Rows extends View {
         if (change.type == 'room' && lacksLast) _outdated.add(row.peer);
         return row.applyState(change);
       case 'recall' when !_deletes(change):
-        // A node below revision 5 sends no new count.
-        if (session.welcome.integer('revision') < 5 && seq > row.read) _outdated.add(row.peer);
         return _revised(row, change);
       case final type when revisionTypes.contains(type):
         return _revised(row, change);

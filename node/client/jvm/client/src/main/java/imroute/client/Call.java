@@ -102,40 +102,6 @@ final class Call {
     return frame.getString("kind").equals("service");
   }
 
-  /** Returns the revision of the protocol that a node must have for this frame. */
-  int revision() {
-    if (kind == Kind.LIVE) {
-      return 0;
-    }
-    if (frame.has("once")) {
-      return 5;
-    }
-    if (frame.has("author") || frame.has("data") || frame.has("if_version")) {
-      return 3;
-    }
-    switch (frame.type()) {
-      case "data":
-      case "stop":
-        return 3;
-      case "edit":
-      case "append":
-      case "react":
-      case "unreact":
-      case "reactions":
-      case "prefer":
-      case "unread":
-      case "roster":
-        return 2;
-      case "list":
-      case "block":
-      case "unblock":
-      case "blocked":
-        return 1;
-      default:
-        return 0;
-    }
-  }
-
   /** Returns whether a late attempt could undo a later call, unless it has an order. */
   boolean needsOrder() {
     switch (frame.type()) {

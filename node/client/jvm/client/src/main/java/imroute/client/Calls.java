@@ -109,8 +109,6 @@ final class Calls {
     }
     if (call.future != null && call.future.isDone()) {
       fail(call, new ImrouteException(Code.BYE, "the call was cancelled"));
-    } else if (call.revision() > session.revision()) {
-      fail(call, new ImrouteException(Code.REFUSED, "the node is too old for this call"));
     } else if (session.isTooLarge(call.frame)) {
       refuse(call, new ImrouteException(Code.TOO_LARGE, "the payload is over the node's limit"));
     } else {

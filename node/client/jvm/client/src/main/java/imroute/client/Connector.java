@@ -37,6 +37,11 @@ final class Connector implements Link.Events {
     /** Adds the owner's fields to a login. */
     void completeLogin(Frame login);
 
+    /** Returns whether a welcome grants what {@link #completeLogin} has asked for. */
+    default boolean accepts(Frame welcome) {
+      return true;
+    }
+
     void connected(Link link, Frame welcome);
 
     void received(Link link, Frame frame);
@@ -406,6 +411,10 @@ final class Connector implements Link.Events {
   }
 
   private void welcomed(Attempt begun, Link link, Frame welcome) {
+    if (link.own.session.isTooOld(welcome) || !owner.accepts(welcome)) {
+      link.end(Session.tooOld(welcome));
+      return;
+    }
     if (link.own.session.isStale(welcome)) {
       link.end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
       return;

@@ -196,6 +196,11 @@ public final class Held extends Endpoint {
     if (session.endedBy() != null) {
       return; // its bye is on the way
     }
+    if (session.isTooOld(welcome)) {
+      slot.write(new Frame("bye"));
+      end(Session.tooOld(welcome));
+      return;
+    }
     if (session.isStale(welcome)) {
       slot.write(new Frame("bye"));
       end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));

@@ -327,11 +327,14 @@ public final class Holder implements AutoCloseable {
     }
 
     @Override
+    public boolean accepts(Frame welcome) {
+      return welcome.getBoolean("slots")
+          && welcome.getBoolean("bundles")
+          && (!fenced || welcome.getBoolean("fenced"));
+    }
+
+    @Override
     public void connected(Link link, Frame welcome) {
-      if (!welcome.getBoolean("slots") || (fenced && !welcome.getBoolean("fenced"))) {
-        leaveOldNode(link);
-        return;
-      }
       link.own.session.open(link.own, welcome);
       connections.add(link, welcome);
       if (wasConnected) {
@@ -346,14 +349,6 @@ public final class Holder implements AutoCloseable {
     @Override
     public void fellSilent(Link link) {
       retire(connections.of(link));
-    }
-
-    private void leaveOldNode(Link link) {
-      String text = "node " + link.node + " is too old to hold many ids over one connection";
-      if (!wasConnected) {
-        end(new ImrouteException(Code.REFUSED, text));
-      }
-      link.end(new ImrouteException(Code.CONNECTION_LOST, text));
     }
 
     @Override

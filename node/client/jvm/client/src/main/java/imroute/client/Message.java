@@ -125,7 +125,7 @@ public final class Message {
     return !frame.has("at") && frame.getString("ack").equals("client");
   }
 
-  /** Returns whether the sender waits for {@link #reply}. SDKs up to 0.5.0 do not say that. */
+  /** Returns whether the sender waits for {@link #reply}. */
   public boolean isRequest() {
     return frame.has("timeout_ms");
   }

@@ -163,11 +163,7 @@ final class Records {
     String assumed = owner;
     String user =
         Recipient.userOf(welcome.has("client") ? welcome.getString("client") : session.id());
-    if (welcome.getInt("revision") >= 5) {
-      owner = user + "/" + welcome.getString("tenant");
-    } else if (!user.equals(user())) {
-      owner = provisionalFor(user); // such a node names no tenant
-    }
+    owner = user + "/" + welcome.getString("tenant");
     if (!owner.equals(owners.get(loginKey()))) {
       putLater(loginKey(), new Frame());
     }

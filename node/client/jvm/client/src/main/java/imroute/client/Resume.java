@@ -5,9 +5,9 @@ package imroute.client;
  *
  * <p>The ticket names the list that a node keeps for the session, and the count says how much of it
  * has arrived. So the request waits until the former login can bring no more. The node's answer
- * covers only the groups that were joined before the request. If a join takes effect later, or if
- * the node keeps no lists, the gap is reported here. That report waits for the joins, so that
- * nothing falls between the application's reload and the next message.
+ * covers only the groups that were joined before the request. If a join takes effect later, the gap
+ * is reported here. That report waits for the joins, so that nothing falls between the
+ * application's reload and the next message.
  */
 final class Resume {
   private final Session session;
@@ -16,7 +16,10 @@ final class Resume {
   private long received;
   private long stored;
   private int logins;
+
+  /** False for an id that is handed over, which ends with its login. */
   private boolean confirmed;
+
   private boolean owesGap;
 
   Resume(Session session) {
@@ -36,9 +39,6 @@ final class Resume {
               .put("ticket", ticket)
               .putLong("received", ticket.isEmpty() ? 0 : received)
               .putInt("count", ticket.isEmpty() ? 0 : stored + 1));
-    } else {
-      ticket = "";
-      joined(logins > 1);
     }
   }
 

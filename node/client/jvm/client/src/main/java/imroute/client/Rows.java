@@ -337,10 +337,7 @@ final class Rows implements ViewReader.View {
     return new Conversation(head, row.getLast());
   }
 
-  private Conversation recalled(Conversation row, long seq, boolean withAllBefore) {
-    if (session.revision() < 5 && (withAllBefore || Unsigned.above(seq, row.getRead()))) {
-      refreshLater(row); // such a node sends no new count
-    }
+  private static Conversation recalled(Conversation row, long seq, boolean withAllBefore) {
     Message last = row.getLast();
     if (last != null && withAllBefore && !Unsigned.above(last.getSeq(), seq)) {
       return new Conversation(row.head, null);

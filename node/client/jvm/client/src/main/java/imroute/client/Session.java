@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * brings earlier messages.
  */
 final class Session {
+  private static final int MIN_REVISION = 5;
   private static final long FORMER_SILENCE_MILLIS = 2000;
 
   // Other slots keep a former slot's link from falling silent, so the wait for it has these limits.
@@ -35,7 +36,6 @@ final class Session {
   private String tenant;
   private long attempt;
   private long publicInstance;
-  private int revision;
   private int maxPayload;
 
   /** The epoch of the newest login whose frames are being handled. */
@@ -84,10 +84,6 @@ final class Session {
 
   long publicInstance() {
     return publicInstance;
-  }
-
-  int revision() {
-    return revision;
   }
 
   @Nullable Channel channel() {
@@ -161,6 +157,19 @@ final class Session {
     return Unsigned.above(epoch, welcome.getLong("epoch"));
   }
 
+  /**
+   * Returns whether a welcome lacks what this SDK needs. An id that is handed over cannot resume.
+   */
+  boolean isTooOld(Frame welcome) {
+    return welcome.getInt("revision") < MIN_REVISION
+        || (resume != null && !welcome.getBoolean("resume") && !welcome.has("handover"));
+  }
+
+  static ImrouteException tooOld(Frame welcome) {
+    String remedy = " is too old for this SDK: upgrade the cluster to 0.8.0 or later";
+    return new ImrouteException(Code.REFUSED, "node " + welcome.getString("node") + remedy);
+  }
+
   void open(Channel opened, Frame welcome) {
     finishFormer();
     former = channel;
@@ -170,11 +179,10 @@ final class Session {
       awaitEndOf(former, former.slot == 0 ? Long.MAX_VALUE : Loop.now() + FORMER_SLOT_MILLIS);
     }
     id = welcome.has("client") ? welcome.getString("client") : id;
-    tenant = welcome.getInt("revision") < 5 ? tenant : welcome.getString("tenant");
+    tenant = welcome.getString("tenant");
     epoch = welcome.getLong("epoch");
     handledEpoch = former == null ? epoch : handledEpoch;
     publicInstance = welcome.getLong("instance");
-    revision = welcome.getInt("revision");
     maxPayload = welcome.getInt("max_payload");
     channel = opened;
     renewal.accepted(opened, welcome);

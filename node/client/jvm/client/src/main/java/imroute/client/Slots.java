@@ -15,9 +15,7 @@ final class Slots {
 
   private final Shared shared;
   private final Runnable onEmpty;
-
-  /** Null if the node takes no frames with {@code to_slots}. */
-  private final @Nullable Receipts receipts;
+  private final Receipts receipts;
 
   private boolean retired;
   private boolean saidBye;
@@ -36,7 +34,7 @@ final class Slots {
     /** The acks of a slot must precede its bye, and the steps of its move. */
     @Override
     void write(Frame frame) {
-      if (receipts != null && (frame.type().equals("bye") || frame.has("handover"))) {
+      if (frame.type().equals("bye") || frame.has("handover")) {
         receipts.flush();
       }
       super.write(frame);
@@ -44,11 +42,7 @@ final class Slots {
 
     @Override
     void grantPortion() {
-      if (receipts == null) {
-        super.grantPortion();
-      } else {
-        receipts.grant(this);
-      }
+      receipts.grant(this);
     }
 
     Slots connection() {
@@ -61,7 +55,7 @@ final class Slots {
     this.shared = link.own.session.shared;
     this.onEmpty = onEmpty;
     this.lease = welcome.getBoolean("fenced") ? new Lease(shared.loop, link) : null;
-    this.receipts = welcome.getBoolean("bundles") ? new Receipts(shared.loop, link) : null;
+    this.receipts = new Receipts(shared.loop, link);
   }
 
   boolean isFull() {

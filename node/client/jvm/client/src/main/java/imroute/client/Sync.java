@@ -49,7 +49,7 @@ final class Sync {
 
   void loggedIn() {
     Channel channel = session.channel();
-    if (!hasListener && session.revision() >= 2) { // an older node may ignore from_now
+    if (!hasListener) {
       position = 0;
       fromNow = true;
     }

@@ -1,6 +1,8 @@
 package imroute.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.util.concurrent.BlockingQueue;
@@ -110,16 +112,13 @@ final class ResumeTest {
   }
 
   @Test
-  void anOlderNodeCausesAGapAfterTheJoins() throws Exception {
+  void aNodeThatGrantsNoResumeIsRefused() throws Exception {
+    node.resumes = false;
     try (Imroute client = builder().start()) {
-      FakeNode.Peer old = join(client);
-      node.resumes = false;
-      old.cut();
-      FakeNode.Peer next = node.accept();
-      Frame join = next.read("join");
-      deliver(next, "user", 1);
-      next.write(FakeNode.result(join, Code.JOINED));
-      assertEquals("gap true", Await.next(events));
+      String text =
+          assertThrows(Exception.class, () -> Await.result(client.connected())).toString();
+      String remedy = " is too old for this SDK: upgrade the cluster to 0.8.0 or later";
+      assertTrue(text.endsWith("refused: node " + node.url() + remedy), text);
     }
   }
 

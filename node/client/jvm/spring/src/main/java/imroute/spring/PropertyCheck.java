@@ -15,8 +15,8 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
- * Finds properties that do not do what they seem to. It only warns, because release 0.7.0 accepted
- * them, and an app may depend on their effect.
+ * Finds properties that do not do what they seem to. It only warns, because an app may depend on
+ * their effect.
  */
 final class PropertyCheck {
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("imroute");

@@ -47,7 +47,7 @@ final class StompCodec {
   /** The type of a header of the STOMP frame, which may be repeated. */
   private static final int NATIVE = 255;
 
-  /** The type of the time of publishing. Release 0.7.0 skips it, and does not write it. */
+  /** The type of the time of publishing. */
   private static final int TIME = 254;
 
   private StompCodec() {}

@@ -137,7 +137,7 @@ final class StompConnection implements StompRouter.Host {
               + id
               + " to "
               + granted
-              + ". With --client-sub-is-user, the nodes must be of 0.8.0 or later, and an IdTokens"
+              + ". With --client-sub-is-user, an IdTokens"
               + " bean must add the claim \"imroute_sub\": \"id\" for this id";
       LOG.error(warning);
     }
