@@ -282,7 +282,7 @@ function hashed(number, tenant) {
 }
 
 async function anOutboxKnowsItsMessagesByTheirKeys() {
-  for (const [tenant, id] of [["", "ann"], ["acme", "ann"], ["acme", "guest"]]) { // the token makes ann of the guest
+  for (const [tenant, id] of [["", "ann"], ["acme", "ann"], ["acme", "ann/phone"]]) { // the token changes the last id
     const client = new Client({ client: id, addrs: ["n1:1"], environment: { WebSocket: Socket } });
     const thread = client.inbox.thread("bob");
     thread.subscribe(() => {});
