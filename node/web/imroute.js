@@ -3032,9 +3032,8 @@ class Sessions {
     if (isAfter(this.epoch, s.epoch)) {
       throw new Malformed(`welcomed with epoch ${s.epoch} although ${this.epoch} was seen: another cluster, or one set back to old data; if that is meant, start this client anew`);
     }
-    if (number(f.revision) < MIN_REVISION || (core.resume && !f.resume && !f.handover)) { // an id that is handed over cannot resume
-      return this.end(s, ending(codes.refused, `node ${text(f.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: true }));
-    }
+    const refusal = refusalOf(f, core.resume !== undefined);
+    if (refusal) return this.end(s, refusal);
     s.deadline = NEVER;
     s.node = text(f.node);
     core.connector.welcomed(s, f);
@@ -3185,6 +3184,17 @@ class Sessions {
 
 /** @type {(s: AnySession) => number} a superseded session is read for as long as it brings frames */
 const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.heard + DRAIN_OLD) : s.deadline);
+
+/**
+ * Refuses the welcome of a node that is too old. A current node also leaves out resume while it ends its incarnation,
+ * so that refusal is not final. An id that is handed over never resumes.
+ * @type {(welcome: Frame, askedToResume: boolean) => Ending | null}
+ */
+function refusalOf(welcome, askedToResume) {
+  const isOld = number(welcome.revision) < MIN_REVISION;
+  if (!isOld && (welcome.resume || !askedToResume || welcome.handover)) return null;
+  return ending(codes.refused, `node ${text(welcome.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: isOld });
+}
 
 // ---- news.js ----
 // Reads the frames that describe stored conversations.

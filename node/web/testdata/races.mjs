@@ -144,7 +144,7 @@ async function wrongTypesRejectTheCall() {
     c.close({ timeout: "soon" }),
   ];
   for (const call of calls) await assert.rejects(call);
-  assert.deepEqual([client.state.kind, node.sent.length], ["connected", 1]);
+  assert.deepEqual([client.state.kind, node.sent.map((f) => f.type)], ["connected", ["login", "list"]]);
 
   const unknown = assert.rejects(client.exchange({ type: "later" }));
   await node.say({ type: "kick", code: codes.protocol_error });

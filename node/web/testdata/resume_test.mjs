@@ -46,14 +46,19 @@ test("a rejoin that fails for the moment is repeated, and then is a gap", async 
   assert.deepEqual([gaps, bob.groups.length], [[false, true], 65]);
 });
 
-test("an id whose node does not grant resume is lost with one refusal", async (t) => {
+test("an id leaves a session without resume, and keeps its ticket for the next one", async (t) => {
   const { line, nextLine, bob, pass } = await withTicket(t);
+  /** @type {string[]} */
+  const reasons = [];
+  bob.on("state", (state) => state.kind === "closed" && reasons.push(state.text));
   line.break();
-  const older = await nextLine();
-  await older.welcome();
-  await pass(5000);
-  assert.equal(bob.error?.message, "refused: node n1 is too old for this SDK: upgrade the cluster to 0.8.0 or later");
-  assert.deepEqual(older.written.map((f) => f.type), ["bye"]);
+  const next = await nextLine();
+  await next.welcome();
+  assert.equal(reasons.at(-1), "node n1 is too old for this SDK: upgrade the cluster to 0.8.0 or later");
+  assert.deepEqual(next.written.map((f) => f.type), ["bye"]);
+  await pass(1000);
+  await next.welcome({ resume: true });
+  assert.deepEqual(next.take("resume").map((f) => f.ticket), ["a"]);
 });
 
 test("a fenced id needs no resume", async (t) => {

@@ -19,8 +19,8 @@ abstract interface class ConnectorListener {
   /// The `login` to send now.
   Fields login(String token);
 
-  /// Whether [welcome] lacks what this SDK needs.
-  bool isTooOld(Frame welcome);
+  /// The error for a [welcome] that lacks what this SDK needs, or null.
+  ImrouteException? refusalOf(Frame welcome);
 
   /// From now on, frames are sent over [link].
   void onWelcome(Link link, Frame welcome);
@@ -209,11 +209,7 @@ final class Connector implements LinkListener {
   }
 
   void _adopt(Link link, Frame welcome) {
-    if (_listener.isTooOld(welcome)) {
-      const remedy = 'upgrade the cluster to 0.8.0 or later';
-      final text = 'node ${welcome.text('node')} is too old for this SDK: $remedy';
-      return link.fail(ImrouteException(Code.refused, text));
-    }
+    if (_listener.refusalOf(welcome) case final error?) return link.fail(error);
     if (welcome.big('epoch') < _epoch) {
       return link.fail(const ImrouteException(Code.connectionLost, 'the node has an older epoch'));
     }

@@ -279,8 +279,14 @@ final class Session implements ConnectorListener {
   };
 
   @override
-  bool isTooOld(Frame welcome) =>
-      welcome.integer('revision') < _minRevision || resume != null && !welcome.flag('resume');
+  ImrouteException? refusalOf(Frame welcome) {
+    final isOld = welcome.integer('revision') < _minRevision;
+    if (!isOld && (resume == null || welcome.flag('resume'))) return null;
+    const remedy = 'upgrade the cluster to 0.8.0 or later';
+    // A current node also leaves out resume while it ends its incarnation, so that is not final.
+    final code = isOld ? Code.refused : Code.unavailable;
+    return ImrouteException(code, 'node ${welcome.text('node')} is too old for this SDK: $remedy');
+  }
 
   @override
   void onWelcome(Link link, Frame welcome) {

@@ -57,6 +57,7 @@ final class Connector implements Link.Events {
   }
 
   private static final long DIAL_MILLIS = 3000;
+  private static final int MIN_REVISION = 5;
   private static final long LOGIN_MILLIS = 10_000;
   private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
@@ -411,8 +412,10 @@ final class Connector implements Link.Events {
   }
 
   private void welcomed(Attempt begun, Link link, Frame welcome) {
-    if (link.own.session.isTooOld(welcome) || !owner.accepts(welcome)) {
-      link.end(Session.tooOld(welcome));
+    boolean isOld = welcome.getInt("revision") < MIN_REVISION || !owner.accepts(welcome);
+    if (isOld || link.own.session.lacksResume(welcome)) {
+      link.end(
+          new ImrouteException(isOld ? Code.REFUSED : Code.UNAVAILABLE, Session.tooOld(welcome)));
       return;
     }
     if (link.own.session.isStale(welcome)) {

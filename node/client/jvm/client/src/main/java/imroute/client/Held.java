@@ -192,14 +192,15 @@ public final class Held extends Endpoint {
   }
 
   private void welcomed(Slots.Slot slot, Frame welcome) {
+    if (session.lacksResume(welcome)) {
+      slot.write(new Frame("bye"));
+      Frame kick = new Frame("kick").putInt("code", Code.UNAVAILABLE.getNumber());
+      slotEnded(slot, kick.put("text", Session.tooOld(welcome)));
+      return;
+    }
     answered(slot);
     if (session.endedBy() != null) {
       return; // its bye is on the way
-    }
-    if (session.isTooOld(welcome)) {
-      slot.write(new Frame("bye"));
-      end(Session.tooOld(welcome));
-      return;
     }
     if (session.isStale(welcome)) {
       slot.write(new Frame("bye"));

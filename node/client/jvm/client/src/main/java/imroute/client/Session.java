@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  * brings earlier messages.
  */
 final class Session {
-  private static final int MIN_REVISION = 5;
   private static final long FORMER_SILENCE_MILLIS = 2000;
 
   // Other slots keep a former slot's link from falling silent, so the wait for it has these limits.
@@ -158,16 +157,17 @@ final class Session {
   }
 
   /**
-   * Returns whether a welcome lacks what this SDK needs. An id that is handed over cannot resume.
+   * Returns whether a welcome lacks the resume that the login has asked for. A current node also
+   * leaves it out while it ends its incarnation, so another login follows. An id that is handed
+   * over never resumes.
    */
-  boolean isTooOld(Frame welcome) {
-    return welcome.getInt("revision") < MIN_REVISION
-        || (resume != null && !welcome.getBoolean("resume") && !welcome.has("handover"));
+  boolean lacksResume(Frame welcome) {
+    return resume != null && !welcome.getBoolean("resume") && !welcome.has("handover");
   }
 
-  static ImrouteException tooOld(Frame welcome) {
-    String remedy = " is too old for this SDK: upgrade the cluster to 0.8.0 or later";
-    return new ImrouteException(Code.REFUSED, "node " + welcome.getString("node") + remedy);
+  static String tooOld(Frame welcome) {
+    String remedy = "upgrade the cluster to 0.8.0 or later";
+    return "node " + welcome.getString("node") + " is too old for this SDK: " + remedy;
   }
 
   void open(Channel opened, Frame welcome) {

@@ -26,6 +26,7 @@ final class FakeNode implements AutoCloseable {
   private final AtomicLong epochs = new AtomicLong();
 
   volatile int leaseMillis = 600_000;
+  volatile int revision = 5;
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
   volatile boolean lacksKey;
@@ -71,7 +72,7 @@ final class FakeNode implements AutoCloseable {
                     .put("type", "welcome")
                     .putLong("epoch", epochs.incrementAndGet())
                     .putInt("idle_ms", 3_600_000)
-                    .putInt("revision", 5)
+                    .putInt("revision", revision)
                     .put("node", url())
                     .put("tenant", tenant)
                     .put("bundles", frame.getBoolean("bundles"))

@@ -112,8 +112,21 @@ final class ResumeTest {
   }
 
   @Test
-  void aNodeThatGrantsNoResumeIsRefused() throws Exception {
+  void aHeldIdLeavesALoginWithoutResume() throws Exception {
     node.resumes = false;
+    try (Holder holder = Holder.builder().url(node.url()).resume().start()) {
+      holder.hold("bob", message -> {});
+      FakeNode.Peer peer = node.accept();
+      int slot = peer.readSlot().getInt("slot");
+      assertEquals(slot, peer.read("bye").getInt("slot"));
+      node.resumes = true;
+      assertTrue(peer.read("resume").getInt("slot") > slot);
+    }
+  }
+
+  @Test
+  void theRefusalOfAnOldNodeNamesTheRemedy() throws Exception {
+    node.revision = 4;
     try (Imroute client = builder().start()) {
       String text =
           assertThrows(Exception.class, () -> Await.result(client.connected())).toString();
