@@ -24,6 +24,8 @@ var outdated = map[string]string{
 	"^TestLastSeenWaitsForTheFeatureLevel$":          belowLevel15,
 	"^TestPreferencesAndImportsNeedTheFeatureLevel$": belowLevel15,
 	"^TestRoomsNeedTheFeatureLevel$":                 belowLevel15,
+
+	"^TestOldSDKReadsNoOpenTail$": "return the open messages at the end of a conversation",
 }
 
 const belowLevel15 = "raises the level itself"
