@@ -69,7 +69,7 @@ async function start(t, config, timers = new Map()) {
     lines[0]?.break();
     client.connect();
     await settle();
-    await lines[0].open({ revision: 5, tenant });
+    await lines[0].open({ tenant });
     return lines[0];
   }
 
@@ -150,6 +150,18 @@ test("a refused message of version 1 stays refused, and the next one is sent", a
   const [refused, pending] = board.getSnapshot().outbox;
   assert.deepEqual([refused.key, refused.text, refused.status, refused.error?.code, refused.error?.text], ["k1", "refused", "failed", codes.forbidden, "no"]);
   assert.deepEqual([pending.key, pending.status], ["k2", "pending"]);
+});
+
+test("the sample of release 0.8.0 opens in a new tab, with its views and the outbox of the closed tab", async (t) => {
+  playFreeLocks(t);
+  const { client, bob, lines, login } = await start(t, { storage: sample("storage-0.8.0.json"), client: "ann", autoDevice: true, saveViews: true });
+  assert.deepEqual(texts(bob), Array.from({ length: 30 }, (_, i) => `m${41 + i}`));
+  assert.deepEqual([bob.getSnapshot().moreNewer, client.inbox.getSnapshot().unread], [true, 100]);
+  const [refused] = client.inbox.thread({ kind: "group", to: "board" }).getSnapshot().outbox;
+  assert.deepEqual([refused.key, refused.text, refused.status, refused.error?.code], ["k1", "refused", "failed", codes.forbidden]);
+  await login("");
+  await lines[0].open(); // for the id of the closed tab
+  assert.deepEqual(lines[0].take("send").map((f) => [f.to, f.payload]), [["bob", "größe"]]);
 });
 
 test("a damaged record harms neither the client nor the other record", async (t) => {
@@ -347,7 +359,7 @@ test("the sample with a closed tab opens, and only a free id of that tab sends i
   assert.deepEqual([texts(bob).at(-1), bob.getSnapshot().moreNewer, client.inbox.unsent?.getSnapshot()[0].with?.to], ["m31", true, "bob"]);
   assert.deepEqual((await login()).take("send"), []);
   const written = t.mock.method(lines[0], "send");
-  await lines[0].open({ revision: 5, tenant: "acme" });
+  await lines[0].open({ tenant: "acme" });
   const { client: id, if_free: ifFree } = JSON.parse(written.mock.calls[0].arguments[0]);
   assert.deepEqual([id, ifFree], ["ann/web-closed", true]);
   assert.deepEqual(lines[0].take("send").map((f) => f.payload), ["hello"]);

@@ -19,6 +19,9 @@ abstract interface class ConnectorListener {
   /// The `login` to send now.
   Fields login(String token);
 
+  /// The error for a [welcome] that lacks what this SDK needs, or null.
+  ImrouteException? refusalOf(Frame welcome);
+
   /// From now on, frames are sent over [link].
   void onWelcome(Link link, Frame welcome);
 
@@ -206,6 +209,7 @@ final class Connector implements LinkListener {
   }
 
   void _adopt(Link link, Frame welcome) {
+    if (_listener.refusalOf(welcome) case final error?) return link.fail(error);
     if (welcome.big('epoch') < _epoch) {
       return link.fail(const ImrouteException(Code.connectionLost, 'the node has an older epoch'));
     }

@@ -37,6 +37,11 @@ final class Connector implements Link.Events {
     /** Adds the owner's fields to a login. */
     void completeLogin(Frame login);
 
+    /** Returns whether a welcome grants what {@link #completeLogin} has asked for. */
+    default boolean accepts(Frame welcome) {
+      return true;
+    }
+
     void connected(Link link, Frame welcome);
 
     void received(Link link, Frame frame);
@@ -52,6 +57,7 @@ final class Connector implements Link.Events {
   }
 
   private static final long DIAL_MILLIS = 3000;
+  private static final int MIN_REVISION = 5;
   private static final long LOGIN_MILLIS = 10_000;
   private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
@@ -406,6 +412,12 @@ final class Connector implements Link.Events {
   }
 
   private void welcomed(Attempt begun, Link link, Frame welcome) {
+    boolean isOld = welcome.getInt("revision") < MIN_REVISION || !owner.accepts(welcome);
+    if (isOld || link.own.session.lacksResume(welcome)) {
+      link.end(
+          new ImrouteException(isOld ? Code.REFUSED : Code.UNAVAILABLE, Session.tooOld(welcome)));
+      return;
+    }
     if (link.own.session.isStale(welcome)) {
       link.end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
       return;

@@ -35,7 +35,6 @@ final class Session {
   private String tenant;
   private long attempt;
   private long publicInstance;
-  private int revision;
   private int maxPayload;
 
   /** The epoch of the newest login whose frames are being handled. */
@@ -84,10 +83,6 @@ final class Session {
 
   long publicInstance() {
     return publicInstance;
-  }
-
-  int revision() {
-    return revision;
   }
 
   @Nullable Channel channel() {
@@ -161,6 +156,20 @@ final class Session {
     return Unsigned.above(epoch, welcome.getLong("epoch"));
   }
 
+  /**
+   * Returns whether a welcome lacks the resume that the login has asked for. A current node also
+   * leaves it out while it ends its incarnation, so another login follows. An id that is handed
+   * over never resumes.
+   */
+  boolean lacksResume(Frame welcome) {
+    return resume != null && !welcome.getBoolean("resume") && !welcome.has("handover");
+  }
+
+  static String tooOld(Frame welcome) {
+    String remedy = "upgrade the cluster to 0.8.0 or later";
+    return "node " + welcome.getString("node") + " is too old for this SDK: " + remedy;
+  }
+
   void open(Channel opened, Frame welcome) {
     finishFormer();
     former = channel;
@@ -170,11 +179,10 @@ final class Session {
       awaitEndOf(former, former.slot == 0 ? Long.MAX_VALUE : Loop.now() + FORMER_SLOT_MILLIS);
     }
     id = welcome.has("client") ? welcome.getString("client") : id;
-    tenant = welcome.getInt("revision") < 5 ? tenant : welcome.getString("tenant");
+    tenant = welcome.getString("tenant");
     epoch = welcome.getLong("epoch");
     handledEpoch = former == null ? epoch : handledEpoch;
     publicInstance = welcome.getLong("instance");
-    revision = welcome.getInt("revision");
     maxPayload = welcome.getInt("max_payload");
     channel = opened;
     renewal.accepted(opened, welcome);
