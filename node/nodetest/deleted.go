@@ -270,7 +270,7 @@ func (w *Workload) judgeDeletions(t testing.TB) (wrong []Violation) {
 		}
 		return nil
 	})
-	if err == nil && d.changes.Load() > 0 && w.deletesEverywhere(rand.New(rand.NewPCG(w.c.Seed, 5001))) {
+	if err == nil && d.changes.Load() > 0 {
 		w.searchBackup(t)
 	}
 	d.mu.Lock()

@@ -5,11 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"testing"
 
 	mqtt "imroute/node/internal/mqtt/packet"
-	"imroute/raftfsm"
 )
 
 // This file is MQTT's part in a story of deletions. An archive is away while the texts are said and
@@ -35,21 +33,9 @@ func (s *story) subscribe(t *thing, filters ...string) error {
 	return nil
 }
 
-// deletesEverywhere is false while a node may be of a release that leaves deleted texts in queues and
-// backups.
-func (w *Workload) deletesEverywhere(random *rand.Rand) bool {
-	level := uint32(0)
-	w.repeat(random, 0, func(ctx context.Context, n *Node) error {
-		status, err := n.admin.ClusterStatus(ctx)
-		level = status.FeatureLevel
-		return err
-	})
-	return level >= raftfsm.SizeFeatureLevel
-}
-
 // openArchive returns nil unless the cluster has MQTT clients, and deletes what they publish.
 func (s *story) openArchive() *thing {
-	if !s.w.o.MQTT || !s.w.deletesEverywhere(s.random) {
+	if !s.w.o.MQTT {
 		return nil
 	}
 	archive := persistentThing("archive-"+s.group, mqtt.V5)

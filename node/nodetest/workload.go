@@ -35,14 +35,14 @@ type LoadOptions struct {
 	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
 	MQTT      bool          // MQTT clients work too; needs Options.MQTT
 	values    bool          // with MQTT: several clients retain on one topic, and one runs into a quota. Not for nodes of 0.3.0
-	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get; needs the newest feature level
-	club      bool          // with MQTT: clients try the rules of private groups; needs the newest feature level too
+	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get
+	club      bool          // with MQTT: clients try the rules of private groups
 
-	live liveMode // needs the newest feature level
+	live liveMode
 
 	sparse bool // with Writers: about three messages per second, to one device of each reader
 
-	chat         bool // with Writers: users edit, react and stream; needs the newest feature level
+	chat         bool // with Writers: users edit, react and stream
 	rivals       bool // with chat: workers compete for answers, and pause for long enough to be replaced
 	awaitSilence bool // with chat: the check waits half a minute for the store to end the streams of silent authors
 }

@@ -46,7 +46,7 @@ var suites = []suite{
 }
 
 // helpers are the packages with tests that "./..." leaves out.
-var helpers = []string{"./testdata/pgo", "./testdata/ports", "./testdata/testall", "./testdata/testcluster", "./testdata/tier", "./testdata/wait"}
+var helpers = []string{"./testdata/pgo", "./testdata/pgrig", "./testdata/ports", "./testdata/testall", "./testdata/testcluster", "./testdata/tier", "./testdata/wait"}
 
 // raceInCI are the core's packages, whose quick tests the second tier repeats under the race detector.
 var raceInCI = []string{

@@ -34,7 +34,7 @@ type running struct {
 func config(data string) node.Config {
 	free := node.Bind{Bind: "127.0.0.1:0"}
 	return node.Config{
-		Name: "n1", Data: data, Mesh: free, ClientTCP: free, Admin: free, MinFreeDisk: 1,
+		Name: "n1", Data: data, Mesh: free, ClientTCP: free, ClientWS: free, Admin: free, MinFreeDisk: 1,
 		Timings: node.Timings{Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond},
 	}
 }

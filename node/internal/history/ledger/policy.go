@@ -182,8 +182,8 @@ func (b *batch) mayQueueRetained(sub *subscription, found []*retained) bool {
 const maxDeclines = 16
 
 // decline finishes places that a client may not get, and gives their messages to other members of
-// their shares. Clean members are unknown here, so they get none. A batch lacks Facts while the writer
-// has yet to learn of the feature level.
+// their shares. Clean members are unknown here, so they get none. A batch in the log of an
+// earlier release may lack Facts.
 func (b *batch) decline(s *session, declined []Declined) {
 	if len(declined) == 0 {
 		return
