@@ -137,7 +137,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 	}
 	return mqtt.Fronts(mqtt.Config{
 		Listeners: listeners, Revoked: n.revoked, Version: Version, Now: n.wall.Now,
-		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
+		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters, PrivateByDefault: n.policy.PrivateByDefault,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Window: o.Window, Hooked: n.policy.ScreensPublishes(),
 		Accounts: n.accounts, Node: n.sessions.MQTT, Store: func() *stored.Store { return n.stored },

@@ -71,10 +71,6 @@ func (n *Node) accountHints() []string {
 		hints = append(hints, "the nodes have different rules in --mqtt-acl-file, so persistent sessions also queue "+
 			"what they may not read: give all nodes the same file")
 	}
-	if !n.cfg.Dev && n.sessions.ExposesRooms(n.cfg.MQTTOptions.Tenant) {
-		hints = append(hints, "MQTT clients without a token, such as the users of the password file, can read rooms that tokens protect: "+
-			"give them their own tenant with --mqtt-tenant, confine them with --mqtt-acl-file, or make the rooms private")
-	}
 	return hints
 }
 

@@ -36,7 +36,7 @@ func (n *Node) newPolicy() *access.Policy {
 }
 
 // tableRules is the policy for parts that are made before it.
-func (n *Node) tableRules() access.TableRules { return access.TableRules{Table: n.fsm} }
+func (n *Node) tableRules() access.TableRules { return access.TableRules{Table: n.fsm, Dev: n.cfg.Dev} }
 
 func (n *Node) runGuard(context.Context) {
 	n.policy.Guard.Run(n.fsm.Subscribe(1024, raftfsm.GroupAccessChanged))

@@ -188,9 +188,12 @@ const (
 	// and the store applies the Open of an MQTT connection with a will, and the deletion of one session, only once.
 	MembershipFeatureLevel uint32 = 15
 
+	// PrivateFeatureLevel closes the groups that have no setting, and lets an MQTT message be marked as restricted.
+	PrivateFeatureLevel uint32 = 16
+
 	// MinFeatureLevel is the lowest level at which this program serves. It reads the data of all lower ones.
 	MinFeatureLevel        = MembershipFeatureLevel
-	MaxFeatureLevel uint32 = 15 // the highest this program can read
+	MaxFeatureLevel uint32 = 16 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster

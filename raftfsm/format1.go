@@ -22,9 +22,9 @@ const inheritedUses = MaxNodes
 
 // raiseLevel executes KindFeatureLevel. Credentials are carried over by the same entry, so there is
 // no moment at which they are refused.
-func (t *Table) raiseLevel(c *Command) Result {
+func (t *Table) raiseLevel(c *Command) (_ Result, events []Event) {
 	if c.Level < t.FeatureLevel {
-		return refuse(wire.Refused, "feature level is %d already and never goes down", t.FeatureLevel)
+		return refuse(wire.Refused, "feature level is %d already and never goes down", t.FeatureLevel), nil
 	}
 	// Programs that know less than RevisionFeatureLevel carry nothing over, and all tables must agree.
 	if t.FeatureLevel < TrustFeatureLevel && c.Level >= RevisionFeatureLevel {
@@ -37,8 +37,11 @@ func (t *Table) raiseLevel(c *Command) Result {
 	if t.FeatureLevel < MembershipFeatureLevel && c.Level >= MembershipFeatureLevel {
 		t.Settings.KeepsSurplus = true
 	}
+	if t.FeatureLevel < PrivateFeatureLevel && c.Level >= PrivateFeatureLevel {
+		events = []Event{{Kind: GroupAccessChanged, Topic: wire.Topic{Tenant: AllTenants, Kind: wire.TopicGroup}}}
+	}
 	t.FeatureLevel = c.Level
-	return Result{Code: wire.OK}
+	return Result{Code: wire.OK}, events
 }
 
 // endInherited ends the shared secret of that kind, and returns its public side.

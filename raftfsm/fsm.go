@@ -62,6 +62,7 @@ type FSM struct {
 
 	hasBlocks atomic.Bool                // see HasBlocks
 	groups    atomic.Pointer[GroupRules] // those of the table, for readers without a lock
+	level     atomic.Uint32              // likewise
 	filters   atomic.Pointer[Filters]    // likewise
 }
 
@@ -82,6 +83,7 @@ func NewFSM(c FSMConfig) *FSM {
 	}
 	f := &FSM{config: c, table: NewTable()}
 	f.changed.Store(new(make(chan struct{})))
+	f.level.Store(f.table.FeatureLevel)
 	return f
 }
 
@@ -157,6 +159,7 @@ func (f *FSM) unlockAll() {
 	f.hash.Store(uint64(f.table.HashKey))
 	f.hasBlocks.Store(f.table.blocks.count > 0)
 	f.groups.Store(f.table.groups)
+	f.level.Store(f.table.FeatureLevel)
 	f.filters.Store(f.table.filters.lists)
 	for i := range f.stripes {
 		f.stripes[i].Unlock()

@@ -223,7 +223,7 @@ func (t *Table) changeGroupRules(changes []GroupRule, operator bool) (Result, []
 	var grown tally
 	next := t.groups.with(changes, &grown)
 	if !t.hasRoomForRules(next, grown, operator) {
-		return refuse(wire.Refused, "the rules for groups have reached their limit of %d MiB: remove some, or make groups private by default",
+		return refuse(wire.Refused, "the rules for groups have reached their limit of %d MiB: remove some, or set a default for groups",
 			MaxGroupRuleBytes>>20), nil
 	}
 	var events []Event

@@ -128,8 +128,8 @@ func (f *FSM) ClusterID() uint64 { return f.meta().ClusterID }
 // Settings returns the cluster's settings.
 func (f *FSM) Settings() Settings { return f.meta().Settings }
 
-// FeatureLevel returns the agreed level: see Check.
-func (f *FSM) FeatureLevel() uint32 { return f.meta().FeatureLevel }
+// FeatureLevel returns the agreed level: see Check. It takes no lock.
+func (f *FSM) FeatureLevel() uint32 { return f.level.Load() }
 
 // Generation returns the first part of new epochs. KindRecover raises it.
 func (f *FSM) Generation() uint16 { return f.meta().Generation }

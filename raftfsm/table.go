@@ -189,7 +189,7 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		}
 		return Result{Code: wire.OK}, events
 	case KindFeatureLevel:
-		return t.raiseLevel(c), nil
+		return t.raiseLevel(c)
 	case KindRecover:
 		return t.recover(c)
 	}

@@ -59,6 +59,18 @@ func (v *View) Topics(tenant string, kind wire.TopicKind, after string, limit in
 	return list
 }
 
+// LiveTopics yields the live topics of all tenants, in no order and some repeatedly. Their names share memory with
+// the view.
+func (v *View) LiveTopics(yield func(wire.Topic) bool) {
+	for i := range v.topics {
+		for p, off := range rowsOf(v.topics[i].each) {
+			if t, _ := topicAt(p, off); anyLive(v.owners, p, off) && !yield(t) {
+				return
+			}
+		}
+	}
+}
+
 func compareTopics(a, b wire.Topic) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Tenant, b.Tenant))
 }

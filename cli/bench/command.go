@@ -16,6 +16,7 @@ import (
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
+	"imroute/node/auth"
 	"imroute/node/client"
 )
 
@@ -242,7 +243,7 @@ func (o *runOptions) given(ctx context.Context, t *Target) error {
 		if err != nil {
 			return err
 		}
-		return login.OwnToken(ctx, cfg, api, id)
+		return login.OwnToken(ctx, cfg, api, id, auth.Lists{Join: &[]string{"*"}})
 	}
 	return nil
 }

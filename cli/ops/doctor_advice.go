@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"imroute/node/admin"
@@ -63,24 +62,10 @@ func (d *doctor) adviseOnMembership(s admin.ClusterStatus) {
 func (d *doctor) adviseOnStore(ctx context.Context, c *admin.Client) {
 	ctx, cancel := context.WithTimeout(ctx, portWait)
 	defer cancel()
-	if defaults, err := c.GroupDefaults(ctx); err == nil {
-		d.adviseOnGroups(defaults)
-	}
 	if rules, err := c.StoreRules(ctx); err == nil && len(rules) == 0 {
 		d.say("retention", advice, "stored messages are kept for ever, until the disks are full: set a rule with \"%s store keep\"", d.Program())
 	}
 	if status, err := c.StoreStatus(ctx); err == nil && status.Database {
 		d.say("backups", advice, "the cluster's backups lack the messages: back up the database with its own tools")
-	}
-}
-
-func (d *doctor) adviseOnGroups(defaults admin.GroupDefaults) {
-	const open = "every token without permissions may join a group that has no setting"
-	isOpen := func(t admin.GroupDefault) bool { return t.Access == admin.AccessOpen }
-	switch {
-	case defaults.Access == admin.AccessOpen:
-		d.say("rooms", advice, open+": run \"%s group default members\", or give each token permissions", d.Program())
-	case slices.ContainsFunc(defaults.Tenants, isOpen):
-		d.say("rooms", advice, "in some tenants, "+open+": \"%s group default\" lists them", d.Program())
 	}
 }

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,8 +35,15 @@ the right to write.`,
 	}
 }
 
+func accessText(access string, grants bool) string {
+	if grants {
+		return access + ", and clients with a grant"
+	}
+	return access
+}
+
 func printGroup(a *kit.App, g admin.GroupSettings) {
-	access, senders := g.Access, "everybody who has access"
+	access, senders := accessText(g.Access, g.Grants), "everybody who has access"
 	if g.Inherited {
 		access += " (the default)"
 	}
@@ -61,14 +67,6 @@ func checkAccess(access string) error {
 	return nil
 }
 
-// warnOfWildcards warns if the name of a group looks like an MQTT filter.
-func warnOfWildcards(a *kit.App, group string) {
-	if slices.ContainsFunc(strings.Split(group, "/"), func(level string) bool { return level == "+" || level == "#" }) {
-		a.Note("warning: + and # are not wildcards here, so this applies to no topic that %q matches. "+
-			"To protect a tree of topics, use \"imctl group default members\" or tokens' permissions", group)
-	}
-}
-
 func newGroupShowCmd(a *kit.App) *cobra.Command {
 	var tenant string
 	c := &cobra.Command{
@@ -88,12 +86,15 @@ func newGroupSetCmd(a *kit.App) *cobra.Command {
 	var announcements bool
 	c := &cobra.Command{
 		Use: "set GROUP", SuggestFor: []string{"create", "private"}, Short: "Change the access, history or data of a group", Args: kit.Args(1, "GROUP"),
-		Long: `With --access members, only the persistent members may join, send, watch and read, and only
+		Long: `A group without a setting admits its members, servers, and clients with a grant: a token's join
+list, the join hook or an ACL file. In development mode it is open.
+
+With --access members, only the persistent members may join, send, watch and read, and only
 "group add" makes a member. The command returns once all others are out of the group on all nodes.
 Users who have made themselves persistent members before stay: see "group members --lasting".
 
-A setting applies to one exact name: "plant/a" does not cover "plant/a/temp", and + and # are not
-wildcards here. To protect a tree of MQTT topics, use "group default members" or tokens' permissions.
+A setting applies to one exact name: "plant/a" does not cover "plant/a/temp". A name with + or #
+as a level is refused.
 
 With --announcements, only back ends and the users of "group add-writer" may send.
 
@@ -116,7 +117,6 @@ With --history all, the present and later members also read what was said before
 			if err := checkRoom(cmd, &change); err != nil {
 				return err
 			}
-			warnOfWildcards(a, args[0])
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.GroupSettings, error) {
 				return c.SetGroup(ctx, args[0], change)
 			}, func(g admin.GroupSettings) { printGroup(a, g) })
@@ -163,7 +163,7 @@ the default is for the whole cluster. A tenant's own default comes before it, an
 				}
 				return c.GroupDefaults(ctx)
 			}, func(d admin.GroupDefaults) {
-				a.Printf("default access: %s\n", d.Access)
+				a.Printf("default access: %s\n", accessText(d.Access, d.Grants))
 				for _, t := range d.Tenants {
 					a.Printf("in tenant %q: %s\n", *t.Tenant, t.Access)
 				}

@@ -120,7 +120,19 @@ func (c *Client) ChangeSettings(ctx context.Context, ch SettingsChange) (Setting
 // RaiseFeatureLevel agrees on the highest feature level that every node knows. It changes nothing
 // if the stored conversations cannot be migrated, and returns when they are. That may take LongCall.
 func (c *Client) RaiseFeatureLevel(ctx context.Context) (UpgradeResult, error) {
-	return ask[UpgradeResult](ctx, c, call{method: http.MethodPost, path: "/v1/cluster/upgrade", long: true})
+	return c.Upgrade(ctx, "")
+}
+
+// What becomes of the groups without a setting when a cluster leaves feature level 15.
+const (
+	GroupsPrivate = "private"
+	GroupsOpen    = "open" // sets the cluster's default to AccessOpen
+)
+
+// Upgrade is RaiseFeatureLevel with one of these choices. Without one, the call fails if groups in use would become
+// private, and the error names them.
+func (c *Client) Upgrade(ctx context.Context, groups string) (UpgradeResult, error) {
+	return ask[UpgradeResult](ctx, c, call{method: http.MethodPost, path: withQuery("/v1/cluster/upgrade", "groups", groups), long: true})
 }
 
 // Rotate has every node replace a secret, which is one of Secrets. The former ones end at once.

@@ -22,11 +22,12 @@ const (
 type GroupSettings struct {
 	Group         string   `json:"group"`
 	Tenant        string   `json:"tenant,omitempty"`
-	Access        string   `json:"access"`        // open or members
-	Inherited     bool     `json:"inherited"`     // the access is the default of the tenant or the cluster
-	Announcements bool     `json:"announcements"` // only the writers and back ends may send
-	Muted         []string `json:"muted"`         // users who may not send, by name
-	Writers       []string `json:"writers"`       // users who may send announcements, by name
+	Access        string   `json:"access"`           // open or members
+	Grants        bool     `json:"grants,omitempty"` // no setting applies: beside members, the group admits servers and whom a token, the join hook or an ACL file allows
+	Inherited     bool     `json:"inherited"`        // the access is the default of the tenant or the cluster
+	Announcements bool     `json:"announcements"`    // only the writers and back ends may send
+	Muted         []string `json:"muted"`            // users who may not send, by name
+	Writers       []string `json:"writers"`          // users who may send announcements, by name
 
 	// joined or all. It is absent, and data too, if the store did not answer
 	History string `json:"history,omitempty"`
@@ -46,8 +47,9 @@ type GroupChange struct {
 
 // GroupDefaults has the access to groups that have no setting of their own.
 type GroupDefaults struct {
-	Access  string         `json:"access"`  // for the cluster: open or members
-	Tenants []GroupDefault `json:"tenants"` // those with a default of their own, by name
+	Access  string         `json:"access"`           // for the cluster: open or members
+	Grants  bool           `json:"grants,omitempty"` // the cluster has no default: see the settings of a group
+	Tenants []GroupDefault `json:"tenants"`          // those with a default of their own, by name
 }
 
 // GroupDefault is the access to a tenant's groups that have no setting of their own.

@@ -227,6 +227,13 @@ func (g *Grants) Watch(kind wire.Kind, name string) (may, decided bool, by strin
 	return g.ask(func(s *source) *patterns { return s.watch }, func(p *patterns) bool { return p.maySend(kind, name) })
 }
 
+// watchesByName reports whether a watch list has a pattern for exactly one group.
+func (g *Grants) watchesByName(group string) bool {
+	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool {
+		return s.watch != nil && slices.Contains(s.watch.by[wire.ToGroup], pattern{name: group})
+	})
+}
+
 // Join is Send for becoming a member of a topic.
 func (g *Grants) Join(kind wire.TopicKind, name string) (may, decided bool, by string) {
 	return g.ask(func(s *source) *patterns { return s.join }, func(p *patterns) bool { return p.mayJoin(kind, name) })

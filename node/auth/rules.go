@@ -54,10 +54,11 @@ func (r Rules) Serve(g *Grants, client wire.ClientID, service string) *wire.Erro
 }
 
 // Watch returns an error if a client may not watch another one, which it named or which came from a
-// list. To watch a group, it must also be allowed to join.
+// list. A list that forbids joining a group also forbids watching it, unless the watch list has the
+// whole name.
 func (r Rules) Watch(g *Grants, kind wire.Kind, id, list string) *wire.Error {
 	may, decided, by := g.Watch(kind, id)
-	if kind == wire.ToGroup && (may || !decided) {
+	if kind == wire.ToGroup && (may || !decided) && !g.watchesByName(id) {
 		may, decided, by = g.Join(wire.TopicGroup, id)
 	}
 	if decided && !may {

@@ -118,4 +118,5 @@ type role struct {
 	drainStall time.Duration  // how long it outlasts the latest move in a drain; a carrier changes that under Session.mu
 	handover   *handoverTerms // nil: it cannot offer one
 	loginAge   time.Duration  // when a slot's login arrived: see login_age.go
+	device     bool           // see MarkDevice
 }

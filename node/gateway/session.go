@@ -160,6 +160,21 @@ func (s *Session) RemoteAddr() string { return s.conn.Remote() }
 // Grants returns what the client may send to and join. Nil leaves all of that to the node.
 func (s *Session) Grants() *auth.Grants { return s.grants.Load() }
 
+// OfServer reports whether the session is a program's, or that of a holder whose token has the claim "slots", or one
+// of their slots.
+func (s *Session) OfServer() bool {
+	if sl := s.slot(); sl != nil {
+		return s.role.program != nil || sl.c.own.OfServer()
+	}
+	return s.role.program != nil || s.Grants().Slots()
+}
+
+// MarkDevice notes that an MQTT client has logged in without a token. It precedes Backend.Login.
+func (s *Session) MarkDevice() { s.role.device = true }
+
+// IsDevice reports whether MarkDevice was called.
+func (s *Session) IsDevice() bool { return s.role.device }
+
 // MaySendTo reports whether the token lets this client send to another one, by that id.
 func (s *Session) MaySendTo(client string) bool { return access.MayReach(s.Grants(), client) }
 

@@ -10,7 +10,9 @@ import (
 )
 
 // rules is the part of the policy that the keeper asks.
-func (k *Keeper) rules() access.TableRules { return access.TableRules{Table: k.cfg.Table} }
+func (k *Keeper) rules() access.TableRules {
+	return access.TableRules{Table: k.cfg.Table, Dev: k.cfg.Dev}
+}
 
 // IsMember reports whether a user is a persistent member of a group. The answer reflects every op
 // that any node answered before the call.

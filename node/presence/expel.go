@@ -14,16 +14,16 @@ func (p *Presence) WatchedGroups() []wire.Topic {
 	return slices.Collect(maps.Keys(p.rooms.by))
 }
 
-// Watchers returns the user of each holder here that watches a group.
-func (p *Presence) Watchers(group wire.Topic) (users []string) {
+// Watchers returns the holders here that watch a group.
+func (p *Presence) Watchers(group wire.Topic) (holders []Holder) {
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
 	if r := p.rooms.by[group]; r != nil {
 		for w := range r.watchers {
-			users = append(users, w.holder.Client().User())
+			holders = append(holders, w.holder)
 		}
 	}
-	return users
+	return holders
 }
 
 // Expel ends the watches that some users have of a group. Their holders get an empty list with the

@@ -247,7 +247,11 @@ func (w *Watcher) recheck() {
 	groups := slices.Collect(maps.Keys(w.groups))
 	w.p.rooms.mu.Unlock()
 	for _, t := range groups {
-		if w.may(wire.ToGroup, t.Name, "") != nil {
+		why := w.may(wire.ToGroup, t.Name, "")
+		if why == nil && w.p.cfg.Enter != nil {
+			why = w.p.cfg.Enter(w.holder, t.Name, func() {})
+		}
+		if why != nil {
 			w.watchGroup(t.Name, true)
 		}
 	}

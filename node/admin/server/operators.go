@@ -108,8 +108,12 @@ func putSettings(r *request, c *admin.SettingsChange) (any, error) {
 }
 
 func upgrade(r *request) (any, error) {
-	u, err := r.s.cfg.Backend.RaiseFeatureLevel(r.ctx)
-	r.note("from", u.From, "level", u.Level)
+	groups := r.q.Get("groups")
+	if groups != "" && groups != admin.GroupsPrivate && groups != admin.GroupsOpen {
+		return nil, badRequest("groups is %.80q: want %s or %s", groups, admin.GroupsPrivate, admin.GroupsOpen)
+	}
+	u, err := r.s.cfg.Backend.RaiseFeatureLevel(r.ctx, groups)
+	r.note("from", u.From, "level", u.Level, "groups", groups)
 	return u, err
 }
 

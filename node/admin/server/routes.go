@@ -42,7 +42,7 @@ func table() []route {
 		{method: get, path: "/v1/cluster", scope: reads, handle: ask(Backend.ClusterStatus)},
 		{method: get, path: "/v1/cluster/settings", scope: reads, handle: ask(Backend.Settings)},
 		{method: put, path: "/v1/cluster/settings", action: "cluster.settings", handle: body(putSettings)},
-		{method: post, path: "/v1/cluster/upgrade", action: "cluster.upgrade", long: true, handle: noBody(upgrade)},
+		{method: post, path: "/v1/cluster/upgrade", query: "groups", action: "cluster.upgrade", long: true, handle: noBody(upgrade)},
 		{method: post, path: "/v1/cluster/rotate", action: "cluster.rotate", handle: body(rotate)},
 		{method: get, path: "/v1/cluster/backup", action: "cluster.backup", stream: (*Server).backup},
 		{method: put, path: "/v1/cluster/backup", query: "replace", action: "cluster.restore", long: true, handle: restore},

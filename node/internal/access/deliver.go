@@ -6,6 +6,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // A message for an MQTT client may wait long after it was admitted, and a filter is in no group from
@@ -15,21 +17,54 @@ import (
 // that was admitted under the present count needs no further check.
 func (p *Policy) Fences() uint32 { return p.Guard.fences.Load() + p.accounts.Changes() + 1 }
 
-// MayDeliver reports whether a client is known to have access to a topic. It never waits, not even for
+// MayDeliver reports whether a client is known to have access to a message. It never waits, not even for
 // a lock, so a caller may hold that of the session. After false, Recheck decides. a may be nil.
-func (p *Policy) MayDeliver(client wire.ClientID, a *accounts.Account, topic string) bool {
-	if !p.MayReceive(a, topic) {
-		return false
-	}
-	if !p.ForMembers(client.Tenant, topic) {
+func (p *Policy) MayDeliver(c Client, a *accounts.Account, m *message.Message) bool {
+	return p.MayReceive(a, m.Topic) && p.Admits(c, a, m)
+}
+
+// Admits is MayDeliver for a message that has passed MayReceive.
+func (p *Policy) Admits(c Client, a *accounts.Account, m *message.Message) bool {
+	switch p.modeOfTopic(c.Client().Tenant, m.Topic) {
+	case Open:
 		return true
+	case Granted:
+		if p.grantsMessage(c, a, m) {
+			return true
+		}
+	case Members:
 	}
 	g := p.Guard
 	if !g.mu.TryRLock() {
 		return false
 	}
 	defer g.mu.RUnlock()
-	return g.proofs.has(SeatOf(client, topic))
+	return g.proofs.has(SeatOf(c.Client(), m.Topic))
+}
+
+// modeOfTopic returns who may read a topic. One that is no group has no members and no setting. The node's own
+// topics have other rules.
+func (p *Policy) modeOfTopic(tenant, topic string) Mode {
+	mode := p.ModeOf(tenant, "")
+	switch {
+	case mode == Open && p.Table.GroupRules() == nil:
+		return Open
+	case filter.IsGroup(topic):
+		return p.ModeOf(tenant, topic)
+	case mode == Granted && !message.IsOfNode(topic):
+		return Granted
+	}
+	return Open
+}
+
+// grantsMessage is HasGrant for a message. A device that neither an ACL file nor a list confines gets only what
+// other devices, and back ends as MQTT publishers, have sent. So it reads no room, whatever its name.
+func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *message.Message) bool {
+	if c.IsDevice() && !m.MayBeOfRoom() || a != nil && p.accounts.ACL() != nil || p.ScreensJoins(c) {
+		return true
+	}
+	listed, _, _ := c.Grants().Subscribe(m.Topic)
+	return listed || c.OfServer()
 }
 
 // recheckPause follows a question that the store has not answered.
@@ -37,15 +72,19 @@ const recheckPause = 250 * time.Millisecond
 
 // Recheck asks the ACL file, and the store whether a client has access to a private group. It does not block.
 // Unless the node ends, another goroutine calls done with the result, which holds while Fences returns fences.
-func (p *Policy) Recheck(client wire.ClientID, a *accounts.Account, group string, done func(fences uint32, why *wire.Error)) {
+func (p *Policy) Recheck(c Client, a *accounts.Account, m *message.Message, done func(fences uint32, why *wire.Error)) {
 	g := p.Guard
 	g.tasks.Go(func() {
 		fences := p.Fences()
-		if !p.MayReceive(a, group) {
-			done(fences, Unreadable(group))
-			return
+		var why *wire.Error
+		switch {
+		case !p.MayReceive(a, m.Topic):
+			why = Unreadable(m.Topic)
+		case filter.IsGroup(m.Topic):
+			why = g.Enter(g.ctx, SeatOf(c.Client(), m.Topic), p.grantsMessage(c, a, m), func(bool) {})
+		case !p.Admits(c, a, m):
+			why = errNoGroup
 		}
-		why := p.Enter(g.ctx, client, group, func(bool) {})
 		if why != nil && why.Code != wire.Forbidden {
 			clock.Sleep(g.ctx, recheckPause)
 		}

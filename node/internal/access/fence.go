@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 // Scope says whom a fence concerns:
 //
 //   - With User, that user has been removed from Group, whether it is private or open.
-//   - Without User, whoever is not a member must leave Group, if it is private.
+//   - Without User, whoever has no access must leave Group.
 //   - Without Group, the same holds for all groups of Tenant, which may be raftfsm.AllTenants.
 type Scope struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
@@ -129,8 +128,11 @@ func (g *Guard) empty(scope Scope, former []string) {
 	g.revoke(scope)
 	g.cfg.Host.Bar(scope.topic())
 	users := map[string]bool{}
-	for _, user := range slices.Concat(former, g.cfg.Host.Users(scope.topic())) {
+	for _, user := range former {
 		users[user] = true
+	}
+	for _, v := range g.cfg.Host.Visitors(scope.topic()) {
+		users[v.User] = true
 	}
 	g.cfg.Host.Expel(scope.topic(), users, wire.Errorf(wire.Left, "the group was deleted"))
 }
@@ -150,7 +152,7 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	var seats []Seat
 	seen := map[wire.Topic]bool{}
 	for _, group := range groups {
-		if !seen[group] && scope.Covers(group) && g.Private(group) {
+		if !seen[group] && scope.Covers(group) && g.modeOf(group) != Open {
 			seen[group] = true
 			seats = append(seats, g.seatsIn(group)...)
 		}
@@ -158,12 +160,14 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	return g.expelOutsiders(ctx, seats)
 }
 
+// seatsIn returns the users in a private group who may stay only as members.
 func (g *Guard) seatsIn(group wire.Topic) (seats []Seat) {
+	grantsCount := g.modeOf(group) == Granted
 	seen := map[string]bool{}
-	for _, user := range g.cfg.Host.Users(group) {
-		if !seen[user] {
-			seen[user] = true
-			seats = append(seats, Seat{group, user})
+	for _, v := range g.cfg.Host.Visitors(group) {
+		if !seen[v.User] && (!grantsCount || !g.policy.visitorHasGrant(v, group.Name)) {
+			seen[v.User] = true
+			seats = append(seats, Seat{group, v.User})
 		}
 	}
 	return seats
@@ -199,7 +203,7 @@ func (g *Guard) expelOutsiders(ctx context.Context, seats []Seat) error {
 		outsiders[s.Group][s.User] = true
 	}
 	for group, users := range outsiders {
-		g.cfg.Host.Expel(group, users, notMember(group))
+		g.cfg.Host.Expel(group, users, notMember(group.Name, g.modeOf(group)))
 	}
 	return err
 }

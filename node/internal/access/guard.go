@@ -23,8 +23,9 @@ func SeatOf(client wire.ClientID, group string) Seat {
 // Guard knows who has access to the private groups, and takes out who has lost it. Its methods are
 // safe for concurrent use.
 type Guard struct {
-	cfg Config
-	ctx context.Context
+	cfg    Config
+	ctx    context.Context
+	policy *Policy
 
 	tasks    work.Group
 	removals chan struct{} // one for each that is in progress
@@ -37,18 +38,18 @@ type Guard struct {
 	fences atomic.Uint32 // changed under mu
 }
 
-func newGuard(ctx context.Context, cfg Config) *Guard {
-	return &Guard{cfg: cfg, ctx: ctx, removals: make(chan struct{}, maxRemovals), repeats: make(chan struct{}, maxRepeats)}
+func newGuard(ctx context.Context, cfg Config, p *Policy) *Guard {
+	return &Guard{cfg: cfg, ctx: ctx, policy: p, removals: make(chan struct{}, maxRemovals), repeats: make(chan struct{}, maxRepeats)}
 }
 
-// Private reports whether only persistent members have access to a group.
-func (g *Guard) Private(group wire.Topic) bool {
-	return TableRules{g.cfg.Table}.Private(group.Tenant, group.Name)
-}
+// Rules returns the decisions that need only the routing table.
+func (g *Guard) Rules() TableRules { return g.policy.TableRules }
 
-// Enter carries out Policy.Enter.
-func (g *Guard) Enter(ctx context.Context, s Seat, enter func(private bool)) *wire.Error {
-	if g.enterKnown(s, enter) {
+func (g *Guard) modeOf(group wire.Topic) Mode { return g.policy.ModeOf(group.Tenant, group.Name) }
+
+// Enter carries out Policy.Enter. granted says that the client has a grant for the group.
+func (g *Guard) Enter(ctx context.Context, s Seat, granted bool, enter func(asMember bool)) *wire.Error {
+	if g.enterKnown(s, granted, enter) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Wait)
@@ -56,25 +57,26 @@ func (g *Guard) Enter(ctx context.Context, s Seat, enter func(private bool)) *wi
 	for {
 		member, err := g.learn(ctx, s)
 		switch {
-		case g.enterKnown(s, enter):
+		case g.enterKnown(s, granted, enter):
 			return nil
 		case err != nil || ctx.Err() != nil:
-			return wire.Errorf(wire.Unavailable, "group %q is private, and this node cannot read its members at the moment", s.Group.Name)
+			return unreadableMembers(s.Group.Name)
 		case !member:
-			return notMember(s.Group)
+			return notMember(s.Group.Name, g.modeOf(s.Group))
 		}
 		// A fence has revoked the proof meanwhile.
 	}
 }
 
-func (g *Guard) enterKnown(s Seat, enter func(private bool)) bool {
+func (g *Guard) enterKnown(s Seat, granted bool, enter func(asMember bool)) bool {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	private := g.Private(s.Group)
-	if private && !g.proofs.has(s) {
+	mode := g.modeOf(s.Group)
+	asMember := mode == Members || mode == Granted && !granted
+	if asMember && !g.proofs.has(s) {
 		return false
 	}
-	enter(private)
+	enter(asMember)
 	return true
 }
 
@@ -91,6 +93,14 @@ func (g *Guard) learn(ctx context.Context, s Seat) (member bool, err error) {
 	return member, err
 }
 
-func notMember(group wire.Topic) *wire.Error {
-	return wire.Errorf(wire.Forbidden, "group %q is private, and this user is not a member: only the back end adds members", group.Name)
+func unreadableMembers(group string) *wire.Error {
+	return wire.Errorf(wire.Unavailable, "group %q is private, and this node cannot read its members at the moment", group)
+}
+
+func notMember(group string, mode Mode) *wire.Error {
+	if mode == Members {
+		return wire.Errorf(wire.Forbidden, "group %q is private, and this user is not a member: only the back end adds members", group)
+	}
+	return wire.Errorf(wire.Forbidden, "group %q is private: add the user with `imctl group add`, "+
+		"allow it by the token's join list or the join hook, or open it with `imctl group set --access open`", group)
 }

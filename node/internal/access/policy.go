@@ -18,6 +18,10 @@ type Client interface {
 	Grants() *auth.Grants
 	// Program reports whether the session belongs to a program of the cluster.
 	Program() (owner any, ok bool)
+	// OfServer reports whether the session is a program's or a holder's, or one of their slots.
+	OfServer() bool
+	// IsDevice reports whether it is an MQTT client that has logged in without a token or the login webhook.
+	IsDevice() bool
 	// MostGroups returns how many groups the tenant may have on this node, or 0 for any number.
 	MostGroups() int
 }
@@ -31,8 +35,8 @@ type Host interface {
 
 	// Groups returns the groups that sessions are in, or watch. They may repeat.
 	Groups() []wire.Topic
-	// Users returns the users whose sessions are in a group, or watch it. Names may repeat.
-	Users(group wire.Topic) []string
+	// Visitors returns the sessions that are in a group, or watch it.
+	Visitors(group wire.Topic) []Visitor
 	// Expel takes the sessions of users out of a group, and tells them why. In a private group it
 	// also ends their watches.
 	Expel(group wire.Topic, users map[string]bool, why *wire.Error)
@@ -40,6 +44,13 @@ type Host interface {
 	Bar(group wire.Topic)
 	// Flush returns once the store has answered everything that sessions have asked it to store.
 	Flush(ctx context.Context) error
+}
+
+// Visitor is a session that is in a group, or watches it.
+type Visitor struct {
+	User    string
+	Client  Client // nil if no client is connected to it
+	Watches bool
 }
 
 // Config is what a Policy works with. Every field but Hooks and Accounts is required.
@@ -70,6 +81,7 @@ type Policy struct {
 
 	defaults auth.Rules
 	hooks    Hooks // nil: the node has none
+	consents consents
 	host     Host
 	accounts *accounts.Directory
 
@@ -78,9 +90,8 @@ type Policy struct {
 
 // New returns a Policy whose work ends with ctx. The Run of its Guard must run too.
 func New(ctx context.Context, cfg Config) *Policy {
-	return &Policy{
-		TableRules: TableRules{Table: cfg.Table},
-		Guard:      newGuard(ctx, cfg),
+	p := &Policy{
+		TableRules: TableRules{Table: cfg.Table, Dev: cfg.Defaults.Dev},
 		defaults:   cfg.Defaults,
 		hooks:      cfg.Hooks,
 		host:       cfg.Host,
@@ -88,6 +99,8 @@ func New(ctx context.Context, cfg Config) *Policy {
 		noEdits:    cfg.NoEdits,
 		noStreams:  cfg.NoStreams,
 	}
+	p.Guard = newGuard(ctx, cfg, p)
+	return p
 }
 
 // trusted reports whether a client is a program of the cluster. It is a back end itself, so no hook

@@ -43,7 +43,7 @@ func publish(r *rig, c Client, topic string) *wire.Error {
 	if _, why := r.ScreenPublish(r.t.Context(), c, PendingMessage{To: topic}); why != nil {
 		return why
 	}
-	return r.MayPublish(r.t.Context(), c.Client(), topic, outside)
+	return r.MayPublish(r.t.Context(), c, topic, outside)
 }
 
 func dueWill(r *rig, c Client, topic string) *wire.Error {
@@ -71,7 +71,7 @@ func watch(r *rig, c Client, group string) *wire.Error {
 		return why
 	}
 	return entered(r, func(enter func()) *wire.Error {
-		return r.Enter(r.t.Context(), c.Client(), group, func(bool) { enter() })
+		return r.EnterWatch(r.t.Context(), c, group, outside, func(bool) { enter() })
 	})
 }
 
@@ -332,7 +332,7 @@ func TestAllowingCostsNothing(t *testing.T) {
 	allocs := testing.AllocsPerRun(100, func() {
 		_, screened := r.ScreenPublish(ctx, ann, PendingMessage{To: "team"})
 		why := cmp.Or(screened,
-			r.MayPublish(ctx, ann.id, "team", inside),
+			r.MayPublish(ctx, ann, "team", inside),
 			r.MaySend(ctx, ann, Message{Kind: wire.ToGroup, To: "team"}, inside),
 			r.MaySend(ctx, ann, Message{To: "bob"}, inside))
 		if why != nil {

@@ -35,13 +35,13 @@ func (p *Policy) MayDequeue(c Client, topic string, subscribed func() bool) *wir
 	return nil
 }
 
-// ForMembers reports whether an MQTT topic is a private group. Only then MayReadTopic has to wait.
+// ForMembers reports whether an MQTT topic is a group for members only. Only then MayReadTopic has to wait.
 func (r TableRules) ForMembers(tenant, topic string) bool {
-	return r.Private(tenant, topic) && filter.IsGroup(topic)
+	return r.ForMembersOnly(tenant, topic) && filter.IsGroup(topic)
 }
 
 // MayReadTopic reports whether a client gets the queued and the retained messages of a topic. Those
-// of a private group are only for its members, whatever filter matches.
+// of a group with the mode Members are only for its members, whatever filter matches.
 func (p *Policy) MayReadTopic(ctx context.Context, client wire.ClientID, topic string) (bool, error) {
 	if !p.ForMembers(client.Tenant, topic) {
 		return true, nil

@@ -10,8 +10,8 @@ import (
 // database. The keys have no flags.
 //
 // Nobody knows whether a saved rule is older or newer than the table's, and the messages of either time may
-// be in the store. So the two are merged by one rule: a group is private afterwards if it is private in
-// either. That includes the defaults. If the table makes all groups private and the backup has an open
+// be in the store. So the two are merged by one rule: a group gets the stricter of its two
+// modes. That includes the defaults. If the table makes all groups private and the backup has an open
 // lobby, the lobby stays private. If the backup makes all groups private and the table has an open lobby, it
 // becomes private.
 type SavedRules map[raftfsm.GroupRule]raftfsm.GroupFlags
@@ -29,31 +29,44 @@ func nameOf(r raftfsm.GroupRule) raftfsm.GroupRule {
 	return raftfsm.GroupRule{Tenant: r.Tenant, Group: r.Group, User: r.User}
 }
 
-// Private is raftfsm.GroupRules.Private. Without a group, it returns the tenant's default.
-func (s SavedRules) Private(tenant, group string) bool {
+// ModeOf returns the mode of a group, or unset if no rule applies. Without a group, it returns the tenant's default.
+func (s SavedRules) ModeOf(tenant, group string, unset Mode) Mode {
 	for _, name := range []raftfsm.GroupRule{{Tenant: tenant, Group: group}, {Tenant: tenant}, {Tenant: raftfsm.AllTenants}} {
-		if access := s[name] & raftfsm.GroupAccess; access != 0 {
-			return access == raftfsm.GroupPrivate
+		if s[name]&raftfsm.GroupAccess != 0 {
+			return modeOf(s[name], unset)
 		}
 	}
-	return false
+	return unset
 }
 
-// AccessChanges returns the changes that merge the saved access into the table's. None of them opens a group,
-// so they may be applied in parts. The exceptions come first, so that no default closes an open group meanwhile.
-func (s SavedRules) AccessChanges(table *raftfsm.GroupRules) []raftfsm.GroupRule {
-	var open, private []raftfsm.GroupRule
+// Unset says what a group without a setting counts as, on each side of a merge. Open stands for a side that has
+// no messages to protect, and leaves the decision to the other.
+type Unset struct{ Saved, Table Mode }
+
+// AccessChanges returns the changes that merge the saved access into the table's. None of them goes beyond what
+// both sides allow, so they may be applied in parts. The exceptions come first, so that no default closes or opens
+// the wrong group meanwhile.
+func (s SavedRules) AccessChanges(table *raftfsm.GroupRules, unset Unset) []raftfsm.GroupRule {
+	var groups, tenants, cluster []raftfsm.GroupRule
 	merge := func(r raftfsm.GroupRule) {
-		r.Flags = raftfsm.GroupOpen
-		if s.Private(r.Tenant, r.Group) || table.Private(r.Tenant, r.Group) {
+		mode := max(s.ModeOf(r.Tenant, r.Group, unset.Saved), modeOf(table.Of(r.Tenant, r.Group), unset.Table))
+		switch mode {
+		case modeOf(table.Flags(r.Tenant, r.Group, ""), Granted):
+			return
+		case Open:
+			r.Flags = raftfsm.GroupOpen
+		case Members:
 			r.Flags = raftfsm.GroupPrivate
+		default:
+			r.Clear = raftfsm.GroupAccess
 		}
 		switch {
-		case table.Flags(r.Tenant, r.Group, "")&r.Flags != 0:
-		case r.Flags == raftfsm.GroupOpen:
-			open = append(open, r)
+		case r.Group != "":
+			groups = append(groups, r)
+		case r.Tenant != raftfsm.AllTenants:
+			tenants = append(tenants, r)
 		default:
-			private = append(private, r)
+			cluster = append(cluster, r)
 		}
 	}
 	for name, flags := range s {
@@ -66,13 +79,13 @@ func (s SavedRules) AccessChanges(table *raftfsm.GroupRules) []raftfsm.GroupRule
 			merge(nameOf(r))
 		}
 	}
-	return append(open, private...)
+	return slices.Concat(groups, tenants, cluster)
 }
 
 // Changes is AccessChanges, followed by the saved mutes, writers and announcements. With keepWriters, a group
 // that has announcements in the table gets no further writers. Announcements come last, so a repetition adds the
 // writers that an interrupted attempt has left out.
-func (s SavedRules) Changes(table *raftfsm.GroupRules, keepWriters bool) []raftfsm.GroupRule {
+func (s SavedRules) Changes(table *raftfsm.GroupRules, unset Unset, keepWriters bool) []raftfsm.GroupRule {
 	var users, groups []raftfsm.GroupRule
 	for r, flags := range s {
 		r.Flags = flags &^ raftfsm.GroupAccess &^ table.Flags(r.Tenant, r.Group, r.User)
@@ -87,5 +100,5 @@ func (s SavedRules) Changes(table *raftfsm.GroupRules, keepWriters bool) []raftf
 			groups = append(groups, r)
 		}
 	}
-	return slices.Concat(s.AccessChanges(table), users, groups)
+	return slices.Concat(s.AccessChanges(table, unset), users, groups)
 }

@@ -55,18 +55,22 @@ func TestMergedRulesAreTheStricterOnes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		backup, table := randomTable(t).fsm.GroupRules(), randomTable(t)
 		saved, before := NewSavedRules(slices.Collect(backup.All())), table.fsm.GroupRules()
+		unsets := rapid.SampledFrom([]Mode{Open, Granted})
+		unset := Unset{Saved: unsets.Draw(t, "saved"), Table: unsets.Draw(t, "table")}
 		check := func(done bool) {
 			for _, tenant := range []string{"", "acme", "demo"} {
 				for _, group := range []string{"a", "other"} {
-					was, is := before.Private(tenant, group), table.fsm.GroupRules().Private(tenant, group)
-					if want := was || backup.Private(tenant, group); is != want && (done || is != was) {
-						t.Fatalf("%s/%s is private: %t", tenant, group, is)
+					was, is := modeOf(before.Of(tenant, group), Granted), modeOf(table.fsm.GroupRules().Of(tenant, group), Granted)
+					want := max(modeOf(before.Of(tenant, group), unset.Table), modeOf(backup.Of(tenant, group), unset.Saved))
+					tooStrict := is == Members && want == Open // Granted is no setting, so a default may replace it
+					if done && (is < want || tooStrict) || is < min(was, want) {
+						t.Fatalf("%s/%s has the mode %d, want %d", tenant, group, is, want)
 					}
 				}
 			}
 		}
 		keepWriters := rapid.Bool().Draw(t, "keepWriters")
-		for _, change := range saved.Changes(before, keepWriters) {
+		for _, change := range saved.Changes(before, unset, keepWriters) {
 			table.change(change)
 			check(false)
 		}
@@ -82,7 +86,7 @@ func TestMergedRulesAreTheStricterOnes(t *testing.T) {
 		if got := after.Flags("", "a", "ann"); got != writer {
 			t.Errorf("a writer has the flags %v, want %v", got, writer)
 		}
-		if again := saved.Changes(after, keepWriters); len(again) > 0 {
+		if again := saved.Changes(after, unset, keepWriters); len(again) > 0 && unset == (Unset{}) {
 			t.Errorf("a repetition changes %v", again)
 		}
 	})

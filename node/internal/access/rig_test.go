@@ -47,6 +47,7 @@ func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
 func furnished(t *testing.T) *rig {
 	r := newRig(t, raftfsm.MaxFeatureLevel, nil)
 	r.setRules(
+		raftfsm.GroupRule{Tenant: raftfsm.AllTenants, Flags: raftfsm.GroupOpen},
 		raftfsm.GroupRule{Group: "team", Flags: raftfsm.GroupPrivate},
 		raftfsm.GroupRule{Group: "news", Flags: raftfsm.GroupAnnouncements},
 		raftfsm.GroupRule{Group: "news", User: "ann", Flags: raftfsm.GroupWriter},
@@ -121,11 +122,15 @@ type fakeClient struct {
 	id      wire.ClientID
 	grants  *auth.Grants
 	program bool
+	holder  bool
+	device  bool
 }
 
 func (c *fakeClient) Client() wire.ClientID { return c.id }
 func (c *fakeClient) Grants() *auth.Grants  { return c.grants }
 func (c *fakeClient) Program() (any, bool)  { return nil, c.program }
+func (c *fakeClient) OfServer() bool        { return c.program || c.holder }
+func (c *fakeClient) IsDevice() bool        { return c.device }
 func (c *fakeClient) MostGroups() int       { return 1 }
 
 func id(name string) wire.ClientID { return wire.ClientID{ID: name} }

@@ -24,8 +24,8 @@ type Message struct {
 }
 
 // MaySend returns why a client may not send a message, or nil. joined reports whether its session is
-// in the group m.To, which proves that it has access. It is called only for a private group. If it
-// returns false, MaySend may wait for the store.
+// in the group m.To, which proves that it has access. If it has returned false, MaySend may have
+// waited for the store or the join hook.
 func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func() bool) *wire.Error {
 	if why := p.tokenAllows(c, m); why != nil {
 		return why
@@ -37,7 +37,7 @@ func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func()
 		return wire.Errorf(wire.Forbidden, "clients may not stream messages here: the node has --no-client-streams")
 	}
 	if m.Kind == wire.ToGroup {
-		if why := p.Guard.MaySend(ctx, c.Client(), m.To, joined); why != nil {
+		if why := p.maySendToGroup(ctx, c, m.To, joined); why != nil {
 			return why
 		}
 	}
@@ -116,32 +116,34 @@ func withID(c Client, why *wire.Error) *wire.Error {
 
 // MayPublish returns why a message that has passed ScreenPublish may not go to its topic now, or nil.
 // joined is as for MaySend.
-func (p *Policy) MayPublish(ctx context.Context, from wire.ClientID, topic string, joined func() bool) *wire.Error {
-	if p.Table.GroupRules() == nil || !filter.IsGroup(topic) {
+func (p *Policy) MayPublish(ctx context.Context, c Client, topic string, joined func() bool) *wire.Error {
+	if !filter.IsGroup(topic) {
 		return nil
 	}
-	return p.Guard.MaySend(ctx, from, topic, joined)
+	return p.maySendToGroup(ctx, c, topic, joined)
 }
 
 // MayUseTopic returns why a client may not publish to a topic that is not a group, or nil. Such a topic cannot
-// have members. So where groups are private by default, the client's grants or the ACL file must allow it
-// explicitly. a may be nil.
+// have members. So unless groups are open by default, the client needs a grant. a may be nil.
 func (p *Policy) MayUseTopic(c Client, a *accounts.Account, topic string) *wire.Error {
-	if !p.Private(c.Client().Tenant, "") || filter.IsGroup(topic) {
+	mode := p.ModeOf(c.Client().Tenant, "")
+	if mode == Open || mode == Granted && (c.IsDevice() || c.OfServer()) || filter.IsGroup(topic) {
 		return nil
 	}
-	if granted, _, _ := c.Grants().Send(wire.ToGroup, topic); granted {
+	if listed, _, _ := c.Grants().Send(wire.ToGroup, topic); listed {
 		return nil
 	}
 	if a != nil && p.accounts.ACL() != nil {
 		return p.MayWrite(a, topic)
 	}
-	return wire.Errorf(wire.Forbidden, "groups are private by default, and this topic cannot have members, "+
-		"so a token or the ACL file must name it: "+
-		"the name of a group has at most %d bytes, no * and no control character, and does not begin with $", wire.MaxTopicName)
+	return errNoGroup
 }
 
-// Restricts reports whether Private can be true, or MaySpeak can refuse, for anything.
+var errNoGroup = wire.Errorf(wire.Forbidden, "groups are private by default, and this topic cannot have members, "+
+	"so a token or the ACL file must name it: "+
+	"the name of a group has at most %d bytes, no * and no control character, and does not begin with $", wire.MaxTopicName)
+
+// Restricts reports whether ForMembersOnly can be true, or MaySpeak can refuse, for anything.
 func (r TableRules) Restricts() bool { return r.Table.GroupRules() != nil || len(r.Table.Bans()) > 0 }
 
 // MaySpeak returns why a client may not publish to a topic even if its user is a member, or nil. The
@@ -162,27 +164,35 @@ func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic s
 	if why := p.MaySpeak(from, topic); why != nil {
 		return why
 	}
-	return p.MayPublish(ctx, from, topic, func() bool { return false })
-}
-
-// MaySend is the part of Policy.MaySend that the rules of a group decide.
-func (g *Guard) MaySend(ctx context.Context, client wire.ClientID, group string, joined func() bool) *wire.Error {
-	rules := g.cfg.Table.GroupRules()
-	if rules == nil {
+	if !filter.IsGroup(topic) {
 		return nil
 	}
-	s := SeatOf(client, group)
-	if rules.Private(client.Tenant, group) && !joined() {
-		if why := g.Enter(ctx, s, func(bool) {}); why != nil {
-			return why
+	return p.Guard.Enter(ctx, SeatOf(from, topic), true, func(bool) {})
+}
+
+// maySendToGroup is the part of MaySend that concerns a group.
+func (p *Policy) maySendToGroup(ctx context.Context, c Client, group string, joined func() bool) (why *wire.Error) {
+	s := SeatOf(c.Client(), group)
+	listed, _, _ := c.Grants().Send(wire.ToGroup, group)
+	switch {
+	case !p.mustShowRightToJoin(c, listed):
+		if p.ForMembersOnly(s.Group.Tenant, group) && !joined() {
+			why = p.Guard.Enter(ctx, s, true, func(bool) {})
 		}
-		rules = g.cfg.Table.GroupRules() // a mute may have come during the wait
+	case !joined():
+		why = p.mayVisit(ctx, c, group, joined, func(bool) {})
 	}
-	return mayTalk(rules, s)
+	if why != nil {
+		return why
+	}
+	return mayTalk(p.Table.GroupRules(), s) // last, because a mute may have come during a wait
 }
 
 // mayTalk returns why a user who has access to a group may not send to it, or nil.
 func mayTalk(rules *raftfsm.GroupRules, s Seat) *wire.Error {
+	if rules == nil {
+		return nil
+	}
 	tenant, group := s.Group.Tenant, s.Group.Name
 	flags := rules.Of(tenant, group) | rules.Flags(tenant, group, s.User)
 	switch {

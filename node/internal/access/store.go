@@ -4,7 +4,7 @@ import "cmp"
 
 // MayAddItself reports whether the writer stores a client's own persistent join. The client's node
 // has checked the join, but that node may have been cut off when the group became private.
-func (r TableRules) MayAddItself(tenant, group string) bool { return !r.Private(tenant, group) }
+func (r TableRules) MayAddItself(tenant, group string) bool { return !r.ForMembersOnly(tenant, group) }
 
 // Quota limits the bytes that a tenant stores. 0 means that none is set.
 type Quota struct {

@@ -9,11 +9,9 @@ import (
 
 // TableRules are the decisions that need only the routing table. They never wait. Parts that are
 // made before the Policy, or that it depends on, ask them directly.
-type TableRules struct{ Table *raftfsm.FSM }
-
-// Private reports whether only persistent members have access to a group.
-func (r TableRules) Private(tenant, group string) bool {
-	return r.Table.GroupRules().Private(tenant, group)
+type TableRules struct {
+	Table *raftfsm.FSM
+	Dev   bool // development mode, in which groups are open by default
 }
 
 // MayConnect returns why a client may not log in or stay, or nil. The table registers no banned

@@ -40,7 +40,7 @@ func (d *delivery) ofMany(ack wire.AckMode) (front.Parcel, wire.Code) {
 }
 
 func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
-	m := fromForward(f)
+	m := c.server.fromForward(f)
 	if m == nil {
 		return front.Parcel{}, wire.BadRequest
 	}
@@ -107,6 +107,9 @@ func (c *conn) match(m *message.Message) (d *delivery, queued, persistent bool) 
 	}
 	if !found || c.comesFromStoreLocked(m, how) {
 		return nil, found, c.persistent
+	}
+	if !c.node.Admits(m) {
+		fences = 0 // the writer asks
 	}
 	return &delivery{c: c, m: m, how: how, clearance: clearance{fences: fences}}, false, c.persistent
 }

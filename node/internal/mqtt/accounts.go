@@ -34,10 +34,13 @@ func (c *conn) asUser(name string) auth.Identity {
 }
 
 func (c *conn) adopt(account *accounts.Account) auth.Identity {
-	c.account = account
+	c.account, c.device = account, true
 	c.node.Adopt(account)
 	return auth.Identity{Client: account.ID()}
 }
+
+// restricts returns Message.Restricted for what the client publishes.
+func (c *conn) restricts() bool { return !c.device && c.server.PrivateByDefault() }
 
 // assignedID returns the client id with which the client reaches this session again.
 func (c *conn) assignedID() string {

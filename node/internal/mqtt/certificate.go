@@ -63,6 +63,8 @@ func (c *conn) byCertificate(cert *x509.Certificate) (id auth.Identity, why *wir
 	if isDeviceOf(name, c.hello.ClientID) {
 		name = c.hello.ClientID
 	}
+	c.device = true
+	c.node.Adopt(nil)
 	return auth.Identity{Client: wire.ClientID{ID: name}, Grants: c.server.CertGrants}, nil
 }
 

@@ -28,6 +28,7 @@ type conn struct {
 	stream front.ByteStream
 
 	account *accounts.Account // fixed by Identify; nil: a token, a certificate or the webhook names the client
+	device  bool              // likewise: it has an account, or a certificate names it
 
 	// Fixed once the client is welcome.
 	terms

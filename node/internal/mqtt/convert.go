@@ -15,28 +15,29 @@ import (
 func Props(m *message.Message) []byte { return appendProps(nil, m) }
 
 func appendProps(dst []byte, m *message.Message) []byte {
-	rest := message.Message{QoS: m.QoS, Retain: m.Retain, Expires: m.Expires, At: m.At, Properties: m.Properties}
+	rest := message.Message{QoS: m.QoS, Retain: m.Retain, Restricted: m.Restricted, Expires: m.Expires, At: m.At, Properties: m.Properties}
 	return rest.Append(dst)
 }
 
 // messageOf begins the message for props, which it keeps. A sender without MQTT has none: its
 // message has QoS 1 if it must arrive. The result is nil if props cannot be read.
-func messageOf(props []byte, mustArrive bool) *message.Message {
+func (s *server) messageOf(props []byte, mustArrive bool) *message.Message {
 	if props != nil {
 		m, _ := message.Decode(props) // nil after an error
 		return m
 	}
+	m := &message.Message{Restricted: s.PrivateByDefault()}
 	if mustArrive {
-		return &message.Message{QoS: 1}
+		m.QoS = 1
 	}
-	return &message.Message{}
+	return m
 }
 
 // fromForward copies a message for one client.
-func fromForward(f *wire.Forward) *message.Message {
+func (s *server) fromForward(f *wire.Forward) *message.Message {
 	all := make([]byte, 0, len(f.Props)+len(f.To)+len(f.From)+len(f.Payload)) // one allocation
 	props, all := cut(append(all, f.Props...))
-	m := messageOf(props, f.Ack != wire.AckNone)
+	m := s.messageOf(props, f.Ack != wire.AckNone)
 	if m == nil {
 		return nil
 	}
@@ -64,7 +65,7 @@ func fixed(b []byte) string {
 // fromFrame makes the *message.Message that all clients of this node share. It is nil if they must
 // not get it.
 func (s *server) fromFrame(tenant string, f *wire.Frame) any {
-	m := messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
+	m := s.messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
 	if m == nil || f.Code == wire.Gone {
 		return (*message.Message)(nil)
 	}

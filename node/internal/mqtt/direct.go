@@ -18,7 +18,7 @@ import (
 // Topics that stand for clients.
 const (
 	directPrefix   = message.DirectPrefix
-	presencePrefix = "$presence/"
+	presencePrefix = message.PresencePrefix
 )
 
 // isReserved reports whether a topic or filter has a meaning of its own.

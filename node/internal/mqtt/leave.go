@@ -67,11 +67,11 @@ func (d *delivery) mayLeaveLocked() wire.Code {
 		return wire.NotOwner // the client misses nothing
 	case d.asking:
 		return wire.Overloaded
-	case d.direct, d.fences == node.Fences(), node.MayDeliver(d.m.Topic):
+	case d.direct, d.fences == node.Fences(), node.MayDeliver(d.m):
 		return wire.None
 	}
 	d.asking = true
-	node.Recheck(d.m.Topic, d.rechecked)
+	node.Recheck(d.m, d.rechecked)
 	return wire.Overloaded
 }
 

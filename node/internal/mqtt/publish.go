@@ -68,7 +68,7 @@ func (c *conn) onPublish() *wire.Error {
 	if to, direct := strings.CutPrefix(topic, directPrefix); direct {
 		return c.sendDirect(r, to, &m, &p.Properties)
 	}
-	m.Properties = p.Properties.Forwarded()
+	m.Properties, m.Restricted = p.Properties.Forwarded(), c.restricts()
 	return c.publish(r, &m, requestOf(&p.Properties))
 }
 

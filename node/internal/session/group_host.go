@@ -43,12 +43,16 @@ func (h GroupHost) members(group wire.Topic) []*route.Member {
 	return nil
 }
 
-func (h GroupHost) Users(group wire.Topic) []string {
-	users := h.Presence.Watchers(group)
-	for _, m := range h.members(group) {
-		users = append(users, m.Client().User())
+func (h GroupHost) Visitors(group wire.Topic) (all []access.Visitor) {
+	for _, w := range h.Presence.Watchers(group) {
+		client, _ := w.(access.Client)
+		all = append(all, access.Visitor{User: w.Client().User(), Client: client, Watches: true})
 	}
-	return users
+	for _, m := range h.members(group) {
+		client, _ := m.Session.(access.Client)
+		all = append(all, access.Visitor{User: m.Client().User(), Client: client})
+	}
+	return all
 }
 
 func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Error) {

@@ -44,7 +44,7 @@ func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 		return why
 	}
 	check := groupCheck{s: s, a: a, group: topic}
-	why := c.Policy.MayPublish(c.ctx, s.Client(), topic, check.joined)
+	why := c.Policy.MayPublish(c.ctx, s, topic, check.joined)
 	if why == nil && check.waited {
 		return c.afterWait(&check, now+DefaultTimeout)
 	}
@@ -140,7 +140,8 @@ func (c *Clients) KeptToShares(op *history.Op) {
 		return
 	}
 	c.Queues.SharesLeft(op.Tenant, op.To.Name, shares, len(op.Payload), func(left []string) {
-		f := &wire.Forward{To: op.To.Name, Ack: wire.AckOwner, Props: mqtt.Props(&message.Message{QoS: 1}), Payload: op.Payload}
+		props := mqtt.Props(&message.Message{QoS: 1, Restricted: c.Policy.PrivateByDefault()})
+		f := &wire.Forward{To: op.To.Name, Ack: wire.AckOwner, Props: props, Payload: op.Payload}
 		only := route.Publishing{SharesOnly: true, Serves: func(row string) bool { return slices.Contains(left, row) }}
 		c.publishAs(wire.ClientID{Tenant: op.Tenant, ID: op.From}, nil, f, only)
 	})

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"imroute/mesh/wire"
@@ -20,9 +21,28 @@ func (c *Clients) Permit(ctx context.Context, s *gateway.Session) (*auth.Grants,
 // Regranted applies a session's new permissions to its groups, services and watches.
 func (c *Clients) Regranted(s *gateway.Session) {
 	a := stateOf(s)
-	a.member.Recheck(func(t wire.Topic) *wire.Error { return c.Policy.MayStay(s, t) })
+	ungranted := c.groupsWithoutAccess(s, a)
+	a.member.Recheck(func(t wire.Topic) *wire.Error { return cmp.Or(c.Policy.MayStay(s, t), ungranted[t]) })
 	c.Keeper.Regranted(s)
 	if a.watcher != nil && !a.watcher.Recheck() {
 		s.Close(wire.Overloaded, "too many watches wait to apply the new token")
 	}
+}
+
+// groupsWithoutAccess returns the groups that a session was in by a grant which it has lost, and why it must leave.
+// It may wait for the store.
+func (c *Clients) groupsWithoutAccess(s *gateway.Session, a *state) map[wire.Topic]*wire.Error {
+	refusals := map[wire.Topic]*wire.Error{}
+	for _, t := range a.member.Topics() {
+		if t.Kind != wire.TopicGroup || a.member.Lasting(t) || c.Policy.MayStay(s, t) != nil {
+			continue
+		}
+		why := c.Policy.Enter(c.ctx, s, t.Name, func(bool) {})
+		if why != nil && why.Code == wire.Unavailable {
+			closeIfUndecided(s, why)
+			return nil
+		}
+		refusals[t] = why
+	}
+	return refusals
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/internal/access"
 	"imroute/node/presence"
 )
 
@@ -21,9 +22,12 @@ func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 
 // EnterWatch is presence.Config.Enter.
 func (c *Clients) EnterWatch(h presence.Holder, group string, enter func()) *wire.Error {
-	why := c.Policy.Enter(c.ctx, h.Client(), group, func(bool) { enter() })
-	if s, ok := h.(*gateway.Session); ok {
-		closeIfUndecided(s, why)
+	s, ok := h.(*gateway.Session)
+	if !ok {
+		return c.Policy.Guard.Enter(c.ctx, access.SeatOf(h.Client(), group), true, func(bool) { enter() })
 	}
+	joined := func() bool { return stateOf(s).member.Has(groupOf(s, group)) }
+	why := c.Policy.EnterWatch(c.ctx, s, group, joined, func(bool) { enter() })
+	closeIfUndecided(s, why)
 	return why
 }

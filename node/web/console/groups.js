@@ -7,10 +7,16 @@ import { $, address, call, cells, facts, field, number, pages, query, rowLink, s
  * @typedef {Record<string, string>} Params those of the address
  * @typedef {{group: string, members: number, lasting?: number, nodes: string[]}} Group
  * @typedef {{client: string, node: string}} Member
- * @typedef {{access: string, inherited: boolean, announcements: boolean, muted: string[], writers: string[], history?: string, data?: unknown}} Settings
+ * @typedef {{access: string, grants?: boolean, inherited: boolean, announcements: boolean, muted: string[], writers: string[], history?: string, data?: unknown}} Settings
  */
 
 const PAGE = 50; // rows
+
+/** @param {Settings} rules */
+function accessText(rules) {
+  if (rules.access !== "members") return "open";
+  return rules.grants ? "private: persistent members, and clients with a grant" : "private: only persistent members";
+}
 
 /**
  * @param {Params} params
@@ -53,7 +59,7 @@ export async function refreshGroup(params, current) {
   const rules = settings.status === "fulfilled" ? settings.value : undefined;
   facts($("group-facts"), [
     ["Tenant", tenant],
-    ["Access", rules && (rules.access === "members" ? "private: only persistent members" : "open") + (rules.inherited ? " (by default)" : "")],
+    ["Access", rules && accessText(rules) + (rules.inherited ? " (by default)" : "")],
     ["Announcements", rules?.announcements ? `only the back end and ${number(rules.writers.length)} writers may send` : ""],
     ["History", rules?.history === "all" ? "members also read what was said before they joined" : ""],
     ["Data", rules?.data === undefined ? "" : JSON.stringify(rules.data)],

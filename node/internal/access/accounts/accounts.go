@@ -153,23 +153,6 @@ func (d *Directory) Empty() bool {
 	return users != nil && len(users) == 0
 }
 
-// AnyoneReads reports whether some account may read a topic of the directory's tenant.
-func (d *Directory) AnyoneReads(topic string) bool {
-	if d == nil || d.Empty() && !d.cfg.Anonymous && !d.cfg.Certificates {
-		return false
-	}
-	list := d.ACL()
-	return list == nil || list.AnyoneReads(topic, d.admits)
-}
-
-// admits reports whether a client can log in with a user name.
-func (d *Directory) admits(user string) bool {
-	if user == "" {
-		return d.cfg.Anonymous
-	}
-	return d.Has(user) || d.known() == nil || d.cfg.Certificates
-}
-
 // Decides reports whether LogIn has the last word on a client that has neither a token nor a certificate.
 func (d *Directory) Decides(user, password string) bool {
 	if d == nil || d.known() == nil && !d.cfg.Anonymous {

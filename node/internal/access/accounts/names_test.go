@@ -3,9 +3,6 @@ package accounts
 import (
 	"strings"
 	"testing"
-
-	"imroute/node/internal/access/acl"
-	"imroute/node/passwd"
 )
 
 // FuzzNamesIn: an id never yields other names than its own, whose rights might be fewer.
@@ -29,31 +26,6 @@ func TestGenerated(t *testing.T) {
 	} {
 		if Generated(Named("meter", id).ID().ID) != want {
 			t.Errorf("%s: want %t", id, want)
-		}
-	}
-}
-
-func TestAnyoneReads(t *testing.T) {
-	for rules, want := range map[string]bool{
-		"user ann\ntopic read #":             true,
-		"user ann\ntopic +":                  true,
-		"pattern %c/#":                       true,
-		"pattern read #":                     true,
-		"user ann\ntopic write #":            false,
-		"user ann\ntopic #\ntopic deny room": false,
-		"user gone\ntopic #":                 false,
-		"topic #":                            false, // anonymous clients cannot log in
-		"pattern %u/#\npattern devices/%c/#": false,
-	} {
-		list, err := acl.Parse([]byte(rules))
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := New(Config{})
-		d.SetPasswords(map[string]passwd.Hash{"ann": {}})
-		d.SetACL(list)
-		if d.AnyoneReads("room") != want {
-			t.Errorf("%q: want %t", rules, want)
 		}
 	}
 }

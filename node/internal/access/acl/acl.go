@@ -3,7 +3,6 @@ package acl
 
 import (
 	"strings"
-	"sync"
 	"unsafe"
 
 	"imroute/node/internal/routing/filter"
@@ -31,9 +30,6 @@ type List struct {
 	users    map[string][]rule // the empty name has those of anonymous clients
 	patterns []rule
 	digest   string
-
-	indexed sync.Once
-	readers filter.Set[[]string] // the users that may read each filter; see AnyoneReads
 }
 
 // Digest is equal for files with the same rules, whatever their order and comments.

@@ -5,11 +5,20 @@ package message
 import (
 	"encoding/binary"
 	"errors"
+	"strings"
 	"time"
 )
 
 // DirectPrefix begins the topics that stand for the messages to a client or user.
 const DirectPrefix = "$u/"
+
+// PresencePrefix begins the topics that tell whether a client or user is online.
+const PresencePrefix = "$presence/"
+
+// IsOfNode reports whether the node makes the messages of a topic.
+func IsOfNode(topic string) bool {
+	return strings.HasPrefix(topic, "$SYS/") || strings.HasPrefix(topic, DirectPrefix) || strings.HasPrefix(topic, PresencePrefix)
+}
 
 // Message is one published message. It never changes once it is handed on, so all subscribers of a
 // node share one. The tenant travels beside it.
@@ -18,6 +27,10 @@ type Message struct {
 	From   string // client id of the publisher
 	QoS    uint8
 	Retain bool
+
+	// Restricted marks a message from a client with a token, or from outside MQTT. It may belong to a room, so a
+	// device needs a grant to get it. It is set only while groups are private by default.
+	Restricted bool
 
 	// Safe is set if Topic and Properties are known to be fit for any client. It is not encoded.
 	Safe bool
@@ -51,13 +64,17 @@ const Again = 1 << 63
 // because nothing would recognise the repeat for the others.
 func IsAgain(props []byte, counter uint64) bool { return len(props) > 0 && counter&Again != 0 }
 
+// MayBeOfRoom reports whether the message is Restricted, or stored in a conversation.
+func (m *Message) MayBeOfRoom() bool { return m.Restricted || m.Seq != 0 }
+
 // Expired reports whether the message may no longer be delivered.
 func (m *Message) Expired(now time.Time) bool { return m.Expires != 0 && now.UnixMilli() >= m.Expires }
 
 // Bits of the first byte of an encoded message. The other bits are zero, and left for later formats.
 const (
-	qosBits   = 0b011
-	retainBit = 0b100
+	qosBits       = 0b011
+	retainBit     = 0b100
+	restrictedBit = 0b1000
 )
 
 // headerSize bounds the bytes of an encoded message that are no text and no payload.
@@ -68,12 +85,15 @@ func (m *Message) Size() int {
 	return headerSize + len(m.Topic) + len(m.From) + len(m.Properties) + len(m.Payload)
 }
 
-// Append encodes m after dst: a byte with QoS and retain flag, Expires and At as uvarints, Topic,
+// Append encodes m after dst: a byte with QoS and the two flags, Expires and At as uvarints, Topic,
 // From and Properties each after its length, and the payload. Disks hold this format.
 func (m *Message) Append(dst []byte) []byte {
 	flags := m.QoS
 	if m.Retain {
 		flags |= retainBit
+	}
+	if m.Restricted {
+		flags |= restrictedBit
 	}
 	dst = append(dst, flags)
 	dst = binary.AppendUvarint(dst, uint64(m.Expires))
@@ -94,10 +114,10 @@ var ErrMalformed = errors.New("malformed MQTT message")
 
 // Decode reads the result of Append. Properties and Payload share memory with b.
 func Decode(b []byte) (*Message, error) {
-	if len(b) == 0 || b[0]&^(qosBits|retainBit) != 0 || b[0]&qosBits > 2 {
+	if len(b) == 0 || b[0]&^(qosBits|retainBit|restrictedBit) != 0 || b[0]&qosBits > 2 {
 		return nil, ErrMalformed
 	}
-	m := &Message{QoS: b[0] & qosBits, Retain: b[0]&retainBit != 0}
+	m := &Message{QoS: b[0] & qosBits, Retain: b[0]&retainBit != 0, Restricted: b[0]&restrictedBit != 0}
 	d := decoder{rest: b[1:]}
 	m.Expires = int64(d.number())
 	m.At = d.number()

@@ -1,0 +1,165 @@
+package access
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/routing/message"
+	"imroute/raftfsm"
+)
+
+func withLists(name string, lists auth.Lists) *fakeClient {
+	grants, err := auth.ParseGrants("the token", lists)
+	if err != nil {
+		panic(err)
+	}
+	return &fakeClient{id: id(name), grants: grants}
+}
+
+func list(patterns ...string) *[]string { return new(append([]string{}, patterns...)) }
+
+// byFilter asks about a message that a client's filter has matched.
+func byFilter(m message.Message) door {
+	return func(r *rig, c Client, topic string) *wire.Error {
+		if why := r.ScreenSubscription(r.t.Context(), c, topic); why != nil {
+			return why
+		}
+		m.Topic = topic
+		if r.MayDeliver(c, nil, &m) {
+			return nil
+		}
+		answer := make(chan *wire.Error, 1)
+		r.Recheck(c, nil, &m, func(_ uint32, why *wire.Error) { answer <- why })
+		return <-answer
+	}
+}
+
+func share(filter string) door {
+	return func(r *rig, c Client, group string) *wire.Error {
+		return r.Subscribe(r.t.Context(), c, "$share/w/"+cmp.Or(filter, group), func(wire.Topic) {})
+	}
+}
+
+func TestGroupWithoutASetting(t *testing.T) {
+	doors := []door{
+		join, send, publish, watch, subscribe,
+		byFilter(message.Message{Restricted: true}), byFilter(message.Message{Seq: 1}), byFilter(message.Message{}),
+	}
+	for _, tc := range []struct {
+		name   string
+		client *fakeClient
+		hook   string // the group's name, if there is a join hook
+		want   string // for each door
+	}{
+		{name: "outsider", client: user("bob"), want: "nnnnnnnn"},
+		{name: "member", client: user("ann/phone"), want: "yyyyyyyy"},
+		{name: "join list", client: withLists("bob", auth.Lists{Join: list("group:ro*")}), want: "yyyyyyyy"},
+		{name: "member whom the join list refuses", client: withLists("ann", auth.Lists{Join: list()}), want: "nnnnnnnn"},
+		{name: "send list", client: withLists("bob", auth.Lists{Send: list("group:room"), Join: list()}), want: "nyynnnnn"},
+		{name: "watch list", client: withLists("bob", auth.Lists{Watch: list("group:*")}), want: "nnnynnnn"},
+		{name: "watch list with the name", client: withLists("bob", auth.Lists{Watch: list("group:room"), Join: list()}), want: "nnnynnnn"},
+		{name: "watch list without it", client: withLists("bob", auth.Lists{Watch: list("*"), Join: list()}), want: "nnnnnnnn"},
+		{name: "the hook allows", client: user("bob"), hook: "room", want: "yyyyyyyy"},
+		{name: "the hook refuses", client: user("bob"), hook: "vetoed", want: "nnnnnnnn"},
+		{name: "the hook refuses a member", client: user("ann"), hook: "vetoed", want: "nnnynnnn"}, // the message hook refuses too
+		{name: "program", client: &fakeClient{id: id("bob"), program: true}, want: "yyyyyyyy"},
+		{name: "holder", client: &fakeClient{id: id("bob"), holder: true}, want: "yyyyyyyy"},
+		{name: "device", client: &fakeClient{id: id("bob"), device: true}, want: "yyyyynny"},
+	} {
+		var got strings.Builder
+		for _, ask := range doors {
+			r := newRig(t, raftfsm.MaxFeatureLevel, nil)
+			if tc.hook != "" {
+				r.withHooks()
+			}
+			got.WriteString(map[wire.Code]string{wire.OK: "y", wire.Forbidden: "n"}[codeOf(ask(r, tc.client, cmp.Or(tc.hook, "room")))])
+		}
+		if got.String() != tc.want {
+			t.Errorf("%s: got %s, want %s", tc.name, &got, tc.want)
+		}
+	}
+}
+
+func TestGroupsAreOpenInDevelopmentAndBeforeTheUpgrade(t *testing.T) {
+	for name, r := range map[string]*rig{
+		"development": newRig(t, raftfsm.MaxFeatureLevel, func(c *Config) { c.Defaults.Dev = true }),
+		"level 15":    newRig(t, raftfsm.PrivateFeatureLevel-1, nil),
+	} {
+		for _, ask := range []door{join, send, publish, watch, subscribe, share("#"), byFilter(message.Message{Seq: 1})} {
+			if why := ask(r, user("bob"), "room"); why != nil {
+				t.Errorf("%s: %v", name, why)
+			}
+		}
+	}
+}
+
+func TestOutsiderTakesNoTurnInAShare(t *testing.T) {
+	r := newRig(t, raftfsm.MaxFeatureLevel, nil)
+	granted := withLists("bob", auth.Lists{Join: list("topic:jobs/#")})
+	if why := cmp.Or(share("")(r, user("ann"), "room"), share("jobs/+")(r, granted, "")); why != nil {
+		t.Error(why)
+	}
+	if share("")(r, user("bob"), "room") == nil || share("#")(r, user("ann"), "") == nil {
+		t.Error("a client that may not read everything is in the share")
+	}
+}
+
+func TestTopicThatIsNoGroupNeedsAGrant(t *testing.T) {
+	r, topic := newRig(t, raftfsm.MaxFeatureLevel, nil), "plant/*"
+	read, device := byFilter(message.Message{}), &fakeClient{id: id("pump"), device: true}
+	if r.MayUseTopic(user("ann"), nil, topic) == nil || read(r, user("ann"), topic) == nil {
+		t.Error("a client without a grant uses the topic")
+	}
+	if why := cmp.Or(r.MayUseTopic(device, nil, topic), read(r, device, topic), read(r, user("bob"), "$SYS/broker/uptime")); why != nil {
+		t.Error(why)
+	}
+}
+
+func TestRefusalNamesTheWaysToGrantAccess(t *testing.T) {
+	why := join(newRig(t, raftfsm.MaxFeatureLevel, nil), user("bob"), "room")
+	for _, way := range []string{"imctl group add", "join list", "join hook", "--access open"} {
+		if !strings.Contains(why.Text, way) {
+			t.Errorf("%q lacks %q", why.Text, way)
+		}
+	}
+}
+
+func TestJoinHookIsAskedAgainAfterAFence(t *testing.T) {
+	r := newRig(t, raftfsm.MaxFeatureLevel, nil)
+	r.withHooks()
+	for i, want := range []int{1, 1, 2} {
+		if i == 2 {
+			r.Guard.revoke(Scope{Group: "room", User: "bob"})
+		}
+		if why := watch(r, user("bob"), "room"); why != nil || len(r.asked) != want {
+			t.Errorf("watch %d: %v after %d questions, want %d", i, why, len(r.asked), want)
+		}
+	}
+}
+
+func TestAccessByDefaultCostsNothingPerMessage(t *testing.T) {
+	for name, c := range map[string]*fakeClient{
+		"member":    user("ann"),
+		"join list": withLists("bob", auth.Lists{Join: list("group:room")}),
+		"join hook": user("bob"),
+		"device":    {id: id("pump"), device: true},
+	} {
+		r, ctx := newRig(t, raftfsm.MaxFeatureLevel, nil), t.Context()
+		if name == "join hook" {
+			r.withHooks()
+		}
+		m := &message.Message{Topic: "room", Restricted: !c.device}
+		allocs := testing.AllocsPerRun(100, func() { // its first run may ask
+			why := cmp.Or(r.MaySend(ctx, c, Message{Kind: wire.ToGroup, To: "room"}, outside), r.MayPublish(ctx, c, "room", inside))
+			if why != nil || !r.Admits(c, nil, m) {
+				t.Fatalf("%s is refused: %v", name, why)
+			}
+		})
+		if allocs != 0 || r.reads+len(r.asked) > 1 {
+			t.Errorf("%s: %v allocations, %d reads of the store and %d questions", name, allocs, r.reads, len(r.asked))
+		}
+	}
+}
