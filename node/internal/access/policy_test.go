@@ -135,7 +135,7 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 		{"announcements, reader", user("bob"), "news", nil, codes{no, no, no, ok, ok, ok, ok, ok}},
 		{"announcements, writer", user("ann"), "news", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
 		{"hook allows", user("bob"), "park", (*rig).withHooks, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
-		{"hook refuses", user("bob"), "vetoed", (*rig).withHooks, codes{no, no, ok, no, no, ok, no, ok}},
+		{"hook refuses", user("bob"), "vetoed", (*rig).withHooks, codes{no, no, ok, no, no, no, no, ok}},
 		{"hook allows a muted user", user("bob"), "lobby", (*rig).withHooks, codes{no, no, no, ok, ok, ok, ok, ok}},
 		{"tenant's limit of groups", user("bob"), "park", noRoom, codes{ok, ok, ok, full, full, ok, ok, ok}},
 	} {

@@ -116,12 +116,12 @@ type exit struct {
 }
 
 var exits = []exit{
-	{name: "join", asks: "ScreenJoin Join Enter", open: toSDK},
-	{name: "watch", asks: "MayWatch", open: toWatcher, say: func(s *scene) { s.mqtt(clean("ann/seen"), room) }},
+	{name: "join", asks: "ScreenJoin Join Enter HasGrant", open: toSDK},
+	{name: "watch", asks: "MayWatch EnterWatch", open: toWatcher, say: func(s *scene) { s.mqtt(clean("ann/seen"), room) }},
 	{name: "topic", asks: "ScreenSubscription Subscribe MayReceive", open: toSubscriber(clean("rita"), room)},
 	{name: "filter", open: toSubscriber(clean("rita"), "+")},
 	{name: "share", open: toSubscriber(clean("rita"), "$share/w/+")},
-	{name: "window", asks: "MayDeliver Recheck", open: toFullWindow},
+	{name: "window", asks: "Admits MayDeliver Recheck", open: toFullWindow},
 	{name: "sync", asks: "MayRead MayFollow MayCatchUp MayAddItself", stored: true, open: toSync, say: keepSecret},
 	{name: "queue", asks: "MayDequeue MayReadTopic Unsubscribe Ack", stored: true, open: toQueue("+")},
 	{name: "queue of kept", stored: true, open: toQueue(room), say: keepSecret},

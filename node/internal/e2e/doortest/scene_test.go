@@ -37,13 +37,13 @@ type world struct {
 func newWorld(t *testing.T, size int, store string, changes ...func(*node.Config)) *world {
 	w := &world{}
 	w.Cluster = testcluster.Start(t, size, testcluster.WithMQTT, func(cfg *node.Config) {
-		for _, change := range changes {
-			change(cfg)
-		}
 		cfg.Store, cfg.Hooks.Timeout = store, 10*time.Second
 		cfg.Timings.Heartbeat, cfg.Timings.Election = 2*time.Second, 2*time.Second // the scenes keep a small machine busy
 		cfg.Hooks.BeforeMessage = func(_ context.Context, m *node.PendingMessage) error { return w.ask(m.From, m) }
 		cfg.Hooks.BeforeJoin = func(_ context.Context, j node.PendingJoin) error { return w.ask(j.Client, j) }
+		for _, change := range changes {
+			change(cfg)
+		}
 	})
 	return w
 }

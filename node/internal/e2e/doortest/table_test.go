@@ -360,6 +360,7 @@ func TestEachRuleAtEachDoorOfACluster(t *testing.T) {
 var noDoors = map[string]string{
 	"ScreensJoins ScreensMessages ScreensPublishes": "they tell whether there is a hook",
 	"Private ForMembers Restricts HasBlocks Fences": "they tell whether a check is needed",
+	"ModeOf UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":       "services, renewals, pushes and read marks: see package access",
 	"Epoch Release Discard Purge":                   "they only delete",
 }
