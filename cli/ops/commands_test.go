@@ -298,7 +298,6 @@ func TestExitCodes(t *testing.T) {
 		{"history recall bob 7 --group lobby", kit.ExitOK, "bob has recalled message 7", ""},
 		{"history recall bob 7", kit.ExitError, "", "name the conversation"},
 		{"history recall bob last --with alice", kit.ExitError, "", "want the number of a message"},
-		{"group set plant/b/# --access members", kit.ExitOK, "access   members", "warning: + and # are not wildcards"},
 		{"history forget bob", kit.ExitError, "", "add --yes"},
 		{"store keep --age 30d", kit.ExitError, "", "beyond an age of 30 days in each conversation"},
 		{"store keep --age 6m", kit.ExitError, "", "beyond an age of 6 minutes in each conversation"},

@@ -40,9 +40,8 @@ func TestAdviceChangesNoExitCode(t *testing.T) {
 	}
 	api.Refuse("GET /v1/nodes", http.StatusUnauthorized, admin.StatusUnauthorized, "no token", "") // as outside development mode
 	api.Set("GET /v1/store/rules", http.StatusOK, []admin.StoreRule{})
-	api.Set("GET /v1/group-defaults", http.StatusOK, admin.GroupDefaults{Access: admin.AccessOpen})
 	all := []string{"backup-to", "client-rate", "max-open-streams", "mqtt-max-session-expiry", "trusted-proxies"}
-	want := []string{"backups", "client rates", "open streams", "MQTT sessions", "proxies", "rooms", "retention", "membership", "zones"}
+	want := []string{"backups", "client rates", "open streams", "MQTT sessions", "proxies", "retention", "membership", "zones"}
 	if got := advised(all, all[:1]); !slices.Equal(got, want) {
 		t.Errorf("advice on %q, want %q", got, want)
 	}

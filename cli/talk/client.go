@@ -61,14 +61,15 @@ func newTokenCmd(a *kit.App) *cobra.Command {
 with other keys (--client-keys), the owner of those keys makes the tokens. For this command, --addr
 takes admin addresses.
 
---send, --join and --watch limit what the client may do. Each is a list of KIND:NAME patterns; NAME may end
+--send, --join and --watch say what the client may do. Each is a list of KIND:NAME patterns; NAME may end
 in *, and * alone allows everything. The kinds to send to are client, user, group, service, prefix,
 all and others (the last two without a NAME). The kinds to join are group and service. client:bob
 is only that id; user:bob includes all devices of bob. topic:FILTER allows MQTT topics in --send and
 --join; in topic:devices/%c/#, %c stands for the client's id.
 
 Without --send, the client may send to everything but prefix, all and others. --send "" allows
-nothing. Without --join, the client may join all groups and serve the service of its own name.
+nothing. Without --join, the client may join open groups and those of which its user is a member,
+and serve the service of its own name.
 Without --watch, it may watch everybody's presence; --watch "" forbids that.`,
 	}, func(ctx context.Context, id wire.ClientID) error {
 		grants := auth.Lists{Send: kit.Given(c, "send", &send), Join: kit.Given(c, "join", &join), Watch: kit.Given(c, "watch", &watch)}

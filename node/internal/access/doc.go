@@ -7,6 +7,8 @@
 //	read.go    may it read what is stored or queued?     token, private group, hook
 //	deliver.go may a message that has waited be written? private group, ACL file
 //	acl.go     may an MQTT account write or get a topic? ACL file
+//	mode.go    is a group open, or private?              its setting, the defaults, the feature level
+//	grant.go   may it be there without being a member?   token, join hook, a server, a device
 //	table.go   is it banned, or blocked by a recipient?  ban, block
 //	store.go   may the store take this?                  private group, quota, room on the disk
 //

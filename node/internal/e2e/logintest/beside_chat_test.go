@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
-	"imroute/node/admin"
-	"imroute/node/auth"
-	"imroute/node/client"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -42,30 +38,7 @@ func (s *scene) awaitHint(text string, want bool) {
 }
 
 func TestHintsAboutAccounts(t *testing.T) {
-	const exposed = "rooms that tokens protect"
 	s := startNarrow(t, 1, nil)
-	s.connect(as("ann", "meter"), "level")
-	s.awaitHint(exposed, false)
-
-	issued, err := s.Admin.ClientToken(t.Context(), wire.ClientID{ID: "tom"}, time.Hour, auth.Lists{Join: &[]string{"group:room"}})
-	check(t, err)
-	tom, err := client.Dial(t.Context(), client.Config{Addrs: []string{s.Nodes[0].Addrs().ClientTCP}, Client: "tom", Token: issued.Token})
-	check(t, err)
-	check(t, tom.Join(t.Context(), "room"))
-	s.awaitHint(exposed, true)
-	check(t, tom.Close(t.Context()))
-	s.awaitHint(exposed, false)
-
-	check(t, s.Admin.AddMember(t.Context(), "room", wire.ClientID{ID: "tom"}))
-	s.awaitHint(exposed, true)
-	s.rewrite(s.acl, "pattern devices/%c/#")
-	s.awaitHint(exposed, false)
-	s.rewrite(s.acl, narrowACL)
-	s.awaitHint(exposed, true)
-	_, err = s.Admin.SetGroup(t.Context(), "room", admin.GroupChange{Access: admin.AccessMembers})
-	check(t, err)
-	s.awaitHint(exposed, false)
-
 	s.rewrite(s.passwords, "# nobody\n")
 	s.awaitHint("password file has no users", true)
 	s.rewrite(s.passwords, s.userLines)
@@ -74,8 +47,7 @@ func TestHintsAboutAccounts(t *testing.T) {
 
 func TestAccountsInTheirOwnTenant(t *testing.T) {
 	s := startNarrow(t, 1, func(cfg *node.Config) { cfg.MQTTOptions.Tenant, cfg.MQTTOptions.Anonymous = "devices", true })
-	check(t, s.Admin.AddMember(t.Context(), "room", wire.ClientID{ID: "tom"}))
-	s.awaitHint("rooms that tokens protect", false)
+	check(t, s.Admin.AddMember(t.Context(), "devices/g", wire.ClientID{ID: "tom"}))
 	hello := as("tom", "phone")
 	hello.Password = []byte(s.token("tom"))
 	tom, meter, guest := s.connect(hello, "#"), s.connect(as("ann", "meter"), "#"), s.connect(as("", "g"), "#")

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"os"
 	"reflect"
 	"testing"
 )
@@ -19,6 +20,17 @@ func TestFormatStays(t *testing.T) {
 	got, err := Decode([]byte(frozen))
 	if err != nil || !reflect.DeepEqual(*got, sample) {
 		t.Errorf("decoded as %+v, %v", got, err)
+	}
+}
+
+func TestFrozenRestrictedMessage(t *testing.T) {
+	frozen, err := os.ReadFile("../../../../testdata/formats/9/restricted-message")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := &Message{Topic: "room", From: "ann", QoS: 1, Retain: true, Restricted: true, At: 7, Payload: []byte("hi")}
+	if got, err := Decode(frozen); err != nil || !reflect.DeepEqual(got, want) || string(want.Append(nil)) != string(frozen) {
+		t.Errorf("got %+v: %v", got, err)
 	}
 }
 
