@@ -1449,6 +1449,9 @@ components:
             - open
             - members
             - default
+        grants:
+          description: 'the cluster has no default: see the settings of a group'
+          type: boolean
         tenants:
           description: those with a default of their own, by name
           items:
@@ -1570,6 +1573,9 @@ components:
           allOf:
             - {}
           description: the application's, such as a title and a picture
+        grants:
+          description: 'no setting applies: beside members, the group admits servers and whom a token, the join hook or an ACL file allows'
+          type: boolean
         group:
           type: string
         history:

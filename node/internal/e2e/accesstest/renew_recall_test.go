@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/issuertest"
 	"imroute/testdata/testcluster"
@@ -14,6 +15,7 @@ import (
 func TestRecallsAfterRenewal(t *testing.T) {
 	c := testcluster.Parallel(t)
 	n, token := issuing(c)
+	c.Must(c.API(n).SetGroupDefault(c.Ctx, admin.EveryTenant, admin.AccessOpen))
 	ivo := mustDialWith(c, n, "ivo", token("ivo", time.Hour, nil))
 	laptop := mustDialWith(c, n, "mara/laptop", token("mara", time.Hour, nil))
 	groups, said := []string{"present", "former"}, map[string]client.Result{}

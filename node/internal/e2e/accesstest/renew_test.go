@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/issuertest"
 	"imroute/testdata/testcluster"
@@ -51,6 +52,7 @@ func TestSessionOutlastsItsToken(t *testing.T) {
 	const ttl = 9 * time.Second
 	c := testcluster.Parallel(t)
 	n, token := issuing(c)
+	c.SetAccess(n, roomNamed("ticker"), admin.AccessOpen)
 	ivo := mustDialWith(c, n, "ivo", token("ivo", time.Hour, nil))
 	cfg, mara := testcluster.DialConfig("mara/phone", n)
 	cfg.Groups = []string{"ticker"}
@@ -75,6 +77,7 @@ func TestSessionOutlastsItsToken(t *testing.T) {
 func TestRenewalChangesPermissions(t *testing.T) {
 	c := testcluster.Parallel(t)
 	n, token := issuing(c)
+	c.Must(c.API(n).SetGroupDefault(c.Ctx, admin.EveryTenant, admin.AccessOpen))
 	ivo := mustDialWith(c, n, "ivo", token("ivo", time.Hour, nil))
 	cfg, mara := testcluster.DialConfig("mara", n)
 	left := make(chan string, 2)

@@ -292,6 +292,7 @@ func TestPermissions(t *testing.T) {
 		if e, ok := errors.AsType[*wire.Error](carol.Join(c.Ctx, "room-2")); !ok || e.Code != wire.Refused {
 			t.Errorf("joining a second group of the tenant: %v", e)
 		}
+		c.AddMembers(n, wire.Topic{Tenant: "acme", Kind: wire.TopicGroup, Name: "room-1"}, "bob")
 		bob.Joins("room-1")
 		for id, want := range map[string]wire.Code{"bob": wire.None, "dave": wire.Forbidden} {
 			ctx, cancel := context.WithCancel(c.Ctx)

@@ -156,7 +156,7 @@ func TestMigrationMeetsLateObstacle(t *testing.T) {
 	u.n = u.StartNode(u.cfg)
 	u.AwaitProblem(u.n, "not migrated yet")
 	u.works()
-	_, err := u.n.Parts().RaiseFeatureLevel(u.Ctx)
+	_, err := u.n.Parts().RaiseFeatureLevel(u.Ctx, "")
 	if err := testcluster.IsError(err, "are not migrated", "pg_dump"); err != nil {
 		t.Error(err)
 	}
@@ -193,7 +193,7 @@ func TestReadsGoOnDuringALateMigration(t *testing.T) {
 	u.reads()
 	impatient, cancel := context.WithTimeout(u.Ctx, time.Second)
 	defer cancel()
-	if _, err := u.n.Parts().RaiseFeatureLevel(impatient); err == nil {
+	if _, err := u.n.Parts().RaiseFeatureLevel(impatient, ""); err == nil {
 		t.Error("an upgrade has ended before the migration")
 	}
 	u.server.Exec("delete from public.hold")
