@@ -12,8 +12,8 @@ import (
 func (m *Mesh) Process() uint64 { return m.process }
 
 // Announce reports to a member that this process has replaced the node's earlier ones. The member's
-// Config.Succeeded gets the notice. Announce returns when the member has acted on it or ignored it, as older
-// versions do. It may be called before Open and concurrently with it, and binds the socket.
+// Config.Succeeded gets the notice. Announce returns when the member has acted on it.
+// It may be called before Open and concurrently with it, and binds the socket.
 func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) error {
 	_, err := m.greet(ctx, to, &hello{Node: m.self, Process: m.process, Probe: true, Notice: notice})
 	return err

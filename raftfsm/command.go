@@ -151,7 +151,6 @@ const (
 	RejoinFeatureLevel  uint32 = 5 // a joiner has the same keys at each attempt
 	HistoryFeatureLevel uint32 = 6 // stored conversations
 	BackupFeatureLevel  uint32 = 7 // clusters restored from a backup; Settings.Database
-	TraceFeatureLevel   uint32 = 7 // trace context in messages
 
 	// RevisionFeatureLevel covers the rows, entries and frames that format 3 adds.
 	RevisionFeatureLevel uint32 = 8
@@ -176,9 +175,6 @@ const (
 
 	// ClockFeatureLevel keeps a correction of the cluster's time from ending bans and what MQTT stores.
 	ClockFeatureLevel uint32 = 13
-
-	// RequestFeatureLevel lets a message between nodes say that it is a request.
-	RequestFeatureLevel uint32 = 13
 
 	// ReplayFeatureLevel lets a node fetch the live messages that a client has missed from its former node.
 	ReplayFeatureLevel uint32 = 14

@@ -79,8 +79,8 @@ const (
 	// one. Send this only after a welcome with revision.
 	TypeList Type = 30 // C → S  id, [before, limit, kind, to]
 
-	// Revisions of a stored message. Each has to, seq, [kind]. A client adds id, and sends them only after
-	// a welcome with revision 2. A node adds from, at and time, and sends them only after a sync with it.
+	// Revisions of a stored message. Each has to, seq, [kind]. A client adds id. A node adds from, at
+	// and time, and sends them only after a sync with revision 2.
 	TypeEdit    Type = 31 // · payload: the new text
 	TypeAppend  Type = 32 // [offset, end] · payload: a piece. From a node, end comes with the whole text, and [incomplete]
 	TypeReact   Type = 33 // key; a node adds count
@@ -92,14 +92,14 @@ const (
 	// What a back end has set for a group. A node sends it only after a sync with revision 2.
 	TypeRoom Type = 36 // S → C  kind, to, at, [data, all_history]
 
-	// A page of a group's persistent members. Send it only after a welcome with revision 2.
+	// A page of a group's persistent members.
 	TypeRoster Type = 37 // C → S  id, kind, to, [client, limit]; a result follows.  S → C  for each: id, kind, to, client, [read]
 
-	// A user's preferences for a conversation, and total of unread messages. The rules for revision 2 apply.
+	// A user's preferences for a conversation, and total of unread messages. A node sends them only after a sync with revision 2.
 	TypePrefer Type = 40 // C → S  id, to, [kind, set_muted, muted, set_own_data, own_data].  S → C  to, at, [kind, muted, own_data]
 	TypeUnread Type = 41 // C → S  id; the result has count and at
 
-	// More revisions, with the same fields and rules, but for revision 3.
+	// More revisions, with the same fields. A node sends them only after a sync with revision 3.
 	TypeData    Type = 42 // [author] · payload: the message's new data, in JSON; none removes it
 	TypeStop    Type = 43 // C → S  ends an open message with its text so far
 	TypeRestart Type = 44 // S → C  [data] · payload: another author has begun the text again

@@ -34,7 +34,7 @@ func (c *Client) handleHeld(m *Message) (handled bool) {
 			return
 		}
 		value := recover()
-		if m.Kind == wire.ToClient && m.At == 0 && m.c == nil { // older callers do not mark their requests
+		if m.deadline != 0 {
 			m.ReplyFault(&Fault{FaultInternal, "the handler failed"})
 		}
 		c.cfg.Holder.Panicked(value)

@@ -35,8 +35,7 @@ type Summary struct {
 }
 
 // Conversations returns a page of this user's stored conversations, each with its last message and
-// its unread count. It needs no Config.Sync. Until the cluster is upgraded, the error is
-// wire.Refused. It takes turns with History.
+// its unread count. It needs no Config.Sync. It takes turns with History.
 func (c *Client) Conversations(ctx context.Context, p ListPage) (List, error) {
 	if p.Limit < 0 || p.Limit > maxListPage {
 		return List{}, wire.Errorf(wire.BadRequest, "limit is %d: want 1 to %d, or 0 for the default", p.Limit, maxListPage)

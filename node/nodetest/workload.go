@@ -34,7 +34,7 @@ type LoadOptions struct {
 	Writers   int           // clients that send stored messages; default none
 	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
 	MQTT      bool          // MQTT clients work too; needs Options.MQTT
-	values    bool          // with MQTT: several clients retain on one topic, and one runs into a quota. Not for nodes of 0.3.0
+	values    bool          // with MQTT: several clients retain on one topic, and one runs into a quota
 	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get
 	club      bool          // with MQTT: clients try the rules of private groups
 

@@ -96,8 +96,8 @@ func (o *Ops) raiseToMinimum(ctx context.Context) *admin.Error {
 	// A leader that does not know the level cannot read the command, and answers BadRequest.
 	if refusal, ok := errors.AsType[*wire.Error](err); ok && (refusal.Code == wire.Refused || refusal.Code == wire.BadRequest) {
 		if running := o.runningVersions(); len(running) > 0 {
-			return o.levelTooLow("nodes of an earlier release still run: " + strings.Join(running, ", ")).
-				WithHint("start these nodes with release 0.8.0 or with this version")
+			return o.levelTooLow("not all of these nodes support it: " + strings.Join(running, ", ")).
+				WithHint("start those of a release before 0.8.0 with release 0.8.0 or with this version")
 		}
 	}
 	return o.levelTooLow("the leader has not raised it: " + err.Error()).WithHint("the node tries again by itself")

@@ -952,8 +952,7 @@ export class Client {
    */
   serve(service: string, handler: Handler, options?: { capacity?: number }): Promise<(options?: { timeout?: number }) => Promise<void>>;
   /**
-   * Resolves with one page of this user's conversations. `inbox` keeps such a list current. Rejects with
-   * `refused` until the cluster is upgraded.
+   * Resolves with one page of this user's conversations. `inbox` keeps such a list current.
    */
   conversations(page?: ListPage): Promise<ConversationList>;
   /**
@@ -975,8 +974,7 @@ export class Client {
   /** Deletes the payload of a message that this user sent. Its number stays. */
   recall(conversation: ConversationName, seq: string, options?: CallOptions): Promise<void>;
   /**
-   * Replaces the payload of a message that this user sent. The former one is deleted. This call and the
-   * next eight reject with `refused` until the cluster is upgraded.
+   * Replaces the payload of a message that this user sent. The former one is deleted.
    */
   edit(conversation: ConversationName, seq: string, payload: Payload, options?: EditOptions): Promise<void>;
   /** Sets a key of 1 to 64 bytes, such as an emoji, on a stored message. A message has up to 32 different keys. */

@@ -116,7 +116,7 @@ func (s *Store) checkOwner(ctx context.Context, c *pgxpool.Conn, found int) erro
 	}
 	err := checkRights(ctx, c, found)
 	if f, ok := errors.AsType[*history.Failure](err); ok {
-		s.log.Warn("this user cannot migrate the tables, which `imctl cluster upgrade`, MQTT's stored data and edits need", "hint", f.Error())
+		s.log.Warn("this user cannot migrate the tables, which MQTT's stored data and edits need", "hint", f.Error())
 		return nil
 	}
 	return err

@@ -171,8 +171,6 @@ type view struct {
 func (v view) Stores() bool                         { return v.founded.Load() }
 func (view) Leader() wire.NodeID                    { return 1 }
 func (view) ID() uint64                             { return 1 }
-func (view) TakesLarge() bool                       { return true }
-func (view) Upgraded() bool                         { return true }
 func (view) Incarnation() wire.Incarnation          { return 1 }
 func (view) Refresh(context.Context) error          { return nil }
 func (view) ForMembers(_ string, topic string) bool { return topic == "private" }

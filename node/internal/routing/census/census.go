@@ -90,7 +90,7 @@ type Config struct {
 	Self        wire.NodeID
 	Incarnation wire.Incarnation
 	Counts      *Counts // of this node
-	// Nodes returns the members of the cluster, or none while some may not know the call.
+	// Nodes returns the members of the cluster.
 	Nodes func() []raftfsm.Node
 	Ask   func(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
 }
