@@ -75,7 +75,7 @@ func (c *cluster) isWaiting(n *member) {
 	_, send := api.Send(t.Context(), admin.SendRequest{To: "bob", Keep: true, Payload: new("too early")})
 	_, key := api.CreateAPIKey(t.Context(), admin.APIKeyRequest{Scopes: []string{"send"}})
 	for _, err := range []error{send, key} {
-		if !admin.IsUnavailable(err) || !strings.Contains(err.Error(), waits) || !strings.Contains(err.Error(), "still run: n1 (") {
+		if !admin.IsUnavailable(err) || !strings.Contains(err.Error(), waits) || !strings.Contains(err.Error(), "support it: n1 (") {
 			t.Errorf("a call to %s: %v", n.Name, err)
 		}
 	}
