@@ -4,15 +4,12 @@ package chattest
 
 import (
 	"context"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
-	"imroute/node/internal/history"
-	"imroute/node/internal/history/lastseen"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -83,15 +80,4 @@ func TestLastSeenIsOffByDefault(t *testing.T) {
 	ann := w.dial("ann", nil)
 	p := w.presence(w.dial("bob", nil), "ann", false, func() { w.check(ann.Close(w.ctx())) })
 	w.same("unknown", p.LastSeen.IsZero() && w.lastSeen("ann").IsZero(), "true")
-}
-
-// countingStore takes every write.
-type countingStore struct {
-	lastseen.Store
-	writes atomic.Int32
-}
-
-func (s *countingStore) Do(_ history.Op, _ time.Duration, answer func(history.Answer, *wire.Error)) {
-	s.writes.Add(1)
-	answer(history.Answer{Code: wire.OK}, nil)
 }

@@ -167,7 +167,7 @@ func TestS2Discovery(t *testing.T) {
 		}
 		id, secret := key.Token()
 		// without a name, the member refuses the request in any case
-		ask := &mesh.JoinRequest{TokenID: id, Secret: secret, Features: raftfsm.MaxFeatureLevel}
+		ask := &mesh.JoinRequest{TokenID: id, Secret: secret, Features: raftfsm.MaxFeatureLevel, Flags: []byte("{}")}
 		if _, err := n.Parts().Member.AdmitJoiner(c.Ctx, ask, &net.UDPAddr{}); testcluster.IsError(err, "does not know this token") != nil {
 			t.Errorf("a silent member got the secret's token: %v", err)
 		}
