@@ -80,7 +80,7 @@ func (n *Node) anonymousHints() []string {
 	case !o.Anonymous || n.cfg.Dev:
 		return nil
 	case o.ACLFile == "":
-		return []string{"an anonymous MQTT client may publish and subscribe to every topic: confine it with --mqtt-acl-file"}
+		return []string{"an anonymous MQTT client may publish to every topic, and read those of all devices: confine it with --mqtt-acl-file"}
 	case o.PasswordFile == "" && !n.cfg.mqttListeners().CertificatesNameUsers() && n.cfg.Webhook.LoginURL == "":
 		return []string{"an MQTT client may claim any user name of --mqtt-acl-file: check names with --mqtt-password-file"}
 	}

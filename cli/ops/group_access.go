@@ -26,7 +26,7 @@ func groupAccessCmds(a *kit.App) []*cobra.Command {
 		}),
 		newGroupUserCmd(a, groupUserChange{
 			use: "add-writer", short: "Let a user send to a group that is for announcements", done: "%s is a writer of %s\n", key: "writer", set: writer, to: true,
-			long: `In a private group, a writer must also be a member: see "group add". "group remove" also ends
+			long: `A writer also needs access to the group: see "group add". "group remove" also ends
 the right to write.`,
 		}),
 		newGroupUserCmd(a, groupUserChange{
@@ -135,10 +135,11 @@ With --history all, the present and later members also read what was said before
 func newGroupDefaultCmd(a *kit.App) *cobra.Command {
 	var tenant string
 	c := &cobra.Command{
-		Use: "default [members|open|default]", Short: "Show or set whether groups are private unless they have a setting of their own", Args: cobra.MaximumNArgs(1),
+		Use: "default [members|open|default]", Short: "Show or set the access to groups that have no setting of their own", Args: cobra.MaximumNArgs(1),
 		ValidArgs: []string{"members", "open", "default"},
-		Long: `With "members", no client can use a group before a back end has added its members. Without --tenant,
-the default is for the whole cluster. A tenant's own default comes before it, and "default" removes one.`,
+		Long: `Without a default, a group admits its members and clients with a grant. With "members" it admits
+only members, and with "open" every client. Without --tenant, the default is for the whole cluster.
+A tenant's own default comes before it, and "default" removes one.`,
 		Example: `  imctl group default
   imctl group default members
   imctl group default open --tenant demo`,

@@ -36,8 +36,9 @@ The new cluster keeps its own certificate authority. Back ends that verify the a
 former identity/ca.crt need the new one.
 
 What was undone since the backup comes back: revoked API keys, lifted bans and forgotten users. Newer
-bans, blocks and API keys are missing. No group becomes more open: it is private afterwards if it is
-private in FILE, in this cluster, or in the record that a database keeps of the former cluster.
+bans, blocks and API keys are missing. A group gets the strictest access that is set in FILE, in this
+cluster, or in the record that a database keeps of the former cluster. A group without any setting
+is private, also if FILE is from a release in which it was open.
 
 Clients are let in before and during the restore. "node start --restore-from" keeps them out.
 

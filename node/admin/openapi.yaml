@@ -5724,7 +5724,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Make the groups of a tenant or of the cluster private by default
+      summary: Set the default access to the groups of a tenant or of the cluster
       x-scope: admin
   /v1/groups:
     get:

@@ -193,6 +193,7 @@ func (p *spoken) dropLetterLocked(l *letter, code wire.Code, notes []note) []not
 		notes = append(notes, p.noteOversized(l))
 	case wire.NotOwner:
 		s.g.st.drop(DropClosed, 1)
+	case wire.Forbidden: // nothing that the client should have had
 	default:
 		s.g.st.drop(DropExpired, 1)
 	}

@@ -26,9 +26,9 @@ func (p *Presence) Watchers(group wire.Topic) (holders []Holder) {
 	return holders
 }
 
-// Expel ends the watches that some users have of a group. Their holders get an empty list with the
+// Expel ends the watches that the excluded holders have of a group. They get an empty list with the
 // reason, if they have room.
-func (p *Presence) Expel(group wire.Topic, users map[string]bool, text string) {
+func (p *Presence) Expel(group wire.Topic, excluded func(Holder) bool, text string) {
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
 	r := p.rooms.by[group]
@@ -36,7 +36,7 @@ func (p *Presence) Expel(group wire.Topic, users map[string]bool, text string) {
 		return
 	}
 	for w := range r.watchers {
-		if users[w.holder.Client().User()] {
+		if excluded(w.holder) {
 			p.leaveLocked(w, group)
 			w.holder.Presence(&wire.Frame{Type: wire.TypeMembers, To: group.Name, Seq: 1, Code: wire.Forbidden, Text: text})
 		}

@@ -298,7 +298,14 @@ func (m *fanoutMessage) sentBy(s Session) bool {
 // Receipt takes the outcome of one session, for own.Receipt.
 func (m *fanoutMessage) Receipt(client wire.ClientID, _ uint64, code wire.Code) {
 	o := wire.Outcome{Code: code, Count: 1}
-	if code != wire.Delivered {
+	switch code {
+	case wire.Delivered:
+	case wire.Forbidden: // only its filter has matched, so it is no recipient
+		m.mu.Lock()
+		m.offered--
+		m.mu.Unlock()
+		o = wire.Outcome{Code: wire.Offline}
+	default:
 		o.Count, o.Missed = 0, wire.Missed{Count: 1, IDs: []string{client.ID}}
 	}
 	m.receipt(o)

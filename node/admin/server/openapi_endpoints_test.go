@@ -130,7 +130,7 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/groups/{group}/writers/{user}":    {summary: "Let a user send to a group that is for announcements", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/groups/{group}/writers/{user}": {summary: "Stop a user from sending announcements", query: []string{"tenant"}, out: done{}},
 	"GET /v1/group-defaults":                   {summary: "The access to groups that have no setting of their own", out: admin.GroupDefaults{}},
-	"PUT /v1/group-defaults":                   {summary: "Make the groups of a tenant or of the cluster private by default", in: admin.GroupDefault{}, out: done{}, example: `{"tenant":"*","access":"members"}`},
+	"PUT /v1/group-defaults":                   {summary: "Set the default access to the groups of a tenant or of the cluster", in: admin.GroupDefault{}, out: done{}, example: `{"tenant":"*","access":"members"}`},
 
 	"GET /v1/users/{user}/blocks":           {summary: "The users whom a user blocks", query: []string{"tenant"}, out: admin.BlockList{}},
 	"PUT /v1/users/{user}/blocks/{with}":    {summary: "Make a user block another one, on every node", query: []string{"tenant"}, out: done{}},

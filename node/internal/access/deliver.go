@@ -42,6 +42,13 @@ func (p *Policy) Admits(c Client, a *accounts.Account, m *message.Message) bool 
 	return g.proofs.has(SeatOf(c.Client(), m.Topic))
 }
 
+// HidesFromFilters reports whether a device needs a subscription to the exact topic of a message, beside a
+// membership. Otherwise a device with a wide filter would wait for the store at each message of each room. It does
+// not wait.
+func (p *Policy) HidesFromFilters(c Client, a *accounts.Account, m *message.Message) bool {
+	return m.MayBeOfRoom() && c.IsDevice() && p.modeOfTopic(c.Client().Tenant, m.Topic) == Granted && !p.grantsMessage(c, a, m)
+}
+
 // modeOfTopic returns who may read a topic. One that is no group has no members and no setting. The node's own
 // topics have other rules.
 func (p *Policy) modeOfTopic(tenant, topic string) Mode {

@@ -134,7 +134,7 @@ func (g *Guard) empty(scope Scope, former []string) {
 	for _, v := range g.cfg.Host.Visitors(scope.topic()) {
 		users[v.User] = true
 	}
-	g.cfg.Host.Expel(scope.topic(), users, wire.Errorf(wire.Left, "the group was deleted"))
+	g.cfg.Host.Expel(scope.topic(), users, nobody, wire.Errorf(wire.Left, "the group was deleted"))
 }
 
 // enforce takes the excluded users of a scope out of their groups on this node.
@@ -144,7 +144,7 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	switch {
 	case scope.User != "":
 		why := wire.Errorf(wire.Left, "the user is no longer a member of this group")
-		g.cfg.Host.Expel(scope.topic(), map[string]bool{scope.User: true}, why)
+		g.cfg.Host.Expel(scope.topic(), map[string]bool{scope.User: true}, nobody, why)
 		return nil
 	case scope.Group == "":
 		groups = g.cfg.Host.Groups()
@@ -160,12 +160,21 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	return g.expelOutsiders(ctx, seats)
 }
 
+func nobody(Visitor) bool { return false }
+
+// spared returns a function that tells who may stay in a private group without being a member.
+func (g *Guard) spared(group wire.Topic) func(Visitor) bool {
+	if g.modeOf(group) != Granted {
+		return nobody
+	}
+	return func(v Visitor) bool { return g.policy.visitorHasGrant(v, group.Name) }
+}
+
 // seatsIn returns the users in a private group who may stay only as members.
 func (g *Guard) seatsIn(group wire.Topic) (seats []Seat) {
-	grantsCount := g.modeOf(group) == Granted
-	seen := map[string]bool{}
+	seen, spares := map[string]bool{}, g.spared(group)
 	for _, v := range g.cfg.Host.Visitors(group) {
-		if !seen[v.User] && (!grantsCount || !g.policy.visitorHasGrant(v, group.Name)) {
+		if !seen[v.User] && !spares(v) {
 			seen[v.User] = true
 			seats = append(seats, Seat{group, v.User})
 		}
@@ -203,7 +212,7 @@ func (g *Guard) expelOutsiders(ctx context.Context, seats []Seat) error {
 		outsiders[s.Group][s.User] = true
 	}
 	for group, users := range outsiders {
-		g.cfg.Host.Expel(group, users, notMember(group.Name, g.modeOf(group)))
+		g.cfg.Host.Expel(group, users, g.spared(group), notMember(group.Name, g.modeOf(group)))
 	}
 	return err
 }

@@ -99,8 +99,8 @@ func unreadableMembers(group string) *wire.Error {
 
 func notMember(group string, mode Mode) *wire.Error {
 	if mode == Members {
-		return wire.Errorf(wire.Forbidden, "group %q is private, and this user is not a member: only the back end adds members", group)
+		return wire.Errorf(wire.Forbidden, "group %q is private, and this user is not a member: only the back end adds members, as `imctl group add` does", group)
 	}
 	return wire.Errorf(wire.Forbidden, "group %q is private: add the user with `imctl group add`, "+
-		"allow it by the token's join list or the join hook, or open it with `imctl group set --access open`", group)
+		"allow it by the token's join list, the join hook or an ACL file, or open it with `imctl group set --access open`", group)
 }

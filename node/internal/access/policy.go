@@ -37,9 +37,9 @@ type Host interface {
 	Groups() []wire.Topic
 	// Visitors returns the sessions that are in a group, or watch it.
 	Visitors(group wire.Topic) []Visitor
-	// Expel takes the sessions of users out of a group, and tells them why. In a private group it
-	// also ends their watches.
-	Expel(group wire.Topic, users map[string]bool, why *wire.Error)
+	// Expel takes the sessions of users out of a group, except those that spares names, and tells them why.
+	// In a private group it also ends their watches.
+	Expel(group wire.Topic, users map[string]bool, spares func(Visitor) bool, why *wire.Error)
 	// Bar keeps sessions from following a group because of what they have learnt of the store so far.
 	Bar(group wire.Topic)
 	// Flush returns once the store has answered everything that sessions have asked it to store.

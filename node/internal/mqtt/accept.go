@@ -86,7 +86,7 @@ func (d *delivery) Post() { d.c.host.Post(d.parcel(wire.AckNone), d.m.From) }
 // none, or if the message is queued for a persistent session.
 func (c *conn) match(m *message.Message) (d *delivery, queued, persistent bool) {
 	fences := c.node.Fences() // first, so that a new ACL file makes the writer ask again
-	if !c.mayReceive(m.Topic) {
+	if !c.mayMatch(m) {
 		return nil, false, false
 	}
 	var how message.Match
@@ -111,7 +111,7 @@ func (c *conn) match(m *message.Message) (d *delivery, queued, persistent bool) 
 	if !c.node.Admits(m) {
 		fences = 0 // the writer asks
 	}
-	return &delivery{c: c, m: m, how: how, clearance: clearance{fences: fences}}, false, c.persistent
+	return &delivery{c: c, m: m, how: how, clearance: clearance{fences: fences, matched: true}}, false, c.persistent
 }
 
 // comesFromStoreLocked reports whether the store has queued a live message for this session. Taking

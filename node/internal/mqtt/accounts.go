@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 // This file has what is special about a client with an account: one of the password file, an anonymous
@@ -53,6 +54,11 @@ func (c *conn) assignedID() string {
 // mayReceive reports whether the ACL file lets the client have a message. It takes no lock. A filter
 // may well match more than the client can read, so false is no refusal to report.
 func (c *conn) mayReceive(topic string) bool { return c.account == nil || c.node.MayReceive(topic) }
+
+// mayMatch is mayReceive for a message, which may also be one of a room.
+func (c *conn) mayMatch(m *message.Message) bool {
+	return !c.device || c.mayReceive(m.Topic) && !c.node.Hides(m)
+}
 
 // dropForbiddenWill takes a will out of the CONNECT if the ACL file forbids it. Mosquitto accepts such a
 // client, and bridges rely on that.

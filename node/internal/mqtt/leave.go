@@ -20,7 +20,7 @@ func (r *receiver) Withholds(m *message.Message) bool {
 	if strings.HasPrefix(m.Topic, directPrefix) {
 		return false
 	}
-	if !c.mayReceive(m.Topic) {
+	if !c.mayMatch(m) {
 		return true
 	}
 	why := c.node.MayDequeue(m.Topic, func() bool { return c.subscribesTo(m.Topic) })
@@ -54,6 +54,7 @@ func (c *conn) setStoring(filters []string) {
 type clearance struct {
 	fences  uint32 // the client may have it while Node.Fences returns this
 	direct  bool   // the message is for this client, whatever its topic
+	matched bool   // a subscription that is not shared has brought it live
 	asking  bool
 	refused bool // or it has gone to another member of its share
 }
@@ -63,6 +64,8 @@ type clearance struct {
 func (d *delivery) mayLeaveLocked() wire.Code {
 	node := d.c.node
 	switch {
+	case d.refused && d.matched:
+		return wire.Forbidden // the client is no recipient
 	case d.refused:
 		return wire.NotOwner // the client misses nothing
 	case d.asking:

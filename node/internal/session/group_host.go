@@ -43,21 +43,30 @@ func (h GroupHost) members(group wire.Topic) []*route.Member {
 	return nil
 }
 
+func watching(w presence.Holder) access.Visitor {
+	client, _ := w.(access.Client)
+	return access.Visitor{User: w.Client().User(), Client: client, Watches: true}
+}
+
+func present(m *route.Member) access.Visitor {
+	client, _ := m.Session.(access.Client)
+	return access.Visitor{User: m.Client().User(), Client: client}
+}
+
 func (h GroupHost) Visitors(group wire.Topic) (all []access.Visitor) {
 	for _, w := range h.Presence.Watchers(group) {
-		client, _ := w.(access.Client)
-		all = append(all, access.Visitor{User: w.Client().User(), Client: client, Watches: true})
+		all = append(all, watching(w))
 	}
 	for _, m := range h.members(group) {
-		client, _ := m.Session.(access.Client)
-		all = append(all, access.Visitor{User: m.Client().User(), Client: client})
+		all = append(all, present(m))
 	}
 	return all
 }
 
-func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Error) {
+func (h GroupHost) Expel(group wire.Topic, users map[string]bool, spares func(access.Visitor) bool, why *wire.Error) {
+	excluded := func(v access.Visitor) bool { return users[v.User] && !spares(v) }
 	for _, m := range h.members(group) {
-		if users[m.Client().User()] {
+		if excluded(present(m)) {
 			m.Expel(group, why)
 		}
 	}
@@ -70,7 +79,7 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Erro
 		}
 	}
 	if h.Rules.Private(group.Tenant, group.Name) {
-		h.Presence.Expel(group, users, why.Text)
+		h.Presence.Expel(group, func(w presence.Holder) bool { return excluded(watching(w)) }, why.Text)
 	}
 }
 

@@ -15,7 +15,7 @@ import type { Client, Config, ImrouteError, Message, State } from "../imroute.js
 
 /**
  * Returns the login token for an id. It is called before each login, and before a token expires. With `slots`,
- * the token is for the holder's connection, and nodes with `--restrict-slots` want the claim `"slots": true`.
+ * the token is for the holder's connection, and needs the claim `"slots": true`, by which nodes know a server.
  */
 export type TokenSource = (id: string, options: { signal: AbortSignal; slots?: boolean }) => string | Promise<string>;
 

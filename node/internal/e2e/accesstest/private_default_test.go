@@ -76,6 +76,23 @@ func TestDevicesWithoutAnACLReadNoRoom(t *testing.T) {
 	device(0, packet.Connect{ClientID: "late", CleanStart: true}).Take("tank", "full") // the room's name sorts first
 }
 
+func TestOutsidersFilterIsNoRecipient(t *testing.T) {
+	c := testcluster.Start(t, 1, testcluster.WithMQTT, func(cfg *node.Config) { cfg.Dev, cfg.MQTTOptions.Anonymous = false, true })
+	issued, err := c.Admin.ClientToken(c.Ctx, wire.ClientID{ID: "eve"}, time.Hour, auth.Lists{})
+	c.Must(err)
+	for _, outsider := range []struct{ id, password, filter string }{{"eve", issued.Token, "#"}, {"lamp", "", "room"}, {"panel", "", "#"}} {
+		hello := packet.Connect{Version: packet.V5, ClientID: outsider.id, CleanStart: true}
+		if outsider.password != "" {
+			hello.Password = []byte(outsider.password)
+		}
+		mqtttest.Connect(t, c.Nodes[0].MQTTAddr(), hello).Subscribe(outsider.filter, 1)
+		result, err := c.Admin.Send(c.Ctx, admin.SendRequest{Kind: "group", To: "room", Payload: new("secret")})
+		if err != nil || result.Code != wire.Offline || result.Missed != 0 {
+			t.Errorf("with %s: %+v, %v", outsider.id, result, err)
+		}
+	}
+}
+
 func TestUpgradeTakesOutsidersOut(t *testing.T) {
 	c := testcluster.Parallel(t)
 	before := func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.PrivateFeatureLevel - 1 }

@@ -121,7 +121,7 @@ var exits = []exit{
 	{name: "topic", asks: "ScreenSubscription Subscribe MayReceive", open: toSubscriber(clean("rita"), room)},
 	{name: "filter", open: toSubscriber(clean("rita"), "+")},
 	{name: "share", open: toSubscriber(clean("rita"), "$share/w/+")},
-	{name: "window", asks: "Admits MayDeliver Recheck", open: toFullWindow},
+	{name: "window", asks: "Admits HidesFromFilters MayDeliver Recheck", open: toFullWindow},
 	{name: "sync", asks: "MayRead MayFollow MayCatchUp MayAddItself", stored: true, open: toSync, say: keepSecret},
 	{name: "queue", asks: "MayDequeue MayReadTopic Unsubscribe Ack", stored: true, open: toQueue("+")},
 	{name: "queue of kept", stored: true, open: toQueue(room), say: keepSecret},

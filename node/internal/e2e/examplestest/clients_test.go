@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"imroute/node/admin"
 	"imroute/testdata/wait"
 )
 
@@ -33,6 +34,9 @@ type story struct {
 func checkClient(t *testing.T, command ...string) {
 	dir := t.TempDir()
 	s := &story{cluster: startCluster(t), command: command, tokenFile: dir + "/token", positionFile: dir + "/position"}
+	if err := s.admin.SetGroupDefault(t.Context(), admin.EveryTenant, admin.AccessOpen); err != nil {
+		t.Fatal(err)
+	}
 	s.wrongTokenEndsIt()
 	node := s.followsGoaway()
 	s.ann = s.connectPeer()

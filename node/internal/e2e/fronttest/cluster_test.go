@@ -105,3 +105,11 @@ func expect[T comparable](t testing.TB, what string, got, want T) {
 		t.Errorf("%s: got %v, want %v", what, got, want)
 	}
 }
+
+// openGroups lets clients with plain tokens use every topic.
+func (c *cluster) openGroups(t testing.TB) {
+	t.Helper()
+	if err := c.admin.SetGroupDefault(t.Context(), admin.EveryTenant, admin.AccessOpen); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -27,6 +27,7 @@ func TestFinalRefusalCostsOneMessage(t *testing.T) {
 			return nil
 		}
 	})}
+	s.openGroups(t)
 	office := s.device(t, 0, withPassword(hello("office"), "", s.token(t, "office", time.Hour)))
 	office.Subscribe("#", 1)
 	expect(t, "mute", s.admin.SetMuted(patient(t), "", "ours/quiet", "sensor", true), nil)

@@ -56,6 +56,7 @@ func TestListeners(t *testing.T) {
 			gatePort:     "mqtts://" + own + "&client-cert=required&identity=none",
 		}}
 	})
+	l.openGroups(t)
 	t.Run("one broker", l.areOneBroker)
 	t.Run("rules", l.keepTheirRules)
 	t.Run("revocation", l.revocation)

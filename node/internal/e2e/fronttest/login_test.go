@@ -38,6 +38,7 @@ func TestLogins(t *testing.T) {
 		cfg.Webhook = node.Webhook{LoginURL: backEnd.URL, Secret: "a secret of some length"}
 		cfg.MQTTOptions = node.MQTTOptions{ClientCA: s.ca.file, CertTopics: []string{"devices/%c/#"}}
 	})
+	s.openGroups(t)
 	t.Run("token", s.withToken)
 	t.Run("ids", s.idsOfTokens)
 	t.Run("password", s.withPassword)

@@ -47,7 +47,6 @@ func TestHintsAboutAccounts(t *testing.T) {
 
 func TestAccountsInTheirOwnTenant(t *testing.T) {
 	s := startNarrow(t, 1, func(cfg *node.Config) { cfg.MQTTOptions.Tenant, cfg.MQTTOptions.Anonymous = "devices", true })
-	check(t, s.Admin.AddMember(t.Context(), "devices/g", wire.ClientID{ID: "tom"}))
 	hello := as("tom", "phone")
 	hello.Password = []byte(s.token("tom"))
 	tom, meter, guest := s.connect(hello, "#"), s.connect(as("ann", "meter"), "#"), s.connect(as("", "g"), "#")

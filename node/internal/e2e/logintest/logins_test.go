@@ -97,7 +97,7 @@ func (s *scene) answerTo(hello packet.Connect) packet.Reason {
 }
 
 func (s *scene) token(id string) string {
-	issued, err := s.Admin.ClientToken(s.t.Context(), wire.ClientID{ID: id}, time.Hour, auth.Lists{})
+	issued, err := s.Admin.ClientToken(s.t.Context(), wire.ClientID{ID: id}, time.Hour, auth.Lists{Join: &[]string{"*"}})
 	check(s.t, err)
 	return issued.Token
 }

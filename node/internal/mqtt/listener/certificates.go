@@ -46,11 +46,11 @@ func (c Config) ValidateCertificates() error {
 func (c Config) Hints(revoked *revocation.Lists) (hints []string) {
 	unlimited := len(c.CertTopics) == 0 || slices.Contains(c.CertTopics, "#")
 	if unlimited && !c.HasLoginWebhook && c.Has(takesIDFromCertificate) {
-		hints = append(hints, "an MQTT client with a certificate may publish and subscribe to every topic: "+
+		hints = append(hints, "an MQTT client with a certificate may publish to every topic, and read those of all devices: "+
 			"give each device its own, for example with --mqtt-cert-topics 'devices/%c/#'")
 	}
 	if !c.HasACL && !c.HasLoginWebhook && c.CertificatesNameUsers() {
-		hints = append(hints, "an MQTT client whose certificate names a user may publish and subscribe to every topic: "+
+		hints = append(hints, "an MQTT client whose certificate names a user may publish to every topic, and read those of all devices: "+
 			"confine it with --mqtt-acl-file")
 	}
 	if revoked == nil {

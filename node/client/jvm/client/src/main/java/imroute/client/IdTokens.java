@@ -6,8 +6,8 @@ public interface IdTokens {
   String token(String id) throws Exception;
 
   /**
-   * Returns a token for the holder's own connection. Nodes with {@code --restrict-slots} require
-   * the claim {@code "slots":true} in it.
+   * Returns a token for the holder's own connection. It needs the claim {@code "slots":true}, by
+   * which nodes know a server.
    */
   default String connectionToken(String id) throws Exception {
     return token(id);

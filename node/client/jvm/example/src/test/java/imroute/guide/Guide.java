@@ -73,7 +73,7 @@ final class Guide {
 
     @GetMapping("/login-token")
     String loginToken(Principal user) {
-      return signer.allow("join", List.of("group:room-*")).token(user.getName());
+      return signer.token(user.getName());
     }
 
     @PostMapping("/imroute/events")
