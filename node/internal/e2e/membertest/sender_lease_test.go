@@ -24,6 +24,8 @@ func (*slowFence) Client() wire.ClientID { return wire.ClientID{ID: "bob"} }
 
 func (*slowFence) ID() wire.SessionID { return wire.SessionID{Instance: 1, Attempt: 1} }
 
+func (*slowFence) Forgetful() bool { return false }
+
 func (*slowFence) Open(wire.Epoch) {}
 
 func (*slowFence) Close(wire.Code, string) {}
