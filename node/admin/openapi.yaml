@@ -5453,6 +5453,11 @@ paths:
   /v1/cluster/upgrade:
     post:
       operationId: upgradeCluster
+      parameters:
+        - in: query
+          name: groups
+          schema:
+            type: string
       responses:
         "200":
           content:

@@ -74,7 +74,9 @@ func (c *closingGroups) String() string {
 
 // findGroupsInUse adds the groups that have sessions or persistent members, and what MQTT clients use.
 func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
+	tenants := map[string]bool{"": true} // the store lists only those with messages
 	for t := range o.Table.Grab().LiveTopics {
+		tenants[t.Tenant] = true
 		switch t.Kind {
 		case wire.TopicGroup:
 			c.add(t.Tenant, t.Name, t.Name)
@@ -88,7 +90,10 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 		return err
 	}
 	for _, u := range usage.Usage {
-		if err := o.findRooms(ctx, u.Tenant, c); err != nil {
+		tenants[u.Tenant] = true
+	}
+	for tenant := range tenants {
+		if err := o.findRooms(ctx, tenant, c); err != nil {
 			return err
 		}
 	}

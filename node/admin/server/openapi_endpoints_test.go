@@ -58,7 +58,7 @@ var endpoints = map[string]endpoint{
 	"GET /v1/cluster/backup":     {summary: "Settings, keys, bans, blocks and stored conversations, as one stream", content: "application/octet-stream"},
 	"PUT /v1/cluster/backup":     {summary: "Restore the backup in the body into an empty cluster; with replace, into any", query: []string{"replace:boolean"}, upload: true, out: done{}},
 	"PUT /v1/cluster/settings":   {summary: "Change settings", in: admin.SettingsChange{}, out: admin.Settings{}, example: `{"target_voters":3}`},
-	"POST /v1/cluster/upgrade":   {summary: "Raise the feature level to what every node knows", out: admin.UpgradeResult{}},
+	"POST /v1/cluster/upgrade":   {summary: "Raise the feature level to what every node knows", query: []string{"groups"}, out: admin.UpgradeResult{}},
 	"POST /v1/cluster/rotate":    {summary: "Have every node replace a secret. The old ones become invalid at once", in: admin.RotateRequest{}, out: done{}, example: `{"secret":"admin-token"}`},
 	"GET /v1/cluster/rebalance":  {summary: "The progress of a rebalance", out: admin.Rebalance{}},
 	"POST /v1/cluster/rebalance": {summary: "Move clients gently until the nodes have about the same number", in: admin.RebalanceRequest{}, out: admin.Rebalance{}},

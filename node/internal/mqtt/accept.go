@@ -67,6 +67,9 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 // acceptPublish takes a message to a topic. With kept, it is one of a conversation.
 func (c *conn) acceptPublish(m *message.Message, ack wire.AckMode, kept bool) (front.Parcel, wire.Code) {
 	d, queued, persistent := c.match(m)
+	if d == nil && !queued && !c.mayMatch(m) {
+		return front.Parcel{}, wire.Gone // the client is no recipient
+	}
 	if queued && !kept {
 		c.session.Expect(m.At)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/gateway"
 	"imroute/node/internal/access"
 	"imroute/node/keep"
 	"imroute/node/presence"
@@ -17,6 +18,8 @@ type GroupHost struct {
 	Keeper   *keep.Keeper
 	Life     func() *Life // as in Config
 }
+
+var _ access.Client = (*gateway.Session)(nil)
 
 func (h GroupHost) HasRoom(topic wire.Topic, most int) bool {
 	l := h.Life()

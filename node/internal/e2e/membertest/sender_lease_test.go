@@ -26,6 +26,12 @@ func (*slowFence) ID() wire.SessionID { return wire.SessionID{Instance: 1, Attem
 
 func (*slowFence) Forgetful() bool { return false }
 
+func (*slowFence) InBackground() bool { return false }
+
+func (*slowFence) HandsOver() bool { return false }
+
+func (*slowFence) Abandoned() bool { return false }
+
 func (*slowFence) Open(wire.Epoch) {}
 
 func (*slowFence) Close(wire.Code, string) {}

@@ -157,7 +157,7 @@ func TestMigrationMeetsLateObstacle(t *testing.T) {
 	u.AwaitProblem(u.n, "not migrated yet")
 	u.works()
 	_, err := u.n.Parts().RaiseFeatureLevel(u.Ctx, "")
-	if err := testcluster.IsError(err, "are not migrated", "pg_dump"); err != nil {
+	if err := testcluster.IsError(err, "cannot be migrated", "pg_dump"); err != nil {
 		t.Error(err)
 	}
 	u.hasTables("1")

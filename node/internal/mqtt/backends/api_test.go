@@ -297,7 +297,7 @@ func TestKeysAndTenants(t *testing.T) {
 	b.publish(admin.PublishRequest{Topic: "state", Retain: true}, "of the default tenant")
 	b.answers("GET /v1/mqtt/retained/state", "", history, "404 no retained message")
 
-	token, err := b.Admin.ClientToken(t.Context(), wire.ClientID{Tenant: "acme", ID: "lamp"}, 0, auth.Lists{})
+	token, err := b.Admin.ClientToken(t.Context(), wire.ClientID{Tenant: "acme", ID: "lamp"}, 0, auth.Lists{Join: &[]string{"*"}})
 	b.check(err)
 	hello := packet.Connect{Version: packet.V5, ClientID: "lamp", CleanStart: true, Password: []byte(token.Token)}
 	lamp := mqtttest.Connect(t, b.Nodes[0].MQTTAddr(), hello)
