@@ -233,7 +233,7 @@ func (o *runOptions) given(ctx context.Context, t *Target) error {
 			return err
 		}
 	}
-	login := kit.LoginOptions{App: o.App}
+	login := kit.LoginOptions{App: o.App, Lists: auth.Lists{Join: &[]string{"*"}}}
 	t.Configure = func(cfg *client.Config) error {
 		cfg.TLS = tc
 		if !o.tokens {
@@ -243,7 +243,7 @@ func (o *runOptions) given(ctx context.Context, t *Target) error {
 		if err != nil {
 			return err
 		}
-		return login.OwnToken(ctx, cfg, api, id, auth.Lists{Join: &[]string{"*"}})
+		return login.OwnToken(ctx, cfg, api, id)
 	}
 	return nil
 }

@@ -25,6 +25,9 @@ type LoginOptions struct {
 	As, Tenant, clientToken string
 	assignFrom              []string
 
+	// Lists are the permissions of a token that imctl gets for its own login.
+	Lists auth.Lists
+
 	refused refusals
 }
 
@@ -64,7 +67,7 @@ func (o *LoginOptions) Config(ctx context.Context) (client.Config, error) {
 		}
 	}
 	if cfg.Token == "" && apiErr == nil && !(api.fromContext && api.context.Dev) {
-		err := o.OwnToken(ctx, &cfg, api, id, auth.Lists{})
+		err := o.OwnToken(ctx, &cfg, api, id)
 		if err != nil && len(o.Addrs) == 0 {
 			return cfg, err
 		} // --addr may name another cluster than the admin API belongs to
@@ -149,14 +152,14 @@ func CheckClientAddr(addr string) error {
 
 // OwnToken gets login tokens from the admin API. A cluster in development mode needs none, and one
 // with keys of its own cannot make any. Both are no errors here: the login shows what is missing.
-func (o *LoginOptions) OwnToken(ctx context.Context, cfg *client.Config, api Target, id wire.ClientID, lists auth.Lists) error {
+func (o *LoginOptions) OwnToken(ctx context.Context, cfg *client.Config, api Target, id wire.ClientID) error {
 	mint := func(ctx context.Context) (string, error) {
 		c, err := api.Dial(o.App)
 		if err != nil {
 			return "", err
 		}
 		defer c.Close()
-		t, err := c.ClientToken(ctx, id, clientTokenTTL, lists)
+		t, err := c.ClientToken(ctx, id, clientTokenTTL, o.Lists)
 		return t.Token, err
 	}
 	first, cancel := o.Bounded(ctx)

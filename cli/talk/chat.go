@@ -46,6 +46,7 @@ json, each event is one JSON object a line.`,
 }
 
 func (o *chatOptions) run(ctx context.Context) error {
+	o.Lists.Join = &[]string{"group:room:*"} // the groups of chatRoom
 	cfg, err := o.Config(ctx)
 	if err != nil {
 		return err

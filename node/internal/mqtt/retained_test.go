@@ -11,6 +11,8 @@ type unfenced struct{ Node }
 
 func (unfenced) Fences() uint32 { return 0 }
 
+func (unfenced) Admits(*message.Message) bool { return true }
+
 // The live copy of a message can arrive after the read that has seen its successor.
 func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 	const readAt = 10
