@@ -26,12 +26,20 @@ var outdated = map[string]string{
 	"^TestRoomsNeedTheFeatureLevel$":                 belowLevel15,
 
 	"^TestOldSDKReadsNoOpenTail$": "return the open messages at the end of a conversation",
+	"^TestInboxRaces$":            "have no fallbacks for older nodes",
+
+	"^TestFinalRefusalCostsOneMessage$":                                   privateGroups,
+	"^TestListeners$/^(one_broker|3.1|.SYS|Mosquitto's_clients|bridges)$": privateGroups,
+	"^TestLogins$/^(password|fewer_rights)$":                              privateGroups,
 }
 
-const belowLevel15 = "raises the level itself"
+const (
+	belowLevel15  = "raises the level itself"
+	privateGroups = "a group without a setting admits only"
+)
 
 // shellStories are those in testdata/script that are about clients and back ends.
-const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a4_tenants|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
+const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
 
 func TestStoriesOfTheLastRelease(t *testing.T) {
 	tier.Long(t, "runs the tests of a release")
@@ -49,7 +57,6 @@ func TestStoriesOfTheLastRelease(t *testing.T) {
 	})
 	stories("imctl and HTTP", "./cli", shellStories)
 	stories("MQTT's standards", e2e+"conformance", ".")
-	stories("clients in Python and Java", e2e+"examplestest", "^Test(Python|Java)Client$")
 	stories("chats of Go programs and back ends", e2e+"chattest", ".")
 
 	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.

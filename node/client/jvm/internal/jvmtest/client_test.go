@@ -12,8 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"imroute/node/admin"
 	"imroute/node/internal/testkit/scenario"
 	"imroute/node/nodetest"
+	"imroute/testdata/wait"
 )
 
 func TestScenarios(t *testing.T) {
@@ -31,6 +33,11 @@ func TestJUnitAgainstANode(t *testing.T) {
 	for module, flags := range map[string][]string{"client": nil, "spring": nil, "example": {"--client-sub-is-user"}} {
 		t.Run(module, func(t *testing.T) {
 			cluster, keyFile := startCluster(t, 1, nodetest.PatientTimings(), flags...)
+			if module == "client" { // its users join groups with plain tokens
+				wait.For(t, "open groups", func() error {
+					return cluster.Nodes[0].Admin().SetGroupDefault(t.Context(), admin.EveryTenant, admin.AccessOpen)
+				})
+			}
 			classes := absolute(t, filepath.Join(jvm, module, "target/test-classes"))
 			// Only an app of Spring Boot 4 has that library.
 			libraries := regexp.MustCompile(`[^:]*spring-boot-health[^:]*`).ReplaceAllString(classPath(t, module), classes)
