@@ -358,11 +358,11 @@ func TestEachRuleAtEachDoorOfACluster(t *testing.T) {
 
 // noDoors has the policy's methods and the ledger's commands that carry no message to anybody, with the reason.
 var noDoors = map[string]string{
-	"ScreensJoins ScreensMessages ScreensPublishes": "they tell whether there is a hook",
-	"Private ForMembers Restricts HasBlocks Fences": "they tell whether a check is needed",
+	"ScreensJoins ScreensMessages ScreensPublishes":  "they tell whether there is a hook",
+	"Private ForMembers Restricts HasBlocks Fences":  "they tell whether a check is needed",
 	"ModeOf UnsetAt ForMembersOnly PrivateByDefault": "likewise",
-	"MayServe MayStay MayNotify EitherBlocks":       "services, renewals, pushes and read marks: see package access",
-	"Epoch Release Discard Purge":                   "they only delete",
+	"MayServe MayStay MayNotify EitherBlocks":        "services, renewals, pushes and read marks: see package access",
+	"Epoch Release Discard Purge":                    "they only delete",
 }
 
 // TestTableIsComplete fails for a row without some door, for a way into the policy or the ledger that no door
