@@ -27,7 +27,7 @@ const (
 	shortLease   = 6 * time.Second // for scenarios that wait for its end
 )
 
-// cluster is two processes of imctl that require login tokens.
+// cluster is two processes of imctl that require login tokens. Its groups are open by default.
 type cluster struct {
 	imctl      child.Imctl
 	secret     []byte // signs login tokens
@@ -68,7 +68,11 @@ func (c *cluster) start(ctx context.Context, lease time.Duration) (err error) {
 	if c.adminToken, err = c.imctl.Form(ctx, 1, c.nodes...); err != nil {
 		return err
 	}
-	return c.awaitReady(ctx)
+	if err := c.awaitReady(ctx); err != nil {
+		return err
+	}
+	_, err = c.control(ctx, "group", "default", "open")
+	return err
 }
 
 // awaitReady waits until every node passes its probe, one exits, or ctx ends.
