@@ -26,6 +26,7 @@ func (n *Node) newReplay(l *own.Life, joins *spread.Joins) *replay.Service {
 			}
 			return n.fsm.WaitApplied(ctx, registered)
 		},
+		ReportLoss: n.router.ReportLoss,
 		Blocks:       n.tableRules().Blocks,
 		Banned:       func(id wire.ClientID) bool { return n.policy.MayConnect(id) != nil },
 		FreeSessions: func() int { return n.cfg.MaxSessions - n.gateway.Count() },
@@ -45,7 +46,24 @@ func (n *Node) awaitSent(ctx context.Context, to wire.NodeID) error {
 }
 
 func (n *Node) handleFlush(ctx context.Context, _ wire.NodeID, q *replay.FlushRequest) (*struct{}, error) {
-	return &struct{}{}, n.awaitSent(ctx, q.To)
+	err := n.awaitSent(ctx, q.To)
+	if l := n.present.Load(); l != nil && err == nil {
+		err = l.Replay.AwaitLosses(ctx, q.To)
+	}
+	return &struct{}{}, err
+}
+
+// lostOnTheWay is route.Config.LostOnTheWay.
+func (n *Node) lostOnTheWay(to wire.NodeID, m *wire.Forward) {
+	if l := n.present.Load(); l != nil {
+		l.Replay.NoteLoss(to, m.Incarnation, replay.Address{Tenant: m.Tenant, Kind: m.Kind, To: m.To})
+	}
+}
+
+// clientsMove is member.Parts.Moving.
+func (n *Node) clientsMove() bool {
+	l := n.present.Load()
+	return n.gateway.ClientsMove() || l != nil && l.Replay.ClientsReturn()
 }
 
 func (n *Node) handleReplay(ctx context.Context, from wire.NodeID, q *replay.Request) (*replay.Reply, error) {

@@ -190,9 +190,6 @@ func (n *native) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Code
 	} else if o.cast != nil {
 		code = s.castRefusedLocked(o, code)
 	}
-	if list := s.replay.list; list != nil && o.cast == nil {
-		list.NoteStored(f.Frame())
-	}
 	s.mu.Unlock()
 	tell(o.notes)
 	return code

@@ -20,15 +20,19 @@ func (k *Keeper) withdraw(c *history.Change) {
 	if k.cfg.Withdraw == nil || group && c.Kind == history.Erase { // each of the user's messages has a recall
 		return
 	}
+	k.cfg.Withdraw(noticeOf(c))
+}
+
+func noticeOf(c *history.Change) removed.Notice {
 	removes := history.TraitsOf(c.Kind).Removes
 	n := removed.Notice{
-		Tenant: c.Tenant, User: history.UserOf(c.From), With: c.To.Name, Group: group,
+		Tenant: c.Tenant, User: history.UserOf(c.From), With: c.To.Name, Group: c.To.Kind == wire.ToGroup,
 		Seq: uint64(c.Seq), Earlier: removes == history.EarlierMessages,
 	}
 	if removes == history.FormerText {
 		n.Edit = new(slices.Clone(c.Payload))
 	}
-	k.cfg.Withdraw(n)
+	return n
 }
 
 // removal is a recall, deletion or edit as one user sees it.

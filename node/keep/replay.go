@@ -30,6 +30,9 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals, upsets uint6
 			own := c.Sender == r.sender && !revises(c) // the client has got its result
 			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && told.has(c, user))
 			if wanted && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
+				if err := r.passVisits(c.At - 1); err != nil {
+					return passed, err
+				}
 				if err := r.queueStored(c, removed, 0); err != nil {
 					return passed, err
 				}
@@ -40,7 +43,7 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals, upsets uint6
 			passed = c.At
 		}
 		if !more {
-			return passed, nil
+			return passed, r.passVisits(reply.At)
 		}
 	}
 }

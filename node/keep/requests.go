@@ -65,7 +65,7 @@ func (k *Keeper) handleQuery(s Session, groups Groups, f *wire.Frame) {
 		s.Answer(f.ID, wire.Outcome{Code: wire.BadRequest, Text: "to names a device, but conversations are between users"})
 		return
 	}
-	r := k.reader(s, groups)
+	r := k.ReaderOf(s, groups)
 	if !r.busy.CompareAndSwap(false, true) {
 		s.Answer(f.ID, wire.Outcome{Code: wire.Overloaded, Text: "one sync, list or fetch at a time: wait for its result"})
 		return

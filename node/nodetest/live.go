@@ -43,6 +43,9 @@ func (w *Workload) useLive(t testing.TB) {
 		cfg := w.c.clientConfig(name, slices.Concat(w.c.Nodes[home:], w.c.Nodes[:home]))
 		removed := make(chan struct{}, 1)
 		cfg.Groups, cfg.Resume = []string{"live"}, w.o.live == liveBroken || i%2 == 0
+		if i == 2 && w.o.Writers > 0 { // sync does not cover its group, so it depends on the replay too
+			cfg.Sync = &client.Sync{}
+		}
 		cfg.OnLeft = func(string, *wire.Error) { work.Wake(removed) }
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
 		m, err := w.live.Join(ctx, cfg, client.ToPrefix("live"))

@@ -48,7 +48,7 @@ func (c *Clients) Leave(s *gateway.Session, group string, id uint64) {
 func (c *Clients) Resume(s *gateway.Session, f *wire.Frame) {
 	ticket, received, stored := strings.Clone(f.Ticket), f.Received, f.Count
 	hooked{c}.inTurn(s, 0, &hook.Step{Run: func() {
-		stateOf(s).replay.Resume(ticket, received, stored, func() bool { return c.Keeper.AwaitsGroups(s) })
+		stateOf(s).replay.Resume(ticket, received, stored)
 	}})
 }
 

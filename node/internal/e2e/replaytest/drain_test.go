@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,7 +49,11 @@ func TestMoveLosesNothing(t *testing.T) {
 				wide := []client.Address{client.ToAll(), client.ToOthers(), client.ToPrefix("m")}
 				var members []*livecheck.Member
 				for i := range 12 {
-					members = append(members, r.member(r.config(fmt.Sprint("m", i), 1, i%2 == 0, groups...), wide...))
+					cfg := r.config(fmt.Sprint("m", i), 1, i%2 == 0, groups...)
+					if i%3 == 2 {
+						cfg.Sync = &client.Sync{}
+					}
+					members = append(members, r.member(cfg, wide...))
 				}
 				ann := r.app(r.config("m-ann", 2, false, "room"))
 				r.app(r.config("m-bob", 2, false))
@@ -152,23 +157,75 @@ func TestSilentNodeCostsNoReplay(t *testing.T) {
 	}, testcluster.KeepLease)
 }
 
-// Back ends send their pushes on the result offline.
-func TestMemberThatHangsUpInADrainIsSoonOffline(t *testing.T) {
+func TestMemberThatHangsUpInADrainIsMissedUntilItsListEnds(t *testing.T) {
+	for _, returns := range []bool{true, false} {
+		three(t, func(t *testing.T, r *rig) {
+			ann, bob := r.app(r.config("ann", 0, false)), r.drainedMember(1)
+			r.Must(bob.Conn.Close())
+			time.Sleep(30 * time.Second)
+			addresses := []client.Address{room, client.ToPrefix("bo"), client.ToOthers()}
+			for _, to := range addresses {
+				wantResult(t, ann.say(to, "late"), wire.Timeout, 0, 1)
+			}
+			if returns {
+				bob = r.rawMember(0, 2)
+				for range addresses {
+					bob.Want(wire.TypeDeliver)
+				}
+				return
+			}
+			time.Sleep(11 * time.Second)
+			for _, to := range addresses {
+				wantResult(t, ann.say(to, "too late"), wire.Offline, 0, 0)
+			}
+		})
+	}
+}
+
+// A load balancer cuts the connection before the node is told to stop, and the client needs some attempts to return.
+func TestStopWaitsForAClientThatWasCutOff(t *testing.T) {
+	for _, beforeStop := range []time.Duration{0, 5 * time.Second} {
+		three(t, func(_ *testing.T, r *rig) {
+			cfg := r.config("bob", 1, true, "room")
+			cfg.BackoffMax = 100 * time.Millisecond
+			ann, bob := r.app(r.config("ann", 0, false)), r.app(cfg)
+			bob.Cut()
+			time.Sleep(beforeStop)
+			var stopping sync.WaitGroup
+			defer stopping.Wait()
+			stopping.Go(func() {
+				r.Nodes[1].StepDown(r.Ctx)
+				r.Stop(r.Nodes[1])
+			})
+			time.Sleep(8*time.Second - beforeStop)
+			ann.say(room, "hello")
+			bob.returnTo(2)
+			bob.sees("back", "hello")
+		})
+	}
+}
+
+func TestTakerOfAProgramsIDGetsItsGroups(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
-		cfg := r.config("bob", 1, false, "room")
-		cfg.BackoffMax = 100 * time.Millisecond
-		ann, bob := r.app(r.config("ann", 0, false)), r.app(cfg)
-		bob.Deafen()
-		_, err := r.Admin.Drain(r.Ctx, "n2", false)
-		r.Must(err)
-		time.Sleep(time.Second)
-		hungUp := time.Now()
-		bob.leave()
-		wantResult(t, ann.say(room, "early"), wire.Timeout, 0, 1)
-		time.Sleep(5*time.Second - time.Since(hungUp))
-		for _, to := range []client.Address{room, client.ToPrefix("bo"), client.ToOthers()} {
-			wantResult(t, ann.say(to, "late"), wire.Offline, 0, 0)
+		ann, program := r.app(r.config("ann", 0, false, "room")), &app{r: r}
+		handler := hold.Handler{
+			Groups: []string{"room"}, Message: func(m client.Message) { program.add(string(m.Payload)) },
+			Finish: func(context.Context) { time.Sleep(time.Second) },
 		}
+		_, err := r.Nodes[1].Hold(r.Ctx, "bot", handler)
+		r.Must(err)
+		var sent []string
+		stop := every(20*time.Millisecond, func() {
+			sent = append(sent, strconv.Itoa(len(sent)))
+			ann.say(room, sent[len(sent)-1])
+		})
+		defer stop()
+		time.Sleep(100 * time.Millisecond)
+		_, err = r.Nodes[2].Hold(r.Ctx, "bot", handler)
+		r.Must(err)
+		time.Sleep(500 * time.Millisecond)
+		stop()
+		program.sees(sent...)
 	})
 }
 

@@ -28,19 +28,25 @@ func TestBrokenLinesCauseNoGap(t *testing.T) {
 		cfg := r.config("bob", 1, true, "room")
 		cfg.BackoffMin, cfg.BackoffMax = time.Millisecond, 20*time.Millisecond
 		bob, ann := r.member(cfg, client.ToAll()), r.app(r.config("ann", 2, false, "room"))
+		cfg.Client, cfg.Sync = "cat", &client.Sync{}
+		cat := r.member(cfg, client.ToAll(), client.ToClient("cat"))
 		r.Net.SetAll(simnet.Path{Jitter: 10 * time.Millisecond})
 		stop := every(20*time.Millisecond, func() {
 			r.record.Send(ann.Client, room, wire.AckNone)
 			r.record.Send(ann.Client, client.ToAll(), wire.AckClient)
 			r.record.Send(bob.Client, room, wire.AckOwner)
 			r.record.Store(ann.Client, room)
+			r.record.Store(ann.Client, client.ToClient("cat")) // sync brings these, between those of the replay
 		})
 		defer stop()
 		for range 40 {
 			bob.Deafen()
+			cat.Deafen()
 			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 			bob.Cut()
+			cat.Cut()
 			bob.Restore()
+			cat.Restore()
 			time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 		}
 		stop()

@@ -75,16 +75,12 @@ func TestMembersWithSync(t *testing.T) {
 		bob.sees("hello")
 		bob.leave()
 		ann.store("chat", room)
-		bob.sees("chat", "back")
+		bob.sees("back", "chat")
 		for _, n := range r.Nodes {
 			if replayed := r.metric(n, "replayed_messages_total"); replayed != 0 {
 				r.T.Errorf("%s has replayed %v messages that sync brings", n.Name(), replayed)
 			}
 		}
-
-		bob.leave() // sync does not cover a group that the client has only joined
-		ann.store("missed", client.ToGroup("lobby"))
-		bob.sees("gap")
 	})
 }
 

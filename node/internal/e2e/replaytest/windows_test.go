@@ -108,6 +108,8 @@ type slowMember struct {
 
 func (*slowMember) Client() wire.ClientID { return wire.ClientID{ID: "slow"} }
 
+func (*slowMember) ReportLoss() {}
+
 func (m *slowMember) DeliverCast(*own.Cast) wire.Code {
 	<-m.proceed
 	return wire.None

@@ -138,6 +138,26 @@ func (s *Set) EditOf(tenant string, f *wire.Frame) (text []byte, edited bool) {
 	return text, edited
 }
 
+// Remainder returns what is left of a message or of another change of a conversation: f, a copy with the text of an
+// edit, or nil.
+func (s *Set) Remainder(tenant string, f *wire.Frame) *wire.Frame {
+	if f.Type == wire.TypeRecall || f.Type == wire.TypeRoom {
+		return f
+	}
+	switch text, edited := s.EditOf(tenant, f); {
+	case s.HasFrame(tenant, f):
+		return nil
+	case !edited:
+	case f.Type == wire.TypeDeliver, f.Type == wire.TypeEdit, f.End != 0:
+		current := *f
+		current.Payload = text
+		return &current
+	case f.Type == wire.TypeAppend, f.Type == wire.TypeRestart:
+		return nil
+	}
+	return f
+}
+
 // HasMessage is HasFrame for a message to an MQTT client.
 func (s *Set) HasMessage(to wire.ClientID, m *message.Message) bool {
 	if strings.HasPrefix(m.Topic, message.DirectPrefix) {

@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/work"
 )
 
 // This file has the life of a list after the end of its session.
@@ -15,13 +16,26 @@ import (
 const (
 	// absenceTime covers a line that is broken for 30 s, and the client's pause before its next login.
 	absenceTime = 40 * time.Second
-	// loginTime is how long a drain waits for a client that has not logged in elsewhere yet.
+	// returnTime is how long a drain waits for a client with resume whose connection has broken. A load balancer may
+	// cut it just before the node's signal to stop, and the SDKs pause for up to 5 s before a login.
+	returnTime = 10 * time.Second
+	// loginTime is the same for other clients, and for the successor of a program's id.
 	loginTime = 2 * time.Second
+	// crowdTime prolongs that wait after each fetch, because a crowd returns only as fast as nodes can log it in.
+	crowdTime = 4 * time.Second
 
 	maxListsOfClient = 8
 	sweepEvery       = 500 * time.Millisecond
 	trimEvery        = 20 // sweeps
 )
+
+// absence is guarded by Service.mu.
+type absence struct {
+	epoch        wire.Epoch // of the session
+	keptUntil    time.Duration
+	awaitedUntil time.Duration // a drain waits for the fetch; 0: that is over
+	fetcher      source        // has the client's next session, once awaitedUntil is 0
+}
 
 // Close follows the end of the list's session. It reports whether the list goes on collecting.
 func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
@@ -30,7 +44,7 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
 	delete(sv.connected, l)
-	sv.memory.connected.Store(int64(len(sv.connected)))
+	sv.memory.setConnected(len(sv.connected))
 	if !c.mayReturn(code) {
 		l.free()
 		return false
@@ -38,35 +52,25 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	l.mu.Lock()
 	l.absent = true
 	l.mu.Unlock()
-	l.epoch, l.awaitedUntil = epoch, now+loginTime
-	if code == wire.Superseded {
-		l.awaitedUntil = now + resumeHold
+	a := &absence{epoch: epoch, keptUntil: now + absenceTime, awaitedUntil: now + loginTime}
+	if c.Resumes() || code == wire.Superseded {
+		a.awaitedUntil = now + returnTime
 	}
-	if l.keptUntil = now + absenceTime; c.handsOver {
-		l.keptUntil = l.awaitedUntil
+	if c.handsOver {
+		a.keptUntil = a.awaitedUntil
 	}
 	if !c.Resumes() {
 		sv.startAnnouncingLocked()
 	}
-	l.expectLocked(now)
-	sv.absent[id] = append(sv.absent[id], l)
+	l.absence, sv.absent[id] = a, append(sv.absent[id], l)
+	work.Wake(sv.memory.used)
 	return true
 }
 
-// expectLocked sets how long the client counts as missed. A client without resume has not said that it will return,
-// and has often just hung up. Its groups must soon be offline again, because back ends send their pushes on that
-// result. Its list still collects, in case it is only slow. The caller holds Service.mu.
-func (l *List) expectLocked(now time.Duration) {
-	until := l.keptUntil
-	if !l.client.Resumes() {
-		until = min(until, now+moveHold)
-	}
-	l.expectedUntil.Store(int64(until))
-}
-
-// mayReturn reports whether a session that ends with this code can have a successor.
+// mayReturn reports whether a session that ends with this code can have a successor. A program's id has a list only if
+// it moves.
 func (c *Client) mayReturn(code wire.Code) bool {
-	return code.Class() != wire.Final || code == wire.Superseded || c.handsOver && code == wire.Replaced
+	return code.Class() != wire.Final || code == wire.Superseded || c.handsOver && (code == wire.Replaced || code == wire.Bye)
 }
 
 // Closed takes the session out of its groups and services. If its list goes on collecting, it stays in its groups,
@@ -74,12 +78,22 @@ func (c *Client) mayReturn(code wire.Code) bool {
 func (c *Client) Closed() {
 	sv := c.sv
 	sv.mu.Lock()
-	kept := slices.ContainsFunc(sv.absent[c.member.Client()], func(l *List) bool { return l.client == c })
+	kept := sv.ctx.Err() == nil && slices.ContainsFunc(sv.absent[c.member.Client()], func(l *List) bool { return l.client == c })
 	sv.mu.Unlock()
 	if kept {
 		c.member.SetAbsent()
-	} else {
-		c.member.End()
+		return
+	}
+	c.member.End()
+	c.endSync()
+	c.endFormerList()
+}
+
+// endFormerList ends the list of the session before this one, if the client has closed soon after its return.
+func (c *Client) endFormerList() {
+	t := c.former.Load()
+	if t != nil && !c.mayReturn(c.member.CloseCode()) && c.member.Age() < absenceTime && c.sv.lives(t.source) {
+		c.sv.start(t.source, stepDone, listKey{Client: c.member.Client(), Instance: c.instance(), Serial: t.serial, Final: true})
 	}
 }
 
@@ -92,23 +106,33 @@ func (sv *Service) Absent(yield func(Member) bool) {
 	}
 }
 
-func (sv *Service) absentLists() (all []*List) {
+func (sv *Service) absentLists() []*List {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
+	return sv.absentListsLocked()
+}
+
+func (sv *Service) absentListsLocked() (all []*List) {
 	for _, lists := range sv.absent {
 		all = append(all, lists...)
 	}
 	return all
 }
 
+func (sv *Service) allLists() []*List {
+	sv.mu.Lock()
+	defer sv.mu.Unlock()
+	return slices.AppendSeq(sv.absentListsLocked(), maps.Keys(sv.connected))
+}
+
 // Awaited returns the number of lists that are about to be fetched. They end with the node, so a drain waits for them.
 func (sv *Service) Awaited() (n int) {
-	now := clock.Now()
+	now, crowd := clock.Now(), sv.ClientsReturn()
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
 	for _, lists := range sv.absent {
 		for _, l := range lists {
-			if now < l.awaitedUntil {
+			if until := l.absence.awaitedUntil; now < until || until != 0 && crowd && l.client.Resumes() {
 				n++
 			}
 		}
@@ -116,33 +140,36 @@ func (sv *Service) Awaited() (n int) {
 	return n
 }
 
+// ClientsReturn reports whether a client with resume has fetched its list a moment ago, so that others may follow.
+func (sv *Service) ClientsReturn() bool { return clock.Now() < time.Duration(sv.crowdUntil.Load()) }
+
 // find returns the list that a returning client asks for, or nil. The list is then kept for the time of that return.
+//
+// A list that was fetched counts in no sender's result, and relies on the next session for that. So it is void once that
+// session's node has ended: it may have messages whose senders were told that nobody was there.
 func (sv *Service) find(k listKey) *List {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
 	for _, l := range slices.Backward(sv.absent[k.Client]) {
-		if l.matches(k) {
-			now := clock.Now()
-			l.awaitedUntil = now + l.client.holdTime()
-			l.keptUntil = max(l.keptUntil, l.awaitedUntil)
-			l.expectLocked(now)
+		if a := l.absence; l.matches(k) && (a.awaitedUntil != 0 || sv.lives(a.fetcher)) {
+			a.awaitedUntil = clock.Now() + l.client.holdTime()
+			a.keptUntil = max(a.keptUntil, a.awaitedUntil)
+			l.settled.Store(false)
 			return l
 		}
 	}
 	return nil
 }
 
-// fetched notes that the client's next session has the list. With resume the list stays, because that session's
+// fetched notes that the next session of a client with resume has the list. The list stays, because that session's
 // connection may break before the client has its new ticket.
-func (sv *Service) fetched(l *List) {
-	if !l.client.Resumes() {
-		sv.end(l)
-		return
-	}
+func (sv *Service) fetched(l *List, by wire.NodeID) {
+	incarnation, _ := sv.cfg.Table.Incarnation(by)
+	sv.crowdUntil.Store(int64(clock.Now() + crowdTime))
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
-	l.awaitedUntil = 0
-	l.expectedUntil.Store(0)
+	l.absence.awaitedUntil, l.absence.fetcher = 0, source{by, incarnation}
+	l.settled.Store(true)
 }
 
 func (sv *Service) end(l *List) {
@@ -154,6 +181,7 @@ func (sv *Service) end(l *List) {
 	sv.mu.Unlock()
 	l.free()
 	l.client.member.End()
+	l.client.endSync()
 }
 
 func (sv *Service) endIf(matches func(wire.ClientID) bool) {
@@ -164,11 +192,11 @@ func (sv *Service) endIf(matches func(wire.ClientID) bool) {
 	}
 }
 
-// sweepWhileInUse has no timer while the node has neither lists nor their messages.
+// sweepWhileInUse has no timer while the node has neither messages in its rings nor absent clients.
 func (sv *Service) sweepWhileInUse() {
 	for {
 		select {
-		case <-sv.wake:
+		case <-sv.memory.used:
 		case <-sv.ctx.Done():
 			return
 		}
@@ -192,21 +220,16 @@ func (sv *Service) sweep(trim bool) (inUse bool) {
 		sv.end(l)
 	}
 	kept = sv.giveWayToLogins(kept)
-	bytes := sv.memory.expire(now)
+	if trim {
+		for _, l := range sv.allLists() {
+			l.trim(now)
+		}
+		sv.memory.expire(now)
+	}
+	bytes := sv.memory.bytes()
 	sv.cfg.Stats.Absent.Store(int64(len(kept)))
 	sv.cfg.Stats.Bytes.Store(int64(bytes))
-
-	var lists []*List
-	sv.mu.Lock()
-	inUse = bytes > 0 || len(sv.connected) > 0 || len(sv.absent) > 0
-	if trim {
-		lists = slices.Collect(maps.Keys(sv.connected))
-	}
-	sv.mu.Unlock()
-	for _, l := range lists {
-		l.trim()
-	}
-	return inUse
+	return bytes > 0 || len(kept) > 0
 }
 
 // sortAbsent divides the lists of ended sessions. After the return of a crowd most have been fetched, and only wait for
@@ -218,9 +241,9 @@ func (sv *Service) sortAbsent(now time.Duration) (fetched, unfetched, over []*Li
 	for _, lists := range sv.absent {
 		for i, l := range lists {
 			switch {
-			case now >= l.keptUntil, i < len(lists)-maxListsOfClient:
+			case now >= l.absence.keptUntil, i < len(lists)-maxListsOfClient:
 				over = append(over, l)
-			case l.awaitedUntil == 0:
+			case l.absence.awaitedUntil == 0:
 				fetched = append(fetched, l)
 			default:
 				unfetched = append(unfetched, l)
@@ -230,22 +253,20 @@ func (sv *Service) sortAbsent(now time.Duration) (fetched, unfetched, over []*Li
 	return fetched, unfetched, over
 }
 
-// review reports whether a list is still of use. A client that is back may never fetch it, if the ticket was lost
-// with the connection, and must not count as missed then.
+// review reports whether a list is still of use. A client without resume that is back fetches it at once or never.
 func (sv *Service) review(l *List, now time.Duration) (keep bool) {
 	m := l.client.member
 	route, online := sv.cfg.Table.Lookup(m.Client())
-	if !online || route.Epoch <= l.epoch || l.client.handsOver {
+	if !online || route.Epoch <= l.absence.epoch || l.client.handsOver {
 		return true
 	}
 	if route.Session.Instance != m.ID().Instance {
 		return false
 	}
-	sv.mu.Lock()
-	defer sv.mu.Unlock()
-	l.expectedUntil.Store(min(l.expectedUntil.Load(), int64(now+resumeHold)))
 	if !l.client.Resumes() {
-		l.keptUntil = min(l.keptUntil, now+moveHold)
+		sv.mu.Lock()
+		defer sv.mu.Unlock()
+		l.absence.keptUntil = min(l.absence.keptUntil, now+moveHold)
 	}
 	return true
 }
@@ -258,7 +279,7 @@ func (sv *Service) giveWayToLogins(lists []*List) []*List {
 		return lists
 	}
 	sv.mu.Lock()
-	slices.SortFunc(lists, func(a, b *List) int { return cmp.Compare(b.keptUntil, a.keptUntil) })
+	slices.SortFunc(lists, func(a, b *List) int { return cmp.Compare(b.absence.keptUntil, a.absence.keptUntil) })
 	sv.mu.Unlock()
 	newer, count := map[*List]int{}, map[*ring]int{} // lists of the same tenant
 	for _, l := range lists {

@@ -17,6 +17,7 @@ const (
 	stepFetch    step = 3 // their groups and messages
 	stepDone     step = 4 // the caller has them
 	stepSalvage  step = 5 // stepFetch without a flush, so the last messages may be missing
+	stepLose     step = 6 // messages of the caller have not reached this node: see losses.go
 )
 
 const (
@@ -30,6 +31,7 @@ type Request struct {
 	Step        step             `cbor:"1,keyasint"`
 	Incarnation wire.Incarnation `cbor:"2,keyasint"` // of the source
 	Lists       []listKey        `cbor:"3,keyasint,omitempty"`
+	Lost []Address `cbor:"4,keyasint,omitempty"`
 }
 
 type listKey struct {
@@ -40,6 +42,9 @@ type listKey struct {
 
 	Stored     storedNeed `cbor:"5,keyasint,omitempty"`
 	NextStored uint32     `cbor:"6,keyasint,omitempty"` // the first that the client lacks, from 1; 0: it does not count them
+	NextAt uint64 `cbor:"7,keyasint,omitempty"` // with needsChanges, the client's position plus one; release 0.8.0 omits it
+
+	Final bool `cbor:"8,keyasint,omitempty"` // with stepDone: the client has closed, and will not ask again
 }
 
 // Reply answers the first lists of a Request, and at least one. Each message crosses once for all of them.
@@ -54,8 +59,11 @@ type listReply struct {
 	Joined   []string `cbor:"3,keyasint,omitempty"` // groups of the session
 	Followed []string `cbor:"4,keyasint,omitempty"` // groups of which its user is a persistent member
 	Messages []uint32 `cbor:"5,keyasint,omitempty"` // indexes into Reply.Messages
-	// Visited answers needsPosition. It is the position of the last stored message in a group that sync does not cover.
+	// Visited is the position of the last change in a group that sync does not cover. Release 0.8.0 sends and expects
+	// it in place of those changes.
 	Visited uint64 `cbor:"6,keyasint,omitempty"`
+	// Heard is Sync.Heard of the session.
+	Heard map[string]uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 type messageReply struct {
@@ -76,6 +84,10 @@ func (sv *Service) Handle(ctx context.Context, from wire.NodeID, q *Request) (*R
 		return &Reply{}, nil
 	case q.Incarnation != sv.cfg.Incarnation:
 		return &Reply{Lists: make([]listReply, len(q.Lists))}, nil
+	case q.Step == stepLose:
+		for _, a := range q.Lost {
+			sv.cfg.ReportLoss(a.Tenant, a.Kind, a.To)
+		}
 	case q.Step == stepFetch:
 		if err := sv.cfg.AwaitFanout(ctx); err != nil {
 			return nil, err
@@ -95,8 +107,10 @@ func (sv *Service) Handle(ctx context.Context, from wire.NodeID, q *Request) (*R
 		var r listReply
 		switch l := sv.find(k); {
 		case l == nil:
+		case q.Step == stepDone && (k.Final || !l.client.Resumes()):
+			sv.end(l)
 		case q.Step == stepDone:
-			sv.fetched(l)
+			sv.fetched(l, from)
 		case q.Step == stepFetch, q.Step == stepSalvage:
 			b.addMessages(&r, l, k)
 			fallthrough
@@ -134,13 +148,18 @@ func (b *replyBuilder) addGroups(r *listReply, m Member) {
 }
 
 func (b *replyBuilder) addMessages(r *listReply, l *List, k listKey) {
+	returning := l.client.returning.Load() // first, because the list is whole only after that
 	numbers, complete := l.after(k)
-	stored := l.storedNow()
-	if k.Stored != 0 && (b.stale || stored.stale) {
+	stored, sync := l.storedNow(), l.client.syncing()
+	uncounted := k.Stored == needsMessages && sync != nil && stored.last != 0 // the client has given up sync
+	if k.Stored != 0 && (b.stale || stored.stale) || uncounted {
 		numbers, complete = slices.DeleteFunc(numbers, isStored), false
 	}
-	if r.Complete = complete; k.Stored == needsPosition {
-		r.Visited = stored.visited
+	r.Complete = complete && !(returning && sync != nil)
+	if k.Stored == needsChanges && k.NextAt == 0 {
+		r.Visited = stored.last
+	} else if k.Stored == needsChanges && sync != nil {
+		r.Heard = sync.Heard()
 	}
 	left := maxReplyBytes
 	for _, number := range numbers {

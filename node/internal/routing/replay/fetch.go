@@ -9,7 +9,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/routing/everywhere"
-	"imroute/node/work"
 )
 
 // Sessions that return together share their calls. One batch of each step is on its way to a source at a time, and
@@ -159,7 +158,6 @@ func (sv *Service) take(r *Reply, asked []listKey) (all []answer, position uint6
 				}
 				number = sv.memory.add(sv.memory.ringOf(asked[i].Client.Tenant), f, deadline)
 				numbers[index], position = number, max(position, f.At)
-				work.Wake(sv.wake)
 			}
 			all[i].numbers = append(all[i].numbers, number)
 		}

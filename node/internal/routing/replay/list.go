@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,35 +16,35 @@ const (
 	numberBytes = 4
 )
 
-// List has the numbers of a session's messages to many: live ones, and stored ones unless sync brings those. With resume,
-// it has those since the last ticket, in the order in which the session writes them, so the client's counts are
-// indexes. Otherwise it has those that the session could not write.
+// List has the numbers of a session's messages to many, live and stored. With resume, it has those since the last ticket,
+// in the order in which the session writes them, so the client's counts are indexes. Otherwise it has those that the
+// session could not write. With sync, it has all changes of the groups that sync does not cover, which the client's
+// position sorts out.
+//
+// Nearly every session has a List, so the parts that an idle one does not need are allocated later.
 type List struct {
-	client *Client
-	ring   *ring
+	client  *Client
+	ring    *ring
+	absence *absence    // guarded by Service.mu; nil while the session is open
+	settled atomic.Bool // see Expected
 
-	// expectedUntil is the time up to which senders learn that the absent client has missed their messages.
-	expectedUntil atomic.Int64
-
-	// Guarded by Service.mu, and zero while the session is open.
-	epoch        wire.Epoch
-	keptUntil    time.Duration
-	awaitedUntil time.Duration // a drain waits for the fetch; 0: that is over
+	absent bool // guarded by mu, like the fields after it
+	ended  bool
 
 	mu      sync.Mutex
-	serial  uint64   // of the ticket; 0: there is no valid one
-	dropped uint64   // live messages before those in numbers
-	numbers []uint32 // a circular buffer whose length is 0 or a power of two
+	serial  uint64        // of the ticket; 0: there is no valid one
+	since   time.Duration // that ticket
+	dropped uint64        // live messages before those in numbers
+	numbers []uint32      // a circular buffer whose length is 0 or a power of two
 	head    int
 	count   int
-	absent  bool
-	ended   bool
-	stored  storedState
+	stored  *storedState // see storedLocked
 }
 
 // Add appends a message. A full list drops its oldest one.
 func (l *List) Add(c *own.Cast) {
-	if f := c.Frame.Frame(); f.Seq != 0 && !l.NoteStored(f) {
+	f := c.Content()
+	if f.At != 0 && f.Kind != wire.ToGroup {
 		return
 	}
 	number := l.client.sv.memory.number(l.ring, c)
@@ -53,6 +52,10 @@ func (l *List) Add(c *own.Cast) {
 	defer l.mu.Unlock()
 	if l.ended {
 		return
+	}
+	if f.At != 0 {
+		stored := l.storedLocked()
+		stored.last = max(stored.last, f.At)
 	}
 	switch larger := max(2*l.count, minMessages); {
 	case l.count < len(l.numbers):
@@ -82,8 +85,22 @@ func (l *List) Unwritten(c *own.Cast) {
 	}
 }
 
-// Expected reports whether the client is absent, and has not fetched the list.
-func (l *List) Expected() bool { return clock.Now() < time.Duration(l.expectedUntil.Load()) }
+// Expected reports whether the client may still fetch the list, so that senders must count it as missed. Once the next
+// session has the list, that session or its own list is counted instead.
+func (l *List) Expected() bool { return !l.settled.Load() }
+
+// Has reports whether the list has a message. It is for rare cases, because it searches.
+func (l *List) Has(c *own.Cast) bool {
+	number := l.client.sv.memory.number(l.ring, c)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := l.count - 1; i >= 0; i-- {
+		if *l.atLocked(i) == number {
+			return true
+		}
+	}
+	return false
+}
 
 // NewTicket empties the list, and returns its new name for the client.
 func (l *List) NewTicket() string {
@@ -91,7 +108,7 @@ func (l *List) NewTicket() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.serial, l.dropped, l.count = sv.serial.Add(1), 0, 0
-	l.stored = storedState{since: clock.Now(), readUntil: math.MaxInt64}
+	l.since, l.stored = clock.Now(), nil
 	return ticket{source{sv.cfg.Self, sv.cfg.Incarnation}, l.serial}.String()
 }
 
@@ -109,13 +126,13 @@ func (l *List) limitLocked() int {
 	if l.absent {
 		return maxMessages
 	}
-	return min(maxMessages, l.client.sv.memory.connectedShare())
+	return l.client.sv.memory.connectedShare()
 }
 
 func (l *List) dropOldestLocked(n int) {
 	for i := range n {
 		if number := *l.atLocked(i); isStored(number) {
-			l.stored.dropped = storedPlace{number, l.stored.dropped.nth + 1, l.dropped}
+			l.stored.dropped, l.stored.droppedAt = storedPlace{number, l.stored.dropped.nth + 1, l.dropped}, 0
 		} else {
 			l.dropped++
 		}
@@ -137,12 +154,13 @@ func (l *List) resizeLocked(size int) bool {
 	return true
 }
 
-// trim drops the numbers of messages that are gone, and gives memory back.
-func (l *List) trim() {
+// trim drops the numbers of messages that are gone or too old, and gives memory back. It precedes memory.expire, so that
+// the list still learns the position of what it has dropped.
+func (l *List) trim(now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.count > 0 {
-		if _, found := l.client.sv.memory.get(l.ring, *l.atLocked(0)); found {
+		if e, found := l.client.sv.memory.get(l.ring, *l.atLocked(0)); found && now-e.added <= maxAge {
 			break
 		}
 		l.dropOldestLocked(1)
@@ -155,20 +173,23 @@ func (l *List) trim() {
 		l.dropOldestLocked(max(l.count-size, 0))
 		l.resizeLocked(size)
 	}
+	if l.stored != nil {
+		l.stored.droppedAt = l.droppedAtLocked()
+	}
 }
 
 // after returns the numbers of the messages that the client lacks. complete is false if some were dropped.
 func (l *List) after(k listKey) (numbers []uint32, complete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	live, place := l.dropped, l.stored.dropped
-	complete = k.Received >= live && (place.nth == 0 || !l.lacksLocked(k, place))
+	live, place := l.dropped, l.storedLocked().dropped
+	complete = k.Received >= live && !l.lacksDroppedLocked(k)
 	for i := range l.count {
 		number := *l.atLocked(i)
 		if isStored(number) {
 			switch place = (storedPlace{number, place.nth + 1, live}); {
 			case !l.lacksLocked(k, place):
-			case k.NextStored == 0 && l.stored.queued >= place.nth+maxRepeats: // the client may have it, and not know
+			case k.Stored == needsMessages && k.NextStored == 0 && l.stored.queued >= place.nth+maxRepeats: // the client may have it, and not know
 				complete = false
 			default:
 				numbers = append(numbers, number)
@@ -195,5 +216,5 @@ func (l *List) free() {
 	defer l.mu.Unlock()
 	l.ended, l.count = true, 0
 	l.resizeLocked(0)
-	l.expectedUntil.Store(0)
+	l.settled.Store(true)
 }

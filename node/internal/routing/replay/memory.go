@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bytes"
+	"cmp"
 	"hash/maphash"
 	"sort"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"imroute/node/internal/base/fair"
 	"imroute/node/internal/history/removed"
 	"imroute/node/own"
+	"imroute/node/work"
 )
 
 const (
@@ -27,7 +29,8 @@ const (
 // messages.
 type memory struct {
 	limit     int
-	connected atomic.Int64 // lists of open sessions
+	used      chan struct{} // capacity 1: the sweeper has work
+	share atomic.Int64 // see connectedShare; 0: no session has had a list
 
 	mu    sync.Mutex
 	rings map[string]*ring // by tenant
@@ -44,6 +47,7 @@ func (u *usage) total() int { return u.messageBytes + u.listBytes + u.pinnedByte
 type ring struct {
 	first   uint32        // the even number of entries[0]
 	evicted time.Duration // when the last evicted message was added
+	evictedAt uint64 // the highest position of an evicted change
 	entries []entry
 	seed    maphash.Seed
 	numbers map[uint64]uint32 // by the hash of the frame, because a sender may use one id for different messages
@@ -56,7 +60,8 @@ func isStored(number uint32) bool { return number%2 == 1 }
 type entry struct {
 	frame    []byte // see encode
 	pinned   *pinned
-	seq      uint64 // 0: a live message
+	seq      uint64
+	at       uint64 // the position of a stored change; 0: a live message
 	hash     uint64
 	added    time.Duration
 	deadline time.Time // see own.Cast
@@ -65,14 +70,16 @@ type entry struct {
 // encode returns the binary form without its length. That is the same at each node, and asks for no ack, because the
 // sender has its result.
 func encode(f wire.Frame) []byte {
-	f.Ack, f.Epoch = wire.AckNone, 1
+	if f.Type == wire.TypeDeliver {
+		f.Ack, f.Epoch = wire.AckNone, 1
+	}
 	return wire.AppendFrame(make([]byte, 0, wire.FrameSize(&f)), &f)[wire.LengthBytes:]
 }
 
 // encoded returns the frame, or nil.
 func (e *entry) encoded() []byte {
 	if e.pinned != nil {
-		return encode(*e.pinned.cast.Frame.Frame())
+		return encode(*e.pinned.cast.Content())
 	}
 	return e.frame
 }
@@ -107,7 +114,7 @@ const numbered = 1 << 32
 // number returns the number of a message. Only the first list that asks takes a lock.
 func (m *memory) number(r *ring, c *own.Cast) uint32 {
 	if c.Number.Load() == 0 {
-		c.Number.Store(numbered | uint64(m.add(r, c.Frame.Frame(), c.Deadline)))
+		c.Number.Store(numbered | uint64(m.add(r, c.Content(), c.Deadline)))
 	}
 	return uint32(c.Number.Load())
 }
@@ -125,13 +132,14 @@ func (m *memory) add(r *ring, f *wire.Frame, deadline time.Time) uint32 {
 		}
 	}
 	number := r.first + 2*uint32(len(r.entries))
-	if f.Seq != 0 {
+	if f.At != 0 {
 		number++
 	}
 	if r.numbers == nil {
 		r.numbers = map[uint64]uint32{}
+		work.Wake(m.used)
 	}
-	r.entries = append(r.entries, entry{frame: frame, seq: f.Seq, hash: hash, added: clock.Now(), deadline: deadline})
+	r.entries = append(r.entries, entry{frame: frame, seq: f.Seq, at: f.At, hash: hash, added: clock.Now(), deadline: deadline})
 	r.numbers[hash] = number
 	m.countLocked(r, len(frame)+entryCost)
 	m.evictLocked()
@@ -170,7 +178,7 @@ func (m *memory) dropOldestLocked(r *ring) {
 	if r.atLocked(r.numbers[e.hash]) == e {
 		delete(r.numbers, e.hash)
 	}
-	r.first, r.evicted = r.first+2, e.added
+	r.first, r.evicted, r.evictedAt = r.first+2, e.added, max(r.evictedAt, e.at)
 	*e = entry{}
 	if r.entries = r.entries[1:]; len(r.entries) == 0 {
 		r.entries, r.numbers = nil, nil
@@ -196,6 +204,16 @@ func (m *memory) addedBy(r *ring, number uint32) time.Duration {
 	return r.evicted
 }
 
+// positionOf returns the position of a stored change. For one that is evicted, it returns an upper bound.
+func (m *memory) positionOf(r *ring, number uint32) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if e := r.atLocked(number); e != nil {
+		return e.at
+	}
+	return r.evictedAt
+}
+
 // firstSince returns the number from which on messages were added at a time or later. It is unknown if one of those is evicted.
 func (m *memory) firstSince(r *ring, since time.Duration) (number uint32, known bool) {
 	m.mu.Lock()
@@ -204,8 +222,8 @@ func (m *memory) firstSince(r *ring, since time.Duration) (number uint32, known 
 	return r.first + 2*uint32(i), r.evicted < since
 }
 
-// expire drops the messages that are too old, and returns the bytes that are still in use.
-func (m *memory) expire(now time.Duration) int {
+// expire drops the messages that are too old.
+func (m *memory) expire(now time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.rings {
@@ -213,6 +231,11 @@ func (m *memory) expire(now time.Duration) int {
 			m.dropOldestLocked(r)
 		}
 	}
+}
+
+func (m *memory) bytes() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	return m.total()
 }
 
@@ -231,16 +254,14 @@ func (m *memory) withdraw(gone *removed.Set) {
 			case !gone.MayHave(tenant, e.seq):
 				continue
 			case e.pinned != nil:
-				f = e.pinned.cast.Frame.Frame()
+				f = e.pinned.cast.Content()
 			case wire.DecodeFrame(e.frame, f) != nil:
 				continue
 			}
-			if gone.HasFrame(tenant, f) {
+			if rest := gone.Remainder(tenant, f); rest == nil {
 				m.setFrameLocked(r, e, nil)
-			} else if text, edited := gone.EditOf(tenant, f); edited {
-				decoded = *f
-				decoded.Payload = text
-				m.setFrameLocked(r, e, encode(decoded))
+			} else if rest != f {
+				m.setFrameLocked(r, e, encode(*rest))
 			}
 		}
 	}
@@ -267,5 +288,10 @@ func (m *memory) canMakeRoomLocked(bytes int) bool { return m.listBytes+m.pinned
 // full, mostly of messages that its client has. Equal shares keep the first sessions from taking everything, and leave
 // memory for absent clients.
 func (m *memory) connectedShare() int {
-	return max(m.limit/4/numberBytes/int(max(m.connected.Load(), 1)), minMessages)
+	return int(cmp.Or(m.share.Load(), maxMessages))
+}
+
+// setConnected takes the number of lists of open sessions.
+func (m *memory) setConnected(lists int) {
+	m.share.Store(int64(min(max(m.limit/4/numberBytes/max(lists, 1), minMessages), maxMessages)))
 }

@@ -12,7 +12,7 @@ import (
 // takes its memory once, and a holder's slots can get it in one bundle. It counts towards the memory's limit until the
 // last of them has written it, even if its entry is evicted meanwhile.
 type pinned struct {
-	cast     own.Cast
+	cast     *own.Cast
 	bytes    int
 	sessions int // guarded by memory.mu
 }
@@ -24,6 +24,7 @@ const pinnedCost = 1280
 type replayed struct {
 	messages []*own.Cast
 	gap      bool // others may be missing
+	heard map[string]uint64 // see Sync.Heard
 
 	memory *memory
 	ring   *ring
@@ -38,8 +39,8 @@ func (m *replayed) pin(numbers []uint32, wanted func(*wire.Frame) bool) {
 		switch {
 		case p == nil:
 			m.gap = m.gap || !ok
-		case wanted(p.cast.Frame.Frame()):
-			m.messages, m.pins = append(m.messages, &p.cast), append(m.pins, p)
+		case wanted(p.cast.Content()):
+			m.messages, m.pins = append(m.messages, p.cast), append(m.pins, p)
 		default:
 			m.memory.unpin(m.ring, p)
 		}
@@ -76,7 +77,8 @@ func (m *memory) pin(r *ring, number uint32) (p *pinned, ok bool) {
 	if !limit.Fits(m.pinnedBytes, r.pinnedBytes, bytes) || !m.canMakeRoomLocked(bytes) {
 		return nil, false
 	}
-	p = &pinned{cast: own.Cast{Frame: wire.NewShared(&f), Deadline: e.deadline}, bytes: bytes, sessions: 1}
+	p = &pinned{cast: own.CastOf(&f), bytes: bytes, sessions: 1}
+	p.cast.Deadline = e.deadline
 	p.cast.Number.Store(numbered | uint64(number))
 	m.setFrameLocked(r, e, nil)
 	e.pinned = p

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"math"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -50,8 +51,8 @@ func TestListIsCompleteOrSaysSo(t *testing.T) {
 				added++
 				l.Add(cast(added, 10))
 			}
-			l.trim()
-			if used := sv.memory.expire(clock.Now()); used > sv.memory.limit {
+			l.trim(clock.Now())
+			if used := sv.memory.bytes(); used > sv.memory.limit {
 				t.Fatalf("%d bytes are used", used)
 			}
 		}
@@ -73,7 +74,8 @@ func TestListIsCompleteOrSaysSo(t *testing.T) {
 			t.Fatalf("%d of %d messages, complete: %t", len(a.numbers), missed, a.Complete)
 		}
 		l.free()
-		if used := sv.memory.expire(clock.Now() + 2*maxAge); used != 0 {
+		sv.memory.expire(clock.Now() + 2*maxAge)
+		if used := sv.memory.bytes(); used != 0 {
 			t.Fatalf("%d bytes are left", used)
 		}
 	})
@@ -117,11 +119,98 @@ func TestListWithStoredMessages(t *testing.T) {
 	})
 }
 
+// A client with sync gets what follows its position, and a gap exactly if one of those messages has been dropped.
+func TestListForAClientWithSync(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		sv := newService(1 << 20)
+		l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
+		messages := rapid.Uint64Range(1, 20).Draw(t, "messages")
+		old, position := rapid.Uint64Range(0, messages).Draw(t, "old"), rapid.Uint64Range(0, messages).Draw(t, "position")
+		for at := uint64(1); at <= messages; at++ {
+			l.Add(storedCast("room", at))
+		}
+		sv.memory.number(l.ring, storedCast("other", 100)) // its eviction says nothing about this list
+		for i := range l.ring.entries {
+			if e := &l.ring.entries[i]; e.at <= old || old == messages {
+				e.added -= 2 * maxAge
+			}
+		}
+		l.trim(clock.Now())
+		sv.memory.expire(clock.Now())
+		got, complete := l.after(listKey{Stored: needsChanges, NextAt: position + 1})
+		if uint64(len(got)) != messages-max(old, position) || complete != (position >= old) {
+			t.Fatalf("%d messages, complete: %t", len(got), complete)
+		}
+	})
+}
+
+func TestNodeOfTheLastReleaseLearnsThePosition(t *testing.T) {
+	sv := newService(1 << 20)
+	l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
+	l.Add(storedCast("room", 7))
+	var r listReply
+	b := replyBuilder{memory: &sv.memory, indexes: map[messageKey]uint32{}}
+	if b.addMessages(&r, l, listKey{Stored: needsChanges}); len(r.Messages) != 0 || r.Visited != 7 {
+		t.Errorf("the reply is %+v", r)
+	}
+}
+
+func TestVanishedCrowdStaysWithinTheLimit(t *testing.T) {
+	const clients, limit = 15_000, 8 << 20
+	sv := newService(limit)
+	lists := make([]*List, clients)
+	for i := range lists {
+		lists[i] = &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf(""), absent: true}
+		lists[i].Add(cast(1, 0))
+	}
+	before := heapBytes()
+	for i := range uint64(600) {
+		c := cast(i+2, 16<<10)
+		for _, l := range lists {
+			l.Add(c)
+		}
+	}
+	if counted, grown := sv.memory.bytes(), heapBytes()-before; counted > limit || grown > limit+limit/8 { // size classes round up
+		t.Errorf("%d bytes are counted, and the heap has grown by %d", counted, grown)
+	}
+	runtime.KeepAlive(lists)
+}
+
+func heapBytes() int {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
+}
+
+// BenchmarkList has what resume adds to an idle session, and to each recipient of a message to a group of 1,000.
+func BenchmarkList(b *testing.B) {
+	sv := newService(64 << 20)
+	sv.connected = map[*List]struct{}{}
+	clients := make([]*Client, 1000)
+	for i := range clients {
+		clients[i] = sv.NewClient(&roomMember{}, nil, true, false)
+	}
+	lists, before := make([]*List, 0, len(clients)), heapBytes()
+	for _, c := range clients {
+		lists = append(lists, c.NewList())
+	}
+	idle := heapBytes() - before
+	for i := uint64(1); b.Loop(); i++ {
+		c := cast(i, 100)
+		for _, l := range lists {
+			l.Queued(c)
+		}
+	}
+	b.ReportMetric(float64(idle)/1000, "B/idle")
+	b.ReportMetric(float64(b.Elapsed())/float64(b.N)/1000, "ns/recipient")
+}
+
 func TestEvictionOfAReadMessageIsNoGap(t *testing.T) {
 	for name, wasRead := range map[string]bool{"read": true, "unread": false} {
 		sv := newService(1 << 20)
 		l := &List{client: &Client{sv: sv}, ring: sv.memory.ringOf("")}
-		l.stored.readUntil = math.MaxInt64
+		l.storedLocked().readUntil = math.MaxInt64
 		l.Add(storedCast("room", 1))
 		sv.memory.number(l.ring, cast(2, 10)) // for another session of the tenant
 		l.ring.entries[0].added, l.ring.entries[1].added = 10*time.Second, 30*time.Second
@@ -129,7 +218,7 @@ func TestEvictionOfAReadMessageIsNoGap(t *testing.T) {
 			l.limitRead(10 * time.Second)
 		}
 		sv.memory.expire(time.Minute + maxAge)
-		l.trim()
+		l.trim(time.Minute + maxAge)
 		if _, complete := l.after(listKey{Stored: needsMessages}); complete != wasRead {
 			t.Errorf("%s: complete is %t", name, complete)
 		}
@@ -138,7 +227,7 @@ func TestEvictionOfAReadMessageIsNoGap(t *testing.T) {
 
 func TestNoMoreRepeatsThanAnSDKRecognises(t *testing.T) {
 	sv := newService(64 << 20)
-	l := &List{client: &Client{sv: sv, asked: make(chan *resumeRequest)}, ring: sv.memory.ringOf("")}
+	l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
 	for at := uint64(1); at <= 3*maxRepeats; at++ {
 		l.Add(&own.Cast{Frame: wire.NewShared(&wire.Frame{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, ID: at, Seq: at, At: at})})
 		if at == maxRepeats+10 {
@@ -172,8 +261,10 @@ func TestSkippedChangesAreAGapWithoutSync(t *testing.T) {
 		sv.connected, sv.absent = map[*List]struct{}{}, map[wire.ClientID][]*List{}
 		open := func() (*roomMember, *List) {
 			m := &roomMember{lasting: syncs}
-			l := &List{client: &Client{sv: sv, member: m, queue: m, asked: make(chan *resumeRequest)}, ring: sv.memory.ringOf("")}
-			l.client.syncs.Store(syncs)
+			l := &List{client: &Client{sv: sv, member: m, queue: m, resumes: true}, ring: sv.memory.ringOf("")}
+			if syncs {
+				l.client.UseSync(struct{ Sync }{})
+			}
 			l.NewTicket()
 			sv.connected[l] = struct{}{}
 			return m, l
@@ -292,7 +383,8 @@ func TestReplaysStayWithinTheLimit(t *testing.T) {
 		for _, r := range replays {
 			r.free()
 		}
-		if used := m.expire(clock.Now() + 2*maxAge); used != 0 {
+		m.expire(clock.Now() + 2*maxAge)
+		if used := m.bytes(); used != 0 {
 			t.Fatalf("%d bytes are left", used)
 		}
 	})
@@ -305,9 +397,9 @@ func TestOpenSessionsGetEqualShares(t *testing.T) {
 		for len(lists) < sessions {
 			lists = append(lists, &List{client: &Client{sv: sv}, ring: sv.memory.ringOf("")})
 		}
-		sv.memory.connected.Store(int64(sessions))
+		sv.memory.setConnected(sessions)
 		for _, l := range lists {
-			l.trim()
+			l.trim(clock.Now())
 		}
 		for i := range maxMessages {
 			c := cast(uint64(i+1), 0)
@@ -322,9 +414,11 @@ func TestOpenSessionsGetEqualShares(t *testing.T) {
 }
 
 var (
-	sampleRequest = Request{stepFetch, 5, []listKey{{wire.ClientID{Tenant: "acme", ID: "bob"}, 7, 8, 9, 0, 0}}}
+	sampleRequest = Request{
+		Step: stepFetch, Incarnation: 5, Lists: []listKey{{Client: wire.ClientID{Tenant: "acme", ID: "bob"}, Instance: 7, Serial: 8, Received: 9}},
+	}
 	sampleReply   = Reply{
-		[]listReply{{true, true, []string{"room"}, []string{"club"}, []uint32{0}, 0}},
+		[]listReply{{true, true, []string{"room"}, []string{"club"}, []uint32{0}, 0, nil}},
 		[]messageReply{{cast(1, 2).Frame.Append(nil, 1)[wire.LengthBytes:], -1}},
 	}
 )
@@ -336,6 +430,9 @@ func TestFrozenSamples(t *testing.T) {
 		"a20181a501f502f5038164726f6f6d048164636c75620581000281a2015828" +
 			"05030001040300000000000000000100000000000000010000000000000001726f6f6d616e6e00000220": sampleReply,
 		"a301a102616205010602": listKey{Client: wire.ClientID{ID: "b"}, Stored: needsMessages, NextStored: 2},
+		"a401a10261620502070908f5": listKey{Client: wire.ClientID{ID: "b"}, Stored: needsChanges, NextAt: 9, Final: true},
+		"a107a1616705": listReply{Heard: map[string]uint64{"g": 5}},
+		"a3010602050481a20201036167": Request{Step: stepLose, Incarnation: 5, Lost: []Address{{Kind: wire.ToGroup, To: "g"}}},
 		"a10607":               listReply{Visited: 7},
 		"a10103":               FlushRequest{3},
 		"78204141414141414141414145414141414141414141416741414141414141414144": ticket{source{1, 2}, 3}.String(),

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -45,7 +46,7 @@ func (c *Client) arrive(q Queue, sources []source) {
 		}
 		c.await(inTime, rejoinTime, func() bool { return c.isIn(list.Joined) && c.isIn(list.Followed) })
 		c.await(inTime, moveHold, func() bool { return c.joined() && !q.Paused() })
-		key.Stored = c.awaitLine(inTime)
+		c.askForStored(inTime, &key)
 		if list = c.sv.ask(inTime, s, stepFetch, key); !list.Found {
 			list = c.sv.ask(ctx, s, stepSalvage, key)
 		}
@@ -65,14 +66,19 @@ type resumeRequest struct {
 	received uint64
 	stored   uint32       // see listKey.NextStored
 	groups   []wire.Topic // that the client had joined before the frame
-	syncing  func() bool
 }
 
-// Resume takes the client's frame, after the joins before it. syncing reports whether a sync has yet to bring the session
-// into its user's persistent groups. Only the first call counts.
-func (c *Client) Resume(ticket string, received uint64, stored uint32, syncing func() bool) {
+// Resume takes the client's frame, after the joins before it. Only the first call counts.
+func (c *Client) Resume(ticket string, received uint64, stored uint32) {
+	asked := c.asked.Load()
+	if asked == nil {
+		return
+	}
 	select {
-	case c.asked <- &resumeRequest{ticket, received, stored, groupsOf(c.member), syncing}:
+	case *asked <- &resumeRequest{ticket, received, stored, groupsOf(c.member)}:
+		if t, valid := parseTicket(ticket); valid {
+			c.former.Store(new(t))
+		}
 	default:
 	}
 }
@@ -88,15 +94,15 @@ func (c *Client) resume(q Queue, endings uint64) {
 	r := c.awaitRequest(ctx)
 	switch {
 	case r == nil:
-		q.Release(nil, true)
+		c.release(q, &replayed{gap: true})
 		c.reportLateJoins(q, nil)
 		return
 	case r.ticket == "":
 		// A client that has had a session before reports a gap by itself.
 		if c.member.ID().Attempt > 1 {
-			c.awaitGroups(ctx, rejoinTime, r)
+			c.awaitGroups(ctx, rejoinTime)
 		}
-		q.Release(nil, false)
+		c.release(q, &replayed{})
 		return
 	}
 	var list answer
@@ -104,12 +110,13 @@ func (c *Client) resume(q Queue, endings uint64) {
 	t, valid := parseTicket(r.ticket)
 	key := listKey{Client: c.member.Client(), Instance: c.instance(), Serial: t.serial, Received: r.received}
 	if valid && sv.lives(t.source) {
-		if !c.await(ctx, rejoinTime, func() bool { return !r.syncing() }) { // only persistent members wait for a slow store
+		if !c.await(ctx, rejoinTime, func() bool { return !c.awaitsGroups() }) { // only persistent members wait for a slow store
 			followed := sv.ask(ctx, t.source, stepDescribe, key).Followed
-			c.await(ctx, resumeHold, func() bool { return !r.syncing() || c.isIn(followed) })
+			c.await(ctx, resumeHold, func() bool { return !c.awaitsGroups() || c.isIn(followed) })
 		}
 		if c.await(ctx, resumeHold, c.joined) {
-			key.Stored, key.NextStored = c.awaitLine(ctx), r.stored
+			key.NextStored = r.stored
+			c.askForStored(ctx, &key)
 			skips = sv.skips.Load() // the list has what was skipped before
 			list = sv.ask(ctx, t.source, stepFetch, key)
 		}
@@ -120,9 +127,9 @@ func (c *Client) resume(q Queue, endings uint64) {
 	unlisted := func(t wire.Topic) bool {
 		return !listed[t.Name] && (c.member.Lasting(t) || slices.Contains(r.groups, t))
 	}
-	missed.gap = missed.gap || !list.Complete || list.Visited > c.position.Load() ||
+	missed.gap = missed.gap || !list.Complete || key.NextAt != 0 && list.Visited >= key.NextAt ||
 		slices.ContainsFunc(groupsOf(c.member), unlisted) || sv.endings.Load() != endings
-	late := missed.gap && !c.awaitGroups(ctx, rejoinTime, r)
+	late := missed.gap && !c.awaitGroups(ctx, rejoinTime)
 	if c.release(q, &missed) && list.Found {
 		sv.start(t.source, stepDone, key)
 	}
@@ -139,14 +146,15 @@ func (c *Client) reportLateJoins(q Queue, r *resumeRequest) {
 		r = c.awaitRequest(c.sv.ctx)
 	}
 	if r != nil {
-		c.awaitGroups(c.sv.ctx, lateTime, r)
+		c.awaitGroups(c.sv.ctx, lateTime)
 		q.ReportGap()
 	}
 }
 
 func (c *Client) awaitRequest(ctx context.Context) *resumeRequest {
 	select {
-	case r := <-c.asked:
+	case r := <-*c.asked.Load():
+		c.asked.Store(nil)
 		return r
 	case <-c.member.Fenced():
 	case <-ctx.Done():
@@ -155,8 +163,8 @@ func (c *Client) awaitRequest(ctx context.Context) *resumeRequest {
 }
 
 // awaitGroups reports whether the session is in all its groups, and all nodes know that. limit is for the former.
-func (c *Client) awaitGroups(ctx context.Context, limit time.Duration, r *resumeRequest) bool {
-	return c.await(ctx, limit, func() bool { return !r.syncing() && c.joined() }) && c.sv.cfg.AwaitJoins(ctx) == nil
+func (c *Client) awaitGroups(ctx context.Context, limit time.Duration) bool {
+	return c.await(ctx, limit, func() bool { return !c.awaitsGroups() && c.joined() }) && c.sv.cfg.AwaitJoins(ctx) == nil
 }
 
 func (c *Client) joined() bool { return !c.member.Joining() }
@@ -187,18 +195,20 @@ func (c *Client) pin(m *replayed, list answer) {
 		return
 	}
 	c.sv.cfg.Stats.Replays.Add(1)
-	if len(list.numbers) == 0 {
+	if len(list.numbers) == 0 && len(list.Heard) == 0 {
 		return
 	}
-	m.memory, m.ring = &c.sv.memory, c.sv.memory.ringOf(c.member.Client().Tenant)
 	listed := list.groups()
+	maps.DeleteFunc(list.Heard, func(group string, _ uint64) bool { return !listed[group] })
+	m.heard = list.Heard
+	m.memory, m.ring = &c.sv.memory, c.sv.memory.ringOf(c.member.Client().Tenant)
 	m.pin(list.numbers, func(f *wire.Frame) bool { return f.Kind != wire.ToGroup || listed[f.To] })
 }
 
 // Forbids reports whether the session may not get a missed message now. It requires that the session is in the message's
 // group, so every check of the new join counts. The session must not be locked.
 func (c *Client) Forbids(cast *own.Cast) bool {
-	f := cast.Frame.Frame()
+	f := cast.Content()
 	if f.Kind == wire.ToGroup {
 		return !c.member.Has(c.group(f.To))
 	}
@@ -209,18 +219,50 @@ func (c *Client) Forbids(cast *own.Cast) bool {
 func (c *Client) release(q Queue, m *replayed) (taken bool) {
 	m.messages = slices.DeleteFunc(m.messages, c.Forbids)
 	c.sv.cfg.Stats.Messages.Add(uint64(len(m.messages)))
-	taken = q.Release(m.messages, m.gap)
+	var stored []*own.Cast
+	if c.syncing() != nil {
+		m.messages, stored = splitStored(m.messages)
+	}
+	if taken = q.Release(m.messages, m.gap); !taken {
+		stored = nil
+	}
+	merged := c.merge(stored, m.heard)
 	if len(m.pins) > 0 {
-		c.sv.tasks.Go(func() {
-			defer time.AfterFunc(maxAge, c.backlog.DropReplay).Stop() // so that a stalled client does not keep its tenant's memory
-			select {
-			case <-c.backlog.ReplayWritten():
-				m.free()
-			case <-c.sv.ctx.Done(): // the memory ends with the Service
-			}
-		})
+		c.sv.tasks.Go(func() { c.freeWhenWritten(m, merged) })
 	}
 	return taken
+}
+
+func splitStored(all []*own.Cast) (live, stored []*own.Cast) {
+	for _, c := range all {
+		if c.Content().At == 0 {
+			live = append(live, c)
+		} else {
+			stored = append(stored, c)
+		}
+	}
+	return live, stored
+}
+
+// freeWhenWritten unpins a replay. merged is the result of merge.
+func (c *Client) freeWhenWritten(m *replayed, merged <-chan struct{}) {
+	defer time.AfterFunc(maxAge, func() { // so that a stalled client does not keep its tenant's memory
+		c.backlog.DropReplay()
+		if merged != nil && c.Resumes() {
+			c.syncing().DropMissed()
+		}
+	}).Stop()
+	for _, done := range []<-chan struct{}{c.backlog.ReplayWritten(), merged} {
+		if done == nil {
+			continue
+		}
+		select {
+		case <-done:
+		case <-c.sv.ctx.Done(): // the memory ends with the Service
+			return
+		}
+	}
+	m.free()
 }
 
 func (r *listReply) groups() map[string]bool {

@@ -1,12 +1,12 @@
 package replay
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"math"
 	"slices"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/clock"
 )
 
@@ -17,7 +17,7 @@ type storedNeed uint8
 
 const (
 	needsMessages storedNeed = 1 // it does not use sync
-	needsPosition storedNeed = 2 // it does, but has joined groups that sync does not cover: see listReply.Visited
+	needsChanges storedNeed = 2 // it does, but has joined groups that sync does not cover: see listKey.NextAt
 )
 
 const (
@@ -36,12 +36,12 @@ const (
 // storedState is guarded by List.mu.
 type storedState struct {
 	dropped   storedPlace   // the last one before those in List.numbers; nth is 0 if there is none
-	since     time.Duration // the last ticket
+	droppedAt uint64 // an upper bound for its position; 0: see droppedAtLocked
 	readUntil time.Duration // a client that does not count is taken to have what was queued before; 0 without resume
 	unread    uint32        // the ring's first number since readUntil, which outlasts the times of evicted messages
 	hasUnread bool          // that number is known; otherwise an evicted message may cause a needless gap
 	queued    uint32        // how many there were when a session with resume ended
-	visited   uint64        // see listReply.Visited
+	last   uint64        // the highest position that was added
 	stale     bool          // see StoreSkipped
 }
 
@@ -52,66 +52,53 @@ type storedPlace struct {
 	liveBefore uint64
 }
 
-// UseSync notes that the session gets its stored messages by sync. position is the client's, or 0 before its first sync.
-func (c *Client) UseSync(position uint64) {
-	c.position.CompareAndSwap(0, position)
-	c.syncs.Store(true)
+// storedLocked returns the state of the stored messages, which it allocates on first use.
+func (l *List) storedLocked() *storedState {
+	if l.stored == nil {
+		l.stored = &storedState{}
+		if l.client.Resumes() {
+			l.stored.readUntil = math.MaxInt64
+		}
+	}
+	return l.stored
 }
 
 func (c *Client) storedNeed() storedNeed {
-	groups := groupsOf(c.member)
-	switch {
-	case len(groups) > 0 && !c.syncs.Load():
+	switch syncs := c.syncing() != nil; {
+	case syncs && (c.visitedAtSync.Load() || c.visitsGroups()):
+		return needsChanges
+	case !syncs && len(groupsOf(c.member)) > 0:
 		return needsMessages
-	case c.Resumes() && slices.ContainsFunc(groups, func(t wire.Topic) bool { return !c.member.Lasting(t) }):
-		return needsPosition
 	}
 	return 0
 }
 
-// awaitLine returns what the session needs, once its node gets all further stored messages or has had its time.
-func (c *Client) awaitLine(ctx context.Context) storedNeed {
-	need := c.storedNeed()
-	if need != 0 {
+// askForStored adds what the session needs to a key, once its node gets all further stored messages or has had its time.
+func (c *Client) askForStored(ctx context.Context, k *listKey) {
+	if k.Stored = c.storedNeed(); k.Stored != 0 {
 		c.await(ctx, lineWait, c.sv.cfg.FollowsStore)
 	}
-	return need
+	if k.Stored == needsChanges {
+		k.NextAt = c.syncing().Position() + 1
+	}
 }
 
 // StoreSkipped notes that this node will never get some changes of the store: its first line begins at the present, and so
 // does one that lags too far. Its lists may then lack messages and recalls, so their clients get a gap. It does not block.
 func (sv *Service) StoreSkipped() {
 	sv.skips.Add(1)
-	sv.mu.Lock()
-	connected := slices.Collect(maps.Keys(sv.connected))
-	sv.mu.Unlock()
-	for _, l := range slices.Concat(connected, sv.absentLists()) { // in this order, none that closes meanwhile is left out
+	for _, l := range sv.allLists() {
 		if l.client.storedNeed() == 0 {
 			continue
 		}
 		l.mu.Lock()
-		l.stored.stale = true
+		l.storedLocked().stale = true
 		absent := l.absent
 		l.mu.Unlock()
 		if !absent && l.Void() {
 			l.client.queue.ReportGap()
 		}
 	}
-}
-
-// NoteStored follows when the session is given a stored message. It reports whether the list must have that.
-func (l *List) NoteStored(f *wire.Frame) (listed bool) {
-	c := l.client
-	if f.Kind != wire.ToGroup {
-		return false
-	}
-	listed = !c.syncs.Load()
-	if c.Resumes() && (listed || !c.member.Lasting(c.group(f.To))) {
-		l.mu.Lock()
-		l.stored.visited = f.At
-		l.mu.Unlock()
-	}
-	return listed
 }
 
 // Heard precedes Close. The client's last sign of life was so long ago.
@@ -132,7 +119,7 @@ func (l *List) Heard(ago time.Duration) {
 func (l *List) limitRead(until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if until < l.stored.readUntil {
+	if until < l.storedLocked().readUntil {
 		l.stored.readUntil = until
 		l.stored.unread, l.stored.hasUnread = l.client.sv.memory.firstSince(l.ring, until)
 	}
@@ -141,17 +128,35 @@ func (l *List) limitRead(until time.Duration) {
 func (l *List) storedNow() storedState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.stored
+	return *l.storedLocked()
+}
+
+// droppedAtLocked returns an upper bound for the positions of the stored changes that the list has dropped, or 0.
+func (l *List) droppedAtLocked() uint64 {
+	if l.stored.dropped.nth == 0 {
+		return 0
+	}
+	return cmp.Or(l.stored.droppedAt, min(l.client.sv.memory.positionOf(l.ring, l.stored.dropped.number), l.stored.last))
+}
+
+// lacksDroppedLocked reports whether a returning client may need a stored message that the list has dropped.
+func (l *List) lacksDroppedLocked(k listKey) bool {
+	if k.NextAt != 0 {
+		return l.droppedAtLocked() >= k.NextAt
+	}
+	return l.stored.dropped.nth != 0 && l.lacksLocked(k, l.stored.dropped)
 }
 
 // lacksLocked reports whether a returning client needs a stored message.
 func (l *List) lacksLocked(k listKey, p storedPlace) bool {
 	switch {
+	case k.NextAt != 0:
+		return min(l.client.sv.memory.positionOf(l.ring, p.number), l.stored.last) >= k.NextAt
 	case k.Stored != needsMessages, p.liveBefore < k.Received:
 		return false
 	case k.NextStored > 0:
 		return p.nth >= k.NextStored
-	case l.stored.since >= l.stored.readUntil:
+	case l.since >= l.stored.readUntil:
 		return true
 	case l.stored.hasUnread && int32(p.number-l.stored.unread) < 0:
 		return false

@@ -1,5 +1,5 @@
-// Package livecheck checks messages to many at members that do not use sync. A message that its sender saw as delivered
-// or stored reaches each member once and in order, or the member is told of a gap.
+// Package livecheck checks messages to many. A message that its sender saw as delivered or stored reaches each member
+// once and in order, or the member is told of a gap. One that its sender saw as offline reaches nobody.
 package livecheck
 
 import (
@@ -19,7 +19,7 @@ const gapDelay = 2 * time.Second
 
 // Record has what was sent and received. The zero value is ready, and several goroutines may use it.
 type Record struct {
-	// AttemptsMayFail is for a cluster with faults, where a message can be refused or time out while the next one
+	// AttemptsMayFail is for a cluster with faults, where the sender's node can refuse a message while the next one
 	// passes. If its sender reconnects before it learns that, it repeats the message too late for the order, and a gap
 	// may not follow. So a message whose sender has reconnected before the result need only reach each member, or
 	// name it as missed. Absent members are named too, so the other messages are the ones that check the replay.
@@ -187,7 +187,11 @@ func (r *Record) Check() error {
 func (m *Member) checkLocked(sent []*message) error {
 	next := map[stream]time.Time{} // when a later message arrived
 	for _, msg := range slices.Backward(sent) {
-		if at, got := m.got[msg.number]; got {
+		at, got := m.got[msg.number]
+		if msg.code == wire.Offline && (got || m.late[msg.number]) && !msg.reconnected { // the result of a repeat concerns only that attempt
+			return fmt.Errorf("%s got message %d to %v, whose result was offline", m.name, msg.number, msg.to)
+		}
+		if got {
 			next[msg.stream] = at
 			continue
 		}

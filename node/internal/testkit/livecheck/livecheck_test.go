@@ -16,6 +16,7 @@ func TestCheck(t *testing.T) {
 		"0 2": false, "0 1": false, "0 2 wait gap": false, "0 1 1 2": false, "0 2 1": false,
 		"0 2 repeat 1": true, "0 2 repeat missed": true,
 		"0 2 repeat": false, "0 2 missed": false, "0 2 repeat 1 1": false,
+		"0 offline 2": true, "0 offline 1 2": false, "0 offline gap 2 1": false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, room := new(Record), client.ToGroup("room")
@@ -32,6 +33,8 @@ func TestCheck(t *testing.T) {
 					r.messages[1].reconnected = true
 				case "missed":
 					r.messages[1].missed = []string{"bob"}
+				case "offline":
+					r.messages[1].code = wire.Offline
 				case "wait":
 					time.Sleep(2 * gapDelay)
 				default:
