@@ -58,7 +58,7 @@ to a group for members only. In both cases a cluster at --addr retains the group
 	f.IntVar(&o.window, "window", 0, "messages in flight (default: 32768 shared among the members and at least 32, fewer for large messages)")
 	f.Float64Var(&o.rate, "rate", 0, "messages per second to the group (0: as fast as possible)")
 	f.BoolVar(&o.keep, "keep", false, "store the messages")
-	f.BoolVar(&o.resume, "resume", false, "let the members log in with resume")
+	f.BoolVar(&o.resume, "resume", true, "let the members log in with resume")
 	f.BoolVar(&o.private, "private", false, "use a group for members only; with --addr, the admin API is that of the current context")
 	return c
 }
@@ -134,7 +134,7 @@ func (o *groupCommand) connect(ctx context.Context, t Target, m *meter, members,
 	group := members.prefix
 	err := members.dial(ctx, &t, func(i int, cfg *client.Config) {
 		cfg.Addrs = t.Addrs[i%len(t.Addrs):][:1]
-		cfg.DialContext, cfg.Resume = sourceDialer(cfg.Addrs[0], i), o.resume
+		cfg.DialContext, cfg.DisableResume = sourceDialer(cfg.Addrs[0], i), !o.resume
 		cfg.OnMessage = func(msg client.Message) {
 			if len(msg.Payload) > 0 { // the first message is not measured
 				m.received(i, msg.Payload)

@@ -67,6 +67,11 @@ func (o *chatOptions) run(ctx context.Context) error {
 	}
 	cfg.Groups = []string{room.group()}
 	cfg.OnState = func(s client.State) { o.chatState(room, s) }
+	cfg.OnResume = func(gap bool) {
+		if gap {
+			room.told(chatEvent{Event: "gap"})
+		}
+	}
 	cfg.OnLeft = func(_ string, why *wire.Error) {
 		stop(kit.CodeError(why.Code, "you are no longer in the room: "+why.Error(), ""))
 	}

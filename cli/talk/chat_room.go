@@ -32,7 +32,7 @@ type chatFrame struct {
 
 // chatEvent is one event of a room: one line of "chat --output json".
 type chatEvent struct {
-	Event  string `json:"event"` // about this client: entered, moved, lost, waiting, closed; about others: joined, here, changed, said, left, gone; about a sent line: unsent, unheard, slowed, alone; answers: who, help, unknown
+	Event  string `json:"event"` // about this client: entered, moved, lost, waiting, gap, closed; about others: joined, here, changed, said, left, gone; about a sent line: unsent, unheard, slowed, alone; answers: who, help, unknown
 	Name   string `json:"name,omitempty"`
 	Node   string `json:"node,omitempty"`
 	Addr   string `json:"addr,omitempty"`

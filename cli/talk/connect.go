@@ -28,7 +28,7 @@ func newConnectCmd(a *kit.App) *cobra.Command {
 		Use: "connect --as CLIENT", SuggestFor: []string{"login", "listen", "subscribe"}, Short: "Connect as a client and print messages until Ctrl-C",
 		Long: `Connect logs in and prints each message on one line; line ends in a message are shown as \n. It
 acknowledges a message after printing it, and reconnects by itself when its node goes away. With
---output json it prints one object a line; "event" is connected, waiting, message, left or closed.
+--output json it prints one object a line; "event" is connected, waiting, message, gap, left or closed.
 
 With --missed it first prints stored messages, up to 100 of each conversation, and then also shows
 who reads and recalls messages: the events conversation, read and recalled. To continue where an
@@ -99,7 +99,7 @@ func (o *connectOptions) run(ctx context.Context) error {
 		return err
 	}
 	cfg.Groups, cfg.ManualAck = o.groups, true
-	cfg.OnState, cfg.OnLeft = o.showState, o.showLeft
+	cfg.OnState, cfg.OnLeft, cfg.OnResume = o.showState, o.showLeft, o.showGap
 	if o.missed || o.read || o.sync.Since != 0 {
 		o.sync.OnChange, o.sync.OnRevision, o.sync.OnReset = o.showChange, o.showRevision, o.showReset
 		o.sync.OnRoom = o.showRoom
@@ -173,6 +173,14 @@ func (o *connectOptions) showMessage(m client.Message) error {
 func (o *connectOptions) showReset() {
 	o.Event(connectEvent{Event: "reset"}, "* the store was wiped or restored, so this position is void: starting afresh\n")
 }
+
+func (o *connectOptions) showGap(gap bool) {
+	if gap {
+		o.Event(connectEvent{Event: "gap"}, "* %s\n", gapText)
+	}
+}
+
+const gapText = "messages to groups may be missing here"
 
 func (o *connectOptions) showLeft(group string, why *wire.Error) {
 	o.Event(connectEvent{Event: "left", Group: group, Code: why.Code, Reason: why.Code.String(), Text: why.Text},

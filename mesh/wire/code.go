@@ -26,7 +26,7 @@ func (c Class) String() string {
 // Results of a send.
 const (
 	None        Code = 0  // no answer yet
-	Delivered   Code = 1  // written to the recipient's connection (ack owner), or acknowledged by the recipient (ack client)
+	Delivered   Code = 1  // the recipient has the message: see AckMode
 	Offline     Code = 2  // the recipient is not logged in anywhere
 	Unavailable Code = 3  // no quorum, or no node could answer, within the time-out
 	Timeout     Code = 4  // unknown outcome: no answer within the message's time-out

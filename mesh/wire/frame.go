@@ -33,7 +33,7 @@ const (
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
-	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client
+	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client, or of one that wants a receipt
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms, before]
 
 	TypePing   Type = 8  // C → S  [background or foreground]
@@ -144,8 +144,8 @@ type AckMode uint8
 
 const (
 	AckNone   AckMode = 0 // none: a result follows only if the message was refused
-	AckOwner  AckMode = 1 // the recipient's node wrote the message to the recipient's connection
-	AckClient AckMode = 2 // the recipient sent an ack frame
+	AckOwner  AckMode = 1 // the recipient's SDK has read the message; of a message to many: it was written
+	AckClient AckMode = 2 // the recipient's application has handled the message
 )
 
 // Frame is any client frame. The constants above list the fields of each type. Writers leave out
@@ -172,6 +172,10 @@ type Frame struct {
 	Gap      Flag   `cbor:"131,keyasint,omitempty"` // resume: some of them may be missing
 	Ticket   string `cbor:"132,keyasint,omitempty"` // resume: names those that follow; opaque to the client
 	Received uint64 `cbor:"133,keyasint,omitempty"` // resume: how many have arrived since that ticket
+
+	// Receipts in a login offers an ack for each message to this client or its services that has AckOwner, as soon as
+	// the client has read it. One ack covers all earlier ones. A welcome accepts the offer.
+	Receipts Flag `cbor:"134,keyasint,omitempty"`
 
 	Client     string   `cbor:"1,keyasint,omitempty"`  // whose login or presence this is
 	To         string   `cbor:"2,keyasint,omitempty"`  // recipient; Kind says what the name means

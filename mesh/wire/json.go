@@ -128,6 +128,7 @@ var jsonFields = [...]struct {
 	{"resume", func(f *Frame) any { return &f.Resume }},
 	{"ticket", func(f *Frame) any { return &f.Ticket }},
 	{"received", func(f *Frame) any { return &f.Received }},
+	{"receipts", func(f *Frame) any { return &f.Receipts }},
 	{"gap", func(f *Frame) any { return &f.Gap }},
 }
 
@@ -135,7 +136,7 @@ var jsonFields = [...]struct {
 // their own with these names.
 func (t Type) ignoresInJSON(name string) bool {
 	switch name {
-	case "resume", "bundles", "age_ms", "full":
+	case "resume", "receipts", "bundles", "age_ms", "full":
 		return true
 	case "ticket", "received", "gap":
 		return t != TypeResume

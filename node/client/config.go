@@ -51,8 +51,9 @@ type Config struct {
 	// TokenSource replaces Token: it is called before every login, and before a token expires. The
 	// next token then replaces that one on the open connection. Calls never overlap, and their
 	// context ends with the login's time-out. After an error the Client tries again, unless a login
-	// gets a *wire.Error of class Final. It also tries again if a node refuses a result that cannot be
-	// a token, such as an error page, until that has happened 15 times in a row.
+	// gets a *wire.Error of class Final, such as wire.Forbidden after a logout. It also tries again if a node
+	// refuses a result that cannot be a token, such as an empty one or an error page, until that has
+	// happened 15 times in a row.
 	TokenSource func(context.Context) (string, error)
 
 	// TLS is for tls:// and wss://. Default: the system's roots, and the host name of the address.
@@ -82,11 +83,13 @@ type Config struct {
 	// OnLeft gets the groups that this Client had to leave: an operator closed them, or the cluster
 	// refused them while no call of Join was waiting. It must return soon.
 	OnLeft func(group string, why *wire.Error)
-	// Resume asks for the messages to groups, to all and to prefixes that this Client misses while its
-	// connection is broken for up to 30 s. They arrive once and in order, even after their time-outs.
-	Resume bool
-	// OnResume is called with Resume after each reconnect, and when the node has had to drop a message. If gap is
-	// true, messages may be missing, so the application should reload its state. It must return soon.
+	// A Client resumes: it gets the messages to groups, to all and to prefixes that it misses while its connection
+	// is broken for up to 30 s. They arrive once and in order, even after their time-outs. DisableResume turns that
+	// off, for messages that are worthless once they are late. So does DisableReconnect, unless Resume is set.
+	Resume, DisableResume bool
+	// OnResume is called after each reconnect, and when the node has had to drop a message. If gap is true, messages
+	// may be missing, so the application should reload its state. It must return soon. Default: a gap is logged as a
+	// warning, by slog.Default if there is no Logger.
 	OnResume func(gap bool)
 	// Sync asks for stored messages: at each login for those that this Client has missed, and then
 	// for new ones. Nil: the Client gets stored messages only while it is connected.
@@ -94,10 +97,10 @@ type Config struct {
 	// IfFree refuses the login with wire.AlreadyOnline while another program holds the id. Without
 	// IfFree, the newer login takes the id over.
 	IfFree bool
-	// ReturnIfFree is IfFree for the logins after the first session. So a Client that was offline while
-	// another program logged in ends with wire.AlreadyOnline, instead of taking the id back. The Client's own
-	// former session is no obstacle.
-	ReturnIfFree bool
+	// After its first session, a Client returns only if the id is free: one that was offline while another program
+	// logged in ends with wire.AlreadyOnline. Its own former session is no obstacle. ReturnIfFree states that default.
+	// With EvictOnReturn, the Client takes the id back instead.
+	ReturnIfFree, EvictOnReturn bool
 	// ManualAck leaves acknowledgements to Message.Ack. Without ManualAck, a message is
 	// acknowledged when OnMessage has returned, or when Receive returns it.
 	ManualAck bool
@@ -148,8 +151,9 @@ type Sync struct {
 	// FromNow makes a Since of 0 begin at the first login, or shortly before, so that old messages are
 	// not replayed. Client.Conversations and Client.History have them.
 	FromNow bool
-	// Limit is how many missed messages of each conversation come by themselves. Default 100. See
-	// Conversation.First and Client.History for the others.
+	// Limit is how many missed messages of each conversation come by themselves, at most 1,000. See
+	// Conversation.First and Client.History for the others. Default: all of them, but 100 in the first
+	// sync of a Client without Since.
 	Limit int
 	// OnChange gets other news about conversations. A recall or a leave follows the messages
 	// before it: it waits until OnMessage has returned, or until Receive has returned them and is
@@ -202,6 +206,10 @@ func (cfg *Config) setDefaults() {
 	if cfg.DialContext == nil {
 		cfg.DialContext = (&net.Dialer{KeepAlive: -1}).DialContext // the protocol has its own pings
 	}
+	cfg.Resume = cfg.Resume || !cfg.DisableResume && !cfg.DisableReconnect
+	if cfg.Resume && cfg.OnResume == nil {
+		cfg.OnResume = logGaps(cmp.Or(cfg.Logger, slog.Default()), cfg.Client)
+	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 }
 
@@ -217,6 +225,12 @@ func (cfg *Config) validate() error {
 	}
 	if err := (wire.ClientID{Tenant: cfg.Tenant, ID: cfg.Client}).Validate(); err != nil {
 		return fmt.Errorf("client config: Client or Tenant: %w", err)
+	}
+	if cfg.Resume && cfg.DisableResume {
+		return errors.New("client config: Resume and DisableResume exclude each other")
+	}
+	if cfg.EvictOnReturn && (cfg.ReturnIfFree || cfg.IfFree) {
+		return errors.New("client config: EvictOnReturn excludes ReturnIfFree and IfFree")
 	}
 	if len(cfg.Groups) > wire.MaxGroups {
 		return fmt.Errorf("client config: Groups has %d entries: at most %d", len(cfg.Groups), wire.MaxGroups)

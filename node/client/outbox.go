@@ -12,8 +12,9 @@ const chunkBytes = 64 << 10
 
 // chunk holds whole frames in their TCP form.
 type chunk struct {
-	b      []byte
-	frames int
+	b       []byte
+	frames  int
+	receipt int // the length of the last frame if that is a receipt; otherwise 0
 }
 
 var chunks = sync.Pool{New: func() any { return &chunk{b: make([]byte, 0, chunkBytes)} }}
@@ -36,7 +37,22 @@ func (o *outbox) append(f *wire.Frame) {
 	before := len(last.b)
 	last.b = wire.AppendFrame(last.b, f)
 	last.frames++
+	last.receipt = 0
 	o.bytes += len(last.b) - before
+}
+
+// appendReceipt replaces a receipt at the end of the outbox, because the new one covers that.
+func (o *outbox) appendReceipt(id wire.MessageID) {
+	if n := len(o.chunks); n > 0 && o.chunks[n-1].receipt > 0 {
+		last := o.chunks[n-1]
+		last.b = last.b[:len(last.b)-last.receipt]
+		last.frames--
+		o.bytes -= last.receipt
+		last.receipt = 0
+	}
+	before := o.bytes
+	o.append(&wire.Frame{Type: wire.TypeAck, Instance: id.Instance, ID: id.Counter})
+	o.chunks[len(o.chunks)-1].receipt = o.bytes - before
 }
 
 // room returns a chunk with room for a frame of that size.

@@ -108,6 +108,16 @@ func (c *Client) acknowledge(id wire.MessageID) {
 	c.writeAck(id)
 }
 
+// writeReceipt tells the node that this session has read a message, and all before it.
+func (s *session) writeReceipt(id wire.MessageID) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if !s.dead && s.out.bytes < 2*s.c.cfg.QueueBytes {
+		s.out.appendReceipt(id)
+		s.sendLocked()
+	}
+}
+
 // writeAck queues an acknowledgement, if there is a session with room. Otherwise the sender gets a
 // time-out.
 func (c *Client) writeAck(id wire.MessageID) {

@@ -54,7 +54,7 @@ func (c *Client) raced(s *session, first address, r *race, d dialled) {
 func (c *Client) takesOnlyFreeID() bool {
 	select {
 	case <-c.up:
-		return c.cfg.IfFree || c.cfg.ReturnIfFree
+		return !c.cfg.EvictOnReturn
 	default:
 		return c.cfg.IfFree
 	}
@@ -79,7 +79,7 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 	c.arrive()
 	class := c.classify(s, e)
 	st := State{Kind: Closed, Addr: s.addr.String(), Code: e.code, Text: e.text, Peer: e.peer}
-	taken := c.cfg.ReturnIfFree && e.code == wire.AlreadyOnline // so a silent session has ended too
+	taken := !c.cfg.EvictOnReturn && e.code == wire.AlreadyOnline // so a silent session has ended too
 	switch {
 	case l.stopping, s.state == superseded:
 		return

@@ -104,13 +104,12 @@ func sourceEnding(err error) *ending {
 	return e
 }
 
-// bearerToken has the characters that RFC 6750 allows. An empty text matches too, because a source may return it
-// after a logout, to end the client.
-var bearerToken = regexp.MustCompile(`^[\w.~+/=-]*$`)
+// bearerToken has the characters that RFC 6750 allows.
+var bearerToken = regexp.MustCompile(`^[\w.~+/=-]+$`)
 
 func mayBeToken(text string) bool { return bearerToken.MatchString(strings.TrimSpace(text)) }
 
-// maxFailedFetches ends a Client whose source keeps returning an error page: its user may have been signed out.
+// maxFailedFetches ends a Client whose source keeps returning nothing, or an error page: its user may have been signed out.
 const maxFailedFetches = 15
 
 // isFailedFetch reports whether a login was refused because TokenSource returned something else than

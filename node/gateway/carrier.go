@@ -178,7 +178,7 @@ func (c *carrier) take(f *wire.Frame, err error) {
 		c.add(f, err)
 	case !ended:
 		sl.take(f, err)
-	case f.Type != wire.TypeBye && !c.terms.dropsLate: // these may have crossed the kick
+	case f.Type != wire.TypeBye && f.Type != wire.TypeAck && !c.terms.dropsLate: // these may have crossed the kick
 		c.refuse(f, wire.Errorf(wire.BadRequest, "%s: slot %d is unknown or has ended", f.Type, f.Slot))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 )
 
@@ -17,10 +18,12 @@ const coarseExpiry = 2 * time.Second
 // None means accepted. If m.Ack is owner or client, to.Receipt follows exactly once, perhaps before
 // Deliver returns:
 //
-//	Delivered  the message was written (owner) or acknowledged (client) while the lease held
-//	Unknown    writing began, and the rest is not known
-//	Timeout    m.LeftMS passed first
-//	NotOwner   the session ended before a byte of the message was written
+//	Delivered   the client confirmed the message while the lease held. For ack owner, a write is enough if
+//	            the client sends no receipts
+//	Unknown     writing began, and the rest is not known
+//	Superseded  likewise, but the client has logged in again and would drop a repeat
+//	Timeout     m.LeftMS passed first
+//	NotOwner    the session ended before a byte of the message was written
 //
 // Another code is final, and no receipt follows:
 //
@@ -89,24 +92,30 @@ func (s *Session) Awaits(id wire.MessageID) bool {
 	return false
 }
 
-// onAck handles the client's acknowledgement of a message.
+// onAck handles the client's acknowledgement of a message, or its receipt.
 func (s *Session) onAck(id wire.MessageID) {
 	code := wire.Unknown
 	checked := s.g.cfg.Journal.Now()
 	if s.g.cfg.Backend.LeaseLeft() > 0 {
 		code = wire.Delivered
-		if s.g.cfg.Journal != nil {
-			s.journal("told", checked, []wire.MessageID{id})
-		}
 	}
-	var some [2]note // on the stack: there are more only if the message came several times
+	var some [4]note // on the stack, for the usual few
 	notes := some[:0]
+	var confirmed []wire.MessageID // for the journal
 	s.mu.Lock()
-	if p := s.unacked[id]; p != nil && p.taken { // the client cannot have what was not written
+	if p := s.unacked[id]; p == nil {
+		notes, confirmed = s.confirmLocked(id, code, notes)
+	} else if p.taken { // the client cannot have what was not written
 		notes = s.resolveLocked(p, code, notes)
+		if s.g.cfg.Journal != nil {
+			confirmed = []wire.MessageID{id}
+		}
 	}
 	last := s.awaitsAcks && !s.expectsAckLocked()
 	s.mu.Unlock()
+	if code == wire.Delivered && len(confirmed) > 0 {
+		s.journal("told", checked, confirmed)
+	}
 	if len(notes) == 0 {
 		s.g.st.drop(DropStrayAck, 1)
 	}
@@ -123,7 +132,7 @@ func (s *Session) expectsAckLocked() bool {
 			return true
 		}
 	}
-	return false
+	return s.unconfirmed.first != nil
 }
 
 // resolveLocked sets the outcome of p and appends the receipts to be given.
@@ -132,7 +141,7 @@ func (s *Session) resolveLocked(p *awaited, code wire.Code, notes []note) []note
 		return notes
 	}
 	p.done = true
-	if p.client {
+	if p.confirm == front.WhenAcked {
 		delete(s.unacked, p.id)
 	}
 	s.traceEnd(p, code)
@@ -146,14 +155,14 @@ func (s *Session) resolveLocked(p *awaited, code wire.Code, notes []note) []note
 }
 
 // expireUnackedLocked gives up on written messages whose sender no longer waits for the
-// acknowledgement.
+// acknowledgement or the receipt.
 func (s *Session) expireUnackedLocked(now time.Duration, notes []note) []note {
 	for _, p := range s.unacked {
 		if p.taken && p.expires != 0 && p.expires <= now {
 			notes = s.resolveLocked(p, wire.Timeout, notes)
 		}
 	}
-	return notes
+	return s.expireUnconfirmedLocked(now, notes)
 }
 
 // expireParked drops messages that waited for the lease for too long.

@@ -6,7 +6,7 @@
 //   - Every queue has a bound. What does not fit is refused with a code and counted. A client that
 //     does not read loses its connection and slows down no other client.
 //   - Messages leave in the order in which Session.Deliver accepted them, and only while the node's
-//     lease holds. `delivered` is reported only if the lease still holds after the write.
+//     lease holds. `delivered` is reported only if the lease still holds after the write, or at the client's receipt.
 //   - Once Session.Fenced is closed, no byte of a message leaves for that client, and the outcome
 //     of every accepted message has been reported. The client cannot delay that.
 //   - A connection gets a message id once, within the window of dedupe, and no message of a sender

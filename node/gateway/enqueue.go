@@ -100,9 +100,9 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		}
 		o.sender = sender
 	}
-	if o.ack == wire.AckClient && o.mostUnacked > 0 && len(s.unacked) >= o.mostUnacked {
+	if s.owesTooManyLocked(o) {
 		o.notes = s.expireUnackedLocked(s.g.coarseNow(), o.notes)
-		if len(s.unacked) >= o.mostUnacked {
+		if s.owesTooManyLocked(o) {
 			s.g.st.drop(DropUnacked, 1)
 			return wire.Overloaded, false
 		}
@@ -116,6 +116,14 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		s.g.st.drop(DropQueueFull, 1)
 	}
 	return wire.Overloaded, false
+}
+
+// owesTooManyLocked reports whether too many messages like this one wait for the client's ack or receipt.
+func (s *Session) owesTooManyLocked(o *offer) bool {
+	if o.confirm == front.WhenRead {
+		return s.unconfirmed.count >= maxUnconfirmed
+	}
+	return o.ack == wire.AckClient && o.mostUnacked > 0 && len(s.unacked) >= o.mostUnacked
 }
 
 func (s *Session) hasRoomLocked(o *offer) bool {
@@ -196,8 +204,8 @@ func (s *Session) acceptLocked(o *offer) item {
 
 // awaitLocked notes that the sender of a message waits for its outcome.
 func (s *Session) awaitLocked(o *offer) *awaited {
-	p := &awaited{id: o.id, first: o.waiter, expires: o.expires, client: o.confirm == front.WhenAcked, trace: o.trace}
-	if p.client {
+	p := &awaited{id: o.id, first: o.waiter, expires: o.expires, confirm: o.confirm, toService: o.repeats == anyOrder, trace: o.trace}
+	if p.confirm == front.WhenAcked {
 		if s.unacked == nil {
 			s.unacked = make(map[wire.MessageID]*awaited)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 )
 
@@ -57,7 +58,7 @@ func (s *Session) journalTold(c *chunk, checked time.Duration) {
 	var ids []wire.MessageID
 	s.mu.Lock()
 	for _, it := range c.items {
-		if it.p != nil && !it.p.client && !it.p.done {
+		if it.p != nil && it.p.confirm == front.WhenWritten && !it.p.done {
 			ids = append(ids, it.p.id)
 		}
 	}

@@ -34,6 +34,9 @@ func (n *native) welcome(epoch wire.Epoch) {
 	if s.HandsOver() {
 		f.Handover = handover.Offer
 	}
+	if s.receipts {
+		f.Receipts = 1
+	}
 	if s.carrier != nil {
 		s.carrier.confirm(&f)
 	}
@@ -102,7 +105,7 @@ func (n *native) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.C
 	o := offer{
 		epoch: m.Epoch, id: wire.MessageID{Instance: m.Instance, Counter: m.Counter}, repeats: inOrder,
 		from: m.From, payload: len(m.Payload), trace: queuedStep(m), expires: s.expiryOf(m),
-		ack: m.Ack, confirm: confirmOf(m.Ack), waiter: waiter{to, m.Ref},
+		ack: m.Ack, confirm: s.confirmOfDirect(m), waiter: waiter{to, m.Ref},
 	}
 	if m.Kind == wire.ToService {
 		o.repeats = anyOrder

@@ -30,15 +30,17 @@ type item struct {
 
 // awaited is an accepted message whose sender waits for the outcome. Guarded by Session.mu.
 type awaited struct {
-	id      wire.MessageID
-	first   waiter
-	more    []waiter // repeats of the same message
-	peer    *peer    // where dedupe keeps the result; may be nil
-	expires time.Duration
-	client  bool // the client's own acknowledgement is needed
-	taken   bool // the writer has taken the message: bytes may have left
-	done    bool // the receipts are given
-	trace   *trace.Step
+	id        wire.MessageID
+	first     waiter
+	more      []waiter // repeats of the same message
+	peer      *peer    // where dedupe keeps the result; may be nil
+	next      *awaited // in Session.unconfirmed
+	expires   time.Duration
+	confirm   front.Confirm
+	toService bool
+	taken     bool // the writer has taken the message: bytes may have left
+	done      bool // the receipts are given
+	trace     *trace.Step
 }
 
 type waiter struct {

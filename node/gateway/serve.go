@@ -301,6 +301,7 @@ func (s *Session) noteLoginWait(login *wire.Frame) {
 func (s *Session) identify(f *wire.Frame) *wire.Error {
 	s.mu.Lock()
 	s.handover = newHandover(f, s.role.handover)
+	s.acceptReceipts(f)
 	s.mu.Unlock()
 	if p := s.role.program; p != nil { // it needs no token, and no limit applies
 		return (*native)(s).checkLogin(f, p.owner == nil && f.Handover == 0)

@@ -53,6 +53,7 @@ type Session struct {
 	carrier  *carrier      // nil unless the connection has slots; also set under mu
 	loginEnd time.Duration // when the client gives up its login, on the clock of Gateway.now; 0: it has not said so
 
+	receipts     bool // see receipts.go
 	namedByToken bool // the login asked for another id than client, or for none
 
 	// Owned by the read goroutine.
@@ -108,6 +109,7 @@ type Session struct {
 	refused     int           // size of the last frame that Queue had no room for
 	borrowed    int           // bytes taken from the reserve
 	unacked     map[wire.MessageID]*awaited
+	unconfirmed unconfirmed
 	open        map[uint64]underWay // by counter
 	dedupe      dedupe
 	latest      latest

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
@@ -70,7 +71,7 @@ func (s *Session) traceWritten(it *item, err error) {
 // traceEnd records the outcome of a message that somebody waits for. A message that needs no
 // acknowledgement gets no step after it was written.
 func (s *Session) traceEnd(p *awaited, code wire.Code) {
-	if p.trace == nil || code == wire.Delivered && !p.client {
+	if p.trace == nil || code == wire.Delivered && p.confirm != front.WhenAcked {
 		return
 	}
 	next := *p.trace

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 )
 
 // This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, reports its
@@ -77,6 +78,9 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	for i := range c.items {
 		if p := c.items[i].p; p != nil {
 			p.taken = true
+			if p.confirm == front.WhenRead {
+				s.unconfirmed.push(p)
+			}
 		}
 	}
 	epoch := s.epoch
@@ -109,7 +113,8 @@ func (s *Session) written(c *chunk, touched int, err error) {
 		case it.p == nil:
 		case err != nil && i >= touched:
 			notes = s.resolveLocked(it.p, wire.NotOwner, notes)
-		case err != nil || !it.p.client: // a broken connection brings no acknowledgement
+		case it.p.confirm == front.WhenRead: // its receipt or the end of the session decides
+		case err != nil || it.p.confirm == front.WhenWritten: // a broken connection brings no acknowledgement
 			notes = s.resolveLocked(it.p, owner, notes)
 		}
 	}
@@ -187,6 +192,7 @@ func (s *Session) finish() {
 	for _, p := range s.unacked { // the others were written
 		notes = s.resolveLocked(p, wire.Unknown, notes)
 	}
+	notes = s.abandonUnconfirmedLocked(notes)
 	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
 	list := s.listLocked()
 	s.giveBackLocked()

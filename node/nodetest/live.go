@@ -42,7 +42,7 @@ func (w *Workload) useLive(t testing.TB) {
 		name, home := fmt.Sprint("live", i), i%len(w.c.Nodes)
 		cfg := w.c.clientConfig(name, slices.Concat(w.c.Nodes[home:], w.c.Nodes[:home]))
 		removed := make(chan struct{}, 1)
-		cfg.Groups, cfg.Resume = []string{"live"}, w.o.live == liveBroken || i%2 == 0
+		cfg.Groups, cfg.DisableResume = []string{"live"}, w.o.live == liveDrained && i%2 == 1
 		cfg.OnLeft = func(string, *wire.Error) { work.Wake(removed) }
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
 		m, err := w.live.Join(ctx, cfg, client.ToPrefix("live"))

@@ -74,6 +74,10 @@ func (r *Router) awaitPart(part Sender, m *wire.Forward, deadline time.Duration)
 // answered takes an owner's answer to a message: an outcome, or a reason to look for the recipient
 // again. node is 0 if the answer did not come from a node.
 func (r *Router) answered(node wire.NodeID, st wire.Status) {
+	if r.mayRepeat(st) {
+		r.inFlight.doubted(st.Ref)
+		st.Code = wire.NotOwner
+	}
 	if !again(st.Code) {
 		r.finish(st.Ref, node, wire.Outcome{
 			Code: st.Code, Count: uint32(min(st.Index, 1<<32-1)), Missed: wire.Missed{Count: st.Missed, IDs: st.MissedIDs},

@@ -286,8 +286,8 @@ func (q *retryQueue) locate(
 	return r.Locate(ctx, to)
 }
 
-// textDoubt begins the texts of messages that an ended incarnation had taken.
-const textDoubt = "the recipient's former node ended without telling whether it delivered the message"
+// textDoubt begins the texts of messages that a former session may have delivered.
+const textDoubt = "the recipient's former session or its node ended without telling whether the message arrived"
 
 // endOvertaken ends a returned message if a later one may have been delivered. Whether f is in
 // doubt is read after f has left the table: until then, the end of its owner may set it.

@@ -63,24 +63,55 @@ type userMessage struct {
 	ack    wire.AckMode
 	failed bool // without ack: the sender was told of a failure
 	away   bool // no device was online
+
+	counter uint64
+	known   []device    // fixed before the first part is sent
+	slowest *time.Timer // see slowDeviceWait; guarded by mu
 }
+
+// slowDeviceWait is how long a message with AckOwner waits for the receipts of further devices, once one has it. Those
+// that stay silent count as missed. Otherwise one phone with a dead line would delay each message to its user by the
+// whole time-out.
+const slowDeviceWait = time.Second
 
 // device is the part of a userMessage that goes to one device. Its id has memory of its own.
 type device struct {
 	*userMessage
 	id       string
 	expected atomic.Bool // back after its node has ended, so it counts as missed if it stays away
+	ended    atomic.Bool
 }
 
 // Ended takes the outcome of one device.
 func (d *device) Ended(counter uint64, o wire.Outcome) {
+	if d.ended.Swap(true) {
+		return
+	}
 	switch {
 	case o.Code == wire.Delivered:
 		o.Count = 1
+		d.limitWait()
 	case o.Code != wire.Offline || d.expected.Load():
 		o.Missed = wire.Missed{Count: 1, IDs: []string{d.id}}
 	}
 	d.partEnded(counter, o)
+}
+
+// limitWait begins slowDeviceWait, if that is needed and has not begun.
+func (u *userMessage) limitWait() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.ack == wire.AckOwner && u.slowest == nil && len(u.known) > 1 {
+		u.slowest = time.AfterFunc(slowDeviceWait, u.missSlowDevices)
+	}
+}
+
+func (u *userMessage) missSlowDevices() {
+	for i := range u.known {
+		if d := &u.known[i]; !d.expected.Load() {
+			d.Ended(u.counter, wire.Outcome{Code: wire.Timeout})
+		}
+	}
 }
 
 func (u *userMessage) partEnded(counter uint64, o wire.Outcome) {
@@ -95,7 +126,13 @@ func (u *userMessage) partEnded(counter uint64, o wire.Outcome) {
 		}
 		return
 	}
-	if !u.add(o) || u.sender == nil {
+	if !u.add(o) {
+		return
+	}
+	if u.slowest != nil { // no part is left that could set it
+		u.slowest.Stop()
+	}
+	if u.sender == nil {
 		return
 	}
 	sum := u.sum
@@ -113,25 +150,27 @@ func (u *userMessage) partEnded(counter uint64, o wire.Outcome) {
 func (r *Router) sendToDevices(
 	s Sender, o *Order, m *wire.Forward, timeout time.Duration, to []raftfsm.Device, search bool,
 ) {
-	all := &userMessage{sender: s, ack: m.Ack}
+	all := &userMessage{sender: s, ack: m.Ack, counter: m.Counter, known: make([]device, len(to))}
 	all.open = len(to)
 	all.away = !slices.ContainsFunc(to, func(d raftfsm.Device) bool { return d.Epoch != 0 })
 	if search {
 		all.open++
 	}
-	each := make([]device, len(to))
 	for i := range to {
+		d := &all.known[i]
+		d.userMessage, d.id = all, to[i].Client.ID
+		d.expected.Store(to[i].Epoch == 0)
+		if to[i].ID == "" {
+			d.id = strings.Clone(d.id) // the id shares m's memory
+		}
+	}
+	for i := range all.known {
 		one := *m
 		one.To = to[i].Client.ID
-		each[i].userMessage, each[i].id = all, one.To
-		each[i].expected.Store(to[i].Epoch == 0)
-		if to[i].ID == "" {
-			each[i].id = strings.Clone(one.To) // the id shares m's memory
-		}
-		r.sendToClient(&each[i], o, &one, timeout)
+		r.sendToClient(&all.known[i], o, &one, timeout)
 	}
 	if search {
-		r.searchDevices(all, m, each, timeout)
+		r.searchDevices(all, m, timeout)
 	}
 }
 
@@ -140,7 +179,7 @@ func (r *Router) sendToDevices(
 // asks for the outcome must reach every device that was logged in.
 //
 // The search takes at most half of the message's time-out. The other half is for the answers.
-func (r *Router) searchDevices(u *userMessage, m *wire.Forward, known []device, timeout time.Duration) {
+func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Duration) {
 	counter, size := m.Counter, len(m.Payload)
 	if !r.inFlight.reserve(size) {
 		u.partEnded(counter, wire.Outcome{Code: wire.Offline})
@@ -152,7 +191,7 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, known []device, 
 		defer cancel()
 		code := wire.Offline
 		if r.Refresh(ctx) == nil && r.awaitSender(u.sender, life, deadline-timeout/2) {
-			r.sendToLateDevices(u, &copied, known, deadline)
+			r.sendToLateDevices(u, &copied, deadline)
 		} else {
 			code = wire.Unavailable // the sender learns the outcome for the known devices
 		}
@@ -165,14 +204,14 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, known []device, 
 	}
 }
 
-func (r *Router) sendToLateDevices(u *userMessage, m *wire.Forward, known []device, deadline time.Duration) {
+func (r *Router) sendToLateDevices(u *userMessage, m *wire.Forward, deadline time.Duration) {
 	left := deadline - clock.Now()
 	if left <= 0 {
 		return
 	}
 	late := allowed(u.sender, r.Table.Devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, nil))
-	for i := range known {
-		late = slices.DeleteFunc(late, func(d raftfsm.Device) bool { return d.Client.ID == known[i].id })
+	for i := range u.known {
+		late = slices.DeleteFunc(late, func(d raftfsm.Device) bool { return d.Client.ID == u.known[i].id })
 	}
 	for _, d := range late {
 		u.expect()

@@ -143,6 +143,7 @@ const (
 	WhenWritten Confirm = iota
 	WhenAcked           // see Host.Acked
 	WhenQueued
+	WhenRead // only for a client with a codec: it has sent a receipt
 )
 
 // Host is a session as its Protocol sees it. Its methods do not wait, unless they say so.

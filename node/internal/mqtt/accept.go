@@ -54,7 +54,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 		return c.acceptPublish(m, f.Ack, false)
 	}
 	if d := c.matchDirect(m, wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.Fault); d != nil {
-		return d.parcel(f.Ack), wire.None
+		return d.directParcel(f.Ack), wire.None
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,6 +130,14 @@ func (d *delivery) parcel(ack wire.AckMode) front.Parcel {
 		p.Confirm, d.awaited = front.WhenAcked, true
 	}
 	return p
+}
+
+// directParcel is parcel for a message to this client alone. With QoS 1 and 2, the client's answer is its receipt.
+func (d *delivery) directParcel(ack wire.AckMode) front.Parcel {
+	if ack == wire.AckOwner {
+		ack = wire.AckClient
+	}
+	return d.parcel(ack)
 }
 
 // post queues a delivery that nobody waits for, if the queue has room to spare.

@@ -21,11 +21,10 @@ type command struct {
 	ID      int
 	Who, Do string
 
-	Client               string
-	URLs, Tokens         []string
-	Resume, ReturnIfFree bool
-	Sync, FromNow        bool
-	Since                uint64 `json:",string"`
+	Client        string
+	URLs, Tokens  []string
+	Sync, FromNow bool
+	Since         uint64 `json:",string"`
 
 	To, Kind, Text, Ack, Key string
 	Keep                     bool
@@ -47,7 +46,7 @@ func printLine(line object) {
 }
 
 func main() {
-	printLine(object{"offers": []string{"core", "inbox", "if-free", "binary", "resume"}})
+	printLine(object{"offers": []string{"core", "inbox", "if-free", "binary", "resume", "receipts"}})
 	users := map[string]*user{}
 	for input := json.NewDecoder(os.Stdin); ; {
 		var c command

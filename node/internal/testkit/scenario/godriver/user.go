@@ -37,14 +37,12 @@ func (u *user) connect(c command) (err error) {
 	defer close(u.dialed)
 	var asked atomic.Int64
 	cfg := client.Config{
-		Addrs: c.URLs, Client: c.Client, Timeout: time.Minute, ReturnIfFree: c.ReturnIfFree,
+		Addrs: c.URLs, Client: c.Client, Timeout: time.Minute,
 		TokenSource: func(context.Context) (string, error) { return c.Tokens[min(int(asked.Add(1)), len(c.Tokens))-1], nil },
 		OnMessage:   func(m client.Message) { u.report("message", describe(&m)) },
 		OnLeft:      func(group string, _ *wire.Error) { u.report("left", object{"group": group}) },
 	}
-	if c.Resume {
-		cfg.Resume, cfg.OnResume = true, func(gap bool) { u.report("resume", object{"gap": gap}) }
-	}
+	cfg.OnResume = func(gap bool) { u.report("resume", object{"gap": gap}) }
 	if c.Sync {
 		cfg.Sync = &client.Sync{
 			Since: c.Since, FromNow: c.FromNow, OnChange: u.changed,
