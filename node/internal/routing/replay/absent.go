@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/work"
+	"imroute/raftfsm"
 )
 
 // This file has the life of a list after the end of its session.
@@ -208,14 +209,7 @@ func (sv *Service) sweepWhileInUse() {
 
 func (sv *Service) sweep(trim bool) (inUse bool) {
 	now := clock.Now()
-	kept, unfetched, over := sv.sortAbsent(now)
-	for _, l := range unfetched {
-		if sv.review(l, now) {
-			kept = append(kept, l)
-		} else {
-			over = append(over, l)
-		}
-	}
+	kept, over := sv.sortAbsent(now)
 	for _, l := range over {
 		sv.end(l)
 	}
@@ -232,43 +226,60 @@ func (sv *Service) sweep(trim bool) (inUse bool) {
 	return bytes > 0 || len(kept) > 0
 }
 
-// sortAbsent divides the lists of ended sessions. After the return of a crowd most have been fetched, and only wait for
-// their time to pass.
-func (sv *Service) sortAbsent(now time.Duration) (fetched, unfetched, over []*List) {
+// sortAbsent divides the lists of ended sessions.
+func (sv *Service) sortAbsent(now time.Duration) (kept, over []*List) {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
-	fetched = make([]*List, 0, sv.cfg.Stats.Absent.Load())
+	kept = make([]*List, 0, sv.cfg.Stats.Absent.Load())
 	for _, lists := range sv.absent {
 		for i, l := range lists {
-			switch {
-			case now >= l.absence.keptUntil, i < len(lists)-maxListsOfClient:
+			if now >= l.absence.keptUntil || i < len(lists)-maxListsOfClient {
 				over = append(over, l)
-			case l.absence.awaitedUntil == 0:
-				fetched = append(fetched, l)
-			default:
-				unfetched = append(unfetched, l)
+			} else {
+				kept = append(kept, l)
 			}
 		}
 	}
-	return fetched, unfetched, over
+	return kept, over
 }
 
-// review reports whether a list is still of use. A client without resume that is back fetches it at once or never.
-func (sv *Service) review(l *List, now time.Duration) (keep bool) {
-	m := l.client.member
-	route, online := sv.cfg.Table.Lookup(m.Client())
-	if !online || route.Epoch <= l.absence.epoch || l.client.handsOver {
-		return true
+func (sv *Service) followLogins() {
+	defer sv.logins.Close()
+	for {
+		e, err := sv.logins.Next(sv.ctx)
+		switch {
+		case err != nil:
+			return
+		case e.Kind != raftfsm.Resync:
+			sv.noteLogin(e.Route)
+		default:
+			for _, l := range sv.absentLists() {
+				if route, online := sv.cfg.Table.Lookup(l.client.member.Client()); online {
+					sv.noteLogin(route)
+				}
+			}
+		}
 	}
-	if route.Session.Instance != m.ID().Instance {
-		return false
+}
+
+// noteLogin ends the lists of a client that another instance has replaced. A client without resume that is back fetches
+// its list at once or never.
+func (sv *Service) noteLogin(route raftfsm.Route) {
+	var replaced []*List
+	sv.mu.Lock()
+	for _, l := range sv.absent[route.Client] {
+		switch a := l.absence; {
+		case route.Epoch <= a.epoch || l.client.handsOver:
+		case route.Session.Instance != l.client.instance():
+			replaced = append(replaced, l)
+		case !l.client.Resumes():
+			a.keptUntil = min(a.keptUntil, clock.Now()+moveHold)
+		}
 	}
-	if !l.client.Resumes() {
-		sv.mu.Lock()
-		defer sv.mu.Unlock()
-		l.absence.keptUntil = min(l.absence.keptUntil, now+moveHold)
+	sv.mu.Unlock()
+	for _, l := range replaced {
+		sv.end(l)
 	}
-	return true
 }
 
 // giveWayToLogins ends the lists for which the limit of sessions has no place, and returns the others. The tenant with
