@@ -26,7 +26,7 @@ func (n *Node) newReplay(l *own.Life, joins *spread.Joins) *replay.Service {
 			}
 			return n.fsm.WaitApplied(ctx, registered)
 		},
-		ReportLoss: n.router.ReportLoss,
+		ReportLoss:   n.router.ReportLoss,
 		Blocks:       n.tableRules().Blocks,
 		Banned:       func(id wire.ClientID) bool { return n.policy.MayConnect(id) != nil },
 		FreeSessions: func() int { return n.cfg.MaxSessions - n.gateway.Count() },

@@ -72,8 +72,8 @@ type visits struct {
 	replayed chan struct{}
 	early    []*visit
 
-	waiting      []*own.Cast // by position
-	count, bytes int         // of both; it may be too low while a replay waits
+	waiting      []*own.Cast   // by position
+	count, bytes int           // of both; it may be too low while a replay waits
 	emptied      chan struct{} // see Merge; nil: nobody waits
 }
 

@@ -158,26 +158,28 @@ func TestSilentNodeCostsNoReplay(t *testing.T) {
 }
 
 func TestMemberThatHangsUpInADrainIsMissedUntilItsListEnds(t *testing.T) {
-	for _, returns := range []bool{true, false} {
-		three(t, func(t *testing.T, r *rig) {
-			ann, bob := r.app(r.config("ann", 0, false)), r.drainedMember(1)
-			r.Must(bob.Conn.Close())
-			time.Sleep(30 * time.Second)
-			addresses := []client.Address{room, client.ToPrefix("bo"), client.ToOthers()}
-			for _, to := range addresses {
-				wantResult(t, ann.say(to, "late"), wire.Timeout, 0, 1)
-			}
-			if returns {
-				bob = r.rawMember(0, 2)
-				for range addresses {
-					bob.Want(wire.TypeDeliver)
+	for name, returns := range map[string]bool{"returns": true, "stays away": false} {
+		t.Run(name, func(t *testing.T) {
+			three(t, func(t *testing.T, r *rig) {
+				ann, bob := r.app(r.config("ann", 0, false)), r.drainedMember(1)
+				r.Must(bob.Conn.Close())
+				time.Sleep(30 * time.Second)
+				addresses := []client.Address{room, client.ToPrefix("bo"), client.ToOthers()}
+				for _, to := range addresses {
+					wantResult(t, ann.say(to, "late"), wire.Timeout, 0, 1)
 				}
-				return
-			}
-			time.Sleep(11 * time.Second)
-			for _, to := range addresses {
-				wantResult(t, ann.say(to, "too late"), wire.Offline, 0, 0)
-			}
+				if returns {
+					bob = r.rawMember(0, 2)
+					for range addresses {
+						bob.Want(wire.TypeDeliver)
+					}
+					return
+				}
+				time.Sleep(11 * time.Second)
+				for _, to := range addresses {
+					wantResult(t, ann.say(to, "too late"), wire.Offline, 0, 0)
+				}
+			})
 		})
 	}
 }
@@ -185,22 +187,24 @@ func TestMemberThatHangsUpInADrainIsMissedUntilItsListEnds(t *testing.T) {
 // A load balancer cuts the connection before the node is told to stop, and the client needs some attempts to return.
 func TestStopWaitsForAClientThatWasCutOff(t *testing.T) {
 	for _, beforeStop := range []time.Duration{0, 5 * time.Second} {
-		three(t, func(_ *testing.T, r *rig) {
-			cfg := r.config("bob", 1, true, "room")
-			cfg.BackoffMax = 100 * time.Millisecond
-			ann, bob := r.app(r.config("ann", 0, false)), r.app(cfg)
-			bob.Cut()
-			time.Sleep(beforeStop)
-			var stopping sync.WaitGroup
-			defer stopping.Wait()
-			stopping.Go(func() {
-				r.Nodes[1].StepDown(r.Ctx)
-				r.Stop(r.Nodes[1])
+		t.Run(beforeStop.String(), func(t *testing.T) {
+			three(t, func(_ *testing.T, r *rig) {
+				cfg := r.config("bob", 1, true, "room")
+				cfg.BackoffMax = 100 * time.Millisecond
+				ann, bob := r.app(r.config("ann", 0, false)), r.app(cfg)
+				bob.Cut()
+				time.Sleep(beforeStop)
+				var stopping sync.WaitGroup
+				defer stopping.Wait()
+				stopping.Go(func() {
+					r.Nodes[1].StepDown(r.Ctx)
+					r.Stop(r.Nodes[1])
+				})
+				time.Sleep(8*time.Second - beforeStop)
+				ann.say(room, "hello")
+				bob.returnTo(2)
+				bob.sees("back", "hello")
 			})
-			time.Sleep(8*time.Second - beforeStop)
-			ann.say(room, "hello")
-			bob.returnTo(2)
-			bob.sees("back", "hello")
 		})
 	}
 }

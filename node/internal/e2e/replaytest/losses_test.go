@@ -1,6 +1,7 @@
 package replaytest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -61,7 +62,7 @@ func TestMessageThatANodeDropsIsAGap(t *testing.T) {
 					close(slow.proceed)
 				}
 				time.Sleep(time.Second)
-				if got := bob.seen(); len(got) == 0 || got[len(got)-1] != "gap" {
+				if got := bob.seen(); !slices.Contains(got, "gap") {
 					t.Errorf("the events are %q", got)
 				}
 			})

@@ -12,12 +12,12 @@ import (
 // The client logs in again, but its line breaks before it has joined the room and asked for its list.
 func TestListCountsAfterAFailedReturn(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
-		ann, ticket := r.app(r.config("ann", 0, false)), r.miss(1, 0, 0)[0]
+		cat, ticket := r.app(r.config("cat", 0, false)), r.miss(1, 0, 0)[0]
 		r.RawLoginFrame(r.Nodes[2], &wire.Frame{
 			Type: wire.TypeLogin, Client: "m0", Instance: 8, Attempt: 2, Version: 1, Resume: 1,
 		}).Want(wire.TypeWelcome)
 		time.Sleep(15 * time.Second)
-		wantResult(t, ann.say(room, "0"), wire.Timeout, 0, 1)
+		wantResult(t, cat.say(room, "0"), wire.Timeout, 0, 1)
 		wantReplay(t, r.rawReturn(0, 0, 3, wire.Frame{Ticket: ticket}), 1)
 	})
 }
@@ -25,17 +25,17 @@ func TestListCountsAfterAFailedReturn(t *testing.T) {
 // The client has not read its new ticket when the next node crashes, so it returns to a list that no result has counted.
 func TestFetchedListEndsWithTheNextNode(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
-		ann, ticket := r.app(r.config("ann", 0, false)), r.miss(1, 0, 0)[0]
+		cat, ticket := r.app(r.config("cat", 0, false)), r.miss(1, 0, 0)[0]
 		wantReplay(t, r.rawReturn(0, 2, 2, wire.Frame{Ticket: ticket}), 0)
 		time.Sleep(time.Second)
 		r.Kill(r.Nodes[2])
 		time.Sleep(12 * time.Second)
-		wantResult(t, ann.say(room, "too late"), wire.Offline, 0, 0)
+		wantResult(t, cat.say(room, "too late"), wire.Offline, 0, 0)
 		bob := r.rawReturn(0, 0, 3, wire.Frame{Ticket: ticket})
 		if bob.Want(wire.TypeResume).Gap == 0 {
 			t.Error("the client is not told of a gap")
 		}
-		ann.say(room, "next")
+		cat.say(room, "next")
 		if got := string(bob.Want(wire.TypeDeliver).Payload); got != "next" {
 			t.Errorf("the client gets %q", got)
 		}

@@ -31,7 +31,7 @@ type Request struct {
 	Step        step             `cbor:"1,keyasint"`
 	Incarnation wire.Incarnation `cbor:"2,keyasint"` // of the source
 	Lists       []listKey        `cbor:"3,keyasint,omitempty"`
-	Lost []Address `cbor:"4,keyasint,omitempty"`
+	Lost        []Address        `cbor:"4,keyasint,omitempty"`
 }
 
 type listKey struct {
@@ -42,7 +42,7 @@ type listKey struct {
 
 	Stored     storedNeed `cbor:"5,keyasint,omitempty"`
 	NextStored uint32     `cbor:"6,keyasint,omitempty"` // the first that the client lacks, from 1; 0: it does not count them
-	NextAt uint64 `cbor:"7,keyasint,omitempty"` // with needsChanges, the client's position plus one; release 0.8.0 omits it
+	NextAt     uint64     `cbor:"7,keyasint,omitempty"` // with needsChanges, the client's position plus one; release 0.8.0 omits it
 
 	Final bool `cbor:"8,keyasint,omitempty"` // with stepDone: the client has closed, and will not ask again
 }

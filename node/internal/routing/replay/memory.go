@@ -28,9 +28,9 @@ const (
 // within the limit. The numbers take up to half of it. When the rest is full, the tenant with the most loses its oldest
 // messages.
 type memory struct {
-	limit     int
-	used      chan struct{} // capacity 1: the sweeper has work
-	share atomic.Int64 // see connectedShare; 0: no session has had a list
+	limit int
+	used  chan struct{} // capacity 1: the sweeper has work
+	share atomic.Int64  // see connectedShare; 0: no session has had a list
 
 	mu    sync.Mutex
 	rings map[string]*ring // by tenant
@@ -45,12 +45,12 @@ func (u *usage) total() int { return u.messageBytes + u.listBytes + u.pinnedByte
 // ring has the messages of a tenant, the oldest first. Their numbers rise in steps of two, and may wrap around. That of
 // a stored message is odd, so that a list knows its stored messages even after their eviction.
 type ring struct {
-	first   uint32        // the even number of entries[0]
-	evicted time.Duration // when the last evicted message was added
-	evictedAt uint64 // the highest position of an evicted change
-	entries []entry
-	seed    maphash.Seed
-	numbers map[uint64]uint32 // by the hash of the frame, because a sender may use one id for different messages
+	first     uint32        // the even number of entries[0]
+	evicted   time.Duration // when the last evicted message was added
+	evictedAt uint64        // the highest position of an evicted change
+	entries   []entry
+	seed      maphash.Seed
+	numbers   map[uint64]uint32 // by the hash of the frame, because a sender may use one id for different messages
 	usage
 }
 

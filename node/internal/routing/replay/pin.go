@@ -23,8 +23,8 @@ const pinnedCost = 1280
 // replayed has the messages that a session replays. The zero value has none.
 type replayed struct {
 	messages []*own.Cast
-	gap      bool // others may be missing
-	heard map[string]uint64 // see Sync.Heard
+	gap      bool              // others may be missing
+	heard    map[string]uint64 // see Sync.Heard
 
 	memory *memory
 	ring   *ring

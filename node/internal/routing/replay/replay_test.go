@@ -417,7 +417,7 @@ var (
 	sampleRequest = Request{
 		Step: stepFetch, Incarnation: 5, Lists: []listKey{{Client: wire.ClientID{Tenant: "acme", ID: "bob"}, Instance: 7, Serial: 8, Received: 9}},
 	}
-	sampleReply   = Reply{
+	sampleReply = Reply{
 		[]listReply{{true, true, []string{"room"}, []string{"club"}, []uint32{0}, 0, nil}},
 		[]messageReply{{cast(1, 2).Frame.Append(nil, 1)[wire.LengthBytes:], -1}},
 	}
@@ -429,12 +429,12 @@ func TestFrozenSamples(t *testing.T) {
 		"a3010302050381a401a2016461636d650263626f62020703080409": sampleRequest,
 		"a20181a501f502f5038164726f6f6d048164636c75620581000281a2015828" +
 			"05030001040300000000000000000100000000000000010000000000000001726f6f6d616e6e00000220": sampleReply,
-		"a301a102616205010602": listKey{Client: wire.ClientID{ID: "b"}, Stored: needsMessages, NextStored: 2},
-		"a401a10261620502070908f5": listKey{Client: wire.ClientID{ID: "b"}, Stored: needsChanges, NextAt: 9, Final: true},
-		"a107a1616705": listReply{Heard: map[string]uint64{"g": 5}},
+		"a301a102616205010602":       listKey{Client: wire.ClientID{ID: "b"}, Stored: needsMessages, NextStored: 2},
+		"a401a10261620502070908f5":   listKey{Client: wire.ClientID{ID: "b"}, Stored: needsChanges, NextAt: 9, Final: true},
+		"a107a1616705":               listReply{Heard: map[string]uint64{"g": 5}},
 		"a3010602050481a20201036167": Request{Step: stepLose, Incarnation: 5, Lost: []Address{{Kind: wire.ToGroup, To: "g"}}},
-		"a10607":               listReply{Visited: 7},
-		"a10103":               FlushRequest{3},
+		"a10607":                     listReply{Visited: 7},
+		"a10103":                     FlushRequest{3},
 		"78204141414141414141414145414141414141414141416741414141414141414144": ticket{source{1, 2}, 3}.String(),
 	} {
 		if b, err := wire.Marshal(value); err != nil || hex.EncodeToString(b) != want {

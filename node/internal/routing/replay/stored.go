@@ -17,7 +17,7 @@ type storedNeed uint8
 
 const (
 	needsMessages storedNeed = 1 // it does not use sync
-	needsChanges storedNeed = 2 // it does, but has joined groups that sync does not cover: see listKey.NextAt
+	needsChanges  storedNeed = 2 // it does, but has joined groups that sync does not cover: see listKey.NextAt
 )
 
 const (
@@ -36,12 +36,12 @@ const (
 // storedState is guarded by List.mu.
 type storedState struct {
 	dropped   storedPlace   // the last one before those in List.numbers; nth is 0 if there is none
-	droppedAt uint64 // an upper bound for its position; 0: see droppedAtLocked
+	droppedAt uint64        // an upper bound for its position; 0: see droppedAtLocked
 	readUntil time.Duration // a client that does not count is taken to have what was queued before; 0 without resume
 	unread    uint32        // the ring's first number since readUntil, which outlasts the times of evicted messages
 	hasUnread bool          // that number is known; otherwise an evicted message may cause a needless gap
 	queued    uint32        // how many there were when a session with resume ended
-	last   uint64        // the highest position that was added
+	last      uint64        // the highest position that was added
 	stale     bool          // see StoreSkipped
 }
 
