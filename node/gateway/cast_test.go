@@ -110,11 +110,14 @@ func TestCastVerdicts(t *testing.T) {
 	if code := s.DeliverCast(castOf(s, 11, wire.AckNone, nil, big)); code != wire.Overloaded {
 		t.Errorf("a shared payload does not count: %v", code)
 	}
-	s.closing = true
+	s.closing, s.code = true, wire.Bye
+	if code := s.DeliverCast(castOf(s, 12, wire.AckNone, nil, nil)); code != wire.Gone {
+		t.Errorf("after bye: %v", code)
+	}
+	s.code = wire.ConnectionLost
 	if code := s.DeliverCast(castOf(s, 12, wire.AckNone, nil, nil)); code != wire.NotOwner {
 		t.Errorf("closing: %v", code)
 	}
-	s.code = wire.ConnectionLost
 	s.finish()
 	if receipts.codes[wire.NotOwner] != 2 {
 		t.Errorf("receipts %v, want two for the one that was not written", receipts.codes)

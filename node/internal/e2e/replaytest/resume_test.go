@@ -27,9 +27,10 @@ func TestBrokenLinesCauseNoGap(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed.Of(t), 1))
 		cfg := r.config("bob", 1, true, "room")
 		cfg.BackoffMin, cfg.BackoffMax = time.Millisecond, 20*time.Millisecond
-		bob, ann := r.member(cfg, client.ToAll()), r.app(r.config("ann", 2, false, "room"))
+		bob := r.member(cfg, client.ToAll())
 		cfg.Client, cfg.Sync = "cat", &client.Sync{}
 		cat := r.member(cfg, client.ToAll(), client.ToClient("cat"))
+		ann := r.app(r.config("ann", 2, false, "room"))
 		r.Net.SetAll(simnet.Path{Jitter: 10 * time.Millisecond})
 		stop := every(20*time.Millisecond, func() {
 			r.record.Send(ann.Client, room, wire.AckNone)
