@@ -86,6 +86,7 @@ func TestVisitorGetsLaterEditsOfWhatItHad(t *testing.T) {
 		ann := r.app(r.config("ann", 0, false))
 		r.Must(ann.JoinForGood(r.Ctx, "room"))
 		earlier := ann.store("before the visit", room)
+		time.Sleep(time.Second) // all nodes have dispatched it
 		bob := r.visitor(1)
 		had := ann.store("had", room)
 		bob.sees("had")
