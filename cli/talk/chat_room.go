@@ -277,6 +277,8 @@ func (e chatEvent) text() string {
 		s = "* the connection was lost (" + e.Reason + "), trying other nodes"
 	case "waiting":
 		s = "* waiting for the lease of your former node to end (" + e.Reason + " at most)"
+	case "gap":
+		s = "* messages may be missing here"
 	case "closed":
 		s = "* closed (" + e.Reason + ")"
 	case "joined":

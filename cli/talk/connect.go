@@ -176,11 +176,9 @@ func (o *connectOptions) showReset() {
 
 func (o *connectOptions) showGap(gap bool) {
 	if gap {
-		o.Event(connectEvent{Event: "gap"}, "* %s\n", gapText)
+		o.Event(connectEvent{Event: "gap"}, "* messages to groups may be missing here\n")
 	}
 }
-
-const gapText = "messages to groups may be missing here"
 
 func (o *connectOptions) showLeft(group string, why *wire.Error) {
 	o.Event(connectEvent{Event: "left", Group: group, Code: why.Code, Reason: why.Code.String(), Text: why.Text},

@@ -27,12 +27,15 @@ const inDoubt = "the first attempt got no answer and may have taken effect; its 
 // afterRepeat returns the outcome of a call that was repeated after a lost answer. A refusal then
 // concerns only the repeat, and a caller who sent a message anew could double it.
 func (k *call) afterRepeat(err error) error {
-	if r, ok := k.out.(*SendResult); ok && err == nil {
-		m, _ := k.in.(SendRequest)
-		stores := m.Keep || m.Key != "" || m.Open || m.Data != ""
-		if stores && r.Code != wire.Stored && r.Code != wire.Timeout && r.Code != wire.Unknown {
-			r.Text = inDoubt + (&wire.Error{Code: r.Code, Text: r.Text}).Error()
-			r.Code, r.Result = wire.Unknown, wire.Unknown.String()
+	if err == nil {
+		switch r := k.out.(type) {
+		case *SendResult:
+			m, _ := k.in.(SendRequest)
+			r.afterRepeat(m.Keep || m.Key != "" || m.Open || m.Data != "")
+		case *SendManyResult:
+			for i := range r.Results {
+				r.Results[i].afterRepeat(false)
+			}
 		}
 		return nil
 	}
@@ -41,4 +44,19 @@ func (k *call) afterRepeat(err error) error {
 		return err
 	}
 	return &Error{Code: wire.Unknown, Status: StatusTimeout, Text: inDoubt + e.Text, Hint: "repeat the call; a message needs the same id"}
+}
+
+// afterRepeat replaces a result which says that the message has not arrived, or was not stored.
+func (r *SendResult) afterRepeat(stores bool) {
+	switch r.Code {
+	case wire.Stored, wire.Timeout, wire.Unknown:
+		return
+	case wire.Offline, wire.Unavailable, wire.Overloaded, wire.RateLimited:
+	default:
+		if !stores {
+			return
+		}
+	}
+	r.Text = inDoubt + (&wire.Error{Code: r.Code, Text: r.Text}).Error()
+	r.Code, r.Result = wire.Unknown, wire.Unknown.String()
 }

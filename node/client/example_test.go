@@ -34,7 +34,7 @@ func exampleNode() (addr string, stop func()) {
 			case wire.TypeLogin:
 				who = *f.Clone()
 				clients[who.Client] = conn
-				say(conn, wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 1, Node: "n1", IdleMS: 30000, MaxPayload: wire.MaxPayload})
+				say(conn, wire.Frame{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: 1, Resume: 1, Node: "n1", IdleMS: 30000, MaxPayload: wire.MaxPayload})
 			case wire.TypeSync, wire.TypeFetch:
 				for _, m := range stored {
 					if f.Type == wire.TypeFetch && m.Seq < f.Before {

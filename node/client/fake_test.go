@@ -219,9 +219,9 @@ func (s *states) want(t *testing.T, kind StateKind) State {
 
 func (s *states) on(st State) { s.ch <- st }
 
-// config returns the settings of client alice, without jitter.
+// config returns the settings of client alice, without jitter. It does not resume, because scripted nodes keep no replays.
 func (n *network) config(addrs ...string) Config {
-	return Config{Addrs: addrs, Client: "alice", DialContext: n.dial, random: func() float64 { return 0.5 }}
+	return Config{Addrs: addrs, Client: "alice", DialContext: n.dial, DisableResume: true, random: func() float64 { return 0.5 }}
 }
 
 // open dials while script acts as the node during the login.

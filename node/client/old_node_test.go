@@ -31,7 +31,7 @@ func TestWelcomeWithoutResumeIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a:1")
 		cfg := n.config("a:1")
-		cfg.Resume = true
+		cfg.DisableResume = false
 		c := open(t, cfg, func() {
 			n.nodes["a:1"].welcome(1)
 			fc := n.nodes["a:1"].accept()

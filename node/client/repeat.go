@@ -12,9 +12,9 @@ func afterRepeat(r Result, stored bool) Result {
 	switch r.Code {
 	case wire.Stored, wire.Timeout, wire.Unknown, wire.BadRequest:
 		return r
-	case wire.Overloaded, wire.RateLimited, wire.TooLarge:
+	case wire.Offline, wire.Unavailable, wire.Overloaded, wire.RateLimited, wire.TooLarge:
 	default:
-		if !stored { // results such as Offline describe the recipient, and stay true
+		if !stored {
 			return r
 		}
 	}

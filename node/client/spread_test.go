@@ -99,7 +99,7 @@ func TestLostNodesClientsSpread(t *testing.T) {
 		}
 	}()
 	for i := range clients {
-		cl, err := Dial(ctx, Config{Addrs: []string{a.l.Addr().String(), b.l.Addr().String(), c.l.Addr().String()}, Client: fmt.Sprintf("u%d", i)})
+		cl, err := Dial(ctx, Config{Addrs: []string{a.l.Addr().String(), b.l.Addr().String(), c.l.Addr().String()}, Client: fmt.Sprintf("u%d", i), DisableResume: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -48,7 +48,7 @@ func (e *echo) serve(read func(*wire.Frame) error, write func(*wire.Frame) error
 			e.logins = append(e.logins, *f.Clone())
 			e.mu.Unlock()
 			from, instance = f.Clone().Client, f.Instance
-			out = []wire.Frame{{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20}}
+			out = []wire.Frame{{Type: wire.TypeWelcome, Revision: wire.NodeRevision, Epoch: epoch, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, Resume: f.Resume}}
 		case wire.TypeSend:
 			out = []wire.Frame{{
 				Type: wire.TypeDeliver, From: from, Instance: instance, ID: f.ID, Epoch: epoch, Ack: f.Ack, Payload: f.Payload,
@@ -171,7 +171,7 @@ func TestTransports(t *testing.T) {
 			addr, roots := e.listen(t, scheme)
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
-			cfg := Config{Addrs: []string{addr}, Client: "alice", Tenant: "acme", Token: "secret"}
+			cfg := Config{Addrs: []string{addr}, Client: "alice", DisableResume: true, Tenant: "acme", Token: "secret"}
 			if roots != nil {
 				cfg.TLS = &tls.Config{RootCAs: roots}
 			}
@@ -226,7 +226,7 @@ func TestWrongPlaces(t *testing.T) {
 	ws, _ := e.listen(t, "ws")
 	tcp, _ := e.listen(t, "tcp")
 	sec, _ := e.listen(t, "tls") // the client does not trust this certificate
-	c, err := Dial(t.Context(), Config{Addrs: []string{ws + "/elsewhere", sec, tcp}, Client: "alice"})
+	c, err := Dial(t.Context(), Config{Addrs: []string{ws + "/elsewhere", sec, tcp}, Client: "alice", DisableResume: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +312,7 @@ func sink(tb testing.TB) string {
 func BenchmarkSendAsync(b *testing.B) {
 	for _, ack := range []wire.AckMode{wire.AckNone, wire.AckOwner} {
 		b.Run(ack.String(), func(b *testing.B) {
-			c, err := Dial(b.Context(), Config{Addrs: []string{sink(b)}, Client: "alice"})
+			c, err := Dial(b.Context(), Config{Addrs: []string{sink(b)}, Client: "alice", DisableResume: true})
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -18,7 +18,7 @@ func TestLoneMessagesFillTheSocket(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			var e echo
 			addr, roots := e.listen(t, scheme)
-			cfg := Config{Addrs: []string{addr}, Client: "alice"}
+			cfg := Config{Addrs: []string{addr}, Client: "alice", DisableResume: true}
 			if roots != nil {
 				cfg.TLS = &tls.Config{RootCAs: roots}
 			}
@@ -50,7 +50,7 @@ func TestLoneMessagesFillTheSocket(t *testing.T) {
 func TestMessagesToManyAreLeftToTheWriter(t *testing.T) {
 	var e echo
 	addr, _ := e.listen(t, "tcp")
-	c, err := Dial(t.Context(), Config{Addrs: []string{addr}, Client: "alice"})
+	c, err := Dial(t.Context(), Config{Addrs: []string{addr}, Client: "alice", DisableResume: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func TestRepeatedIDs(t *testing.T) {
 		tcp, _ := r.Addrs()
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		c, err := sdk.Dial(ctx, sdk.Config{Addrs: []string{tcp}, Client: "bob", BackoffMin: time.Millisecond})
+		c, err := sdk.Dial(ctx, sdk.Config{Addrs: []string{tcp}, Client: "bob", DisableResume: true, BackoffMin: time.Millisecond})
 		if err != nil {
 			t.Fatal(err)
 		}

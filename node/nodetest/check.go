@@ -15,6 +15,8 @@ type Evidence struct {
 	History  Snapshot
 	Journals map[string][]JournalLine // by node, in the order of writing
 	Timings  Timings
+
+	WithoutReceipts bool // some nodes ask for none, so only the ack client proves that a message has arrived
 }
 
 // Violation describes a broken guarantee.
@@ -207,8 +209,8 @@ func checkSDKEpochs(e *Evidence) []string {
 }
 
 // checkDelivered (G3): for each message reported as delivered, an owner wrote the message and
-// then found its lease still valid. If the sender asked for the client's acknowledgement, the
-// application received the message too.
+// then found its lease still valid, and the recipient has the message. No message that was reported
+// as offline has arrived (G4).
 func checkDelivered(e *Evidence) []string {
 	type receipt struct {
 		client string
@@ -229,15 +231,18 @@ func checkDelivered(e *Evidence) []string {
 	}
 	var out []string
 	for _, s := range e.History.Sends {
+		r := receipt{s.To, s.ID}
+		if s.Code == wire.Offline && had[r] {
+			out = append(out, fmt.Sprintf("%v from %s to %s was reported as offline, but the client received the message", s.ID, s.From, s.To))
+		}
 		if s.Code != wire.Delivered || s.Return == 0 {
 			continue
 		}
-		r := receipt{s.To, s.ID}
 		if !told[r] {
 			out = append(out, fmt.Sprintf("%v from %s to %s was reported as delivered, but no owner journal confirms that", s.ID, s.From, s.To))
 		}
-		if s.Ack == wire.AckClient && !had[r] {
-			out = append(out, fmt.Sprintf("%v from %s to %s was reported as acknowledged, but the client never received the message", s.ID, s.From, s.To))
+		if !had[r] && (s.Ack == wire.AckClient || !e.WithoutReceipts) {
+			out = append(out, fmt.Sprintf("%v from %s to %s was reported as delivered, but the client never received the message", s.ID, s.From, s.To))
 		}
 	}
 	return out

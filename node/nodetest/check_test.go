@@ -142,6 +142,10 @@ func TestCheckersRefuseBadRuns(t *testing.T) {
 				Lookup{Client: "eve", Call: at(100), Return: at(110), Epoch: 20}, Lookup{Client: "eve", Call: at(200), Return: at(210), Epoch: 19})
 		}},
 		{"delivered", "the client never had it", func(e *Evidence) { e.History.Received = e.History.Received[1:] }},
+		{"delivered", "the client never had one with the default ack", func(e *Evidence) { e.History.Received = e.History.Received[:2] }},
+		{"delivered", "an offline client had it", func(e *Evidence) {
+			e.History.Received = append(e.History.Received, Received{SDK: 3, To: "carol", From: "alice", ID: id(4), Epoch: 3, At: at(540)})
+		}},
 		{"delivered", "the owner never said so", func(e *Evidence) { e.Journals["n2"][3].IDs = nil }},
 		{"order", "the later one first", func(e *Evidence) {
 			r := e.History.Received

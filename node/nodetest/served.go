@@ -109,8 +109,8 @@ func checkServed(e *Evidence) []string {
 		if s.Ack == wire.AckNone || s.Return == 0 || s.GivenUp || s.Code == wire.Delivered || s.Code == wire.Overloaded || s.Return-s.Call < 0 || !orderly(s.Call, s.Return) {
 			continue
 		}
-		if s.Timeout < reachable {
-			continue // the time that an errand has left
+		if s.Timeout < reachable || s.To == phone || s.From == phone {
+			continue // the time that an errand has left, or a line that breaks in silence
 		}
 		if s.SDK >= 0 && s.SDK < len(e.History.SDKs) && endedForGood(&e.History.SDKs[s.SDK], s.Return) {
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/testkit/livecheck"
 )
 
 // LoadOptions configures a workload. A zero value selects the default.
@@ -38,7 +39,8 @@ type LoadOptions struct {
 	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get
 	club      bool          // with MQTT: clients try the rules of private groups
 
-	live liveMode
+	live            liveMode
+	withoutReceipts bool // some nodes are of a release that has none
 
 	sparse bool // with Writers: about three messages per second, to one device of each reader
 
@@ -118,6 +120,9 @@ func (c *Cluster) Load(t testing.TB, o LoadOptions) *Workload {
 	if o.live != noLive {
 		w.useLive(t)
 	}
+	if o.live == liveBroken {
+		w.usePhone()
+	}
 	w.AwaitServed(t, c.history.now(), startWait)
 	return w
 }
@@ -176,6 +181,7 @@ func (w *Workload) Judge(t testing.TB) Outcome {
 	if err != nil {
 		t.Fatal(err)
 	}
+	e.WithoutReceipts = w.o.withoutReceipts
 	o := Outcome{Results: map[wire.Code]int{}}
 	h := e.History
 	o.Operations = len(h.Sends) + len(h.Lookups) + len(h.Kicks) // errands are counted as sends
@@ -252,6 +258,7 @@ type actor struct {
 	random *rand.Rand
 	home   int // the node for the next login
 	steady bool
+	line   *livecheck.Line // nil: it never breaks
 	now    *member
 	seq    int
 }
@@ -322,19 +329,15 @@ func (a *actor) dial() *member {
 	}
 	ctx, cancel := context.WithTimeout(a.w.ctx, dialWait)
 	defer cancel()
+	dial := a.w.c.dial
+	if a.line != nil {
+		dial = a.line.DialContext
+	}
 	var err error
 	m.c, err = client.Dial(ctx, client.Config{
-		Addrs: addrs, Client: a.name, DialContext: a.w.c.dial, ConcurrentDials: true,
+		Addrs: addrs, Client: a.name, DialContext: dial, ConcurrentDials: true, ManualAck: true,
 		Timeout: a.w.o.Timeout, DialTimeout: 500 * time.Millisecond, LoginTimeout: 3 * time.Second,
 		BackoffMin: 10 * time.Millisecond, BackoffMax: 200 * time.Millisecond,
-		OnMessage: func(msg client.Message) {
-			h.note(func(s *Snapshot, now time.Duration) {
-				s.Received = append(s.Received, Received{SDK: m.sdk.Number, To: a.name, From: msg.From, ID: msg.ID, Epoch: msg.Epoch, At: now})
-			})
-			if a.w.o.AckDelay > 0 {
-				a.w.c.Wait(a.w.o.AckDelay)
-			}
-		},
 		OnState: func(s client.State) {
 			if s.Kind == client.Waiting {
 				return
@@ -351,7 +354,25 @@ func (a *actor) dial() *member {
 		return nil
 	}
 	h.note(func(*Snapshot, time.Duration) { m.sdk.Instance = m.c.Instance() })
+	a.w.wg.Go(func() { a.w.receive(m) })
 	return m
+}
+
+// receive records every message that an SDK has read, also those that are left when it has ended.
+func (w *Workload) receive(m *member) {
+	for {
+		msg, err := m.c.Receive(context.Background())
+		if err != nil {
+			return
+		}
+		w.c.history.note(func(s *Snapshot, now time.Duration) {
+			s.Received = append(s.Received, Received{SDK: m.sdk.Number, To: m.sdk.Client, From: msg.From, ID: msg.ID, Epoch: msg.Epoch, At: now})
+		})
+		if w.o.AckDelay > 0 && m.c.Err() == nil {
+			w.c.Wait(w.o.AckDelay)
+		}
+		msg.Ack()
+	}
 }
 
 // leave closes the current SDK, if any.

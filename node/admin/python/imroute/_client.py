@@ -46,6 +46,11 @@ def _check_sent(result: Fields) -> None:
         raise error_for(result["result"], result.get("text", ""))
 
 
+def _check_sent_again(result: Fields) -> None:
+    if result["result"] == "offline":
+        raise UnavailableError("unknown", "nobody is online, but an attempt may have arrived")
+
+
 def _check_room(settings: Fields) -> None:
     if "history" not in settings:
         raise UnavailableError("unavailable", "the store did not answer")
@@ -319,4 +324,8 @@ class AsyncClient:
 
     async def _send(self, body: Fields, key: str | None) -> Any:
         body = self._tenant | body | ({"id": _new_id()} if key is None else {"key": key})
-        return await self._nodes.do(Call("POST", "/v1/messages", body=body, check=_check_sent))
+        return await self._nodes.do(
+            Call(
+                "POST", "/v1/messages", body=body, check=_check_sent, check_repeat=_check_sent_again
+            )
+        )

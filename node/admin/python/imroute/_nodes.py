@@ -44,6 +44,7 @@ class Call:
     queued: bool = True  # counts against _MAX_REQUESTS
     repeatable: bool = True
     check: Callable[[Fields], None] | None = None  # raises for a failure that has status 200
+    check_repeat: Callable[[Fields], None] | None = None  # likewise, if an attempt may have counted
 
 
 def _base_url(address: str) -> str:
@@ -188,12 +189,16 @@ class Nodes:
             rounds = len(failures) // len(self._urls)
             try:
                 async with self._connections.get().slots if call.queued else nullcontext():
-                    return await self._attempt(call, self._attempt_timeout(call, failures))
+                    result = await self._attempt(call, self._attempt_timeout(call, failures))
+                break
             except UnavailableError as error:
                 if not call.repeatable and error.reason != "unreachable":
                     raise
                 failures.append(error)
             await asyncio.sleep(min(0.1 * rounds, _MAX_PAUSE) * random.uniform(0.5, 1))
+        if call.check_repeat and any(error.reason in ("timeout", "unknown") for error in failures):
+            call.check_repeat(result)
+        return result
 
     def _attempt_timeout(self, call: Call, failures: list[UnavailableError]) -> float:
         """If all nodes are slow, each round gives them longer."""

@@ -168,6 +168,14 @@ def test_failover_stores_once(proxied, proxy, fault):
     assert texts(proxied) == ["once"]
 
 
+def test_offline_after_a_lost_answer_is_unknown(client, proxied, proxy):
+    assert not client.send_live(SHOP, "hello")
+    proxy.lose_responses()
+    with pytest.raises(imroute.UnavailableError) as raised:
+        proxied.send_live(SHOP, "hello")
+    assert raised.value.reason == "unknown"
+
+
 def test_abandoned_attempt_does_not_follow_its_successor(client, proxied, proxy):
     seq, held = client.send(SHOP, "queued"), []
     proxy.handle = held.append

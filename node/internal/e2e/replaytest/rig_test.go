@@ -39,7 +39,7 @@ func three(t *testing.T, test func(*testing.T, *rig), changes ...func(*node.Conf
 
 func (r *rig) config(name string, at int, resume bool, groups ...string) client.Config {
 	return client.Config{
-		Client: name, Addrs: []string{r.Nodes[at].Addrs().ClientTCP}, DialContext: r.DialContext, Resume: resume, Groups: groups,
+		Client: name, Addrs: []string{r.Nodes[at].Addrs().ClientTCP}, DialContext: r.DialContext, DisableResume: !resume, Groups: groups,
 	}
 }
 
