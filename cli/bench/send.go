@@ -48,7 +48,7 @@ second, latency and CPU time.
 	f.IntVar(&o.load.Window, "window", 0, "messages in flight per pair (default: 32768 shared among the pairs, fewer for large messages; 1 with --ack owner or client)")
 	f.Float64Var(&o.load.Rate, "rate", 0, "messages per second over all pairs (0: as fast as possible)")
 	flagkind.Text(f, &o.ack, "ack", "none",
-		"what senders wait for: none, owner (written to the recipient's connection), client (acknowledged by the client) or stored")
+		"what senders wait for: none, owner (the recipient's SDK has it), client (its application has handled it) or stored")
 	f.BoolVar(&o.local, "local", false, "senders and recipients on the same node")
 	f.BoolVar(&o.mix, "mix", false, "senders and recipients spread over all nodes")
 	c.MarkFlagsMutuallyExclusive("local", "mix")

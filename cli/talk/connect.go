@@ -31,8 +31,8 @@ acknowledges a message after printing it, and reconnects by itself when its node
 --output json it prints one object a line; "event" is connected, waiting, message, gap, left or closed.
 
 With --missed it first prints stored messages, up to 100 of each conversation, and then also shows
-who reads and recalls messages: the events conversation, read and recalled. To continue where an
-earlier run ended, name the last "at" of its JSON output with --since. If the store was wiped since,
+who reads and recalls messages: the events conversation, read and recalled. To get everything since
+an earlier run, name the last "at" of its JSON output with --since. If the store was wiped since,
 or restored from a backup that lacks that position, the event reset comes, and all messages follow again.`,
 		Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },

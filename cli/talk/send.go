@@ -96,7 +96,7 @@ accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the
 	c.Flags().BoolVar(&o.all, "all", false, "all clients")
 	c.Flags().BoolVar(&o.others, "others", false, "all clients but the sender")
 	flagkind.Text(c.Flags(), &o.ack, "ack", "owner",
-		"what to wait for: none, owner (written to the recipient's connection) or client (acknowledged by the client)")
+		"what to wait for: none, owner (the recipient's SDK has it) or client (its application has handled it)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "store the message; needs --as")
 	flagkind.Text(c.Flags(), &o.key, "key", "", "with --keep: a name for this message, such as order-17")
 	c.Flags().StringArrayVar(&o.passOn, "pass-on", nil, "with --keep: forward a stored message, such as user/alice/412 or group/lobby/7; may be repeated")

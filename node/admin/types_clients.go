@@ -25,8 +25,8 @@ const (
 // Acknowledgements that a sender may wait for.
 const (
 	AckNone   = "none"
-	AckOwner  = "owner"  // the recipient's node took the message
-	AckClient = "client" // the recipient itself acknowledged the message
+	AckOwner  = "owner"  // the recipient's SDK has the message
+	AckClient = "client" // the recipient's application has handled it
 )
 
 // SendRequest is a message to send. An empty payload is written as "payload":"".
