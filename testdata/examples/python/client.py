@@ -121,6 +121,7 @@ class Client:
         self._ids = map(str, itertools.count(1))
         self._attempts = map(str, itertools.count(1))
         self._recent_logins = 0
+        self._was_welcomed = False
         self._learned_urls: list[str] = []
         self._connection: Connection | None = None
         self._move: asyncio.Task[Connection] | None = None  # the login after a goaway
@@ -206,6 +207,8 @@ class Client:
             "attempt": next(self._attempts),
             "token": self._token(),
             "keep": True,
+            "receipts": True,
+            "if_free": self._was_welcomed,  # a return must not evict a newer login
         }
         if self._connection:  # its node has sent goaway, and is to refuse this login
             login["node"] = self._connection.welcome["node"]
@@ -222,6 +225,7 @@ class Client:
             connection.close()
             return answer
         connection.welcome = answer
+        self._was_welcomed = True
         connection.keep_pinging()
         self._learn(answer, url)
         return connection
@@ -249,7 +253,7 @@ class Client:
         """Restore on a new connection what the former one had: joins, sync, then the repeats."""
         self._connection = connection
         self._on_frame(connection.welcome)
-        sync = {"type": "sync", "keep": True, "first": "1", "limit": 1000}
+        sync = {"type": "sync", "keep": True, "first": "1"}
         if self._position.at:
             sync["at"] = str(self._position.at)
         elif self._position.at == 0:  # the store was empty, but this device is not new
@@ -300,6 +304,10 @@ class Client:
 
     def _on_message(self, message: Frame, connection: Connection) -> None:
         sender, message_id = message["instance"], message["id"]
+        ack = {"type": "ack", "instance": sender, "id": message_id}
+        is_direct = "kind" not in message  # this client serves no service
+        if is_direct and message.get("ack") == "owner" and connection.welcome.get("receipts"):
+            connection.write(ack)  # a receipt, which does not wait for the program
         seen = self._seen.setdefault(sender, OrderedDict())
         self._seen.move_to_end(sender)
         if message_id not in seen:
@@ -309,7 +317,7 @@ class Client:
             if len(remembered) > REMEMBERED:
                 remembered.popitem(last=False)
         if message.get("ack") == "client":  # a repeat too: the first ack may be lost
-            connection.write({"type": "ack", "instance": sender, "id": message_id})
+            connection.write(ack)
 
     def _on_change(self, change: Frame) -> None:
         at = int(change.get("at", 0))

@@ -15,6 +15,7 @@ import 'package:imroute/src/core/frame.dart';
 import 'package:imroute/src/core/hash.dart';
 import 'package:imroute/src/core/race.dart';
 
+import 'delivery_checks.dart';
 import 'fake_node.dart';
 import 'offline_checks.dart';
 import 'support.dart';
@@ -39,7 +40,7 @@ final checks = <String, FutureOr<void> Function()>{
   'reactions have the order of the store': orderOfReactions,
   'a private authority can be trusted': privateAuthority,
   'a failure to connect names its cause': causes,
-  'with resume, a join outlasts its call, and a dropped message is a gap': resume,
+  'a join outlasts its call, and a dropped message is a gap': resume,
   'stored messages with the lower numbers of another cluster are new': lowerNumbers,
   'checkNow replaces a dead connection': checkNow,
   'a login avoids a draining node only while the old connection lasts': avoidsNode,
@@ -56,6 +57,7 @@ final checks = <String, FutureOr<void> Function()>{
   'groups have members, and users can be blocked': groups,
   'what is no valid text is not repaired': invalidText,
   'the refusal of an old node names the remedy': oldNode,
+  ...deliveryChecks,
   ...offlineChecks,
 };
 
@@ -429,7 +431,6 @@ Future<void> resume() async {
   final client = Imroute(
     urls: [node.url],
     id: 'bob',
-    resume: true,
     onResume: gap.complete,
     timeout: const Duration(milliseconds: 1),
   );

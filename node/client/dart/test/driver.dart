@@ -24,7 +24,7 @@ extension type Command(Json _fields) {
 final class Driver {
   Driver(this._writeLine, {this.storageFor}) {
     _print({
-      'offers': ['core', 'inbox', 'views', 'app', 'tabs', 'if-free', 'resume'],
+      'offers': ['core', 'inbox', 'views', 'app', 'tabs', 'if-free', 'resume', 'receipts'],
     });
   }
 
@@ -102,8 +102,6 @@ final class User {
       storage: _storage,
       saveViews: c.flag('saveViews'),
       newestFirst: c.flag('newestFirst'),
-      returnIfFree: c.flag('returnIfFree'),
-      resume: c.flag('resume'),
       onResume: (gap) => _report('resume', {'gap': gap}),
       timeout: Duration(seconds: c.flag('app') ? 10 : 60),
       restAfter: Duration(milliseconds: c.integer('restAfterMs') ?? 30000),

@@ -37,5 +37,8 @@ final class Bridge implements SocketListener {
   void onMessage(String text) => unawaited(_driver.carryOut(text));
 
   @override
+  void onPageClosed() {}
+
+  @override
   void onClose(int code, String reason) {}
 }

@@ -39,8 +39,8 @@ final class FakeNode {
 
   String get url => 'ws://127.0.0.1:${_server.port}';
 
-  /// Skips to the next frame of this type.
-  Future<Json> next(String type) async {
+  /// Skips to the next frame of this type, or of any.
+  Future<Json> next([String? type]) async {
     while (await _received.moveNext()) {
       if (_received.current['type'] == 'login') {
         // No ping or time-out follows from such an idle time.
@@ -51,10 +51,11 @@ final class FakeNode {
           'idle_ms': 36000000,
           'revision': revision,
           'resume': _received.current['resume'],
+          'receipts': _received.current['receipts'],
           'tenant': tenant,
         });
       }
-      if (_received.current['type'] == type) break;
+      if (type == null || _received.current['type'] == type) break;
     }
     return _received.current;
   }

@@ -25,7 +25,7 @@ enum Ack {
   /// None. The call ends when the message is written to this client's connection.
   none,
 
-  /// The recipient's node has written the message to the recipient's connection.
+  /// The recipient's SDK has the message. A message to many was written to the connections.
   owner,
 
   /// The recipient has handled the message.
@@ -53,11 +53,13 @@ final class Imroute {
   ///   1,000 messages.
   /// - [authorities] are certificates in PEM, which replace those that the system trusts. A browser
   ///   ignores them.
-  /// - With [returnIfFree], a client that has lost its connection ends if another one has its id.
-  /// - With [resume], a client that was cut off for up to 30 s gets the messages to many that
-  ///   it has missed, once and in order. [onResume] is called after each return, in order with
+  /// - A client that has lost its connection ends if another one has taken its id meanwhile. If
+  ///   [returnIfFree] is false, it takes the id back.
+  /// - A client that was cut off for up to 30 s gets the messages to many that it has missed, once
+  ///   and in order, unless [resume] is false. [onResume] is called after each return, in order with
   ///   [events]. Its argument is true for a gap, which can also come without a return: messages
-  ///   may be lost, so reload what they would have changed.
+  ///   may be lost, so reload what they would have changed. Without it, a gap is logged if the app
+  ///   uses [events].
   /// - [timeout] bounds each call, including its wait for a connection.
   /// - [restAfter] is the time in the background without a call until the connection is closed.
   ///
@@ -73,8 +75,8 @@ final class Imroute {
     bool saveViews = false,
     bool newestFirst = false,
     String? authorities,
-    bool returnIfFree = false,
-    bool resume = false,
+    bool returnIfFree = true,
+    bool resume = true,
     void Function(bool gap)? onResume,
     Duration timeout = const Duration(seconds: 10),
     Duration restAfter = const Duration(seconds: 30),
@@ -124,6 +126,10 @@ final class Imroute {
   /// A message is acknowledged, and the position is saved, when the listeners have returned and none
   /// is paused. So the body of an `await for` may take its time. If 16 MiB of events wait for it,
   /// live messages are dropped, and stored ones are requested again later.
+  ///
+  /// If a listener throws, or a loop ends in the middle of its body, the message is not acknowledged
+  /// and the position stays before it. A stream cannot tell `break` from an exception, so stop with
+  /// `firstWhere` or `takeWhile` instead.
   Stream<ClientEvent> get events => _session.events.stream;
 
   /// The list of conversations, and their threads.
@@ -280,8 +286,8 @@ final class Imroute {
 
   /// Joins [group] for as long as this client runs.
   ///
-  /// With `resume`, the client keeps trying after this call has failed with an error that is not
-  /// permanent, such as a time-out during an outage.
+  /// Unless `resume` is false, the client keeps trying after this call has failed with an error that
+  /// is not permanent, such as a time-out during an outage.
   Future<void> join(String group) => _session.memberships.join(Recipient.group(group));
 
   /// Ends a [join].

@@ -20,7 +20,14 @@ enum OnLoss {
 
 /// A frame that waits for its result.
 final class Call {
-  Call(this.fields, {this.timeout, this.onLoss = OnLoss.repeat, this.onSuccess, this.isAnswer});
+  Call(
+    this.fields, {
+    this.timeout,
+    this.onLoss = OnLoss.repeat,
+    this.onSent,
+    this.onSuccess,
+    this.isAnswer,
+  });
 
   static const _queries = {'sync', 'fetch', 'list', 'unread', 'roster', 'reactions'};
   static const _ordered = {'edit', 'react', 'unreact', 'prefer', 'block', 'unblock'};
@@ -32,6 +39,9 @@ final class Call {
   final Duration? timeout;
 
   final OnLoss onLoss;
+
+  /// Runs after each attempt was written.
+  final void Function()? onSent;
 
   /// Gets the result before the next frame is handled, which a future does not promise.
   final void Function(Frame result)? onSuccess;
@@ -179,6 +189,7 @@ final class Calls {
       if (call._isOrdered) 'order': call._order,
       if (call._type == 'send') 'timeout_ms': millis.clamp(1, 60000),
     });
+    call.onSent?.call();
     if (call.fields['ack'] == 'none') _finish(call)._done.complete(Frame(const {}));
   }
 

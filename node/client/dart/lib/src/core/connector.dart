@@ -10,10 +10,11 @@ import 'race.dart';
 import 'timing.dart';
 
 abstract interface class ConnectorListener {
-  /// The next token. Throws an [ImrouteException] if there is none.
+  /// The next token. Throws an [ImrouteException] if there is none, with [Code.forbidden] after a
+  /// logout.
   Future<String> nextToken();
 
-  /// Whether [token] has come from the app's source, and cannot be one, like an error page.
+  /// Whether [token] has come from the app's source, and cannot be one: it is empty, or an error page.
   bool isFailedFetch(String token);
 
   /// The `login` to send now.
@@ -36,7 +37,7 @@ abstract interface class ConnectorListener {
   /// There is no session, and the next login follows.
   void onOffline(ImrouteException error);
 
-  /// The cluster has refused the client permanently.
+  /// The cluster or the source of tokens has refused the client permanently.
   void onRefused(ImrouteException error);
 
   /// The source of tokens has kept returning something else: its user may have been signed out.
@@ -160,7 +161,7 @@ final class Connector implements LinkListener {
     } on ImrouteException catch (error) {
       if (attempt != _attempt) return;
       _cancelAttempt();
-      _retry(error);
+      error.code == Code.forbidden ? _listener.onRefused(error) : _retry(error);
     }
   }
 

@@ -3,13 +3,18 @@ import 'dart:collection';
 
 import '../api/errors.dart';
 import '../api/events.dart';
+import 'event_stream.dart';
 
-typedef _Entry = ({ClientEvent? event, int size, void Function()? onHandled});
+typedef _Entry =
+    ({ClientEvent? event, int size, void Function()? onHandled, void Function()? onFailed});
 
 /// Hands events to the app, one at a time.
 ///
 /// An event counts as handled once each listener has got it and none is paused. `await for` pauses
 /// its subscription while its body runs, so the acknowledgement and the position wait for that body.
+///
+/// An event at which a listener fails is not handled. If events wait for a listener and none is left,
+/// the next listener gets it again. Otherwise its `onFailed` runs in place of `onHandled`.
 final class EventQueue {
   /// With [_waitsForListener], events are kept while nobody listens. Otherwise they are dropped.
   EventQueue(this._waitsForListener);
@@ -20,19 +25,33 @@ final class EventQueue {
   final bool _waitsForListener;
   final _entries = Queue<_Entry>();
   final _listeners = <MultiStreamController<ClientEvent>>{};
+  final _busy = <MultiStreamController<ClientEvent>>{}; // with the event of _handling
   _Entry? _handling;
+  bool _hasFailed = false; // at that event
+  bool _isAbandoned = false; // all listeners have left since it began, though others may have come
   int _bytes = 0;
   bool _isScheduled = false;
   bool _isClosed = false;
   bool _hadListener = false;
 
-  late final Stream<ClientEvent> stream = Stream.multi((listener) {
+  late final Stream<ClientEvent> stream = EventStream(
+    _open(failsByLeaving: true),
+    _open(failsByLeaving: false),
+    () => _hasFailed = true,
+  );
+
+  Stream<ClientEvent> _open({required bool failsByLeaving}) => Stream.multi((listener) {
     _listeners.add(listener);
     _hadListener = true;
     listener
-      ..onResume = _schedule
+      ..onResume = () {
+        _busy.remove(listener);
+        _schedule();
+      }
       ..onCancel = () {
+        if (_busy.remove(listener) && failsByLeaving) _hasFailed = true;
         _listeners.remove(listener);
+        _isAbandoned |= _listeners.isEmpty;
         _schedule();
       };
     _schedule();
@@ -46,10 +65,21 @@ final class EventQueue {
   bool get isFull => _bytes >= _maxBytes;
 
   /// Without [event], [onHandled] runs after all earlier events were handled.
-  void add(ClientEvent? event, {int size = 0, void Function()? onHandled}) {
+  void add(
+    ClientEvent? event, {
+    int size = 0,
+    void Function()? onHandled,
+    void Function()? onFailed,
+  }) {
     if (_isClosed) return;
-    _entries.add((event: isWanted ? event : null, size: size + _overhead, onHandled: onHandled));
-    _bytes += size + _overhead;
+    size += _overhead;
+    _entries.add((
+      event: isWanted ? event : null,
+      size: size,
+      onHandled: onHandled,
+      onFailed: onFailed,
+    ));
+    _bytes += size;
     _schedule();
   }
 
@@ -77,8 +107,12 @@ final class EventQueue {
   void _deliver() {
     _isScheduled = false;
     while (!_listeners.any((listener) => listener.isPaused)) {
-      _handling?.onHandled?.call();
-      _handling = null;
+      if (_handling case final entry?) {
+        _handling = null;
+        if (_hasFailed && _waitsForListener && _isAbandoned) return _putBack(entry);
+        (_hasFailed ? entry.onFailed : entry.onHandled)?.call();
+      }
+      _hasFailed = _isAbandoned = false;
       if (_entries.isEmpty) break;
       if (_waitsForListener && _listeners.isEmpty && _entries.first.event != null) return;
       final entry = _entries.removeFirst();
@@ -87,7 +121,9 @@ final class EventQueue {
       _bytes -= entry.size;
       if (entry.event case final event?) {
         for (final listener in _listeners.toList()) {
+          _busy.add(listener);
           listener.addSync(event);
+          if (!listener.isPaused) _busy.remove(listener);
         }
       }
     }
@@ -96,5 +132,13 @@ final class EventQueue {
         listener.close().ignore();
       }
     }
+  }
+
+  /// The timer keeps an app that listens again at once, and fails again, from starving the sockets.
+  void _putBack(_Entry entry) {
+    _entries.addFirst(entry);
+    _bytes += entry.size;
+    _isScheduled = true;
+    Timer.run(_deliver);
   }
 }

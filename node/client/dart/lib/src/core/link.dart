@@ -5,6 +5,7 @@ import '../api/errors.dart';
 import '../platform/platform.dart';
 import '../platform/socket.dart';
 import 'frame.dart';
+import 'receipts.dart';
 import 'timing.dart';
 
 abstract interface class LinkListener {
@@ -39,6 +40,9 @@ final class Link implements SocketListener {
   /// The ids of the calls that wait for a result over this link.
   final awaited = <String>{};
 
+  /// Null unless the node waits for receipts.
+  Receipts? receipts;
+
   /// Whether a ping is overdue.
   bool isSilent = false;
 
@@ -64,6 +68,7 @@ final class Link implements SocketListener {
 
   void send(Fields fields) {
     if (isClosed) return;
+    receipts?.flush(); // before an answer to the message, and before a bye
     final text = encodeFrame(fields);
     _socket.send(text);
     _sentAt = now;
@@ -80,6 +85,7 @@ final class Link implements SocketListener {
 
   /// Ends the link without a call of the listener.
   void close() {
+    receipts?.flush();
     _timer?.cancel();
     _socket.close();
     _closed.completeOnce();
@@ -93,6 +99,11 @@ final class Link implements SocketListener {
 
   @override
   void onOpen() => _listener.onOpen(this);
+
+  @override
+  void onPageClosed() {
+    if (_idleMillis > 0) send({'type': 'bye'});
+  }
 
   @override
   void onClose(int code, String reason) {

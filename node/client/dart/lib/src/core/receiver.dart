@@ -47,6 +47,7 @@ final class Receiver {
     }
 
     if (ids.containsKey(id)) {
+      link.receipts?.onRead(deliver);
       final wasHandled = ids[id] == null;
       if (wantsAck) ids[id] = link;
       if (wasHandled) acknowledge();
@@ -56,8 +57,9 @@ final class Receiver {
     final isRequest = deliver.text('kind') == 'service';
     if (!isAnswer && !isRequest && !_hasCapacity()) {
       if (isCovered && _isDropping) _session.resume?.report(gap: true);
-      return;
+      return link.receipts?.onDropped(deliver);
     }
+    link.receipts?.onRead(deliver);
     if (at != null) _extendStoredRange(deliver.big('at'));
     ids[id] = wantsAck ? link : null;
     if (ids.length > _remembered) ids.remove(ids.keys.first);

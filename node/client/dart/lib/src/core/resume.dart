@@ -1,5 +1,6 @@
 import 'dart:async';
 
+import '../platform/platform.dart';
 import 'frame.dart';
 import 'link.dart';
 import 'session.dart';
@@ -16,21 +17,35 @@ final class Resume {
 
   final Session _session;
   final void Function(bool gap)? _onResume;
+  Link? _unasked; // the session that has yet to send its request
   String? _ticket;
   int _received = 0;
   int _stored = 0;
   int _sessions = 0;
   bool _isGapQueued = false;
 
-  void onWelcome() => _sessions++;
+  void onWelcome() {
+    _sessions++;
+    _unasked = null;
+  }
 
   /// The new session has sent its joins, and the former one is read to its end.
-  void ask(Link link) => link.send({
-    'type': 'resume',
-    'ticket': _ticket,
-    if (_ticket != null) 'received': '$_received',
-    if (_ticket != null) 'count': _stored + 1,
-  });
+  void onEpoch(Link link) {
+    _unasked = link;
+    askIfDue();
+  }
+
+  /// The request must follow the `sync`, which waits while the views read ahead of its backlog.
+  void askIfDue() {
+    if (_session.sync.isQueued) return;
+    _unasked?.send({
+      'type': 'resume',
+      'ticket': _ticket,
+      if (_ticket != null) 'received': '$_received',
+      if (_ticket != null) 'count': _stored + 1,
+    });
+    _unasked = null;
+  }
 
   /// Returns whether [deliver] is a message to many.
   bool count(Frame deliver) {
@@ -54,7 +69,13 @@ final class Resume {
     _isGapQueued = gap;
     void call() {
       if (gap) _isGapQueued = false;
-      if (_onResume != null) Zone.current.runUnaryGuarded(_onResume, gap);
+      if (_onResume != null) {
+        Zone.current.runUnaryGuarded(_onResume, gap);
+      } else if (gap && _session.events.mayBeWanted) {
+        warn(
+          '${_session.id} may have missed messages to groups; pass onResume to reload the state',
+        );
+      }
     }
 
     _session.events.add(null, onHandled: call);

@@ -18,6 +18,7 @@ import 'link.dart';
 import 'live.dart';
 import 'memberships.dart';
 import 'owner.dart';
+import 'receipts.dart';
 import 'receiver.dart';
 import 'renewal.dart';
 import 'rest.dart';
@@ -59,8 +60,8 @@ final class Session implements ConnectorListener {
 
   static const _tokenTimeout = Duration(seconds: 30);
 
-  /// The characters that RFC 6750 allows. A source may return an empty text after a logout.
-  static final _bearerToken = RegExp(r'^[\w.~+/=-]*$');
+  /// The characters that RFC 6750 allows.
+  static final _bearerToken = RegExp(r'^[\w.~+/=-]+$');
 
   final Options _options;
   final Calls calls;
@@ -163,6 +164,7 @@ final class Session implements ConnectorListener {
   Future<void> establish(
     Fields fields, {
     required void Function(ImrouteException) onRefused,
+    void Function()? onSent,
     void Function(Frame result)? onSuccess,
     void Function()? onRetry,
     bool Function()? isWanted,
@@ -171,7 +173,7 @@ final class Session implements ConnectorListener {
     bool applies() => _link == link && (isWanted?.call() ?? true);
     for (var failures = 0; applies(); failures++) {
       try {
-        await calls.add(Call(fields, onLoss: OnLoss.cancel, onSuccess: onSuccess));
+        await calls.add(Call(fields, onLoss: OnLoss.cancel, onSent: onSent, onSuccess: onSuccess));
         return;
       } on ImrouteException catch (error) {
         if (!applies()) return;
@@ -255,6 +257,7 @@ final class Session implements ConnectorListener {
     try {
       return await Future<String>.sync(_options.token ?? () => '').timeout(_tokenTimeout);
     } on Object catch (error) {
+      if (error case ImrouteException(code: Code.forbidden)) rethrow; // a logout
       throw ImrouteException(Code.internal, 'the source of tokens: $error');
     }
   }
@@ -274,6 +277,7 @@ final class Session implements ConnectorListener {
     'tenant': _options.tenant,
     'if_free': _options.returnIfFree && _welcomed.isCompleted,
     'progress': true,
+    'receipts': true,
     'keep': sync.isWanted,
     'resume': _options.resume,
   };
@@ -290,8 +294,8 @@ final class Session implements ConnectorListener {
 
   @override
   void onWelcome(Link link, Frame welcome) {
-    // A move has little to catch up, and with resume the session must follow its groups at once.
-    final mayReadEarly = resume == null && (_link?.isSilent ?? true);
+    final mayReadEarly = _link?.isSilent ?? true; // a move has little to catch up
+    if (welcome.flag('receipts')) link.receipts = Receipts(link, events);
     this.welcome = welcome;
     _link = null; // nothing may be sent before the owner is known
     _takeOwner();
@@ -326,7 +330,7 @@ final class Session implements ConnectorListener {
   void onEpoch(BigInt epoch) {
     _receiver.epoch = epoch;
     sync.onEpoch();
-    if (_link case final link?) resume?.ask(link);
+    if (_link case final link?) resume?.onEpoch(link);
   }
 
   @override

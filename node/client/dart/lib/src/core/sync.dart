@@ -44,17 +44,24 @@ abstract interface class ViewListener {
 /// `_position` is that of the last change in the queue of events. The saved position follows it as
 /// the app handles them. If the queue is full, the position stops, and all later changes are skipped
 /// until the app has caught up and a new session asks for them again. The views need no backlog, so
-/// a client whose events nobody wants asks for none.
+/// a client whose events nobody wants asks for none. After a change at which the app has failed, the
+/// saved position stops, so that the next start brings that change again.
 final class Sync {
   Sync(this._session, this._catchUp)
     : _position = _catchUp?.since ?? BigInt.zero,
       _fromNow = _catchUp?.fromNow ?? true;
 
+  static const _newDeviceLimit = 100; // messages of each conversation, as the node's default
+
   final Session _session;
   final CatchUp? _catchUp;
   BigInt _position;
   bool _fromNow;
+  bool _hasSynced =
+      false; // so the device is not new, even if an empty store left its position at 0
+  bool _isFirstSync = false; // of a new device, and it has no result yet
   bool _isSkipping = false;
+  bool _hasAppFailed = false;
   BigInt? _handled; // the position to save
   bool _isSaveQueued = false;
   late final ViewListener views;
@@ -62,18 +69,24 @@ final class Sync {
   /// Whether this session's `sync` still waits for its result.
   bool isRunning = false;
 
+  /// Whether it has not even been sent.
+  bool isQueued = false;
+
   bool get isWanted => _catchUp != null || views.isStarted;
 
   void restore(Frame? saved) {
     if (saved?.optional('at') == null) return;
     _handled = saved?.big('at');
-    if (_catchUp != null) _position = _catchUp.since ?? _handled!;
+    if (_catchUp == null) return;
+    _position = _catchUp.since ?? _handled!;
+    _hasSynced = _catchUp.since == null;
   }
 
   /// Saves the owner. The position of a former one does not count.
   void onOwner({required bool isOther}) {
     if (isOther) {
       _handled = null;
+      _hasSynced = _hasAppFailed = false;
       _position = _catchUp?.since ?? BigInt.zero;
     }
     _isSaveQueued = false; // that write names the former owner
@@ -87,26 +100,39 @@ final class Sync {
 
   void start({bool mayReadEarly = false}) {
     if (!isWanted) return;
-    isRunning = true;
+    isRunning = isQueued = true;
     final wantsBacklog = _session.events.mayBeWanted;
     if (!wantsBacklog) _position = BigInt.zero; // a restore may have lowered the numbers
-    final isNew = _position == BigInt.zero;
+    final isNew = _position == BigInt.zero && !(_hasSynced && wantsBacklog);
+    final fromNow = isNew && (_fromNow || !wantsBacklog);
+    // After an interruption, the position of a new device is that of an old message.
+    final isContinued = _isFirstSync && !isNew;
+    if (isNew) _isFirstSync = !fromNow;
     if (mayReadEarly && !isNew) views.readEarly();
     final fields = {
       'type': 'sync',
       'keep': true,
       'first': '1',
-      'at': isNew ? null : _position,
-      'from_now': isNew && (_fromNow || !wantsBacklog),
-      'limit': _catchUp?.limit,
+      if (_position > BigInt.zero) 'at': _position else if (!isNew) 'after': '1',
+      'from_now': fromNow,
+      'limit': _catchUp?.limit ?? (isContinued ? _newDeviceLimit : null),
       'revision': 3, // all kinds of revisions, and the data of messages
       'recount': true,
     };
-    unawaited(_session.establish(fields, onSuccess: _onResult, onRefused: _onRefused));
+    unawaited(
+      _session.establish(fields, onSent: _onSent, onSuccess: _onResult, onRefused: _onRefused),
+    );
+  }
+
+  void _onSent() {
+    isQueued = false;
+    _session.resume?.askIfDue();
   }
 
   void _onResult(Frame result) {
-    if (!_isSkipping && result.big('at') > _position) _advance(result.big('at'), null);
+    final at = result.big('at');
+    if (!_isSkipping && (at > _position || at == _position && !_hasSynced)) _advance(at, null);
+    _hasSynced |= !_isSkipping;
     _finish();
   }
 
@@ -117,13 +143,13 @@ final class Sync {
   }
 
   void _finish() {
-    isRunning = false;
+    isRunning = _isFirstSync = false;
     views.reload();
     _session.onSynced();
   }
 
   void onReset(Frame reset) {
-    _fromNow = false;
+    _fromNow = _hasSynced = false;
     _advance(reset.big('at'), const PositionReset());
     views.onReset();
   }
@@ -134,10 +160,14 @@ final class Sync {
     if (at > BigInt.zero && at <= _position) return;
     // The views are read again after the sync.
     if (!isRunning) views.onChange(change);
-    if (_isSkipping) return;
-    if (_session.events.isFull) {
+    if (!_isSkipping && _session.events.isFull) {
       _isSkipping = true;
       _session.events.add(null, onHandled: () => _isSkipping ? _session.restart() : null);
+    }
+    if (_isSkipping) {
+      // The next sync does not cover a group that the client has only joined.
+      final isJoined = _session.memberships.has(peerOf(change, _session.user));
+      if (isJoined) _session.resume?.report(gap: true);
     } else if (at > BigInt.zero) {
       _advance(at, _eventOf(change), size: change.payload.size);
     } else {
@@ -147,7 +177,16 @@ final class Sync {
 
   void _advance(BigInt at, ClientEvent? event, {int size = 0}) {
     _position = at;
-    _session.events.add(event, size: size, onHandled: _catchUp == null ? null : () => _save(at));
+    void onHandled() {
+      if (_catchUp != null && !_hasAppFailed) _save(at);
+    }
+
+    _session.events.add(
+      event,
+      size: size,
+      onHandled: onHandled,
+      onFailed: () => _hasAppFailed = true,
+    );
   }
 
   /// Positions that are handled during a write share the next one.

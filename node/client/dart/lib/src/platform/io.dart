@@ -1,11 +1,19 @@
 import 'dart:async';
 import 'dart:convert';
+import 'dart:developer';
 import 'dart:io' hide Socket;
 
 import '../api/storage.dart';
 import 'socket.dart';
 
-/// Opens WebSockets with `dart:io`.
+/// A terminal shows only the standard error, and Flutter's tools show the developer's log.
+void warn(String text) {
+  const warning = 900; // the level in the package logging
+  log(text, name: 'imroute', level: warning);
+  stderr.writeln('imroute: $text');
+}
+
+/// Opens WebSockets with `dart:io`, which dials the addresses of one name 250 ms apart.
 final class Dialer {
   Dialer(String? authorities) {
     if (authorities == null) return;

@@ -15,6 +15,9 @@ abstract interface class SocketListener {
 
   void onMessage(String text);
 
+  /// The browser is discarding the page. What is sent during this call may still go out.
+  void onPageClosed();
+
   /// The last call. [code] is the close code of the WebSocket, or 0.
   void onClose(int code, String reason);
 }

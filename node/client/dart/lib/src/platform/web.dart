@@ -18,6 +18,12 @@ extension type _Event._(JSObject _) implements JSObject {
   external JSAny? get data;
   external int get code;
   external String get reason;
+  external bool get persisted;
+}
+
+extension type _Window._(JSObject _) implements JSObject {
+  external void addEventListener(String type, JSFunction handler);
+  external void removeEventListener(String type, JSFunction handler);
 }
 
 extension type _WebStorage._(JSObject _) implements JSObject {
@@ -31,6 +37,15 @@ extension type _WebStorage._(JSObject _) implements JSObject {
 @JS('localStorage')
 external _WebStorage get _localStorage;
 
+/// Null in a worker.
+@JS('window')
+external _Window? get _window;
+
+@JS('console.warn')
+external void _consoleWarn(String text);
+
+void warn(String text) => _consoleWarn('imroute: $text');
+
 /// Opens the WebSockets of a browser, which alone decides whom to trust.
 final class Dialer {
   Dialer(String? _);
@@ -43,11 +58,18 @@ final class _BrowserSocket implements Socket {
 
   SocketListener? _listener;
   _WebSocket? _socket;
+  JSFunction? _onPageHide;
 
   void _connect(Uri url) {
     final zone = Zone.current;
     JSFunction handler(void Function(_Event) handle) =>
         ((_Event event) => zone.runUnaryGuarded(handle, event)).toJS;
+    // A page that the browser keeps for the back button may return, and should then resume.
+    final onPageHide =
+        _onPageHide = handler((event) {
+          if (!event.persisted) _listener?.onPageClosed();
+        });
+    _window?.addEventListener('pagehide', onPageHide);
     // A browser hides why a WebSocket did not open.
     String? failure =
         'no node answered at ${url.scheme}://${url.authority}: check the address, '
@@ -84,6 +106,7 @@ final class _BrowserSocket implements Socket {
   @override
   void close() {
     _listener = null;
+    if (_onPageHide case final handler?) _window?.removeEventListener('pagehide', handler);
     _socket?.close();
   }
 }
