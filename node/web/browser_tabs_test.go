@@ -57,6 +57,42 @@ func TestBrowserTabs(t *testing.T) {
 	bob.sees("#log", "✓✓ seen")
 }
 
+// leavingPage sends a last message from a listener that is younger than the SDK's. Its listener for unload keeps it out
+// of the browser's cache of pages.
+const leavingPage = `(async () => {
+	const { Client } = await import("/v1/imroute.js");
+	const client = new Client({ client: "ann", groups: ["tea"] });
+	await client.connect();
+	await client.send("tea", "here", { kind: "group", timeout: 60000 });
+	addEventListener("pagehide", () => client.send("bob", "gone", { ack: "none" }));
+	addEventListener("unload", () => {});
+	return "ready";
+})()`
+
+// TestBrowserLeaves checks that a page which goes away says bye, so that the node keeps nothing for it.
+func TestBrowserLeaves(t *testing.T) {
+	browser := startBrowser(t)
+	site := "http://" + startAlone(t).Nodes[0].ClientWS + "/"
+	bob, ann := openTab(t, browser, "bob", site), openTab(t, browser, "ann", site)
+	bob.eval(`(async () => {
+		const { Client } = await import("/v1/imroute.js");
+		window.bob = new Client({ client: "bob" });
+		window.last = new Promise((resolve) => bob.on("message", (m) => resolve(m.text)));
+		await bob.connect();
+		return "";
+	})()`)
+	ann.eval(leavingPage)
+	ann.do(chromedp.Reload())
+	got := bob.eval(`(async () => {
+		await new Promise((resolve) => bob.watch(["ann"], (p) => p.online || resolve()));
+		const reason = await bob.send("tea", "anybody?", { kind: "group" }).then((r) => r.reason, (err) => err.reason);
+		return await last + " " + reason;
+	})()`)
+	if got != "gone offline" {
+		t.Errorf("the page's last message, and the result of one to its group: %s", got)
+	}
+}
+
 // app makes a client whose page counts as hidden. Its node does not matter.
 const app = `
 if (globalThis.document) {

@@ -111,8 +111,8 @@ export interface Config {
   token?: string;
   /**
    * Replaces token: it is called before every login, and before a token expires. The next token
-   * then replaces that one on the open connection. If it throws, the client tries again, unless a
-   * login gets an ImrouteError of class `final`.
+   * then replaces that one on the open connection. If it throws or returns nothing, the client asks again.
+   * After a logout, throw `new ImrouteError(codes.forbidden)`: a final code ends the client at its next login.
    */
   tokenSource?: (options: { signal: AbortSignal }) => string | Promise<string>;
   /** Joined with the first login. */
@@ -120,7 +120,8 @@ export interface Config {
   /**
    * After a lost connection of up to 30 s, the client gets the messages to groups, `all`, `others`
    * and prefixes that it has missed, once and in order. The event `resume` reports whether that worked.
-   * A rejoin that fails for the moment is repeated until it succeeds or is refused.
+   * A rejoin that fails for the moment is repeated until it succeeds or is refused. Default true, unless
+   * `reconnect` is false. Turn it off for messages that are worthless once they are late.
    */
   resume?: boolean;
   /**
@@ -132,7 +133,8 @@ export interface Config {
   reconnect?: boolean;
   /**
    * After its first session, the client logs in only if no other program holds its id, and otherwise ends
-   * with `already_online`. By default it takes the id back, also from a login that is newer than its first.
+   * with `already_online`. Default true, except with `autoDevice`, whose names no other program has.
+   * With false, it takes the id back, also from a login that is newer than its first.
    */
   returnIfFree?: boolean;
   /**
@@ -195,15 +197,15 @@ export interface Config {
 
 export interface Sync {
   /**
-   * `at` of the last message that the application has handled, in an earlier run. Without it: the
-   * messages of all conversations, up to `limit` of each.
+   * `at` of the last message that the application has handled, in an earlier run. Everything after it
+   * comes. Without it, the client begins with the latest 100 messages of each conversation.
    */
   since?: string;
   /** Without `since`: begins with the first login, and replays nothing from before. */
   fromNow?: boolean;
   /**
-   * How many missed messages of each conversation come by themselves, 1 to 1000. Default 100.
-   * `history` has the others.
+   * How many missed messages of each conversation come by themselves, 1 to 1000. `history` has
+   * the others. Default: all of them, but 100 in the first sync without `since`.
    */
   limit?: number;
   /** Gets other news about conversations. */
@@ -852,8 +854,9 @@ export interface Events {
   preferences: Preferences;
   state: State;
   /**
-   * With the option `resume`: the client is back in its groups, and what it has missed follows. true is a
+   * After a reconnect, the client is back in its groups, and what it has missed follows. true is a
    * gap: messages may be lost, so reload what they would have changed. A gap can also come without a reconnect.
+   * Without a listener, it is logged as a warning.
    */
   resume: boolean;
   /**
@@ -1057,6 +1060,6 @@ export class Client {
    * reject.
    */
   close(options?: { timeout?: number }): Promise<void>;
-  /** `close` without waiting, for a page that goes away. */
+  /** `close` without waiting. A page that goes away need not call it. */
   abandon(): void;
 }

@@ -829,11 +829,13 @@ function settingsOf(cfg) {
   checkConfig(cfg);
   const client = cfg.autoDevice ? `${cfg.client}/${deviceName(cfg.client)}` : cfg.client;
   if (cfg.autoDevice && badClient(client)) throw new TypeError("client: too long for autoDevice, which adds up to 18 bytes");
-  const { tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background } = cfg;
+  const { tenant, token, tokenSource, groups, sync, manualAck, binary, background } = cfg;
+  const reconnect = cfg.reconnect ?? true;
   return {
-    client, tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background,
+    client, tenant, token, tokenSource, groups, sync, manualAck, binary, background, reconnect,
+    resume: cfg.resume ?? reconnect,
+    returnIfFree: cfg.returnIfFree ?? !cfg.autoDevice, // only a courier can have taken a tab's name, and it must give way
     newestFirst: Boolean(cfg.newestFirst),
-    reconnect: cfg.reconnect ?? true,
     timeout: positive(cfg, "timeout", 5_000, MAX_TIMEOUT),
     dialTimeout: positive(cfg, "dialTimeout", 3_000),
     loginTimeout: positive(cfg, "loginTimeout", 10_000),
@@ -1132,10 +1134,10 @@ const NUMERAL_KEYS = {
 
 /** @type {Record<string, number>} */
 const FLAG_KEYS = {
-  slots: 120, fenced: 121, rebalance: 125, full: 128, bundles: 126, resume: 130, gap: 131, online: 27,
-  if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112, background: 65, foreground: 66, progress: 70,
-  open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87, set_muted: 90, set_own_data: 91, imported: 93,
-  exclusive: 100, stopped: 101,
+  slots: 120, fenced: 121, rebalance: 125, full: 128, bundles: 126, resume: 130, gap: 131, receipts: 134,
+  online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112, background: 65, foreground: 66,
+  progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87, set_muted: 90, set_own_data: 91,
+  imported: 93, exclusive: 100, stopped: 101,
 };
 
 // ---- binary.js ----
@@ -2053,6 +2055,50 @@ function sameMessage(a, b) {
   return same && ((!a.revised && !a.open) || content(a) === content(b));
 }
 
+// ---- receipts.js ----
+// Tells the node which direct messages the client has read, so that their senders get `delivered`.
+
+/** @type {(f: Frame) => boolean} */
+const wantsReceipt = (f) => f.ack === "owner" && (!f.kind || f.kind === "service");
+
+/**
+ * A receipt covers all earlier messages of its session. The first message of a read is confirmed before any listener
+ * runs, because one may block. The others share a receipt, which a microtask writes: the timers of hidden pages are slow.
+ */
+class Receipts {
+  #sessions;
+  /** @type {AnySession | undefined} has got a receipt in the present read */
+  #session;
+  /** @type {MessageKey | undefined} its last message since then */
+  #owed;
+
+  /** @param {Sessions} sessions */
+  constructor(sessions) {
+    this.#sessions = sessions;
+  }
+
+  /** @type {(s: AnySession, key: MessageKey) => void} */
+  confirm(s, key) {
+    if (s === this.#session) return void (this.#owed = key);
+    this.flush();
+    this.#session = s;
+    Promise.resolve().then(() => this.flush());
+    this.#write(s, key);
+  }
+
+  /** Must precede a frame after which the node takes no receipt. */
+  flush() {
+    const [s, key] = [this.#session, this.#owed];
+    this.#session = this.#owed = undefined;
+    if (s && key) this.#write(s, key);
+  }
+
+  /** @type {(s: AnySession, key: MessageKey) => void} */
+  #write(s, { instance, id }) {
+    if (this.#sessions.takesAcks(s)) this.#sessions.write(s, { type: "ack", instance, id });
+  }
+}
+
 // ---- receiver.js ----
 // Takes each deliver: drops repeats, hands the rest over, and acknowledges what was handled.
 
@@ -2079,10 +2125,11 @@ class Receiver {
   /** @param {Core} core */
   constructor(core) {
     this.#core = core;
+    this.receipts = new Receipts(core.sessions);
   }
 
-  /** @param {Frame} f */
-  deliver(f) {
+  /** @type {(s: AnySession, f: Frame) => void} */
+  deliver(s, f) {
     const core = this.#core;
     const key = checkedKeys.get(f) ?? checkDeliver(f);
     if (core.stopping()) return;
@@ -2090,6 +2137,7 @@ class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
+    if (s.receipts && wantsReceipt(f)) this.receipts.confirm(s, key);
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
     if (isStored) return core.stored.deliver(f);
@@ -2120,7 +2168,7 @@ class Receiver {
     const core = this.#core;
     core.connector.seen.acknowledge(key); // if the message arrives again over a new session, that session acknowledges it
     const s = core.session();
-    if (!s?.open || s.buffered >= 2 * core.cfg.queueBytes) return;
+    if (!s || !core.sessions.takesAcks(s)) return;
     if (!s.collectAck?.(key)) core.write({ type: "ack", instance: key.instance, id: key.id });
   }
 }
@@ -2203,7 +2251,7 @@ class Requests {
 }
 
 // ---- resume.js ----
-// The option resume: each new session asks for the live messages to many that the client has missed.
+// Each new session asks for the live messages to many that the client has missed.
 
 /**
  * The ticket names a place in what the node has written, and the count says how far the client has read
@@ -2215,7 +2263,7 @@ class Resume {
   #ticket = "";
   #received = 0;
   #stored = 0;
-  #confirmed = false; // by the latest welcome, unless the id is one that is handed over
+  #due = false; // the present session has yet to ask; that of an id which is handed over never does
   #sessions = 0;
   #owesGap = false; // it is reported after the joins, because a reload must not precede them
 
@@ -2226,13 +2274,17 @@ class Resume {
 
   /** @param {Frame} welcome */
   welcomed(welcome) {
-    this.#confirmed = welcome.resume === true;
+    this.#due = welcome.resume === true;
     this.#sessions++;
   }
 
-  /** The new session has written its joins, and the former one is read to its end. */
+  /**
+   * Asks once the new session has written its joins and its sync, and the former one is read to its end. Until then,
+   * the former node keeps collecting, also for the persistent groups that only the sync joins.
+   */
   ask() {
-    if (!this.#confirmed) return;
+    if (!this.#due || this.#core.session()?.phase !== "current" || this.#core.delaysSync) return;
+    this.#due = false;
     if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
     else this.#core.write({ type: "resume" });
   }
@@ -2264,7 +2316,11 @@ class Resume {
 
   /** @param {boolean} gap */
   #report(gap) {
-    if (!this.#core.stopping()) this.#core.emit("resume", gap);
+    const core = this.#core;
+    if (core.stopping()) return;
+    const hasOnlyViews = core.inbox !== undefined && !core.events.has("message"); // they read everything again by themselves
+    if (gap && !core.events.has("resume") && !hasOnlyViews) core.connector.logGap();
+    core.emit("resume", gap);
   }
 }
 
@@ -2328,6 +2384,7 @@ class Session {
   /** @type {FrameStream | null} null: the connection has the JSON form */
   stream = null;
   up = false;
+  receipts = false; // the client sends them
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force
@@ -2787,7 +2844,7 @@ class Services {
 // ---- tokens.js ----
 // The token of a login, and its renewal during the session.
 
-const BEARER_TOKEN = /^[\w.~+/=-]*$/; // the characters that RFC 6750 allows; a source may return an empty text after a logout
+const BEARER_TOKEN = /^[\w.~+/=-]+$/; // the characters that RFC 6750 allows
 
 /**
  * Gives a login its token, or ends it. Returns a promise only if tokenSource does.
@@ -2811,6 +2868,15 @@ function fetchToken(core, s) {
   } catch (err) {
     return fail(err);
   }
+}
+
+/**
+ * Whether a login was refused after tokenSource had returned nothing. That is a failure of the source, like an exception,
+ * and says nothing about the user. The node is asked first, because in development mode it needs no token.
+ * @type {(core: Core, s: AnySession, code: number) => boolean}
+ */
+function lacksToken(core, s, code) {
+  return Boolean(core.cfg.tokenSource) && !s.up && s.token.trim() === "" && (code === codes.bad_token || code === codes.forbidden);
 }
 
 /**
@@ -2939,9 +3005,9 @@ class Sessions {
     if (this.current && this.current.renewAt <= now) renewFromSource(core, this.current);
     core.sending?.flush();
     if (core.sending?.idle) core.sending = undefined;
-    if (this.#bye && this.current?.open && !core.sending?.hasUnsent) {
+    if (this.#bye && this.current?.open && (!core.sending?.hasUnsent || this.#byeBy <= now)) {
       this.#bye = false;
-      core.write({ type: "bye" });
+      this.sayBye();
       this.#byeBy = Math.min(this.#byeBy, now + LINGER_BYE);
     }
     if (this.#byeBy <= now) {
@@ -3001,6 +3067,11 @@ class Sessions {
     } catch (err) {
       this.fail(s, codes.connection_lost, String(Object(err).message ?? err));
     }
+  }
+
+  /** @param {AnySession} s If its line has stalled, acknowledgements must not pile up. Their senders get a time-out. */
+  takesAcks(s) {
+    return s.open && s.buffered < 2 * this.#core.cfg.queueBytes;
   }
 
   /** @type {(s: AnySession, f: Frame) => void} takes any frame but pong and goaway, which are the connector's */
@@ -3106,6 +3177,7 @@ class Sessions {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
     if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
+    if (lacksToken(this.#core, s, e.code)) return "retry-here";
     if (mayBeToken(s.token)) this.#failedFetches = 0;
     if (isFailedFetch(this.#core, s, e.code)) return ++this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
     if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
@@ -3159,10 +3231,16 @@ class Sessions {
 
   abandon() {
     if (this.error) return;
-    this.#core.sending?.flush();
-    this.#core.write({ type: "bye" });
+    this.sayBye();
     this.stop(ending(codes.bye, "the client was closed"));
     this.act();
+  }
+
+  /** Without a bye, the node expects the client back: it keeps its messages to many, and senders see it as missed. */
+  sayBye() {
+    this.#core.sending?.flush();
+    this.#core.flushReceipts();
+    this.#core.write({ type: "bye" });
   }
 
   /** @param {Ending} e */
@@ -3260,56 +3338,6 @@ function jsonValueOf(json) {
   return json ? JSON.parse(json, (_, value) => Object.freeze(value)) : null;
 }
 
-// ---- unfinished.js ----
-// Holds back streamed messages from an application that follows no revisions, until they are whole.
-
-const MAX_UNFINISHED = 10_000; // further ones are not held back
-
-class Unfinished {
-  /** @type {Map<string, {of: string, seq: string, frame: Frame}>} */
-  #held = new Map();
-
-  /**
-   * @param {Conversation} conversation
-   * @param {string} seq
-   * @param {Frame} frame an open message
-   * @returns {boolean} false if too many are held
-   */
-  hold(conversation, seq, frame) {
-    if (this.#held.size >= MAX_UNFINISHED) return false;
-    const of = keyOf(conversation);
-    this.#held.set(`${seq} ${of}`, { of, seq, frame });
-    return true;
-  }
-
-  /**
-   * Returns the message of a revision, if it was held. An end gives it the whole text, and its position.
-   * @param {Revision} revision
-   * @param {Frame} f of the revision
-   * @returns {Frame | undefined}
-   */
-  release(revision, f) {
-    const key = `${revision.seq} ${keyOf(revision.with)}`;
-    const frame = this.#held.get(key)?.frame;
-    this.#held.delete(key);
-    if (!frame || revision.kind !== "end") return frame;
-    const { at, incomplete, stopped, data, payload, payload_b64 } = f;
-    return { ...frame, open: false, at, revised: at, incomplete, stopped, data, payload, payload_b64 };
-  }
-
-  /**
-   * Forgets the messages that a recall or a leave takes away.
-   * @param {{kind: string, with: Conversation, seq: string, all?: boolean}} change
-   */
-  drop(change) {
-    const conversation = keyOf(change.with);
-    for (const [key, { of, seq }] of this.#held) {
-      const covered = change.all || change.kind === "left" ? !isAfter(seq, change.seq) : seq === change.seq;
-      if (covered && of === conversation) this.#held.delete(key);
-    }
-  }
-}
-
 // ---- stored.js ----
 // Calls and news about stored conversations, and the client's position among their changes.
 
@@ -3317,6 +3345,7 @@ class Unfinished {
 const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
 
 const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
+const NEW_DEVICE_LIMIT = 100; // messages of each conversation that a node gives a client without a position
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -3343,7 +3372,7 @@ class Stored {
   #at; // of the last change that #advance has let through
   #lastHeadAt = 0n; // of a head that is no answer, such as that of a new membership
   #void = 0n; // #at at the last reset that kept it
-  #synced = false; // a sync has succeeded
+  #synced = false; // a catch-up has ended
   /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
   #reads;
   /** @type {Call[]} without a result; the first one is on its way */
@@ -3354,8 +3383,6 @@ class Stored {
   /** @type {(() => void) | undefined} */
   #preview;
   #recounts = false; // the last sync has asked for the unread count after each recall
-  /** @type {Unfinished | undefined} */
-  #unfinished;
 
   /**
    * @param {Link} link
@@ -3378,6 +3405,10 @@ class Stored {
     return this.#sync !== undefined;
   }
 
+  get delaysSync() {
+    return this.#calls[0]?.priority === PRIORITY.beforeSync;
+  }
+
   /**
    * Reports all news to follower, including this client's own changes, which nodes do not send back.
    * A client without sync begins one.
@@ -3389,7 +3420,12 @@ class Stored {
     this.#preview = preview;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
-    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+    this.syncAgain();
+  }
+
+  /** Tells the node of the present session that the client needs more than before. */
+  syncAgain() {
+    if (this.#sync && this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
   }
 
   /**
@@ -3660,6 +3696,7 @@ class Stored {
       this.#callNext(); // first, because the news may make the application call again
       this.#answered(call, result);
     });
+    if (call.frame.type === "sync") this.#link.syncWritten();
   }
 
   /**
@@ -3687,7 +3724,8 @@ class Stored {
   /** @returns {Frame} */
   #syncFrame() {
     /** @type {Frame} */
-    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true, revision: SYNC_REVISION };
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#limit(), keep: true, revision: SYNC_REVISION };
+    if (!this.#link.followsRevisions) frame.end = true; // a streamed message then comes when it ends
     this.#recounts = this.#preview !== undefined;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
@@ -3695,6 +3733,12 @@ class Stored {
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
     else if (this.#sync?.fromNow) frame.from_now = true;
     return frame;
+  }
+
+  /** Without a limit, a position brings everything after it. That of a new device's interrupted first sync is an old message's. */
+  #limit() {
+    const isNewDevice = !this.#sync?.since && !this.#sync?.fromNow && !this.#synced;
+    return this.#sync?.limit ?? (isNewDevice && this.#at !== 0n ? NEW_DEVICE_LIMIT : undefined);
   }
 
   /**
@@ -3764,12 +3808,12 @@ class Stored {
   /** @param {Frame} f a stored message */
   deliver(f) {
     if (!this.#advance(f)) return;
+    if (!f.replayed) this.#synced = true; // also if the node has continued a failed sync by itself
     const message = this.#link.message(f);
     const to = message.kind === "group" || message.mine ? message.to : message.user;
     /** @type {Conversation} */
     const of = { kind: message.kind === "group" ? "group" : "client", to };
     this.#follower({ kind: "message", with: of, message });
-    if (message.open && this.#sync && !this.#link.followsRevisions() && (this.#unfinished ??= new Unfinished()).hold(of, message.seq, f)) return;
     this.#link.emit("message", message);
   }
 
@@ -3779,8 +3823,6 @@ class Stored {
     const revision = revisionOf(f, userOf(this.#link.id));
     for (const { revisions } of this.#reads ?? []) revisions.push(revision);
     this.#follower({ kind: "revision", with: revision.with, revision });
-    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished?.release(revision, f);
-    if (held) this.#link.emit("message", this.#link.message(held));
     this.#link.emit("revision", revision);
   }
 
@@ -3826,7 +3868,6 @@ class Stored {
     if (f.type === "head") this.#lastHeadAt = u64(f, "at");
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads ?? []) recalls.push(change);
-    if (change.kind === "recalled" || change.kind === "left") this.#unfinished?.drop(change);
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
@@ -4105,8 +4146,9 @@ class Core {
   tenant = "";
   grantedId = ""; // from the first welcome on; a token may change the id
   inBackground = false;
-  evictsNobody = false; // also the first login is only for a free id
+  isCourier = false; // even its first login is only for a free id, and nobody sees the messages that it gets
   wantsBacklog = false; // the application may listen for stored changes
+  followsRevisions = false; // it has used the inbox, or listened for them
   events = new Events();
   /** @type {Sessions} */
   sessions = new Sessions(this);
@@ -4232,8 +4274,23 @@ class Core {
     this.emit("state", state);
   }
 
-  followsRevisions() {
-    return Boolean(this.inbox) || this.events.has("revision");
+  followRevisions() {
+    if (this.followsRevisions) return;
+    this.followsRevisions = true;
+    this.#stored?.syncAgain();
+  }
+
+  /** Whether the queries of views precede the session's sync, which has not been written yet. */
+  get delaysSync() {
+    return this.#stored?.delaysSync ?? false;
+  }
+
+  syncWritten() {
+    this.resume?.ask();
+  }
+
+  flushReceipts() {
+    this.#receiver?.receipts.flush();
   }
 
   /** @type {Link["message"]} */
@@ -4252,10 +4309,10 @@ class Core {
   /** @param {AnySession} s */
   loginOf(s) {
     /** @type {Frame} */
-    const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true };
+    const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true, receipts: true };
     if (this.cfg.tenant) login.tenant = this.cfg.tenant;
     if (s.token) login.token = s.token;
-    if (this.evictsNobody || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
+    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
     s.groups = loginGroups(this.groups.names);
     if (s.groups.length) login.groups = s.groups;
     if (this.#stored?.syncs) login.keep = true;
@@ -4269,6 +4326,7 @@ class Core {
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;
+    s.receipts = welcome.receipts === true && !this.isCourier;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();
@@ -4280,8 +4338,8 @@ class Core {
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
     this.saved?.welcomed();
-    // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
-    this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
+    // A session joins its persistent groups with its sync. During a move, their live messages must not pause.
+    this.#stored?.welcomed({ mayDelaySync: !this.connected });
     this.sending?.resendAll();
   }
 
@@ -4290,7 +4348,7 @@ class Core {
     const current = s === this.sessions.current;
     switch (f.type) {
       case "deliver":
-        return this.receiver.deliver(f);
+        return this.receiver.deliver(s, f);
       case "result":
         return this.exchanges.result(s, f);
       case "resume":
@@ -4714,7 +4772,7 @@ function startTicker(onTick) {
 
 /**
  * Checks all timers at once: the timers of hidden pages are slow, and a network may have come
- * back.
+ * back. Says bye when the page goes away.
  * @param {import("./core.js").Core} core
  * @returns {() => void} stops that
  */
@@ -4740,7 +4798,12 @@ function followPage(core) {
     core.write({ type: "ping" });
     core.connector.checkNow?.();
   };
+  // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
+  const leave = (/** @type {PageTransitionEvent} */ e) => e.persisted || sessions.sayBye();
   const hooks = new AbortController();
+  // A listener that is added in the capture phase runs after those of the application, which may send a last message.
+  const leaveLast = () => globalThis.addEventListener("pagehide", leave, { once: true, signal: hooks.signal });
+  globalThis.addEventListener("pagehide", leaveLast, { capture: true, signal: hooks.signal });
   document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
   document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
   globalThis.addEventListener("online", online, { signal: hooks.signal });
@@ -5077,6 +5140,10 @@ class Dialer {
     if (type !== "state") return;
     if (state.kind === "closed" && state.code) this.#lastFailure = `; last: ${state.reason}${state.text ? ` (${state.text})` : ""}`;
     if (state.kind === "connected") this.#up?.resolve();
+  }
+
+  logGap() {
+    console.warn(`imroute: ${this.#core.id}: messages to groups may be missing; listen for the event "resume" to reload the state`);
   }
 
   /** @param {Error} error */
@@ -7124,7 +7191,7 @@ class Couriers {
     /** @type {Config} */
     const config = { client: id, addrs, tenant, token, binary, background, dialTimeout, loginTimeout, reconnect: false, manualAck: true };
     const core = new Core(settingsOf(config), env, (made) => new Dialer(made, config));
-    core.evictsNobody = true;
+    core.isCourier = true;
     core.inBackground = true; // so that it holds back no push notification
     /** @type {{core: Core, sending: number, timer?: unknown}} */
     const courier = { core, sending: 0 };
@@ -8367,6 +8434,7 @@ class Client {
   }
 
   #inboxView() {
+    this.#core.followRevisions();
     return (this.#core.inbox ??= new InboxView(this, this.#core));
   }
 
@@ -8401,6 +8469,7 @@ class Client {
 
   on(type, f) {
     if (STORED_EVENTS.has(type)) this.#core.wantsBacklog = true;
+    if (type === "revision") this.#core.followRevisions();
     return this.#core.events.on(type, f);
   }
 

@@ -25,7 +25,9 @@ var npmFiles = map[string]string{
 
 	"holder/index.js":      "node/web/holder/index.js",
 	"holder/index.d.ts":    "node/web/holder/index.d.ts",
+	"holder/acks.js":       "node/web/holder/acks.js",
 	"holder/connection.js": "node/web/holder/connection.js",
+	"holder/gaps.js":       "node/web/holder/gaps.js",
 	"holder/held.js":       "node/web/holder/held.js",
 	"holder/holding.js":    "node/web/holder/holding.js",
 	"holder/keys.js":       "node/web/holder/keys.js",
@@ -33,7 +35,6 @@ var npmFiles = map[string]string{
 	"holder/lease.js":      "node/web/holder/lease.js",
 	"holder/logins.js":     "node/web/holder/logins.js",
 	"holder/mailbox.js":    "node/web/holder/mailbox.js",
-	"holder/receipts.js":   "node/web/holder/receipts.js",
 	"holder/seen.js":       "node/web/holder/seen.js",
 	"holder/signer.js":     "node/web/holder/signer.js",
 	"holder/slot.js":       "node/web/holder/slot.js",

@@ -58,7 +58,7 @@ async function goTo(name) {
 async function enter(name, room) {
   const first = $("#first-node").value || location.host;
   const addrs = [first, ...nodes.filter((n) => n.up && n.addr !== first).map((n) => n.addr)];
-  client = new Client({ client: name, autoDevice: true, addrs, background: true, resume: true });
+  client = new Client({ client: name, autoDevice: true, addrs, background: true });
   conversations = new Conversations(client, open);
   followConnection(client, conversations);
   await client.connect({ signal: AbortSignal.timeout(20_000) });

@@ -6,8 +6,8 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { ImrouteError, codes } from "../imroute.js";
+import { Acks } from "./acks.js";
 import { Lease } from "./lease.js";
-import { Receipts } from "./receipts.js";
 
 const PING_EVERY = 500;
 const MAX_RENEW_EVERY = 30_000;
@@ -51,7 +51,7 @@ export class Connection {
   advertised = ""; // the node's address
   slotHeard = 0; // when the last frame for a slot came
   fullUntil = 0;
-  receipts = new Receipts((frame) => this.write(JSON.stringify(frame)));
+  acks = new Acks((frame) => this.write(JSON.stringify(frame)));
 
   #socket;
   /** @type {import("node:net").Socket | undefined} */
@@ -220,7 +220,7 @@ export class Connection {
 
   /** @param {Frame} f a deliver, which is decoded here once for all its slots */
   #prepare(f) {
-    if (f.ack === "client" && f.kind) this.receipts.expect(f, f.to_slots?.length ?? 1);
+    if (f.ack === "client" && f.kind) this.acks.expect(f, f.to_slots?.length ?? 1);
     if (f.slot || typeof f.payload_b64 !== "string") return;
     f.payload_b64 = Buffer.from(f.payload_b64, "base64");
     f.payload = f.payload_b64.toString();
@@ -329,7 +329,7 @@ export class Connection {
     this.#slots.clear();
     this.#owner.ended(this, why, slots.length);
     for (const slot of slots) slot.disconnected(why);
-    this.receipts.flushAcks();
+    this.acks.flushAcks();
     if (bye && welcomed) this.write('{"type":"bye"}');
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close(1000);

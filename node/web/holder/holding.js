@@ -108,7 +108,6 @@ export class Holding {
       client: id, tenant, timeout, maxInFlight, queueBytes, groups, sync, resume,
       manualAck: this.#manualAck || this.hasHandler,
       tokenSource: /** @type {Config["tokenSource"]} */ (tokenSource), // Logins calls it with the id
-      returnIfFree: true, // the user may have moved to another server meanwhile
       loginTimeout: 2 * MAX_FINISH_TIMEOUT, // the node ends a login that takes too long
     };
   }

@@ -73,7 +73,7 @@ export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxIn
   fenced?: boolean;
   /** For Node.js 20: the class `WebSocket` of the package `ws`. */
   WebSocket?: new (url: string, protocol: string) => unknown;
-  /** Gets failed and stuck handlers, lost leases, and the causes of failures to connect. Default: `console`. */
+  /** Gets failed and stuck handlers, lost leases, gaps that no listener handles, and the causes of failures to connect. Default: `console`. */
   log?: Log;
 }
 

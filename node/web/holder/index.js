@@ -7,6 +7,7 @@
 /** @import { Context } from "./types.js" */
 /** @import { Uplink } from "./uplinks.js" */
 import { ImrouteError, codes } from "../imroute.js";
+import { Gaps } from "./gaps.js";
 import { Holding, checkTime } from "./holding.js";
 import { Kind } from "./kind.js";
 import { SWEEP_EVERY, SeenByIDs } from "./seen.js";
@@ -61,6 +62,7 @@ export class Holder {
       ...shared,
       resume,
       uplinks: this.#uplinks,
+      gaps: new Gaps(log),
       seen: new SeenByIDs(forgetAfter),
       turns: fenced ? new Turns() : undefined,
       ended: (holding) => this.#holdings.delete(holding),

@@ -117,6 +117,10 @@ export class Logins {
     else if (type === "state") this.#holding.stateChanged(/** @type {import("../imroute.js").State} */ (event));
   }
 
+  logGap() {
+    this.#holding.context.gaps.add(this.#core.id);
+  }
+
   finish() {
     this.#seen?.end();
     queueMicrotask(() => this.#holding.clientEnded());

@@ -21,6 +21,7 @@ export class Slot {
   /** @type {Ending | null} */
   ended = null;
   up = false;
+  receipts = false;
   open = false;
   attempt = 0;
   deadline = Infinity;
@@ -114,7 +115,10 @@ export class Slot {
   /** @param {Frame} f */
   write(f) {
     if (!this.open) return;
-    if (f.type === "bye" || f.handover) this.#connection?.receipts.flushAcks(); // the node takes none after the slot's end
+    if (f.type === "bye" || f.handover) { // the node takes no ack after the slot's end
+      this.#core.flushReceipts();
+      this.#connection?.acks.flushAcks();
+    }
     this.#connection?.write(`${JSON.stringify(f).slice(0, -1)},"slot":${this.#number}}`);
     if (!QUERIES.has(f.type)) return;
     this.#query = f.id;
@@ -123,9 +127,9 @@ export class Slot {
 
   /** @param {MessageKey} key */
   collectAck(key) {
-    const receipts = key.toMany ? this.#connection?.receipts : undefined;
-    receipts?.acknowledge(key, this.#number);
-    return receipts !== undefined;
+    const acks = key.toMany ? this.#connection?.acks : undefined;
+    acks?.acknowledge(key, this.#number);
+    return acks !== undefined;
   }
 
   /** The session has ended. The bye confirms a loss, so the id stops first. */
@@ -159,7 +163,7 @@ export class Slot {
 
   returnCredit() {
     if (this.#used < CREDIT / 2 || !this.#holding.takesMore(this)) return;
-    this.#connection?.receipts.returnCredit(this.#used, this.#number);
+    this.#connection?.acks.returnCredit(this.#used, this.#number);
     this.#used = 0;
   }
 

@@ -1,5 +1,6 @@
 // Types that the modules share. Those for applications are in index.d.ts.
 
+import type { Gaps } from "./gaps.js";
 import type { Holding } from "./holding.js";
 import type { HolderConfig, Log } from "./index.js";
 import type { SeenByIDs } from "./seen.js";
@@ -31,6 +32,7 @@ export interface Context extends Pick<HolderConfig, "tenant" | "tokenSource" | "
   fenced: boolean;
   log: Log;
   uplinks: Uplinks;
+  gaps: Gaps;
   seen: SeenByIDs;
   /** Only a fenced holder has them. */
   turns?: Turns;

@@ -119,6 +119,7 @@ export class Uplinks {
     const dial = (url, protocol) => this.#newConnection(uplink, /** @type {Socket} */ (new this.#config.WebSocket(url, protocol)));
     const client = new Client({
       client: name, addrs, tenant, timeout, maxInFlight, queueBytes,
+      resume: false, // each connection has another id, and is in no group
       tokenSource: tokenSource && (({ signal }) => this.#token(signal)),
       environment: environmentOf(dial),
     });

@@ -36,6 +36,7 @@ export class Client {
   }
 
   #inboxView() {
+    this.#core.followRevisions();
     return (this.#core.inbox ??= new InboxView(this, this.#core));
   }
 
@@ -70,6 +71,7 @@ export class Client {
 
   on(type, f) {
     if (STORED_EVENTS.has(type)) this.#core.wantsBacklog = true;
+    if (type === "revision") this.#core.followRevisions();
     return this.#core.events.on(type, f);
   }
 

@@ -36,8 +36,9 @@ export class Core {
   tenant = "";
   grantedId = ""; // from the first welcome on; a token may change the id
   inBackground = false;
-  evictsNobody = false; // also the first login is only for a free id
+  isCourier = false; // even its first login is only for a free id, and nobody sees the messages that it gets
   wantsBacklog = false; // the application may listen for stored changes
+  followsRevisions = false; // it has used the inbox, or listened for them
   events = new Events();
   /** @type {Sessions} */
   sessions = new Sessions(this);
@@ -163,8 +164,23 @@ export class Core {
     this.emit("state", state);
   }
 
-  followsRevisions() {
-    return Boolean(this.inbox) || this.events.has("revision");
+  followRevisions() {
+    if (this.followsRevisions) return;
+    this.followsRevisions = true;
+    this.#stored?.syncAgain();
+  }
+
+  /** Whether the queries of views precede the session's sync, which has not been written yet. */
+  get delaysSync() {
+    return this.#stored?.delaysSync ?? false;
+  }
+
+  syncWritten() {
+    this.resume?.ask();
+  }
+
+  flushReceipts() {
+    this.#receiver?.receipts.flush();
   }
 
   /** @type {Link["message"]} */
@@ -183,10 +199,10 @@ export class Core {
   /** @param {AnySession} s */
   loginOf(s) {
     /** @type {Frame} */
-    const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true };
+    const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true, receipts: true };
     if (this.cfg.tenant) login.tenant = this.cfg.tenant;
     if (s.token) login.token = s.token;
-    if (this.evictsNobody || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
+    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
     s.groups = loginGroups(this.groups.names);
     if (s.groups.length) login.groups = s.groups;
     if (this.#stored?.syncs) login.keep = true;
@@ -200,6 +216,7 @@ export class Core {
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;
+    s.receipts = welcome.receipts === true && !this.isCourier;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();
@@ -211,8 +228,8 @@ export class Core {
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
     this.saved?.welcomed();
-    // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
-    this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
+    // A session joins its persistent groups with its sync. During a move, their live messages must not pause.
+    this.#stored?.welcomed({ mayDelaySync: !this.connected });
     this.sending?.resendAll();
   }
 
@@ -221,7 +238,7 @@ export class Core {
     const current = s === this.sessions.current;
     switch (f.type) {
       case "deliver":
-        return this.receiver.deliver(f);
+        return this.receiver.deliver(s, f);
       case "result":
         return this.exchanges.result(s, f);
       case "resume":

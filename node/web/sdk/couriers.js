@@ -83,7 +83,7 @@ export class Couriers {
     /** @type {Config} */
     const config = { client: id, addrs, tenant, token, binary, background, dialTimeout, loginTimeout, reconnect: false, manualAck: true };
     const core = new Core(settingsOf(config), env, (made) => new Dialer(made, config));
-    core.evictsNobody = true;
+    core.isCourier = true;
     core.inBackground = true; // so that it holds back no push notification
     /** @type {{core: Core, sending: number, timer?: unknown}} */
     const courier = { core, sending: 0 };

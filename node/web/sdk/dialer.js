@@ -135,6 +135,10 @@ export class Dialer {
     if (state.kind === "connected") this.#up?.resolve();
   }
 
+  logGap() {
+    console.warn(`imroute: ${this.#core.id}: messages to groups may be missing; listen for the event "resume" to reload the state`);
+  }
+
   /** @param {Error} error */
   finish(error) {
     this.#unhook();

@@ -2,10 +2,11 @@
 // Takes each deliver: drops repeats, hands the rest over, and acknowledges what was handled.
 
 /** @import { Core } from "./core.js" */
-/** @import { Encoded, Frame, Link, MessageKey } from "./types.js" */
+/** @import { AnySession, Encoded, Frame, Link, MessageKey } from "./types.js" */
 import { FAILED, isPromise } from "./errors.js";
 import { Malformed, isAfter, numeral, text } from "./frames.js";
 import { Message } from "./message.js";
+import { Receipts, wantsReceipt } from "./receipts.js";
 
 const TO_MANY = new Set(["group", "all", "others", "prefix"]);
 
@@ -30,10 +31,11 @@ export class Receiver {
   /** @param {Core} core */
   constructor(core) {
     this.#core = core;
+    this.receipts = new Receipts(core.sessions);
   }
 
-  /** @param {Frame} f */
-  deliver(f) {
+  /** @type {(s: AnySession, f: Frame) => void} */
+  deliver(s, f) {
     const core = this.#core;
     const key = checkedKeys.get(f) ?? checkDeliver(f);
     if (core.stopping()) return;
@@ -41,6 +43,7 @@ export class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
+    if (s.receipts && wantsReceipt(f)) this.receipts.confirm(s, key);
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
     if (isStored) return core.stored.deliver(f);
@@ -71,7 +74,7 @@ export class Receiver {
     const core = this.#core;
     core.connector.seen.acknowledge(key); // if the message arrives again over a new session, that session acknowledges it
     const s = core.session();
-    if (!s?.open || s.buffered >= 2 * core.cfg.queueBytes) return;
+    if (!s || !core.sessions.takesAcks(s)) return;
     if (!s.collectAck?.(key)) core.write({ type: "ack", instance: key.instance, id: key.id });
   }
 }

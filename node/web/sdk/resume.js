@@ -1,5 +1,5 @@
 // @ts-check
-// The option resume: each new session asks for the live messages to many that the client has missed.
+// Each new session asks for the live messages to many that the client has missed.
 
 /** @import { Core } from "./core.js" */
 /** @import { Frame } from "./types.js" */
@@ -15,7 +15,7 @@ export class Resume {
   #ticket = "";
   #received = 0;
   #stored = 0;
-  #confirmed = false; // by the latest welcome, unless the id is one that is handed over
+  #due = false; // the present session has yet to ask; that of an id which is handed over never does
   #sessions = 0;
   #owesGap = false; // it is reported after the joins, because a reload must not precede them
 
@@ -26,13 +26,17 @@ export class Resume {
 
   /** @param {Frame} welcome */
   welcomed(welcome) {
-    this.#confirmed = welcome.resume === true;
+    this.#due = welcome.resume === true;
     this.#sessions++;
   }
 
-  /** The new session has written its joins, and the former one is read to its end. */
+  /**
+   * Asks once the new session has written its joins and its sync, and the former one is read to its end. Until then,
+   * the former node keeps collecting, also for the persistent groups that only the sync joins.
+   */
   ask() {
-    if (!this.#confirmed) return;
+    if (!this.#due || this.#core.session()?.phase !== "current" || this.#core.delaysSync) return;
+    this.#due = false;
     if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received), count: this.#stored + 1 });
     else this.#core.write({ type: "resume" });
   }
@@ -64,6 +68,10 @@ export class Resume {
 
   /** @param {boolean} gap */
   #report(gap) {
-    if (!this.#core.stopping()) this.#core.emit("resume", gap);
+    const core = this.#core;
+    if (core.stopping()) return;
+    const hasOnlyViews = core.inbox !== undefined && !core.events.has("message"); // they read everything again by themselves
+    if (gap && !core.events.has("resume") && !hasOnlyViews) core.connector.logGap();
+    core.emit("resume", gap);
   }
 }

@@ -36,6 +36,7 @@ export class Session {
   /** @type {FrameStream | null} null: the connection has the JSON form */
   stream = null;
   up = false;
+  receipts = false; // the client sends them
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force

@@ -9,7 +9,7 @@ import { NOTHING } from "./events.js";
 import { Malformed, isAfter, number, numeral, text } from "./frames.js";
 import { DRAIN_OLD, DRAIN_POLL, LINGER_BYE, MAX_AFTER, MAX_FAILED_FETCHES, NEVER, STABLE_AFTER } from "./limits.js";
 import { ending, kicked } from "./session.js";
-import { fetchToken, isFailedFetch, mayBeToken, renewFromSource } from "./tokens.js";
+import { fetchToken, isFailedFetch, lacksToken, mayBeToken, renewFromSource } from "./tokens.js";
 
 const MIN_REVISION = 5; // of the protocol
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
@@ -74,9 +74,9 @@ export class Sessions {
     if (this.current && this.current.renewAt <= now) renewFromSource(core, this.current);
     core.sending?.flush();
     if (core.sending?.idle) core.sending = undefined;
-    if (this.#bye && this.current?.open && !core.sending?.hasUnsent) {
+    if (this.#bye && this.current?.open && (!core.sending?.hasUnsent || this.#byeBy <= now)) {
       this.#bye = false;
-      core.write({ type: "bye" });
+      this.sayBye();
       this.#byeBy = Math.min(this.#byeBy, now + LINGER_BYE);
     }
     if (this.#byeBy <= now) {
@@ -136,6 +136,11 @@ export class Sessions {
     } catch (err) {
       this.fail(s, codes.connection_lost, String(Object(err).message ?? err));
     }
+  }
+
+  /** @param {AnySession} s If its line has stalled, acknowledgements must not pile up. Their senders get a time-out. */
+  takesAcks(s) {
+    return s.open && s.buffered < 2 * this.#core.cfg.queueBytes;
   }
 
   /** @type {(s: AnySession, f: Frame) => void} takes any frame but pong and goaway, which are the connector's */
@@ -241,6 +246,7 @@ export class Sessions {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
     if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
+    if (lacksToken(this.#core, s, e.code)) return "retry-here";
     if (mayBeToken(s.token)) this.#failedFetches = 0;
     if (isFailedFetch(this.#core, s, e.code)) return ++this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
     if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
@@ -294,10 +300,16 @@ export class Sessions {
 
   abandon() {
     if (this.error) return;
-    this.#core.sending?.flush();
-    this.#core.write({ type: "bye" });
+    this.sayBye();
     this.stop(ending(codes.bye, "the client was closed"));
     this.act();
+  }
+
+  /** Without a bye, the node expects the client back: it keeps its messages to many, and senders see it as missed. */
+  sayBye() {
+    this.#core.sending?.flush();
+    this.#core.flushReceipts();
+    this.#core.write({ type: "bye" });
   }
 
   /** @param {Ending} e */

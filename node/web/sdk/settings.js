@@ -15,11 +15,13 @@ export function settingsOf(cfg) {
   checkConfig(cfg);
   const client = cfg.autoDevice ? `${cfg.client}/${deviceName(cfg.client)}` : cfg.client;
   if (cfg.autoDevice && badClient(client)) throw new TypeError("client: too long for autoDevice, which adds up to 18 bytes");
-  const { tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background } = cfg;
+  const { tenant, token, tokenSource, groups, sync, manualAck, binary, background } = cfg;
+  const reconnect = cfg.reconnect ?? true;
   return {
-    client, tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background,
+    client, tenant, token, tokenSource, groups, sync, manualAck, binary, background, reconnect,
+    resume: cfg.resume ?? reconnect,
+    returnIfFree: cfg.returnIfFree ?? !cfg.autoDevice, // only a courier can have taken a tab's name, and it must give way
     newestFirst: Boolean(cfg.newestFirst),
-    reconnect: cfg.reconnect ?? true,
     timeout: positive(cfg, "timeout", 5_000, MAX_TIMEOUT),
     dialTimeout: positive(cfg, "dialTimeout", 3_000),
     loginTimeout: positive(cfg, "loginTimeout", 10_000),

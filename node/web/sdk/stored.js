@@ -11,12 +11,12 @@ import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64
 import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
 import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
-import { Unfinished } from "./unfinished.js";
 
 /** The order in which waiting calls are sent. */
 export const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
 
 const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
+const NEW_DEVICE_LIMIT = 100; // messages of each conversation that a node gives a client without a position
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -43,7 +43,7 @@ export class Stored {
   #at; // of the last change that #advance has let through
   #lastHeadAt = 0n; // of a head that is no answer, such as that of a new membership
   #void = 0n; // #at at the last reset that kept it
-  #synced = false; // a sync has succeeded
+  #synced = false; // a catch-up has ended
   /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
   #reads;
   /** @type {Call[]} without a result; the first one is on its way */
@@ -54,8 +54,6 @@ export class Stored {
   /** @type {(() => void) | undefined} */
   #preview;
   #recounts = false; // the last sync has asked for the unread count after each recall
-  /** @type {Unfinished | undefined} */
-  #unfinished;
 
   /**
    * @param {Link} link
@@ -78,6 +76,10 @@ export class Stored {
     return this.#sync !== undefined;
   }
 
+  get delaysSync() {
+    return this.#calls[0]?.priority === PRIORITY.beforeSync;
+  }
+
   /**
    * Reports all news to follower, including this client's own changes, which nodes do not send back.
    * A client without sync begins one.
@@ -89,7 +91,12 @@ export class Stored {
     this.#preview = preview;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
-    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+    this.syncAgain();
+  }
+
+  /** Tells the node of the present session that the client needs more than before. */
+  syncAgain() {
+    if (this.#sync && this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
   }
 
   /**
@@ -360,6 +367,7 @@ export class Stored {
       this.#callNext(); // first, because the news may make the application call again
       this.#answered(call, result);
     });
+    if (call.frame.type === "sync") this.#link.syncWritten();
   }
 
   /**
@@ -387,7 +395,8 @@ export class Stored {
   /** @returns {Frame} */
   #syncFrame() {
     /** @type {Frame} */
-    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true, revision: SYNC_REVISION };
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#limit(), keep: true, revision: SYNC_REVISION };
+    if (!this.#link.followsRevisions) frame.end = true; // a streamed message then comes when it ends
     this.#recounts = this.#preview !== undefined;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
@@ -395,6 +404,12 @@ export class Stored {
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
     else if (this.#sync?.fromNow) frame.from_now = true;
     return frame;
+  }
+
+  /** Without a limit, a position brings everything after it. That of a new device's interrupted first sync is an old message's. */
+  #limit() {
+    const isNewDevice = !this.#sync?.since && !this.#sync?.fromNow && !this.#synced;
+    return this.#sync?.limit ?? (isNewDevice && this.#at !== 0n ? NEW_DEVICE_LIMIT : undefined);
   }
 
   /**
@@ -464,12 +479,12 @@ export class Stored {
   /** @param {Frame} f a stored message */
   deliver(f) {
     if (!this.#advance(f)) return;
+    if (!f.replayed) this.#synced = true; // also if the node has continued a failed sync by itself
     const message = this.#link.message(f);
     const to = message.kind === "group" || message.mine ? message.to : message.user;
     /** @type {Conversation} */
     const of = { kind: message.kind === "group" ? "group" : "client", to };
     this.#follower({ kind: "message", with: of, message });
-    if (message.open && this.#sync && !this.#link.followsRevisions() && (this.#unfinished ??= new Unfinished()).hold(of, message.seq, f)) return;
     this.#link.emit("message", message);
   }
 
@@ -479,8 +494,6 @@ export class Stored {
     const revision = revisionOf(f, userOf(this.#link.id));
     for (const { revisions } of this.#reads ?? []) revisions.push(revision);
     this.#follower({ kind: "revision", with: revision.with, revision });
-    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished?.release(revision, f);
-    if (held) this.#link.emit("message", this.#link.message(held));
     this.#link.emit("revision", revision);
   }
 
@@ -526,7 +539,6 @@ export class Stored {
     if (f.type === "head") this.#lastHeadAt = u64(f, "at");
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads ?? []) recalls.push(change);
-    if (change.kind === "recalled" || change.kind === "left") this.#unfinished?.drop(change);
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }

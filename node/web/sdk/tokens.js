@@ -10,7 +10,7 @@ import { MAX_TOKEN, NEVER } from "./limits.js";
 import { ending, renewIn } from "./session.js";
 import { byteLength } from "./utf8.js";
 
-const BEARER_TOKEN = /^[\w.~+/=-]*$/; // the characters that RFC 6750 allows; a source may return an empty text after a logout
+const BEARER_TOKEN = /^[\w.~+/=-]+$/; // the characters that RFC 6750 allows
 
 /**
  * Gives a login its token, or ends it. Returns a promise only if tokenSource does.
@@ -34,6 +34,15 @@ export function fetchToken(core, s) {
   } catch (err) {
     return fail(err);
   }
+}
+
+/**
+ * Whether a login was refused after tokenSource had returned nothing. That is a failure of the source, like an exception,
+ * and says nothing about the user. The node is asked first, because in development mode it needs no token.
+ * @type {(core: Core, s: AnySession, code: number) => boolean}
+ */
+export function lacksToken(core, s, code) {
+  return Boolean(core.cfg.tokenSource) && !s.up && s.token.trim() === "" && (code === codes.bad_token || code === codes.forbidden);
 }
 
 /**

@@ -33,8 +33,10 @@ export interface Link {
   /** The same, but a node that stays silent is replaced as soon as for a message. */
   askUrgently(frame: Frame, answered: (result: Frame | null) => void): void;
   emit(type: string, event: unknown): void;
-  /** Whether the application uses the inbox, or listens for revisions. */
-  followsRevisions(): boolean;
+  /** Whether the application has used the inbox, or listened for revisions. */
+  readonly followsRevisions: boolean;
+  /** Follows each sync frame. */
+  syncWritten(): void;
   message(f: Frame): Message;
 }
 
@@ -52,6 +54,7 @@ export interface AnySession {
   phase: string;
   ended: Ending | null;
   up: boolean;
+  receipts: boolean;
   attempt: number;
   deadline: number;
   since: number;
@@ -81,6 +84,8 @@ export interface Connector {
   close(s: AnySession): void;
   /** Plans the next login, or stops the client. */
   ended(s: AnySession, e: Ending, wasCurrent: boolean): void;
+  /** Warns of a gap that the application does not handle. */
+  logGap(): void;
   /** The client has ended. */
   finish(error: Error): void;
   /** Gets each event before the application's listeners. */

@@ -62,7 +62,7 @@ class World {
         return this;
       }
       welcome(more) {
-        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, idle_ms: 30000, max_payload: 1000, ...more });
+        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, resume: true, receipts: true, idle_ms: 30000, max_payload: 1000, ...more });
       }
       drop(code = 1006, reason = "") {
         this.readyState = 3;
@@ -379,7 +379,7 @@ const tests = {
       early.abort();
       const tooLate = outcome(watch(c, () => seen.push("too late"), { signal: early.signal }));
       const began = outcome(watch(c, () => seen.push("late"), { signal: late.signal }));
-      const frames = w.last.sent.splice(0).slice(1);
+      const frames = w.last.sent.splice(0).slice(2);
       equal(frames.map((f) => f.type), ["watch", "unwatch", "watch"]);
       w.last.say(news);
       for (const { id } of frames) w.last.say({ type: "result", id, code: m.codes.ok });
@@ -450,7 +450,7 @@ const tests = {
     w.last.accept();
     const login = w.last.take("login");
     ok(/^[1-9]\d*$/.test(login.instance), "instance");
-    equal({ ...login, instance: 0 }, { type: "login", version: 1, client: "ann", instance: 0, attempt: "1", progress: true, tenant: "t", token: "secret", groups: ["lobby"] });
+    equal({ ...login, instance: 0 }, { type: "login", version: 1, client: "ann", instance: 0, attempt: "1", progress: true, receipts: true, tenant: "t", token: "secret", groups: ["lobby"], resume: true });
     w.last.welcome({ epoch: "18446744073709551614" });
     await up;
     w.last.say({ type: "deliver", from: "bob", instance: "18446744073709551615", id: "9007199254740993", epoch: "18446744073709551614", ack: "client", payload: "é" });
@@ -555,6 +555,7 @@ const tests = {
     w.last.accept().welcome({ epoch: "8", node: "n2" });
     const second = w.last.take("login");
     equal([second.instance, second.attempt], [first.instance, "2"]);
+    ok(w.last.take("resume"), "it resumes");
     equal(w.last.sent.map((f) => [f.type, f.id, f.payload]), [["send", "1", "one"], ["send", "3", "two"]]);
     ok(w.last.sent[0].timeout_ms < 4000, "less time is left");
     w.last.say({ type: "result", id: "1", code: 1 });
@@ -838,17 +839,115 @@ const tests = {
     equal(silly.error.reason, "bad_request");
   },
 
-  async "an application that follows no revisions gets a streamed message at its end"(m) {
-    for (const follows of [false, true]) {
+  async "the node keeps open messages back until the application follows revisions"(m, w) {
+    const c = await w.up(m, { sync: { since: "5" } });
+    const first = w.last.take("sync");
+    w.last.say({ type: "result", id: first.id, code: m.codes.ok }).say(deliver(1, { to: "ann", seq: "1", at: "6" }));
+    c.on("revision", () => {});
+    const second = w.last.take("sync");
+    equal([first.end, second.end, second.at], [true, undefined, "6"]);
+  },
+
+  async "only a new device's interrupted first sync has a limit that the application has not set"(m) {
+    const limitAfter = async (sync, replayed) => {
       const w = new World();
-      const c = await w.up(m, { sync: {} });
-      if (follows) c.on("revision", () => {});
-      const piece = { type: "append", from: "bob", to: "bob", seq: "1", time: "1" };
-      w.last.say(deliver(1, { to: "ann", seq: "1", at: "1", open: true, payload: "" }));
-      w.last.say({ ...piece, at: "2", payload: "wh" }).say(deliver(2, { to: "ann", seq: "2", at: "3" }));
-      w.last.say({ ...piece, at: "4", payload: "whole", end: true });
-      equal(c.got, follows ? ["", "m2"] : ["m2", "whole"]);
+      await w.up(m, { sync });
+      equal(w.last.take("sync").limit, sync.limit);
+      w.last.say(deliver(1, { to: "ann", seq: "1", at: "6", replayed })).drop();
+      await w.clock.advance(0);
+      return w.last.accept().welcome({ epoch: "8" }).take("sync").limit;
+    };
+    equal(await limitAfter({}, true), 100);
+    equal(await limitAfter({}, false), undefined);
+    equal(await limitAfter({ since: "5" }, true), undefined);
+    equal(await limitAfter({ fromNow: true }, true), undefined);
+    equal(await limitAfter({ limit: 7 }, true), 7);
+  },
+
+  async "a receipt precedes the listener, and further messages of that read share one"(m, w) {
+    const c = await w.up(m);
+    const acks = () => w.last.sent.filter((f) => f.type === "ack").map((f) => f.id);
+    let atFirst;
+    c.on("message", () => void (atFirst ??= acks()));
+    for (const id of [1, 2, 3]) w.last.say(deliver(id, { ack: "owner" }));
+    w.last.say(deliver(4)).say(deliver(5, { ack: "owner", kind: "group", to: "lobby" })).say(deliver(6, { ack: "owner", epoch: "6" }));
+    await w.clock.settle();
+    equal([atFirst, acks()], [["1"], ["1", "3"]]);
+  },
+
+  async "a receipt precedes bye, and a closing client confirms nothing"(m, w) {
+    const c = await w.up(m);
+    w.last.sent.length = 0;
+    w.last.say(deliver(1, { ack: "owner" })).say(deliver(2, { ack: "owner" }));
+    c.close();
+    w.last.say(deliver(3, { ack: "owner" }));
+    await w.clock.settle();
+    equal(w.last.sent.map((f) => f.id ?? f.type), ["1", "2", "bye"]);
+  },
+
+  async "a receipt uses the connection of its message, if that node takes receipts"(m, w) {
+    const c = await w.up(m);
+    const first = w.last;
+    c.move("n2:2");
+    await w.clock.advance(0);
+    w.last.accept().welcome({ epoch: "8", receipts: undefined });
+    first.say(deliver(1, { ack: "owner" })).say({ type: "kick", code: m.codes.superseded });
+    w.last.say(deliver(2, { ack: "owner", epoch: "8" }));
+    await w.clock.settle();
+    equal([first.take("ack").id, w.last.take("ack"), c.got], ["1", undefined, ["m1", "m2"]]);
+  },
+
+  async "close says bye although its time for the queued messages is over"(m, w) {
+    const c = await w.up(m);
+    w.last.bufferedAmount = 1 << 20;
+    outcome(c.send("bob", "stuck"));
+    c.close({ timeout: 100 });
+    await w.clock.advance(100);
+    equal([w.last.take("send"), w.last.take("bye")], [undefined, { type: "bye" }]);
+  },
+
+  async "a client resumes and returns only to a free id, unless its options say otherwise"(m) {
+    const secondLogin = async (config) => {
+      const w = new World();
+      await w.up(m, config);
+      w.last.drop();
+      await w.clock.advance(0);
+      const login = w.last.accept().take("login");
+      return [Boolean(login.resume), Boolean(login.if_free)];
+    };
+    equal(await secondLogin({}), [true, true]);
+    equal(await secondLogin({ resume: false, returnIfFree: false }), [false, false]);
+    equal(await secondLogin({ autoDevice: true }), [true, false]);
+  },
+
+  async "a gap is logged unless the application handles it, or has only views"(m) {
+    const warningsOf = async (prepare) => {
+      const w = new World();
+      const c = w.client(m);
+      prepare(c);
+      c.connect();
+      await w.clock.advance(0);
+      const [warn, warnings] = [console.warn, []];
+      console.warn = (text) => warnings.push(text);
+      w.last.accept().welcome().say({ type: "resume", ticket: "a" }).say({ type: "resume", ticket: "b", gap: true });
+      console.warn = warn;
+      return warnings.length;
+    };
+    equal(await warningsOf(() => {}), 1);
+    equal(await warningsOf((c) => c.on("resume", () => {})), 0);
+    equal(await warningsOf((c) => c.inbox), 0);
+    equal(await warningsOf((c) => c.inbox && c.on("message", () => {})), 1);
+  },
+
+  async "no number of empty answers from tokenSource ends a client"(m, w) {
+    let calls = 0;
+    const c = await w.up(m, { tokenSource: () => (calls++ === 0 ? "good" : [undefined, null, "", "\n"][calls % 4]) });
+    w.last.drop();
+    for (let i = 0; i < 40; i++) {
+      while (w.last.readyState !== 0 && !c.error) await w.clock.advance(100);
+      w.last.accept().say({ type: "kick", code: i % 3 ? m.codes.bad_token : m.codes.forbidden });
     }
+    equal([c.error, calls > 40], [null, true]);
   },
 
   async "silence: a ping after a third of idle, the end after one and a half times"(m, w) {

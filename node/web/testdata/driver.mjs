@@ -58,8 +58,6 @@ async function connect(c, report) {
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
   if (c.binary || process.argv.includes("--binary")) config.binary = true;
-  if (c.returnIfFree) config.returnIfFree = true;
-  if (c.resume) config.resume = true;
   if (c.app) return startApp(c, { ...config, timeout: undefined }, report);
   if (c.sync) {
     config.sync = {
@@ -92,6 +90,7 @@ function startApp(c, config, report) {
   const client = new Client({ ...config, saveViews: c.saveViews, newestFirst: c.newestFirst });
   users.set(c.who, { client, report, detach: () => (records = new Map(records)), saved: () => [...records.values()] });
   if (c.listener) client.on("message", (m) => report("message", describe(m)));
+  client.on("resume", (gap) => report("resume", { gap }));
   client.inbox.getSnapshot();
   client.connect().catch(() => {});
   client.done.then(() => report("ended", { reason: client.error?.reason }));
@@ -238,6 +237,6 @@ async function answer(c) {
   }
 }
 
-print({ offers: ["core", "inbox", "views", "app", "tabs", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume"] });
+print({ offers: ["core", "inbox", "views", "app", "tabs", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume", "receipts"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

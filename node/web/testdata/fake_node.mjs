@@ -65,8 +65,8 @@ export class Line {
   async open(fields) {
     this.readyState = 1;
     this.onopen();
-    const [{ slots, bundles, fenced }] = this.take("login");
-    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, ...fields });
+    const [{ slots, bundles, fenced, resume }] = this.take("login");
+    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, resume, ...fields });
     await settle();
   }
 
@@ -77,9 +77,9 @@ export class Line {
   async welcome(fields) {
     await settle();
     const logins = this.take("login");
-    for (const { slot } of logins) {
+    for (const { slot, receipts, resume, handover } of logins) {
       this.#epochs.set(slot, String(++counter));
-      this.say({ type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5, ...fields });
+      this.say({ type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5, receipts, handover, resume: resume && !handover, ...fields });
     }
     await settle();
     return logins;

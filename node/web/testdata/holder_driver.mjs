@@ -25,7 +25,7 @@ export class HolderDriver {
   constructor(c, report, describe) {
     const tokenSource = signer({ key: c.secret, claims: c.claims });
     const log = { warn() {}, error() {} }; // scenarios fail handlers on purpose
-    this.#holder = new Holder({ addrs: c.urls, name: c.client, tokenSource, fenced: c.fenced, resume: c.resume, timeout: 60_000, log });
+    this.#holder = new Holder({ addrs: c.urls, name: c.client, tokenSource, fenced: c.fenced, timeout: 60_000, log });
     this.#report = report;
     this.#describe = describe;
     this.#fenced = c.fenced;

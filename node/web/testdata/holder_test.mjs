@@ -5,7 +5,7 @@
 /** @import { Held } from "../holder/index.js" */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faults } from "../imroute.js";
+import { codes, faults } from "../imroute.js";
 import { Holder, signer } from "../holder/index.js";
 import { Line, settle, startHolder } from "./fake_node.mjs";
 
@@ -47,9 +47,31 @@ test("idle ids write nothing", async (t) => {
   const { holder, line, pass } = await startHolder(t);
   const bob = holder.hold("bob");
   await line.welcome();
+  line.take("resume");
   await pass(130_000);
   assert.deepEqual(line.written, []);
   assert.equal(bob.state.kind, "connected");
+});
+
+test("the last receipt of an id precedes its bye, and its step of a handover", async (t) => {
+  const { holder, line } = await startHolder(t, FENCED);
+  const ids = ["room", "hall"].map((id) => holder.hold(id, { onMessage() {} }));
+  await line.welcome();
+  for (const slot of [1, 2]) for (const id of ["1", "2", "3"]) line.deliver(slot, "", { id, ack: "owner" });
+  ids[0].release();
+  ids[1].abandon();
+  const written = (/** @type {number} */ slot) => line.written.filter((f) => f.slot === slot).slice(0, 3).map((f) => f.id ?? f.type);
+  assert.deepEqual([written(1), written(2)], [["1", "3", "ping"], ["1", "3", "bye"]]);
+});
+
+test("an id asks its token source again after an empty answer", async (t) => {
+  const tokens = ["", "good"];
+  const { holder, line, pass } = await startHolder(t);
+  const bob = holder.hold("bob", { tokenSource: () => tokens.shift() ?? "" });
+  await settle();
+  line.say({ type: "kick", slot: line.take("login")[0].slot, code: codes.bad_token });
+  await pass(100);
+  assert.deepEqual([(await line.welcome())[0].token, bob.state.kind], ["good", "connected"]);
 });
 
 test("each id renews its own token", async (t) => {

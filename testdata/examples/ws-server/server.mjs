@@ -5,7 +5,7 @@ import { WebSocket, WebSocketServer } from "ws";
 
 const { NODES = "127.0.0.1:7902", PORT = "8080", KEY_FILE } = process.env;
 const tokenSource = KEY_FILE ? signer({ keyFile: KEY_FILE }) : undefined;
-const holder = new Holder({ addrs: NODES.split(","), name: "chat-server", spread: true, resume: true, tokenSource, WebSocket });
+const holder = new Holder({ addrs: NODES.split(","), name: "chat-server", spread: true, tokenSource, WebSocket });
 await holder.connect();
 
 const server = new WebSocketServer({ host: "127.0.0.1", port: Number(PORT) }, () => console.log("listening"));

@@ -8,7 +8,7 @@ const MAX_SLOTS = 4096; // of one frame
 
 /** @typedef {{frame: Frame, slots: number[], expected: number}} Ack */
 
-export class Receipts {
+export class Acks {
   #write;
   /** @type {Map<string, Ack>} by message */
   #acks = new Map();
