@@ -33,6 +33,7 @@ async function holdMany(t, count, options, config) {
   const rig = await startHolder(t, config);
   const ids = upTo(count).map((slot) => rig.holder.hold(`u${slot}`, options(slot)));
   for (let left = count; left > 0; ) left -= (await rig.line.welcome()).length;
+  rig.line.take("resume");
   return { ...rig, ids, slots: upTo(count) };
 }
 
