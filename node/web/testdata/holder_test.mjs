@@ -55,11 +55,11 @@ test("idle ids write nothing", async (t) => {
 
 test("the last receipt of an id precedes its bye, and its step of a handover", async (t) => {
   const { holder, line } = await startHolder(t, FENCED);
-  const ids = ["room", "hall"].map((id) => holder.hold(id, { onMessage() {} }));
+  const ids = ["room", "hall"].map((id) => holder.hold(id, { onMessage: (m) => assert.notEqual(m.text, "throw") }));
   await line.welcome();
   for (const slot of [1, 2]) for (const id of ["1", "2", "3"]) line.deliver(slot, "", { id, ack: "owner" });
   ids[0].release();
-  ids[1].abandon();
+  line.deliver(2, "throw", { id: "4" });
   const written = (/** @type {number} */ slot) => line.written.filter((f) => f.slot === slot).slice(0, 3).map((f) => f.id ?? f.type);
   assert.deepEqual([written(1), written(2)], [["1", "3", "ping"], ["1", "3", "bye"]]);
 });
