@@ -267,7 +267,7 @@ async function theUnreadCountFollowsARecall() {
   while (node.sent.some((f) => f.type === "list")) await node.answer("list", listed(3, 3));
   await node.say({ type: "recall", to: "bob", client: "bob", seq: "2", at: "4" });
   await node.say({ type: "head", to: "bob", seq: "3", count: 2, recount: true });
-  assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login"]]);
+  assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login", "resume"]]);
 }
 
 /**
