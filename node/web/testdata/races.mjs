@@ -144,7 +144,7 @@ async function wrongTypesRejectTheCall() {
     c.close({ timeout: "soon" }),
   ];
   for (const call of calls) await assert.rejects(call);
-  assert.deepEqual([client.state.kind, node.sent.map((f) => f.type)], ["connected", ["login", "list"]]);
+  assert.deepEqual([client.state.kind, node.sent.map((f) => f.type)], ["connected", ["login", "resume", "list"]]);
 
   const unknown = assert.rejects(client.exchange({ type: "later" }));
   await node.say({ type: "kick", code: codes.protocol_error });
@@ -292,7 +292,7 @@ async function anOutboxKnowsItsMessagesByTheirKeys() {
     node.onopen();
     await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5, resume: true });
     assert.equal(node.sent[1].recount, true);
-    for (let call; (call = node.sent.find((f) => f.type !== "login")); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
+    for (let call; (call = node.sent.find((f) => f.id)); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
 
     const key = thread.enqueue("darn");
     const { instance } = node.sent.find((f) => f.type === "send");

@@ -169,6 +169,28 @@ async function answersWithAnAuthor() {
   });
 }
 
+async function aProgramRestartsDuringAStream() {
+  /** @type {Message[]} */
+  const got = [];
+  /** @param {string} [since] */
+  async function start(since) {
+    const client = new Client({ client: "clerk", addrs, sync: { since } });
+    client.on("message", (m) => void got.push(m));
+    await client.connect();
+    return client;
+  }
+  const [author, first] = [await openTab("author", 0, "clerk"), await start()];
+  const stream = await author.client.stream("clerk");
+  stream.write("streamed");
+  await author.thread.send("later");
+  await until(() => assert.equal(got.length, 1));
+  await first.close();
+  await stream.end();
+  const second = await start(got[0].at);
+  await until(() => assert.deepEqual(got.map((m) => m.text), ["later", "streamed"]));
+  await Promise.all([second.close(), author.client.close()]);
+}
+
 async function aStreamOverAFailover() {
   const [bot, eve] = [await openTab("bot", 0, "eve"), await openTab("eve", 0, "bot")];
   const answer = Array.from({ length: 300 }, (_, i) => `${i} größer 漢字 😀`).join(" ");
@@ -210,5 +232,6 @@ await editsAndReactions();
 await repeatsAndVersions();
 await streamsThatFail();
 await answersWithAnAuthor();
+await aProgramRestartsDuringAStream();
 await aStreamOverAFailover();
 console.log('"ok"');
