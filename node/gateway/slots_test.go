@@ -475,7 +475,7 @@ func TestErrorsHoldUpOnlyNewSlots(t *testing.T) {
 		return idle
 	})
 	for range errors {
-		c.send(&wire.Frame{Type: wire.TypeAck, Slot: 2, Instance: 1, ID: 1})
+		c.send(&wire.Frame{Type: wire.TypeCredit, Slot: 2, Credit: 1})
 	}
 	c.send(slotLogin(2, "carol"))
 	wait.Until(t, "carol's login", func() bool { return r.Count() == 3 })

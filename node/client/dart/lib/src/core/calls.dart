@@ -272,6 +272,7 @@ final class Calls {
       'append' => true,
       'recall' || 'edit' || 'stop' => [Code.gone, Code.forbidden, Code.notAuthor].contains(code),
       _ when call._changesStore => false,
+      'send' when code == Code.offline || code == Code.unavailable => false,
       'send' => ![Code.overloaded, Code.rateLimited, Code.tooLarge].contains(code),
       _ => true,
     };
