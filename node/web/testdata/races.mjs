@@ -50,7 +50,7 @@ async function start(environment = {}) {
   await settle();
   const node = Socket.last;
   node.onopen();
-  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5 });
+  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, resume: true });
   assert.equal(node.sent.find((f) => f.type === "sync").from_now, true);
   await node.answer("sync");
   return { client, inbox, node };
@@ -144,7 +144,7 @@ async function wrongTypesRejectTheCall() {
     c.close({ timeout: "soon" }),
   ];
   for (const call of calls) await assert.rejects(call);
-  assert.deepEqual([client.state.kind, node.sent.map((f) => f.type)], ["connected", ["login", "list"]]);
+  assert.deepEqual([client.state.kind, node.sent.map((f) => f.type)], ["connected", ["login", "resume", "list"]]);
 
   const unknown = assert.rejects(client.exchange({ type: "later" }));
   await node.say({ type: "kick", code: codes.protocol_error });
@@ -267,7 +267,7 @@ async function theUnreadCountFollowsARecall() {
   while (node.sent.some((f) => f.type === "list")) await node.answer("list", listed(3, 3));
   await node.say({ type: "recall", to: "bob", client: "bob", seq: "2", at: "4" });
   await node.say({ type: "head", to: "bob", seq: "3", count: 2, recount: true });
-  assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login"]]);
+  assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login", "resume"]]);
 }
 
 /**
@@ -290,9 +290,9 @@ async function anOutboxKnowsItsMessagesByTheirKeys() {
     await settle();
     const node = Socket.last;
     node.onopen();
-    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5 });
+    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5, resume: true });
     assert.equal(node.sent[1].recount, true);
-    for (let call; (call = node.sent.find((f) => f.type !== "login")); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
+    for (let call; (call = node.sent.find((f) => f.id)); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
 
     const key = thread.enqueue("darn");
     const { instance } = node.sent.find((f) => f.type === "send");
@@ -312,7 +312,7 @@ async function onlyLaterLoginsAskForAFreeID() {
     const logins = [];
     let node = Socket.last;
     client.connect();
-    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5 }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
+    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5, resume: true }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
       while (Socket.last === node) await settle();
       node = Socket.last;
       node.onopen();
