@@ -34,8 +34,8 @@ type Hooks struct {
 
 	Timeout   time.Duration // of one decision; default 2 s
 	OnFailure string        // "refuse" (default) or "allow"
-	// On401 is what a webhook's status 401 means where a refusal would drop acknowledged MQTT messages: "failure",
-	// so that the client tries again, or "refusal" (default) if it has a reason that is not about the signature.
+	// On401 is what the status 401 of the webhooks for messages, joins, logins and friends means: "failure"
+	// (default), as for a wrong secret, so that the client tries again, or "refusal".
 	On401 string
 }
 

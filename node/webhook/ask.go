@@ -28,6 +28,7 @@ type Asker struct {
 	maxAnswer    int // bytes
 	emptyAnswer  bool
 	separateWait bool
+	denies401    bool
 	answers      *budget.Budget
 }
 
@@ -63,8 +64,21 @@ func NewAsker(url, secret string) (*Asker, error) {
 // a status 200 would count as an empty answer.
 //
 // A *Denied is a 4xx that a repetition would not change. Any other error is a failure: no answer in
-// time, 408, 425, 429, 5xx or a malformed answer.
+// time, 401, 408, 425, 429, 5xx or a malformed answer.
 func (a *Asker) Ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
+	err := a.ask(ctx, question, read)
+	if denied, ok := errors.AsType[*Denied](err); ok && denied.Status == http.StatusUnauthorized && !a.denies401 {
+		return fmt.Errorf("%w: %s", ErrUnauthorized, denied.Error())
+	}
+	return err
+}
+
+// ErrUnauthorized matches the error of an Asker whose back end has answered 401. That rejects the
+// signature, and says nothing about the question.
+var ErrUnauthorized = errors.New("the status 401 means a wrong webhook secret, whereas a refusal has 403")
+
+// ask is Ask, except that a 401 is a *Denied.
+func (a *Asker) ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
 	began := time.Now()
 	if err := a.takeSlot(ctx); err != nil {
 		return err

@@ -25,7 +25,7 @@ type passwordLogin struct {
 // the id that the client asks for.
 //
 // The id is empty if the answer names none. Then the back end has not looked at the password, and
-// the caller must refuse the login.
+// the caller must refuse the login. The status 401 is a *Denied here, because it means a wrong password.
 func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, node string) (id wire.ClientID, lists auth.Lists, err error) {
 	login := passwordLogin{Login: Login{Client: clientID, Node: node}, UserName: userName, Password: &password}
 	if !utf8.ValidString(password) {
@@ -33,7 +33,7 @@ func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, 
 	}
 	question := map[string]passwordLogin{"login": login}
 	texts := map[string]*string{"client": &id.ID, "tenant": &id.Tenant}
-	err = a.Ask(ctx, question, func(name string, value json.RawMessage) error {
+	err = a.ask(ctx, question, func(name string, value json.RawMessage) error {
 		to, isText := texts[name]
 		if !isText {
 			return allowed(&lists, name, value)

@@ -1,7 +1,6 @@
 package hook
 
 import (
-	"strings"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -12,30 +11,28 @@ func TestMeaningOf401(t *testing.T) {
 	for _, c := range []struct {
 		status        int
 		reason, on401 string
-		refuses, hint bool
+		refuses       bool
 	}{
-		{401, "Authentication failed", "", true, true},
-		{401, "Authentication failed", "refusal", true, false},
-		{401, "Authentication failed", "failure", false, false},
-		{401, "签名错误", "failure", false, false},
-		{401, "wrong signature", "", false, false},
-		{403, "no links", "", true, false},
-		{403, "no links", "failure", true, false},
+		{401, "Authentication failed", "", false},
+		{401, "签名错误", "", false},
+		{401, "no links", "failure", false},
+		{401, "no links", "refusal", true},
+		{401, "wrong signature", "refusal", true},
+		{403, "wrong signature", "", true},
 	} {
 		h, _ := serve(t, c.status, `{"error":"`+c.reason+`"}`, "allow")
+		h.Close()
 		h.cfg.On401 = c.on401
-		if _, why := h.Message(t.Context(), messageOf("hi")); why == nil || why.Code != wire.Forbidden || h.Hints() != nil {
-			t.Errorf("%+v: a client that can try again gets %v, and the hints are %q", c, why, h.Hints())
+		if err := h.useWebhooks(); err != nil {
+			t.Fatal(err)
 		}
+		_, revocable := h.Message(t.Context(), messageOf("hi"))
 		ctx := Irrevocable(t.Context())
-		_, ofMessage := h.Message(ctx, messageOf("hi"))
-		for _, why := range []*wire.Error{ofMessage, h.Join(ctx, backend.PendingJoin{Group: "lobby"})} {
+		_, irrevocable := h.Message(ctx, messageOf("hi"))
+		for _, why := range []*wire.Error{revocable, irrevocable, h.Join(ctx, backend.PendingJoin{Group: "lobby"})} {
 			if why == nil || (why.Code == wire.Forbidden) != c.refuses {
 				t.Errorf("%+v: %v", c, why)
 			}
-		}
-		if hints := strings.Join(h.Hints(), "\n"); strings.Contains(hints, "--hook-401 failure") != c.hint {
-			t.Errorf("%+v: hints %q", c, hints)
 		}
 	}
 }

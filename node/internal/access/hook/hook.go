@@ -47,7 +47,6 @@ type Hooks struct {
 	message decider
 	join    decider
 	waiting atomic.Int64 // bytes in all queues
-	losses  atomic.Int64 // see noteLoss
 	copies  *budget.Budget
 }
 
@@ -224,10 +223,10 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	refusal, refused := errors.AsType[backend.Refusal](err)
 	_, inDoubt := errors.AsType[doubtful](err)
 	switch {
-	case inDoubt && isIrrevocable(ctx):
+	case inDoubt && isIrrevocable(ctx), errors.Is(err, webhook.ErrUnauthorized): // the hook may have meant to refuse, so nothing passes
 		d.stats.note(time.Since(began), true)
 		h.log.Write(slog.LevelError, d.name+" in doubt",
-			"the "+d.name+" hook seems out of reach, so clients must try again: after a 401, check --webhook-secret; to refuse on purpose, answer 403",
+			"the "+d.name+" hook has not decided, so clients must try again: to refuse on purpose, answer 403",
 			"client", client.String(), "err", err)
 		return false, wire.Errorf(d.failure, "the back end has not decided on this %s: %v", d.name, err)
 	case err == nil, refused:
@@ -238,9 +237,6 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 			return true, nil
 		}
 		d.stats.refused.Add(1)
-		if _, ok := errors.AsType[guessed](err); ok && isIrrevocable(ctx) {
-			h.noteLoss(d, client, err)
-		}
 		return false, &wire.Error{Code: wire.Forbidden, Text: cmp.Or(string(refusal), "the back end refuses this "+d.name)}
 	case ctx.Err() != nil:
 		return false, wire.Errorf(d.failure, "the session ended before the back end had decided")

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"unicode/utf8"
 
 	"imroute/mesh/wire"
@@ -82,6 +81,7 @@ func (h *Hooks) useWebhooks() error {
 	options := webhook.Options{
 		PlainHTTP: to.PlainHTTP, DialContext: to.DialContext, Now: to.Now, Timeout: h.cfg.Timeout, AtOnce: atOnce,
 		MaxAnswer: mostEscaped*h.cfg.MaxPayload + wire.MaxHeader, EmptyAnswer: true, Idempotent: true,
+		Denies401: h.cfg.On401 == "refusal",
 	}
 	if to.MessageURL != "" {
 		asker, err := options.NewAsker(to.MessageURL, to.Secret)
@@ -90,7 +90,7 @@ func (h *Hooks) useWebhooks() error {
 		}
 		h.askers = append(h.askers, asker)
 		h.cfg.BeforeMessage = func(ctx context.Context, m *backend.PendingMessage) error {
-			return h.refusalOf(askMessage(ctx, asker, h.cfg.Node(), m), m.Change == "message" && m.Seq != 0)
+			return refusalOf(askMessage(ctx, asker, h.cfg.Node(), m))
 		}
 	}
 	if to.JoinURL != "" {
@@ -100,7 +100,7 @@ func (h *Hooks) useWebhooks() error {
 		}
 		h.askers = append(h.askers, asker)
 		h.cfg.BeforeJoin = func(ctx context.Context, j backend.PendingJoin) error {
-			return h.refusalOf(askJoin(ctx, asker, h.cfg.Node(), j), false)
+			return refusalOf(askJoin(ctx, asker, h.cfg.Node(), j))
 		}
 	}
 	return nil
@@ -135,19 +135,15 @@ func askJoin(ctx context.Context, asker *webhook.Asker, node string, j backend.P
 	})
 }
 
-// refusalOf turns a status 4xx into a refusal. The whole text of a stream can wait for a clear answer without
-// holding up its client.
-func (h *Hooks) refusalOf(err error, wholeStream bool) error {
+// refusalOf turns a *webhook.Denied into a refusal.
+func refusalOf(err error) error {
 	denied, ok := errors.AsType[*webhook.Denied](err)
 	if !ok {
 		return err
 	}
 	refusal := backend.Refusal(denied.Error())
-	if isDoubtful(denied, wholeStream || h.cfg.On401 == "failure") {
+	if isDoubtful(denied) {
 		return doubtful{refusal}
-	}
-	if denied.Status == http.StatusUnauthorized && h.cfg.On401 == "" {
-		return guessed{refusal}
 	}
 	return refusal
 }

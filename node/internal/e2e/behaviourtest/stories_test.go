@@ -26,6 +26,7 @@ var outdated = map[string]string{
 	"^TestRoomsNeedTheFeatureLevel$":                 belowLevel15,
 
 	"^TestOldSDKReadsNoOpenTail$": "return the open messages at the end of a conversation",
+	"^TestProxyAnswersForTheHook$": "status 401 is a failure",
 	"^TestInboxRaces$":            "have no fallbacks for older nodes",
 
 	"^TestFinalRefusalCostsOneMessage$":                                   privateGroups,

@@ -46,13 +46,9 @@ func TestProxyAnswersForTheHook(t *testing.T) {
 		{404, `{"error":"Not Found"}`}:         false,
 		{405, "<html>"}:                        false,
 		{421, ""}:                              false,
-		{401, `{"error":"bad signature"}`}:     false,
-		{401, `{"error":"timestamp too old"}`}: false,
-		{401, `{"error":"invalid_secret"}`}:    false,
-		{401, `{"error":"Unauthorized"}`}:      false,
+		{401, `{"error":"not assigned"}`}: false,
+		{401, ""}: false,
 		{407, `{"error":"no proxy key"}`}:      false,
-		{401, `{"error":"secret topic"}`}:      true,
-		{401, `{"error":"not assigned"}`}:      true,
 		{404, `{"error":"no such meter"}`}:     true,
 		{403, ""}:                              true,
 		{422, "not a number"}:                  true,
@@ -62,9 +58,16 @@ func TestProxyAnswersForTheHook(t *testing.T) {
 			meter := c.device(t, 0, packet.Connect{Version: packet.V311, ClientID: "meter", CleanStart: true})
 			meter.Send(&packet.Publish{Topic: topic, QoS: 1, PacketID: 1})
 			expect(t, fmt.Sprint("acknowledged after ", a, topic), meter.NextOrEnd() != nil, deliberate)
-			expect(t, fmt.Sprint("MQTT 5 after ", a, topic), publishReason(modern, topic), packet.NotAuthorized)
 		}
-		expect(t, "a new subscription", subscribeReason(modern, "news"), packet.NotAuthorized)
+		if a.status == http.StatusUnauthorized { // a failure for every client
+			meter := c.device(t, 0, hello("meter"))
+			meter.Send(&packet.Publish{Topic: "meters/a", QoS: 1, PacketID: 1})
+			expect(t, "the answer to MQTT 5", meter.Next().Type(), packet.DISCONNECT)
+		} else {
+			expect(t, fmt.Sprint("MQTT 5 after ", a), publishReason(modern, "meters/a"), packet.NotAuthorized)
+			expect(t, fmt.Sprint("a direct message after ", a), publishReason(modern, "$u/archive"), packet.NotAuthorized)
+			expect(t, "a new subscription", subscribeReason(modern, "news"), packet.NotAuthorized)
+		}
 		if !deliberate {
 			back := mqtttest.Dial(t, c.nodes[0].MQTTAddr(), packet.V5)
 			expect(t, "a resumed session", back.Login(persistent("archive")).Reason, packet.ServerBusy)
