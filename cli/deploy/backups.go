@@ -93,9 +93,9 @@ func backupFlags(b *backups.Flags) (flags []nodeFlag, _ error) {
 	return append(flags, nodeFlag{"restore-from", b.RestoreFrom}, nodeFlag{"restore-identity", "/etc/imroute-restore/identity"}), err
 }
 
-// durationWord writes 24h for 24h0m0s.
+// durationWord writes 24h for 24h0m0s, and 5min for 5m0s.
 func durationWord(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+	return strings.NewReplacer("h0m0s", "h", "m0s", "min").Replace(d.String())
 }
 
 func backupFolder(folder, use string) (string, error) {

@@ -74,6 +74,49 @@ func timeUnit(name string) (time.Duration, error) {
 	return 0, errDuration
 }
 
+// bareMinutes matches a duration that ends with the unit m, and has no hours: 6m or 1y 6m, but not 1h30m.
+var bareMinutes = regexp.MustCompile(`^(?:[\d.]+\s*[yY]\pL*\s*)?\+?([\d.]+)\s*m$`)
+
+// ParseLifetime is ParseDuration for a time after which data is deleted. It refuses the unit m for numbers up
+// to mostMonths, because somebody who means months would lose that data within minutes.
+func ParseLifetime(text string, mostMonths float64) (time.Duration, error) {
+	if match := bareMinutes.FindStringSubmatch(strings.TrimSpace(text)); match != nil {
+		if n, _ := strconv.ParseFloat(match[1], 64); n > 0 && n <= mostMonths {
+			return 0, fmt.Errorf("m could mean minutes or months: write %smin, or %gd for months", match[1], n*30)
+		}
+	}
+	return ParseDuration(text)
+}
+
+// AnyMonths is the mostMonths of a time that may be years.
+const AnyMonths = math.MaxFloat64
+
+// Lifetime is a flag that ParseLifetime reads.
+type Lifetime struct {
+	To         *time.Duration
+	MostMonths float64
+}
+
+// Set implements pflag.Value.
+func (l Lifetime) Set(text string) error {
+	d, err := ParseLifetime(text, l.MostMonths)
+	if err == nil {
+		*l.To = d
+	}
+	return err
+}
+
+// String is empty for 0, so that the help shows no default.
+func (l Lifetime) String() string {
+	if *l.To == 0 {
+		return ""
+	}
+	return l.To.String()
+}
+
+// Type implements pflag.Value.
+func (Lifetime) Type() string { return "duration" }
+
 // DurationInWords writes a duration so that nobody takes minutes for months: "6 minutes".
 func DurationInWords(d time.Duration) string {
 	for _, unit := range timeUnits {

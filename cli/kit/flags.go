@@ -26,7 +26,7 @@ func readAsTyped(c *cobra.Command) {
 
 func wrapFlag(f *pflag.Flag) {
 	switch f.Value.(type) {
-	case typedValue, *listValue:
+	case typedValue, *listValue, Lifetime:
 		return
 	}
 	declared := flagkind.Of(f)

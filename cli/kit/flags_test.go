@@ -110,3 +110,15 @@ func FuzzDuration(f *testing.F) {
 		}
 	})
 }
+
+func TestLifetimeRefusesWhatMayBeMonths(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"6m": 0, " 12 m ": 0, "1.5m": 0, "1y6m": 0, "1 year 6m": 0, "6M": 0,
+		"6min": 6 * time.Minute, "6m0s": 6 * time.Minute, "1h6m": 66 * time.Minute, "13m": 13 * time.Minute, "6ms": 6 * time.Millisecond,
+	} {
+		var got time.Duration
+		if err := (Lifetime{To: &got, MostMonths: 12}).Set(text); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%q is %v, %v: want %v", text, got, err, want)
+		}
+	}
+}

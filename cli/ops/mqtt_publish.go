@@ -49,7 +49,8 @@ retained, and otherwise "no_subscribers". All three have the exit code 0.`,
 	f.BoolVar(&o.request.Retain, "retain", false, "keep the message for later subscribers; an empty TEXT deletes the retained one")
 	flagkind.Text(f, &o.request.Tenant, "tenant", "", "tenant of the topic")
 	flagkind.Text(f, &o.request.From, "from", "", "the sender, whose bans and group rules apply (default api)")
-	f.DurationVar(&o.expiry, "expiry", 0, "how long the message may wait in a queue or stay retained (default: for ever)")
+	f.Var(kit.Lifetime{To: &o.expiry, MostMonths: kit.AnyMonths}, "expiry",
+		"how long the message may wait in a queue or stay retained (default: for ever)")
 	flagkind.Text(f, &o.properties.ContentType, "content-type", "", "MQTT 5 property, such as application/json")
 	flagkind.Text(f, &o.properties.ResponseTopic, "response-topic", "", "MQTT 5 property: the topic for an answer")
 	flagkind.Text(f, &o.correlation, "correlation-data", "", "MQTT 5 property that an answer repeats")

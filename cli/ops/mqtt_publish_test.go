@@ -20,7 +20,7 @@ func TestMQTTMessages(t *testing.T) {
 		out, errs string
 	}{
 		{
-			args: "publish lamp on --qos 1 --retain --user-property a=b=c --expiry 1m", out: "stored\n",
+			args: "publish lamp on --qos 1 --retain --user-property a=b=c --expiry 1min", out: "stored\n",
 			request: publish + `{"topic":"lamp","payload":"on","qos":1,"retain":true,` +
 				`"properties":{"message_expiry_interval":60,"user_properties":[["a","b=c"]]}}`,
 		},

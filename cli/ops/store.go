@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"regexp"
 	"strings"
 	"time"
 
@@ -165,7 +164,7 @@ good, on all nodes, within some minutes.`,
 	f := c.Flags()
 	flagkind.Text(f, &o.rule.Tenant, "tenant", "", "the rule is for this tenant, or for its --group")
 	flagkind.Text(f, &o.rule.Group, "group", "", "the rule is for this group")
-	flagkind.Text(f, &o.age, "age", "", "delete older messages: 12h, 30d, 1y")
+	flagkind.Text(f, &o.age, "age", "", "delete older messages: 90min, 12h, 30d, 1y")
 	f.Uint32Var(&o.rule.Count, "count", 0, "most messages of each conversation")
 	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "payload bytes to keep in each conversation, such as 10MB; at most 4GB")
 	f.BoolVar(&o.forever, "forever", false, "delete nothing, whatever wider rules say")
@@ -216,10 +215,6 @@ func (o *keepOptions) change(ctx context.Context, limited bool) error {
 			return kit.Usage("", "a limit of 0 is none: use --forever to keep everything")
 		}
 		done = "the rule is now " + limitsText(o.rule) + "; what exceeds it is deleted within some minutes"
-		if minutesOrMonths.MatchString(o.age) {
-			months := o.rule.AgeSeconds / 60
-			fmt.Fprintf(o.IO.Err, "warning: m means minutes. For that many months, write --age %dd\n", months*30)
-		}
 		if err := o.Confirm(ctx, of+": delete the messages beyond "+limitsText(o.rule)+" in each conversation, now and in the future?"); err != nil {
 			return err
 		}
@@ -253,7 +248,7 @@ func parseAge(text string) (seconds uint32, err error) {
 	if text == "" {
 		return 0, nil
 	}
-	d, err := kit.ParseDuration(text)
+	d, err := kit.ParseLifetime(text, kit.AnyMonths)
 	if err != nil {
 		return 0, kit.Usage(err.Error(), "--age %q: want a time such as 12h, 30d or 1y", text)
 	}
@@ -262,9 +257,6 @@ func parseAge(text string) (seconds uint32, err error) {
 	}
 	return uint32(d / time.Second), nil
 }
-
-// minutesOrMonths matches an age that was probably meant in months.
-var minutesOrMonths = regexp.MustCompile(`^\s*\d{1,2}\s*m\s*$`)
 
 func ageText(seconds uint32) string {
 	if seconds%day == 0 {

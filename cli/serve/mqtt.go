@@ -38,7 +38,8 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 			"the same topics")
 	_ = f.MarkHidden("mqtt-refuse-filters") // the flag exists
 	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive of an MQTT 5 client, also of one that asks for 0 (default: no limit)")
-	f.DurationVar(&o.MaxSessionExpiry, "mqtt-max-session-expiry", 0, "longest time that a persistent MQTT session waits for its client, such as 720h; also for MQTT 3.1.1 (default: no limit)")
+	f.Var(kit.Lifetime{To: &o.MaxSessionExpiry, MostMonths: kit.AnyMonths}, "mqtt-max-session-expiry",
+		"longest time that a persistent MQTT session waits for its client, such as 720h; also for MQTT 3.1.1 (default: no limit)")
 	f.IntVar(&o.Window, "mqtt-window", 0,
 		"messages that a client of MQTT 3.1.1 gets before it must acknowledge one, up to 4096 (default: at least 20, and more "+
 			"to suit its pace and its batches)")

@@ -47,7 +47,9 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 	b.set = f
 	flagkind.Folder(f, &b.To, "backup-to", "",
 		"back the cluster up automatically to this `place`, a folder or s3://BUCKET/PREFIX")
-	f.DurationVar(&b.Every, "backup-every", defaultEvery, "time between two backups, at least 1m")
+	b.Every = defaultEvery
+	// Each backup deletes the oldest one. Nobody waits more than a year for the next.
+	f.Var(kit.Lifetime{To: &b.Every, MostMonths: 12}, "backup-every", "time between two backups, at least 1min")
 	f.IntVar(&b.Keep, "backup-keep", defaultKeep, "how many backups of this cluster to keep")
 	flagkind.Names(f, &b.EncryptTo, "backup-encrypt-to", EncryptUsage)
 	flagkind.Text(f, &b.Endpoint, "backup-s3-endpoint", "", EndpointUsage)
@@ -67,7 +69,7 @@ func (b *Flags) Check() error {
 	usesS3 := IsS3(b.To) || IsS3(b.RestoreFrom)
 	switch {
 	case b.Every < time.Minute:
-		return kit.Usage("", "--backup-every is %v: want at least 1m", b.Every)
+		return kit.Usage("", "--backup-every is %v: want at least 1min", b.Every)
 	case b.Keep < 1:
 		return kit.Usage("--backup-keep-all deletes none", "--backup-keep is %d: want at least 1", b.Keep)
 	case b.KeepAll && b.Keep != defaultKeep:
