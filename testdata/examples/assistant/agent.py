@@ -54,4 +54,4 @@ async def reply(question: imroute.Question, answer: imroute.Answer) -> None:
         raise imroute.AnswerError("The model did not finish its answer.")
 
 
-imroute.Worker(client, reply, repeat=False).run()
+imroute.Worker(client, reply).run()

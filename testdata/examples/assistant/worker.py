@@ -28,4 +28,4 @@ async def reply(question: imroute.Question, answer: imroute.Answer) -> None:
         raise imroute.AnswerError("The model did not finish its answer.")
 
 
-imroute.Worker(client, reply).run()
+imroute.Worker(client, reply, repeat=True).run()  # reply has no side effects

@@ -138,6 +138,7 @@ class Backlog:
         except Error as error:
             if error.reason != "position_expired":
                 raise
+            _log.warning("retention has deleted the feed after %d, perhaps with questions", since)
             self._rooms.clear()
             return await self._client.changes_page(0, limit=limit, wait=wait)
 
@@ -166,6 +167,7 @@ class Backlog:
         except Error as error:
             if error.reason != "position_void":
                 raise
+            _log.warning("the store was restored or wiped, so the feed starts an hour ago")
         position, cutoff = 0, datetime.now(UTC) - _FIRST_START
         async for change in self._client.changes():
             if change.time >= cutoff:

@@ -5,7 +5,15 @@ from typing import Any, get_args
 from ._client import AsyncClient
 from ._errors import Error, UnavailableError
 from ._parts import files_of, log_of, parts_of_answer, text_parts
-from ._turns import Format, alternating, in_format, reduced, within, without_steps
+from ._turns import (
+    Format,
+    alternating,
+    in_format,
+    with_named_files,
+    within,
+    without_reasoning,
+    without_steps,
+)
 from ._types import Change, Conversation, Fields, Message, direct, in_room
 
 _MAX_SKIPPED = 1000  # a prompt gives up its search after this many unusable messages
@@ -96,7 +104,13 @@ class Question:
     """
 
     def __init__(
-        self, client: AsyncClient, assistant: str, change: Change, attempt: int = 1
+        self,
+        client: AsyncClient,
+        assistant: str,
+        change: Change,
+        attempt: int = 1,
+        *,
+        repeats: bool = False,
     ) -> None:
         self.attempt = attempt
         self.user = change.user
@@ -109,6 +123,7 @@ class Question:
         self._client = client
         self._assistant = assistant
         self._change = change
+        self._repeats = repeats  # a refused prompt costs no answer
         # Prompts set the first three, and the worker the others: see Worker._call_handler.
         self._keeps_failed = False  # a prompt has a question whose answer has failed
         self._may_repeat = False  # a second call would get another prompt
@@ -129,6 +144,8 @@ class Question:
         max_chars: int | None = None,
         alternate: bool = False,
         keep_failed: bool | None = None,
+        keep_reasoning: bool | None = None,
+        keep_images: bool | None = None,
         format: Format = "openai",
     ) -> list[Any]:
         """Returns `system`, `limit` earlier messages and the question, as {"role", "content"}.
@@ -137,10 +154,14 @@ class Question:
         oldest messages are left out until all fit into `max_chars`. With `alternate`, the user
         begins, and neighbours of one role are joined.
 
+        Some models refuse earlier reasoning, and the URL of an earlier image may have expired. So
+        the prompt has no such reasoning unless `keep_reasoning`, and only names such images unless
+        `keep_images`. Both default to True for the format "parts", and with `Worker(repeat=True)`.
+
         `keep_failed` decides on earlier questions whose answer failed. By default they stay. If the
-        handler then raises an error with the `status_code` 400, 413 or 422, before it has written
-        anything, it is called once more: without them, and without earlier reasoning and images.
-        With `Worker(repeat=False)`, the answer fails instead, and later prompts leave those out.
+        handler raises an error with the `status_code` 400, 413 or 422 before it has written
+        anything, later prompts have neither them nor earlier reasoning and images. With
+        `Worker(repeat=True)`, the handler is called once more with such a prompt.
 
         Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
         "text" has only strings as content, and "parts" has the AI SDK's "parts" in its place.
@@ -161,15 +182,22 @@ class Question:
         turns = await self._turns(context, read)
         if format == "text":
             turns = [without_steps(turn) for turn in turns]
+        keeps_parts = self._repeats or format == "parts"
+        if reduce_to or not (keeps_parts if keep_reasoning is None else keep_reasoning):
+            turns = [without_reasoning(turn) for turn in turns]
+        if not (keeps_parts if keep_images is None else keep_images):
+            reduce_to = self.seq - 1
+        turns = [
+            with_named_files(turn, format) if m.seq <= reduce_to else turn
+            for turn, m in zip(turns, context, strict=True)
+        ]
         if max_chars is not None:
             turns = within(turns, max_chars - len(system))
-        if reduce_to:
-            pairs = zip(turns, context, strict=False)
-            turns = [reduced(turn, format, files=m.seq <= reduce_to) for turn, m in pairs]
 
         has_failed = keep_failed is None and len(answered) < len(context)
         self._keeps_failed |= has_failed
-        if has_failed or any(reduced(turn, format, files=True) != turn for turn in turns[1:]):
+        reduced = [with_named_files(without_reasoning(turn), format) for turn in turns[1:]]
+        if has_failed or reduced != turns[1:]:
             self._may_repeat |= keep_failed is None
             self._may_be_stuck |= bool(answers) and _has_failed(answers[0])
 

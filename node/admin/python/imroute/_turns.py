@@ -38,13 +38,18 @@ def without_steps(turn: Fields) -> Fields:
     return turn | {"parts": _of_type(turn["parts"], "text", "file", "source-url")}
 
 
-def reduced(turn: Fields, form: Format, *, files: bool) -> Fields:
-    """Leaves out reasoning. With `files`, those that a model would fetch become lines of text."""
+def without_reasoning(turn: Fields) -> Fields:
     parts = [part for part in turn["parts"] if part["type"] != "reasoning"]
-    fetched = {"openai": _images(parts), "parts": _of_type(parts, "file"), "text": []}[form]
-    if files and fetched and turn["role"] == "user":
-        parts = text_parts(_with_references(_joined(parts, "text"), parts))
     return turn | {"parts": parts or text_parts(_NO_TEXT)} if parts != turn["parts"] else turn
+
+
+def with_named_files(turn: Fields, form: Format) -> Fields:
+    """If a model would fetch files of a user's turn, they become lines of text."""
+    parts = turn["parts"]
+    fetched = {"openai": _images(parts), "parts": _of_type(parts, "file"), "text": []}[form]
+    if not fetched or turn["role"] != "user":
+        return turn
+    return turn | {"parts": text_parts(_with_references(_joined(parts, "text"), parts))}
 
 
 def within(newest_first: list[Fields], max_chars: int) -> list[Fields]:

@@ -26,7 +26,6 @@ _MAX_CLAIMS = 16  # under way; further ones would race with other workers' in va
 _RETRY_PAUSE = 2.0
 _RECHECK = 60.0  # seconds; the feed usually reports sooner what became of another worker's answer
 _MAX_FAILURE = 200  # bytes of the message that readers get
-_REPEAT_HINT = "If the handler must not run twice, set Worker(repeat=False)"
 
 
 async def _fail(stream: AsyncStream, error: AnswerError, more: Fields) -> None:
@@ -50,12 +49,12 @@ class Worker:
 
     Questions are the stored messages to that user, and those in rooms whose data has
     {"assistant": name}. The handler is cancelled when its answer is stopped or taken over. If it
-    raises or takes more than `timeout` seconds, the answer ends as incomplete. So does one
-    that has lost its worker in each of `attempts` attempts.
+    raises or takes more than `timeout` seconds, the answer ends as incomplete.
 
-    By default, the handler is called again for an answer that has lost its worker, and after a
-    model has refused its prompt. With `repeat=False` it is called at most once, and such an answer
-    ends as incomplete. Set that in all workers if the handler runs tools.
+    The handler is called at most once for an answer, so an answer that loses its worker ends as
+    incomplete too. `repeat=True` suits a handler without side effects. It is then called again
+    after a model has refused its prompt, and for an answer that has lost its worker, up to
+    `attempts` times.
     """
 
     def __init__(
@@ -67,7 +66,7 @@ class Worker:
         concurrency: int = 100,
         timeout: float = 600,
         attempts: int = 5,
-        repeat: bool = True,
+        repeat: bool = False,
     ) -> None:
         if not isinstance(client, AsyncClient):
             raise TypeError("a Worker needs an AsyncClient")
@@ -211,7 +210,7 @@ class Worker:
         )
         if attempt == 1:  # all workers claim a stalled answer, in whatever order
             self._queue.note_claim(won=stream.won)
-        return Question(self._client, self._name, change, attempt), stream
+        return Question(self._client, self._name, change, attempt, repeats=self._repeat), stream
 
     async def _compete(self, pending: Pending) -> bool:
         """Returns whether the question is settled."""
@@ -251,10 +250,9 @@ class Worker:
                 raise AnswerError("The assistant was interrupted.", "crashed")
             if question.attempt > 1:
                 _log.warning(
-                    "answer %d of %s has lost its worker, and begins again. %s",
+                    "answer %d of %s has lost its worker, and begins again",
                     stream.seq,
                     question.conversation,
-                    _REPEAT_HINT,
                 )
             answer = Answer(stream, question)
             async with answer._writer, asyncio.timeout(self._timeout) as deadline:
@@ -272,12 +270,11 @@ class Worker:
     async def _call_handler(self, question: Question, answer: Answer, stream: AsyncStream) -> None:
         """Keeps a conversation going whose history makes the model refuse every prompt.
 
-        The cause may be a failed question, reasoning, or an image whose URL has expired. Prompts
-        keep all three, because most models accept them and the user may say "try again". After a
-        proven refusal, the handler is called once more with a reduced prompt. After an unexplained
-        error it is not, because it may already have run a tool: only later prompts are reduced.
-        An HTTP client's status may be a tool's too, so it counts only after a failed question.
-        Without `repeat`, the next question gets the reduced prompt in place of a second call.
+        The cause may be a failed question, reasoning, or an image whose URL has expired. A prompt
+        keeps failed questions, because the user may say "try again". After a proven refusal, later
+        prompts are reduced, or with `repeat` the handler is called once more with a reduced one.
+        An unexplained error reduces later prompts only if it follows another failure. An HTTP
+        client's status may be a tool's too, so it counts only after a failed question.
         """
         try:
             await self._handler(question, answer)
@@ -287,19 +284,18 @@ class Worker:
             refused = is_refusal(error)
             if is_over or not answer._writer.is_empty or refused is False:
                 raise
-            is_of_model = question._keeps_failed or has_status_code(error)
-            if not (refused and is_of_model and question._may_repeat):
-                question._maybe_refused = refused or question._may_repeat
-                raise
-            if not self._repeat:
+            is_proven = refused and (question._keeps_failed or has_status_code(error))
+            if is_proven and not self._repeat:
                 question._needs_reduction = True
                 raise
+            if not (is_proven and question._may_repeat):
+                question._maybe_refused = refused or question._may_repeat
+                raise
             _log.warning(
-                "answer %d of %s is tried again with a reduced prompt, after %r. %s",
+                "answer %d of %s is tried again with a reduced prompt, after %r",
                 stream.seq,
                 question.conversation,
                 error,
-                _REPEAT_HINT,
             )
             question._is_repeated = True
             await self._handler(question, answer)

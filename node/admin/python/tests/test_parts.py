@@ -84,7 +84,7 @@ async def test_parts_return_in_each_format(aclient):
         {"id": "c2", "type": "function", "function": {"name": "fetch", "arguments": "{}"}},
     ]
     first = {"role": "assistant", "content": "Looking 🌍. ", "reasoning_content": "Hm 🌍"}
-    assert (await question.prompt(alternate=True))[1:-1] == [
+    assert (await question.prompt(alternate=True, keep_reasoning=True))[1:-1] == [
         first | {"tool_calls": calls},
         {"role": "tool", "tool_call_id": "c1", "content": '{"hits": 1}'},
         {"role": "tool", "tool_call_id": "c2", "content": "404"},
@@ -215,7 +215,7 @@ async def test_parts_that_continue_after_the_next_question(aclient):
         question = await next_question(aclient, data={"answer": False})
         asked.set()
         await answer_to(aclient, seq)
-    assert (await question.prompt())[1]["reasoning_content"] == noise(5000)
+    assert (await question.prompt(keep_reasoning=True))[1]["reasoning_content"] == noise(5000)
 
 
 async def test_files_of_a_question(aclient):

@@ -82,7 +82,7 @@ async def test_each_waiting_question_gets_one_answer(aclient, pool, monkeypatch)
     questions = [room + n for room in "abcde" for n in "1234"]
     await asyncio.gather(*(aclient.send(in_room("ann", q[0]), q) for q in questions))
     for _ in range(3):
-        pool.start(concurrency=3)
+        pool.start(repeat=True, concurrency=3)
     answers = await pool.settled()
     assert sorted((a.to, a.text) for a in answers) == [(q[0], f"re {q}") for q in questions]
     # A machine that stalls for 7 s makes an author silent, so a successor may begin again.
@@ -121,7 +121,7 @@ async def test_deploy_cuts_off_nothing(aclient, pool):
 
 
 async def test_cursor_stays_before_the_answer_of_a_dead_worker(aclient, pool):
-    _, doomed = pool.start()
+    _, doomed = pool.start(repeat=True)
     await aclient.send(ANN, "slow")
     await until(lambda: pool.calls)
     await aclient.send(ANN, "quick")
@@ -129,12 +129,12 @@ async def test_cursor_stays_before_the_answer_of_a_dead_worker(aclient, pool):
     doomed.cancel()
     await until(doomed.done)
     pool.proceed.set()
-    pool.start()
+    pool.start(repeat=True)
     assert [a.text for a in await pool.settled()] == ["re quick", "re slow"]
     assert pool.calls == ["slow", "quick", "slow"]
 
 
-async def test_attempts_are_counted_across_workers(aclient, pool, caplog):
+async def test_attempts_are_counted_across_workers(aclient, pool):
     attempts = []
 
     async def reply(question, answer):
@@ -145,32 +145,31 @@ async def test_attempts_are_counted_across_workers(aclient, pool, caplog):
     pool.reply = reply
     seq = await aclient.send(ANN, "deadly")
     for attempt in 1, 2:
-        _, doomed = pool.start(attempts=2)
+        _, doomed = pool.start(repeat=True, attempts=2)
         await until(lambda want=attempt: len(attempts) == want)
         doomed.cancel()
         await until(doomed.done)
-    pool.start(attempts=2)
+    pool.start(repeat=True, attempts=2)
     [answer] = await pool.settled()
     assert (attempts, answer.incomplete) == ([1, 2], True)
     assert (answer.data["question"], answer.data["failure"]["reason"]) == (str(seq), "crashed")
-    assert caplog.text.count("repeat=False") == 1
 
 
 async def test_without_repeat_no_worker_takes_over(aclient, pool):
     async def has_text():
         return "re slow" in [message.text async for message in aclient.history(ANN)]
 
-    _, doomed = pool.start(repeat=False)
+    _, doomed = pool.start()
     await aclient.send(ANN, "slow")
     await until(lambda: pool.calls)
     await until(has_text)
     doomed.cancel()
     await until(doomed.done)
-    pool.start(repeat=False)
+    pool.start()
     await pool.settled()
     [answer] = await until(pool.answers)
     assert (answer.text, answer.incomplete) == ("re slow", True)
-    pool.start(repeat=False)
+    pool.start()
     await pool.ask("next")
     assert pool.calls == ["slow", "next"]
 
@@ -189,9 +188,9 @@ async def test_without_repeat_a_delayed_claim_calls_no_handler(aclient, pool, mo
 
     monkeypatch.setattr(aclient, "stream", delay_the_first)
     await aclient.send(ANN, "slow")
-    pool.start(repeat=False)
+    pool.start()
     await until(delayed.is_set)
-    _, doomed = pool.start(repeat=False)
+    _, doomed = pool.start()
     await until(lambda: pool.calls)
     doomed.cancel()
     await until(doomed.done)
@@ -345,7 +344,7 @@ async def test_refusal_of_a_failed_question(pool, refusal, keep_failed, prompts,
             raise http_error(400)
 
     pool.reply = reply
-    pool.start()
+    pool.start(repeat=True)
     await pool.ask("bad")
     await pool.ask("next")
     assert pool.calls == ["bad", *prompts]
@@ -388,18 +387,17 @@ def explained(cause):
         (imroute.AnswerError("Too many questions today."), 1),
     ],
 )
-async def test_only_a_refusal_calls_the_handler_again(pool, caplog, error, calls):
+async def test_only_a_refusal_calls_the_handler_again(pool, error, calls):
     async def reply(question, answer):
         await question.prompt()
         pool.calls.append(question.text)
         raise error
 
     pool.reply = reply
-    pool.start()
+    pool.start(repeat=True)
     await pool.ask("first")
     await pool.ask("again")
     assert pool.calls == ["first"] + ["again"] * calls
-    assert caplog.text.count("repeat=False") == calls - 1
 
 
 IMAGE = {"type": "file", "url": "https://example.com/a.png", "mediaType": "image/png"}
@@ -429,7 +427,7 @@ async def test_refusal_of_earlier_parts(pool, refused, error, keep_failed, calls
         answer.write("Fine.")
 
     pool.reply = reply
-    pool.start()
+    pool.start(repeat=True)
     for text in "abcde":
         await pool.ask(text, data={"fileParts": [IMAGE] if text in "ae" else []})
     assert "".join(pool.calls) == calls
@@ -442,14 +440,16 @@ async def test_refusal_of_earlier_parts(pool, refused, error, keep_failed, calls
         ("reasoning_content", http_error(400), None, "b"),
         ("image_url", explained(http_error(422)), None, "b"),
         ("image_url", error_with(response=httpx.Response(400)), None, "bc"),
-        ("image_url", http_error(400), False, "bc"),
+        ("image_url", http_error(400), False, "b"),
         ("image_url", ValueError(), None, "bc"),
         ("image_url", http_error(429), None, "bcde"),
     ],
 )
 async def test_without_repeat_later_prompts_are_reduced(pool, refused, error, keep_failed, failed):
     async def reply(question, answer):
-        *earlier, _ = await question.prompt(keep_failed=keep_failed)
+        *earlier, _ = await question.prompt(
+            keep_failed=keep_failed, keep_reasoning=True, keep_images=True
+        )
         pool.calls.append(question.text)
         if refused in str(earlier):
             raise error
@@ -457,7 +457,7 @@ async def test_without_repeat_later_prompts_are_reduced(pool, refused, error, ke
         answer.write("Fine.")
 
     pool.reply = reply
-    pool.start(repeat=False)
+    pool.start()
     for text in "abcde":
         await pool.ask(text, data={"fileParts": [IMAGE] if text == "a" else []})
     assert "".join(pool.calls) == "abcde"
@@ -473,10 +473,42 @@ async def test_without_repeat_a_refused_question_leaves_the_prompt(pool):
         answer.write("ok")
 
     pool.reply = reply
-    pool.start(repeat=False)
+    pool.start()
     for text in "bad", "a", "b", "c":
         await pool.ask(text)
-    assert pool.calls == ["bad", "bad|a", "b", "b|ok|c"]
+    assert pool.calls == ["bad", "a", "a|ok|b", "a|ok|b|ok|c"]
+
+
+async def test_default_prompt_has_nothing_that_a_strict_model_refuses(pool):
+    async def reply(question, answer):
+        *earlier, last = await question.prompt(limit=4)
+        if "reasoning_content" in str(earlier) or "image_url" in str(earlier):
+            raise http_error(400)
+        assert "image_url" in str(last)
+        assert not earlier or IMAGE["url"] in str(earlier)
+        answer.write_reasoning("Hm.")
+        answer.write("Fine.")
+
+    pool.reply = reply
+    pool.start()
+    for text in "abcde":
+        await pool.ask(text, data={"fileParts": [IMAGE]})
+    assert [a.incomplete for a in await pool.answers()] == [False] * 5
+
+
+async def test_error_of_a_tool_does_not_run_it_again(pool):
+    async def reply(question, answer):
+        await question.prompt(keep_images=True)
+        pool.calls.append(question.text)
+        if question.text == "order":
+            raise http_error(422)
+        answer.write("Fine.")
+
+    pool.reply = reply
+    pool.start()
+    await pool.ask("look", data={"fileParts": [IMAGE]})
+    await pool.ask("order")
+    assert pool.calls == ["look", "order"]
 
 
 async def test_refusal_without_a_status_ends_after_two_failures(pool):
