@@ -106,10 +106,10 @@ func (l Lifetime) Set(text string) error {
 	return err
 }
 
-// String is empty for 0, so that the help shows no default.
+// String is "0" for 0, so that the help shows no default.
 func (l Lifetime) String() string {
 	if *l.To == 0 {
-		return ""
+		return "0"
 	}
 	return l.To.String()
 }

@@ -37,7 +37,11 @@ func withCrossing(t *testing.T, test func(*crossing)) {
 
 // dashboard connects a client with MQTT 5 to the node that neither leads nor writes.
 func (r *trips) dashboard(id string, persistent bool) *mqtttest.Client {
-	conn, err := r.net.DialContext(r.ctx, "tcp", r.c.Nodes[r.far].MQTT)
+	return r.dashboardAt(r.far, id, persistent)
+}
+
+func (r *trips) dashboardAt(node int, id string, persistent bool) *mqtttest.Client {
+	conn, err := r.net.DialContext(r.ctx, "tcp", r.c.Nodes[node].MQTT)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -323,5 +327,93 @@ func TestRepeatsWithMixedQoSEndWithTheRetainedMessage(t *testing.T) {
 		r.connect(r.other, "lamp", true).Send(on, off)
 		time.Sleep(time.Second)
 		wantLamp(r.t, dashboard, "off", "on", "off", "on")
+	})
+}
+
+// The successor went live while the subscriber's node had no subscriber, so that node never gets it.
+func TestSuccessorThatNeverReachesTheNode(t *testing.T) {
+	for _, row := range []struct {
+		name      string
+		successor string
+		handling  mqtt.RetainHandling
+		want      []string
+	}{
+		{"a deletion", "", mqtt.SendRetained, []string{"on", ""}},
+		{"a deletion, without retained messages", "", mqtt.SendNoRetained, []string{"on", ""}},
+		{"a value, without retained messages", "off", mqtt.SendNoRetained, []string{"on", "off"}},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			withTrips(t, func(r *trips) {
+				repeat := r.repeatOldValue()
+				remote := r.connect(r.other, "remote", false)
+				remote.PublishWith(*lampValue{remote, row.successor, 1}.packet())
+				dashboard := r.dashboard("dashboard", false)
+				how := mqtt.Subscription{Filter: "lamp", RetainHandling: row.handling}
+				dashboard.SubscribeWith(how, 0)
+				dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendNoRetained}, 0) // drops no live copy
+				repeat()
+				wantLamp(r.t, dashboard, row.want...)
+			})
+		})
+	}
+}
+
+func TestReturningSessionEndsWithTheRetainedMessage(t *testing.T) {
+	for _, row := range []struct {
+		name          string
+		before, after []lampValue // the connection ends; the dashboard acknowledges none of the former
+		want          []string
+	}{
+		{"a repeat of an older value", []lampValue{{nil, "on", 1}, {nil, "off", 0}}, nil, []string{"on", "off"}},
+		{"a repeat of a deleted value", []lampValue{{nil, "on", 1}, {nil, "", 0}}, nil, []string{"on", ""}},
+		{"a successor with QoS 0", nil, []lampValue{{nil, "on", 1}, {nil, "dim", 1}, {nil, "off", 0}}, []string{"on", "dim", "off"}},
+		{"a deletion with QoS 0", nil, []lampValue{{nil, "on", 1}, {nil, "", 0}}, []string{"on", ""}},
+		{"a queue that has all", []lampValue{{nil, "on", 1}}, []lampValue{{nil, "", 1}, {nil, "off", 1}}, []string{"on", "", "off"}},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			withTrips(t, func(r *trips) {
+				remote := r.connect(r.other, "remote", false)
+				publish := func(values []lampValue) {
+					for _, v := range values {
+						v.from = remote
+						remote.PublishWith(*v.packet())
+					}
+					time.Sleep(time.Second)
+				}
+				dashboard := r.dashboard("dashboard", true)
+				dashboard.Subscribe("lamp", 1)
+				publish(row.before)
+				dashboard.Drop()
+				time.Sleep(time.Second)
+				publish(row.after)
+				dashboard = r.dashboardAt(r.other, "dashboard", true)
+				time.Sleep(time.Second)
+				wantLamp(r.t, dashboard, row.want...)
+			})
+		})
+	}
+}
+
+// The client takes one message at a time, so each read finds a value that is still far back in the queue.
+func TestSlowReturningSessionGetsEachValueOnce(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		const topics, rounds = 40, 3
+		dashboard := r.connect(r.far, "dashboard", true)
+		dashboard.Subscribe("lamps/#", 1)
+		dashboard.Disconnect()
+		remote := r.connect(r.other, "remote", false)
+		value := func(i int) (topic, payload string) {
+			return fmt.Sprint("lamps/", i%topics), fmt.Sprintf("%016384d", i)
+		}
+		for i := range topics * rounds {
+			topic, payload := value(i)
+			remote.PublishWith(mqtt.Publish{Topic: topic, Payload: []byte(payload), QoS: 1, Retain: true})
+		}
+		dashboard = r.connect(r.far, "dashboard", true)
+		for i := range topics * rounds {
+			dashboard.Take(value(i))
+			time.Sleep(200 * time.Millisecond)
+		}
+		wantLamp(r.t, dashboard)
 	})
 }

@@ -16,8 +16,8 @@ func TestLateValues(t *testing.T) {
 	}
 	l.note("", value("lamp", 0, 11, 1), fromQueue)
 	l.note("", value("lamp", 0, 12, 0), besideQueue)
-	if later := l.successor("", value("lamp", 2, 8, 1), onlyLive); later.at != 0 {
-		t.Errorf("a value of the same connection may have been passed by that at %d", later.at)
+	if later := l.successor("", value("lamp", 2, 8, 1), onlyLive); later != 0 {
+		t.Errorf("a value of the same connection may have been passed by that at %d", later)
 	}
 	again := func(m *message.Message) *message.Message {
 		m.Counter = message.Again
@@ -43,8 +43,8 @@ func TestLateValues(t *testing.T) {
 		{"in another tenant", "acme", value("lamp", 1, 9, 1), onlyLive, false, 0},
 	} {
 		outdated, later := l.outdated(c.tenant, c.m), l.successor(c.tenant, c.m, c.source)
-		if outdated != c.outdated || later.at != c.successor {
-			t.Errorf("a late value %s: outdated %v, successor %d", c.what, outdated, later.at)
+		if outdated != c.outdated || later != c.successor {
+			t.Errorf("a late value %s: outdated %v, successor %d", c.what, outdated, later)
 		}
 	}
 }

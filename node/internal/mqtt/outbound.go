@@ -26,18 +26,17 @@ type outbound struct {
 	flights  map[uint16]flight // by packet id
 	aliases  map[string]uint16
 	stale    map[string]*stale // by topic
-	newest   uint64            // the highest position of a retained message that was written, or that preceded a subscription
+	newest   uint64            // the highest position of a retained message that was written
 	values   uint64            // how many retained messages were written
-	readAt   uint64            // the highest subscription.readAt
+	horizon  horizon
 	window   window
 	owed     int // bytes of the flights' owed
 	lastID   uint16
 	maxAlias uint16
 
-	subscribed bool // a SUBSCRIBE has added a filter since the last retained message was written
-	welcomed   bool // CONNACK is queued
-	paused     bool // CONNACK or SUBACK must be written before the next message
-	stalled    bool // a letter waits for Host.Resume
+	welcomed bool // CONNACK is queued
+	paused   bool // CONNACK or SUBACK must be written before the next message
+	stalled  bool // a letter waits for Host.Resume
 }
 
 // flight is a message with QoS 1 or 2 that the client has not finished with.
@@ -53,7 +52,7 @@ type delivery struct {
 	m        *message.Message
 	how      message.Match
 	share    *subscription // set if another member may get the message instead
-	corrects uint64        // not 0: the number of an outdated message of the topic, see latest.go
+	corrects uint64        // not 0: the number of an outdated message of the topic, see correct.go
 	storedID uint16        // the packet id of a message from the store
 	scanned  bool          // it comes from a scan, and not live
 	dup      bool          // the client may have it from an earlier connection

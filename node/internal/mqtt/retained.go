@@ -61,24 +61,10 @@ type scan struct {
 // follow either kind of read.
 func (c *conn) placeLocked(s *scan, at uint64) {
 	s.at, s.placed = at, true
-	s.sub.readAt, c.out.readAt = at, max(c.out.readAt, at)
+	c.out.horizon.readAt = max(c.out.horizon.readAt, at)
 	if !s.late {
 		s.sub.retainedAt = at
 	}
-}
-
-// scannedPastLocked returns the position of a scan that may have seen a successor of a live value, or 0. The
-// client may have that successor already, and the successor's live copy may be dropped, or never reach this node.
-func (c *conn) scannedPastLocked(d *delivery) (at uint64) {
-	if d.m.At > c.out.readAt || d.scanned || d.storedID != 0 {
-		return 0
-	}
-	for _, sub := range c.subs.plain.Matching(d.m.Topic) {
-		if owner := sub.scanOwner; owner != nil && owner.readAt >= d.m.At {
-			at = max(at, owner.readAt)
-		}
-	}
-	return at
 }
 
 // noteLiveLocked notes a message with the retain flag that the client gets live.

@@ -68,6 +68,7 @@ func (c *conn) readRetained(s *scan, others []*scan) (page stored.Page, why *wir
 	for _, u := range unplaced { // the read may miss what is stored from now on
 		u.sub.retainedAt = 0
 	}
+	changes := c.out.horizon.changes
 	c.mu.Unlock()
 	filters := make([]string, len(others))
 	for i, other := range others {
@@ -82,6 +83,9 @@ func (c *conn) readRetained(s *scan, others []*scan) (page stored.Page, why *wir
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if why == nil {
+		c.out.horizon.noteRead(changes, page.At)
+	}
 	for _, u := range unplaced {
 		if why == nil {
 			c.placeLocked(u, page.At)

@@ -37,31 +37,34 @@ func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 	}
 }
 
-// A live value that was matched during a read can be written after the read's own message.
-func TestWhichValuesAScanMayHavePassed(t *testing.T) {
+// A value up to the horizon may have a successor that the connection has had, or that never comes.
+func TestWhichValuesAreChecked(t *testing.T) {
 	const readAt = 10
-	value := func(topic string, at uint64) *message.Message {
-		return &message.Message{Topic: topic, Retain: true, At: at, Payload: []byte("on")}
+	value := func(at uint64) *message.Message {
+		return &message.Message{Topic: "state", Retain: true, At: at, Payload: []byte("on")}
 	}
 	c := &conn{}
-	sub := &subscription{Subscription: message.Subscription{Filter: "state"}}
-	sub.scanOwner = sub
-	c.subs.put(sub)
-	c.subs.put(&subscription{Subscription: message.Subscription{Filter: "other"}})
-	c.placeLocked(&scan{sub: sub}, readAt)
+	h := &c.out.horizon
+	h.subscribed()
+	early := h.changes
+	h.subscribed()
+	h.noteRead(early, readAt)
+	if _, doubted := c.lastValueLocked(&delivery{m: value(readAt + 1)}); !doubted {
+		t.Error("a read from before the last subscription has set the horizon")
+	}
+	h.noteRead(h.changes, readAt)
 	for what, row := range map[string]struct {
 		d    *delivery
-		want uint64
+		want bool
 	}{
-		"before the read":         {&delivery{m: value("state", readAt-1)}, readAt},
-		"after the read":          {&delivery{m: value("state", readAt+1)}, 0},
-		"of another subscription": {&delivery{m: value("other", readAt-1)}, 0},
-		"from the scan":           {&delivery{m: value("state", readAt-1), scanned: true}, 0},
-		"from the queue":          {&delivery{m: value("state", readAt-1), storedID: 1}, 0},
-		"a correction":            {&delivery{m: value("state", readAt-1), corrects: 1}, 0},
+		"before the read": {&delivery{m: value(readAt - 1)}, true},
+		"after the read":  {&delivery{m: value(readAt + 1)}, false},
+		"from the scan":   {&delivery{m: value(readAt - 1), scanned: true}, false},
+		"from the queue":  {&delivery{m: value(readAt - 1), storedID: 1}, true},
+		"a correction":    {&delivery{m: value(readAt - 1), corrects: 1}, false},
 	} {
-		if got := c.successorLocked(row.d); got != (position{at: row.want}) {
-			t.Errorf("%s: the successor is %+v, want one at %d", what, got, row.want)
+		if _, doubted := c.lastValueLocked(row.d); doubted != row.want {
+			t.Errorf("%s: checked: %v", what, doubted)
 		}
 	}
 }

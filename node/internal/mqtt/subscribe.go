@@ -126,7 +126,6 @@ func (c *conn) planRound(attempts []*attempt) int {
 		a.isNew = former == nil
 		a.sub.continues = !a.isNew && former.QoS > 0 && !c.persistent // a persistent session has them in its queue
 		a.sub.needsDeletions = !a.isNew || c.persistent || c.out.newest != 0
-		c.out.subscribed = c.out.subscribed || a.isNew
 		fits := !a.isNew || c.subs.hasRoom(added+1, bytes+len(text))
 		switch {
 		case i == maxRound, seen[text], !fits && added > 0:
@@ -326,5 +325,8 @@ func (c *conn) settle(ctx context.Context, attempts []*attempt) *wire.Error {
 			refused = append(refused, a.sub.Subscription)
 		}
 	}
+	c.mu.Lock()
+	c.out.horizon.subscribed()
+	c.mu.Unlock()
 	return c.forget(refused)
 }

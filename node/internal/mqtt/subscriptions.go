@@ -27,7 +27,6 @@ type subscription struct {
 	// retainedAt is the position of the store up to which the subscription gets retained messages from its
 	// scan. Later ones come live.
 	retainedAt uint64
-	readAt     uint64 // the position of its scan's first read, even if that was late
 	// scanOwner is the subscription with the filter's latest scan: this one, one that it has replaced, or nil.
 	scanOwner *subscription
 	// needsDeletions says that the client may have values from elsewhere than the scan, which shows no deletions.

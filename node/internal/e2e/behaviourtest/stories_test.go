@@ -25,9 +25,9 @@ var outdated = map[string]string{
 	"^TestPreferencesAndImportsNeedTheFeatureLevel$": belowLevel15,
 	"^TestRoomsNeedTheFeatureLevel$":                 belowLevel15,
 
-	"^TestOldSDKReadsNoOpenTail$": "return the open messages at the end of a conversation",
+	"^TestOldSDKReadsNoOpenTail$":  "return the open messages at the end of a conversation",
 	"^TestProxyAnswersForTheHook$": "status 401 is a failure",
-	"^TestInboxRaces$":            "have no fallbacks for older nodes",
+	"^TestInboxRaces$":             "have no fallbacks for older nodes",
 
 	"^TestFinalRefusalCostsOneMessage$":                                   privateGroups,
 	"^TestListeners$/^(one_broker|3.1|.SYS|Mosquitto's_clients|bridges)$": privateGroups,

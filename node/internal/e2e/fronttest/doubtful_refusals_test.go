@@ -42,16 +42,16 @@ func TestProxyAnswersForTheHook(t *testing.T) {
 	modern.Publish("meters/a", "before", 1)
 
 	for a, deliberate := range map[answer]bool{
-		{404, "404 page not found"}:            false,
-		{404, `{"error":"Not Found"}`}:         false,
-		{405, "<html>"}:                        false,
-		{421, ""}:                              false,
-		{401, `{"error":"not assigned"}`}: false,
-		{401, ""}: false,
-		{407, `{"error":"no proxy key"}`}:      false,
-		{404, `{"error":"no such meter"}`}:     true,
-		{403, ""}:                              true,
-		{422, "not a number"}:                  true,
+		{404, "404 page not found"}:        false,
+		{404, `{"error":"Not Found"}`}:     false,
+		{405, "<html>"}:                    false,
+		{421, ""}:                          false,
+		{401, `{"error":"not assigned"}`}:  false,
+		{401, ""}:                          false,
+		{407, `{"error":"no proxy key"}`}:  false,
+		{404, `{"error":"no such meter"}`}: true,
+		{403, ""}:                          true,
+		{422, "not a number"}:              true,
 	} {
 		refusal.Store(&a)
 		for _, topic := range []string{"meters/a", "$u/archive"} {

@@ -35,7 +35,7 @@ type held struct {
 	after uint64 // a position
 }
 
-// Expect notes that the message at a position is in the queue, unless that was full.
+// Expect notes that the queue may have messages up to a position.
 func (s *Session) Expect(at uint64) {
 	b := &s.behind
 	b.mu.Lock()
@@ -51,7 +51,7 @@ func (s *Session) Hold(m Live, size int) bool {
 		b.mu.Unlock()
 		return false
 	}
-	look := !b.backlog && b.asked < b.expected // no news come of a message that a full queue has dropped
+	look := b.asked < b.expected // no news come of a message that the queue lacks
 	b.held, b.bytes = append(b.held, held{m, messageCost + size, b.expected}), b.bytes+messageCost+size
 	b.releaseLocked()
 	b.mu.Unlock()
