@@ -74,6 +74,19 @@ func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *message.Message
 	return listed || c.OfServer()
 }
 
+// QueueGrant returns what the store must know of a login to apply grantsMessage to its queue. A join list counts
+// for all messages, because MayDequeue refuses those that it does not allow.
+func (p *Policy) QueueGrant(c Client, a *accounts.Account) message.Grant {
+	_, hasList, _ := c.Grants().Subscribe("#")
+	switch {
+	case !p.PrivateByDefault(), hasList, a != nil && p.accounts.ACL() != nil, p.ScreensJoins(c), c.OfServer():
+		return message.GrantAll
+	case c.IsDevice():
+		return message.GrantOfDevices
+	}
+	return message.GrantNone
+}
+
 // recheckPause follows a question that the store has not answered.
 const recheckPause = 250 * time.Millisecond
 

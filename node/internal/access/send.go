@@ -158,6 +158,12 @@ func (r TableRules) MaySpeak(from wire.ClientID, topic string) *wire.Error {
 	return mayTalk(r.Table.GroupRules(), SeatOf(from, topic))
 }
 
+// SendsAsMember reports whether a client needs a membership to publish to a group without a setting.
+func (p *Policy) SendsAsMember(c Client, group string) bool {
+	listed, _, _ := c.Grants().Send(wire.ToGroup, group)
+	return p.mustShowRightToJoin(c, listed) && !p.HasGrant(c, group)
+}
+
 // MayPublishWill returns why a will that is due may not go to its topic, or nil. Its client may have
 // been banned, removed or muted since the login. It may wait for the store.
 func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic string) *wire.Error {

@@ -31,11 +31,10 @@ var defaultRules = []rule{
 		exits:     "y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y.. y..",
 	},
 	{
-		// The store does not know whether a session had a grant. So it publishes a will that was left to it, and
-		// queues messages, which the user gets if it is a member again when they are delivered.
+		// A job that is handed over still waits for its share, so a worker who is added again may get it.
 		name: "removed", prepare: allAreMembers, set: remove,
-		entrances: "nn nn nn nn nn nn ny yy yy yy yy nn nn nn nn nn yy",
-		exits:     "nn. nn. nn. nn. nn. n.n nnn nyn nyn nnn nyn nyn nyn nn. nnn nnn",
+		entrances: "nn nn nn nn nn nn nn yy yy yy yy nn nn nn nn nn yy",
+		exits:     "nn. nn. nn. nn. nn. n.n nnn nnn nnn nnn nyn nyn nyn nn. nnn nnn",
 	},
 }
 

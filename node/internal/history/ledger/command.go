@@ -57,6 +57,8 @@ type Open struct {
 	Expiry     uint32 `cbor:"4,keyasint,omitempty"` // seconds after the connection's end, or Never
 	QueueBytes int64  `cbor:"5,keyasint,omitempty"`
 	Will       *Will  `cbor:"6,keyasint,omitempty"`
+	// Grant is that of the login, from raftfsm.PrivateFeatureLevel on.
+	Grant message.Grant `cbor:"7,keyasint,omitempty"`
 }
 
 // Never is the expiry of a session that stays.
@@ -69,6 +71,8 @@ type Will struct {
 	Expiry  uint32 `cbor:"3,keyasint,omitempty"` // of the message, in seconds from its publication; 0: never
 	// Unpaid is set by the ledger, if it had no room for the will. See admitWill.
 	Unpaid bool `cbor:"4,keyasint,omitempty"`
+	// OfMember says that the client has no grant for the topic, from raftfsm.PrivateFeatureLevel on.
+	OfMember bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Close notes that a connection has ended.

@@ -29,6 +29,9 @@ type Facts struct {
 	Corrections walltime.Corrections `cbor:"13,keyasint,omitempty"`
 	// OpensOnce says that a repeated Open does not bring back a will, from raftfsm.MembershipFeatureLevel on.
 	OpensOnce bool `cbor:"14,keyasint,omitempty"`
+	// Open has the digest of each open group among the topics of the batch, from raftfsm.PrivateFeatureLevel on.
+	// An empty name stands for all groups of a tenant.
+	Open [][]byte `cbor:"15,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -63,6 +66,21 @@ func FactsOf(judge Judge, speeches []Speech) *Facts {
 		}
 	}
 	return f
+}
+
+// OpenOf returns Facts.Open. isOpen tells about a group, or without a name about the tenant's default.
+func OpenOf(speeches []Speech, isOpen func(tenant, group string) bool) (digests [][]byte) {
+	listed := map[Topic]bool{}
+	for _, s := range speeches {
+		topic := Topic{Tenant: s.Client.Tenant}
+		if !isOpen(topic.Tenant, "") {
+			topic.Name = s.Topic
+		}
+		if !listed[topic] && isOpen(topic.Tenant, topic.Name) {
+			listed[topic], digests = true, append(digests, topic.digest())
+		}
+	}
+	return digests
 }
 
 // Speeches returns what commands may publish: their own messages, and the wills of their clients. brought
@@ -133,6 +151,7 @@ type facts struct {
 	speakers []Seat
 	private  map[Topic]bool
 	barred   map[string]bool
+	open     map[string]bool // by digest
 	indexed  bool
 	hidden   map[string][]uint64 // by Hidden.Topic
 
@@ -152,13 +171,16 @@ func readFacts(encoded []byte) (*facts, error) {
 	}
 	f := &facts{
 		speakers: given.Private, private: map[Topic]bool{}, barred: map[string]bool{}, indexed: given.Indexed, hidden: map[string][]uint64{},
-		wholeStreams: given.WholeStreams, corrections: given.Corrections, opensOnce: given.OpensOnce,
+		wholeStreams: given.WholeStreams, corrections: given.Corrections, opensOnce: given.OpensOnce, open: map[string]bool{},
 	}
 	for _, h := range given.Hidden {
 		f.hidden[string(h.Topic)] = h.Sessions
 	}
 	for _, seat := range given.Private {
 		f.private[Topic{seat.Tenant, seat.Group}] = true
+	}
+	for _, d := range given.Open {
+		f.open[string(d)] = true
 	}
 	for _, d := range given.Barred {
 		f.barred[string(d)] = true

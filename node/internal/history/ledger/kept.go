@@ -44,7 +44,7 @@ func (b *batch) queueKept(k *Kept) {
 	m := k.message()
 	e := k.entry(m)
 	if k.ToGroup && filter.IsGroup(k.To) {
-		m.Topic = k.To
+		m.Topic, m.Restricted = k.To, true
 		b.giveAll(b.recipients(k.Tenant, m, e.Size, &Publish{}), e)
 	}
 	inbox, found := x.filters.Get(inboxPrefix + k.To)

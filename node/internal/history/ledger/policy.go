@@ -124,14 +124,11 @@ func (b *batch) maySpeak(client wire.ClientID, topic string) bool {
 
 // listenersFor returns who may get a Publish.
 func (b *batch) listenersFor(op *Op, c *Publish) eligible {
-	if !b.revised() || len(b.facts.private) == 0 {
-		return nil
-	}
 	m, err := message.Decode(c.Message)
 	if err != nil {
 		return nil
 	}
-	return b.membersOf(b.privateGroup(op.Client.Tenant, m.Topic))
+	return b.listenersOf(op.Client.Tenant, m)
 }
 
 // maxUnpaidWill bounds the will that a session may have beyond the quota or the room of the store.
@@ -156,6 +153,9 @@ func (b *batch) admitWill(op *Op, s *session, w *Will) *Will {
 // that a paid one has its room already. m is its message.
 func (b *batch) maySendWill(s *session, w *Will, m *message.Message) bool {
 	if !b.maySpeak(s.client(), m.Topic) {
+		return false
+	}
+	if b.lostMembership(s, w, m.Topic) {
 		return false
 	}
 	if !w.Unpaid {

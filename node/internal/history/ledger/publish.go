@@ -108,7 +108,7 @@ func (l *Ledger) audiences(tenant, topic string) iter.Seq2[string, *audience] {
 }
 
 // recipients returns each session once for all its own subscriptions, and then one member of each
-// share. In a private group, it passes over the sessions of users who are no members.
+// share. It passes over the sessions that have no access to the group.
 func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publish) (to recipients) {
 	if m.QoS == 0 {
 		return to
@@ -126,7 +126,7 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 		}
 	}
 	private := b.privateGroup(tenant, m.Topic)
-	listeners := b.membersOf(private)
+	listeners := b.listenersOf(tenant, m)
 	to = b.subscribers(plain, m, b.readersOf(Topic{tenant, m.Topic}), listeners)
 	slices.SortFunc(shares, func(x, y *share) int { return strings.Compare(x.row, y.row) })
 	for _, group := range shares {

@@ -48,7 +48,7 @@ func (l *Ledger) TakeRefusedWills() (wills []RefusedWill) {
 func (b *batch) noteRefusedWill(s *session, w *Will, topic string) {
 	cut := strings.Clone(topic[:min(len(topic), maxRefusedTopic)])
 	r := RefusedWill{Time: time.UnixMilli(b.now), Client: s.client(), Topic: cut, Bytes: w.size()}
-	if b.maySpeak(s.client(), topic) {
+	if b.maySpeak(s.client(), topic) && !b.lostMembership(s, w, topic) {
 		r.Limit = b.room()
 	}
 	b.refusals = append(b.refusals, r)

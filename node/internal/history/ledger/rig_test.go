@@ -19,6 +19,8 @@ import (
 // rig applies each batch twice: to a ledger that stays in memory, and to one that is loaded from the
 // rows anew. Both must have the same effects, as the copies of a store must.
 type rig struct {
+	openGroups map[string]bool // "" stands for the default
+
 	t      testing.TB
 	rows   ledgertest.Memory
 	l      *Ledger
@@ -82,7 +84,9 @@ func (r *rig) facts(l *Ledger, ops []Op, kept []Kept) *Facts {
 	for _, k := range kept {
 		speeches = append(speeches, Speech{Client: wire.ClientID{Tenant: k.Tenant, ID: k.From}, Topic: k.To})
 	}
-	return FactsOf(r.judge, must(speeches, err))
+	facts := FactsOf(r.judge, must(speeches, err))
+	facts.Open = OpenOf(speeches, func(_, group string) bool { return r.openGroups[group] })
+	return facts
 }
 
 func (r *rig) batch(ops []Op, kept ...Kept) []Answer {

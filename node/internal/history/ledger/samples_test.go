@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"regexp"
 	"testing"
+
+	"imroute/node/internal/routing/message"
 )
 
 // rowTypes has the value of each kind of row, and of each part of a session. A message has an encoding
@@ -81,7 +83,7 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 		}
 		noteFields(filled, v)
 	}
-	for name, of := range map[string]any{"command": Command{}, "facts": Facts{}} {
+	for name, of := range map[string]any{"command": Command{}, "facts": Facts{}, "session": record{}} {
 		files, _ := filepath.Glob(samples + "ledger*/" + name)
 		for _, file := range files {
 			v, frozen := reflect.New(reflect.TypeOf(of)), readAll(t, file)
@@ -109,6 +111,22 @@ func TestFrozenDiscardOfOneSession(t *testing.T) {
 func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
 	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
 	if err != nil || facts == nil || !facts.opensOnce {
+		t.Errorf("%+v, %v", facts, err)
+	}
+}
+
+func TestFrozenGrants(t *testing.T) {
+	const sample = "../../../../testdata/formats/9/ledger-grants/"
+	var c Command
+	if err := decode(readAll(t, sample+"command"), &c); err != nil || c.Open.Grant != message.GrantNone || !c.Open.Will.OfMember {
+		t.Errorf("%+v, %v", c.Open, err)
+	}
+	var r record
+	if err := decode(readAll(t, sample+"session"), &r); err != nil || r.Grant != message.GrantOfDevices {
+		t.Errorf("%+v, %v", r, err)
+	}
+	facts, err := readFacts(readAll(t, sample+"facts"))
+	if b := (&batch{facts: facts}); err != nil || !b.isOpen("", "lobby") || !b.isOpen("demo", "board") || b.isOpen("", "board") {
 		t.Errorf("%+v, %v", facts, err)
 	}
 }

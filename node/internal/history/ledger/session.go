@@ -36,6 +36,8 @@ type record struct {
 	Losing bool `cbor:"18,keyasint,omitempty"`
 	// Broadcast is the number of the last one that the fields above include.
 	Broadcast uint64 `cbor:"19,keyasint,omitempty"`
+	// Grant is that of the latest login.
+	Grant message.Grant `cbor:"20,keyasint,omitempty"`
 }
 
 // session is a record with its parts.
@@ -174,7 +176,7 @@ func (b *batch) open(op *Op, epoch wire.Epoch, c *Open) Answer {
 	}
 	b.touch(s)
 	s.Cluster, s.Epoch, s.Owner, s.Resumed = c.Cluster, epoch, c.Owner, resumed
-	s.Expiry, s.Left, s.Limit = c.Expiry, 0, c.QueueBytes
+	s.Expiry, s.Left, s.Limit, s.Grant = c.Expiry, 0, c.QueueBytes, c.Grant
 	b.setWill(s, will)
 	b.attach(s)
 	if will != nil && b.revised() { // the will must come last too

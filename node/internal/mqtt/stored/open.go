@@ -20,6 +20,7 @@ type Options struct {
 	Expiry     uint32 // in seconds after the connection's end, or Never
 	QueueBytes int64  // 0: DefaultQueueBytes
 	Will       *Will
+	Grant      message.Grant
 	// Preview spares a read. It must be nil if the client's id has had another holder since it began.
 	Preview *Preview
 }
@@ -29,6 +30,8 @@ type Will struct {
 	Message *message.Message
 	Delay   uint32 // in seconds
 	Expiry  uint32 // of the message, in seconds from its publication; 0: never
+	// OfMember says that the will needs a membership if its group has no setting.
+	OfMember bool
 }
 
 const (
@@ -148,10 +151,10 @@ func (s *Session) open(ctx context.Context, o *Options) error {
 	}
 	c := &ledger.Open{
 		Owner: s.owner, Cluster: s.st.cfg.Cluster.ID(),
-		CleanStart: o.CleanStart, Expiry: o.Expiry, QueueBytes: cmp.Or(o.QueueBytes, DefaultQueueBytes),
+		CleanStart: o.CleanStart, Expiry: o.Expiry, QueueBytes: cmp.Or(o.QueueBytes, DefaultQueueBytes), Grant: o.Grant,
 	}
 	if w := o.Will; w != nil {
-		c.Will = &ledger.Will{Message: w.Message.Append(nil), Delay: w.Delay, Expiry: w.Expiry}
+		c.Will = &ledger.Will{Message: w.Message.Append(nil), Delay: w.Delay, Expiry: w.Expiry, OfMember: w.OfMember}
 		if len(c.Will.Message) > maxWill {
 			return wire.Errorf(wire.TooLarge, "a will has at most %d bytes", maxWill)
 		}

@@ -67,6 +67,21 @@ func IsAgain(props []byte, counter uint64) bool { return len(props) > 0 && count
 // MayBeOfRoom reports whether the message is Restricted, or stored in a conversation.
 func (m *Message) MayBeOfRoom() bool { return m.Restricted || m.Seq != 0 }
 
+// Grant says which messages of a group without a setting a client gets although its user is no member.
+type Grant uint8
+
+// The ledger stores these numbers.
+const (
+	GrantAll       Grant = 0 // all that its subscriptions match
+	GrantOfDevices Grant = 1 // none that may be of a room
+	GrantNone      Grant = 2
+)
+
+// Covers reports whether the grant is enough for a message.
+func (g Grant) Covers(m *Message) bool {
+	return g == GrantAll || g == GrantOfDevices && !m.MayBeOfRoom()
+}
+
 // Expired reports whether the message may no longer be delivered.
 func (m *Message) Expired(now time.Time) bool { return m.Expires != 0 && now.UnixMilli() >= m.Expires }
 
