@@ -160,6 +160,31 @@ func mutations() []mutation {
 			why:     "the workloads of the mutations have no bans or mutes",
 		},
 		{
+			name: "mqtt-grant-ignored", rule: "a session without a grant queues only the rooms of its user",
+			standIn: [2]string{"./node/internal/history/ledger", "TestQueuesOfAGroupWithoutASetting"},
+			why:     "the workloads of the mutations have no private groups",
+		},
+		{
+			name: "mqtt-will-of-outsider", rule: "a will ends with the membership that allowed it",
+			standIn: [2]string{"./node/internal/history/ledger", "TestWillOfARemovedMember"},
+			why:     "the workloads of the mutations have no private groups",
+		},
+		{
+			name: "mqtt-no-horizon", rule: "a value from before a subscription or a return is checked",
+			standIn: [2]string{"./node/nodetest", "TestReturningSessionEndsWithTheRetainedMessage"},
+			why:     "the values would have to cross at one moment",
+		},
+		{
+			name: "mqtt-deletion-unsent", rule: "a subscriber gets a deletion that never reached its node",
+			standIn: [2]string{"./node/nodetest", "TestSuccessorThatNeverReachesTheNode"},
+			why:     "the values would have to cross at one moment",
+		},
+		{
+			name: "hook-401-refuses", rule: "a webhook's 401 is a failure",
+			standIn: [2]string{"./node/internal/access/hook", "TestMeaningOf401"},
+			why:     "the workloads of the mutations have no hooks",
+		},
+		{
 			name: "mqtt-queue-unguarded", rule: "a stored session gives no access to a private group", standIn: [2]string{"./node/internal/mqtt/stored", "TestPrivateGroups"},
 			why: "the workloads of real processes have no private groups",
 		},
