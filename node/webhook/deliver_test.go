@@ -189,3 +189,25 @@ func TestManyFailingEvents(t *testing.T) {
 		}
 	})
 }
+
+// A back end whose instances get a new secret one after the other accepts some requests meanwhile.
+func TestWrongSecretDropsNoEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fixed := time.Now().Add(time.Hour)
+		p := &picky{answer: func(events []Event) int {
+			if time.Now().After(fixed) {
+				return 0
+			}
+			return failsFor(1, http.StatusUnauthorized)(events)
+		}}
+		s := p.sender(t, io.Discard)
+		for i := range 20 {
+			s.Deliver([]Event{session(Connected, i, 1+i)})
+			time.Sleep(time.Minute)
+		}
+		if st := s.Stats(); st.Delivered != 20 || st.Dropped() != 0 {
+			t.Errorf("%+v", st)
+		}
+		closeAll(t, s, time.Minute)
+	})
+}
