@@ -136,6 +136,11 @@ func (g *generator) play() *play {
 		p.actors = append(p.actors, g.actor(clientIDs[i]))
 	}
 	p.first = g.act(p.actors)
+	for i, m := range p.first.messages {
+		if m.Retain { // a node corrects the last value of a session that returns, and Mosquitto does not
+			p.first.messages[i].QoS = max(m.QoS, 1)
+		}
+	}
 	for i := range p.actors {
 		if a := &p.actors[i]; a.hello.ClientID != "" && a.hello.CleanStart && g.oneIn(2) {
 			a.hello.Will = &packet.Will{Topic: g.topic(p.actors), Payload: fmt.Append(nil, "will ", i), QoS: 1}
