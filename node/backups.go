@@ -99,7 +99,7 @@ func (n *Node) newRestoreGate() (*firstrestore.Gate, error) {
 		Restored:   func() bool { return n.fsm.Generation() >= raftfsm.RestoredGeneration },
 		ExpectedBy: func() (uint64, string) { return n.mesh.ExpectedBy() },
 		Admit: func(admit bool) {
-			if n.member.Leased(admit); admit {
+			if n.member.Leased(admit); admit && n.member.Superseded() == "" {
 				n.becameReady()
 			}
 		},

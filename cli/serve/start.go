@@ -75,15 +75,15 @@ A single node for development, without tokens:
 
 With a shared secret, all nodes take the same flags, at every start and in any order:
   imctl node start --join A:7900,B:7900,C:7900 --cluster NAME --secret SECRET
-More than half of the nodes at these addresses agree on who founds the cluster. Later ones join. A
-node that lost its disk joins again, and never founds a second cluster alone. For nodes to find each
-other, the UDP port four above the mesh port must be open, too.
+Once all nodes at these addresses have answered that they know no cluster, one of them founds it.
+Later ones join, and so does a node that lost its disk. For nodes to find each other, the UDP port
+four above the mesh port must be open, too.
 
 On one local network, nodes find each other without addresses:
   imctl node start --discover lan --cluster NAME --secret SECRET
 If the network is split at the founding, each part may found a cluster. --bootstrap-expect N prevents
-that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. Two
-clusters of one name report each other in "imctl cluster health". You then have to give one up.
+that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. When
+two clusters of one name and secret meet, the younger one stops serving.
 
 With a secret, nodes connect over the network, and the admin API stays on this machine. Clients on
 other machines need --client-cert and --client-key. The default data folder is ./imroute-data.`,

@@ -64,6 +64,8 @@ const (
 
 	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many
 	CallReplay CallKind = 86 // node → former owner: what have these clients missed?
+
+	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

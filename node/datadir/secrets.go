@@ -31,11 +31,12 @@ const (
 	History Secret = secretsDir + "/history"
 
 	SeenCluster Secret = "seen-cluster.txt" // the name of a cluster that exists, and where a member was seen
-	Founded     Secret = "founded.txt"      // when the cluster was founded, in Unix seconds
+	Founded     Secret = "founded.txt"      // when the cluster was founded, in Unix seconds; then the name of this machine
 	Waiting     Secret = "waiting.txt"      // why the running node waits for its cluster
 	Left        Secret = "left.txt"         // the node's id, once it is no longer a member
 	MayReturn   Secret = "may-return.json"  // a former member that no operator is known to have removed
 	GivenUp     Secret = "given-up.txt"     // the members without which this folder was recovered
+	Superseded  Secret = "superseded.json"  // the cluster in whose favour this node has stopped serving
 )
 
 // SecretPath returns the path of a secret's file.

@@ -45,6 +45,8 @@ type Config struct {
 	Conn   Conn // required; the agent closes it
 	Logger *slog.Logger
 
+	Mesh     string // the address that the node advertises
+	AwaitAll bool   // found no cluster before every node of a Hosts has answered
 	JoinOnly bool   // take no part in a founding
 	SeenAt   string // what Hooks.Seen received in an earlier process
 	Hooks    *Hooks // may be nil; a pointer keeps Config comparable
@@ -59,11 +61,9 @@ type Hooks struct {
 }
 
 // twoClusters says that the clusters of two members have the same name and secret.
-func twoClusters(a, b Announcement) error {
-	return fmt.Errorf("two clusters announce themselves under one name and secret: "+
-		"%016x (node %s, %s) and %016x (node %s, %s); "+
-		"give one up: stop its nodes, move their data folders aside and start them again, they then join the other",
-		a.Cluster, a.Name, a.Mesh, b.Cluster, b.Name, b.Mesh)
+func twoClusters(a, b Announcement) string {
+	return fmt.Sprintf("two clusters announce themselves under one name and secret: %016x (node %s, %s) and %016x (node %s, %s); "+
+		"`imctl cluster health` on their nodes says what to do", a.Cluster, a.Name, a.Mesh, b.Cluster, b.Name, b.Mesh)
 }
 
 // Agent announces a node and listens to others. Its methods are safe for concurrent use.
@@ -95,7 +95,7 @@ func Open(cfg Config) *Agent {
 		rejected: map[string]uint64{}, heard: guard.NewLog(cfg.Logger), own: cfg.Key, key: cfg.Key,
 	}
 	self := Announcement{Node: cfg.Node, Instance: wire.NewID(), Name: cfg.Name, Dev: cfg.Dev, Expect: uint32(cfg.Expect)}
-	self.JoinOnly = cfg.JoinOnly
+	self.JoinOnly, self.Mesh = cfg.JoinOnly, cfg.Mesh
 	a.book = newBook(self, cfg.Wait, 0)
 	a.book.known, a.book.seenAt = cfg.Known, cfg.SeenAt
 	a.hosts, _ = cfg.Conn.(*Hosts)
@@ -148,7 +148,7 @@ func (a *Agent) announce() {
 func (a *Agent) send(msg *Announcement, key *Key) error {
 	if msg.State == Member && a.cfg.Hooks.Summary != nil {
 		msg.Summary = a.cfg.Hooks.Summary()
-		msg.View = msg.View[:min(len(msg.View), maxView-2)] // makes space for the summary
+		msg.View = msg.View[:min(len(msg.View), maxView-3)] // makes space for the summary
 	}
 	packet, err := key.seal(msg)
 	if err != nil {
@@ -220,7 +220,7 @@ func (a *Agent) take(packet []byte, from string) {
 	answer := a.book.hear(msg, from, a.now())
 	for _, p := range a.book.foreign(a.now()) {
 		ours := Announcement{Name: a.cfg.Name, Mesh: a.book.mesh, Cluster: a.book.cluster}
-		a.heard.Write(slog.LevelError, "two clusters", twoClusters(ours, p).Error())
+		a.heard.Write(slog.LevelError, "two clusters", twoClusters(ours, p))
 	}
 	if answer {
 		work.Wake(a.kick)
@@ -232,7 +232,7 @@ func (a *Agent) take(packet []byte, from string) {
 // none, this node has to found the cluster, and announces that it does. So the caller must found it
 // and then call Become, or call Close. Only one goroutine may seek.
 //
-// Errors tell a person what is wrong: another secret or version, two clusters, a copied data
+// Errors tell a person what is wrong: another secret or version, or a copied data
 // folder. Seek also ends with ctx.
 func (a *Agent) Seek(ctx context.Context) (members []Announcement, err error) {
 	const tellEvery = 10 * time.Second
@@ -271,10 +271,11 @@ func (a *Agent) decide() decision {
 	if a.hosts != nil {
 		probed = a.hosts.member()
 	}
+	unanswered := a.cfg.AwaitAll && a.silence() != ""
 	a.mu.Lock()
 	before := a.book.seenAt
 	seenAt := cmp.Or(before, a.book.sighting())
-	a.book.seenAt, a.book.probed = seenAt, probed
+	a.book.seenAt, a.book.probed, a.book.unanswered = seenAt, probed, unanswered
 	v := a.book.decide(a.now())
 	a.mu.Unlock()
 	if seenAt != before && a.cfg.Hooks.Seen != nil {
@@ -283,11 +284,23 @@ func (a *Agent) decide() decision {
 	return v
 }
 
+// silence names the listed nodes that have not answered, or is empty.
+func (a *Agent) silence() string {
+	if a.hosts == nil {
+		return ""
+	}
+	a.mu.Lock()
+	advertised := []string{a.cfg.Mesh}
+	for _, p := range a.book.peers {
+		advertised = append(advertised, p.Mesh)
+	}
+	a.mu.Unlock()
+	return a.hosts.silence(advertised)
+}
+
 func (a *Agent) report(why string) {
-	if a.hosts != nil {
-		if silence := a.hosts.silence(); silence != "" {
-			why += "; " + silence
-		}
+	if silence := a.silence(); silence != "" {
+		why += "; " + silence
 	}
 	if a.cfg.Hooks.Waiting != nil {
 		a.cfg.Hooks.Waiting(why)
@@ -331,6 +344,14 @@ func (a *Agent) Foreign() []Announcement {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.book.foreign(a.now())
+}
+
+// Sightings lists the members that have proved to be alive. Those of this node's own cluster do that only if
+// this node is, or was until recently, its only member.
+func (a *Agent) Sightings() []Sighting {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.book.sightings(a.now())
 }
 
 // Rejected counts the announcements that were not accepted, by reason.

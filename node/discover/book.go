@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -25,7 +26,7 @@ const (
 // should do. Times are durations since any fixed moment.
 type book struct {
 	// fixed
-	self   Announcement // Node, Instance, Name, Dev, Expect, JoinOnly
+	self   Announcement // Node, Instance, Name, Dev, Expect, JoinOnly, Mesh
 	wait   time.Duration
 	seeker time.Duration // between two announcements of a seeker
 	known  bool          // see Config.Known
@@ -44,6 +45,9 @@ type book struct {
 	probed  string // a listed mesh port that answered; it may be another cluster's, so a restart forgets it
 	twin    string // address of another process with this node's id
 	double  double // a process that may be a twin
+
+	unanswered bool           // a listed node is silent, and it may have the cluster
+	processes  map[Seen]*peer // see hearMember
 }
 
 type peer struct {
@@ -68,7 +72,7 @@ type alien struct {
 func newBook(self Announcement, wait, now time.Duration) *book {
 	return &book{
 		self: self, wait: wait, seeker: min(250*time.Millisecond, max(wait/12, 10*time.Millisecond)),
-		state: Seeking, peers: map[wire.NodeID]*peer{}, changed: now,
+		state: Seeking, peers: map[wire.NodeID]*peer{}, processes: map[Seen]*peer{}, changed: now,
 	}
 }
 
@@ -94,13 +98,14 @@ func (b *book) ttl(s State) time.Duration {
 // hear handles a checked announcement. If answer is true, its sender should soon hear this node's.
 func (b *book) hear(a *Announcement, from string, now time.Duration) (answer bool) {
 	b.expire(now)
+	answer = b.hearMember(a, now)
 	if a.Node == b.self.Node {
 		if a.Instance == b.self.Instance {
 			b.echo, b.echoed = now, true
 		} else {
 			b.hearDouble(a, from, now)
 		}
-		return false
+		return answer
 	}
 	named := slices.Contains(a.View, b.me())
 	p := b.peers[a.Node]
@@ -124,7 +129,7 @@ func (b *book) hear(a *Announcement, from string, now time.Duration) (answer boo
 		// This is another process of a node that was recently proven to be alive. Most likely the
 		// announcement is old. If the node was restarted, it will name this process once it has
 		// heard it.
-		return b.state == Member && a.State != Member
+		return answer || b.state == Member && a.State != Member
 	default:
 		*p = peer{since: now}
 		b.changed = now
@@ -133,7 +138,7 @@ func (b *book) hear(a *Announcement, from string, now time.Duration) (answer boo
 	if named {
 		p.fresh, p.prove = now, true
 	}
-	return b.state != Seeking && (a.State != Member || !named && a.Cluster != b.cluster)
+	return answer || b.state != Seeking && a.State != Member
 }
 
 // double is another process with this node's id. Late announcements of this node's former process
@@ -173,6 +178,7 @@ func (b *book) expire(now time.Duration) {
 			b.changed = now
 		}
 	}
+	maps.DeleteFunc(b.processes, func(_ Seen, p *peer) bool { return now-p.at > b.ttl(Member) })
 }
 
 // view returns the seekers heard, including this node: the maxView lowest ids, sorted. Every view
@@ -209,8 +215,13 @@ func (b *book) compose(now time.Duration) *Announcement {
 	}
 	a.Cluster, a.CAHash, a.Mesh = b.cluster, b.caHash, b.mesh
 	for _, p := range b.peers { // nodes that wait for a sign that this is not a replay
-		if p.State != Member || p.Cluster != b.cluster {
+		if p.State != Member {
 			a.View = append(a.View, p.seen())
+		}
+	}
+	for process, p := range b.processes {
+		if p.Cluster != b.cluster || p.Summary.Nodes == 1 {
+			a.View = append(a.View, process)
 		}
 	}
 	a.View = lowest(a.View)
@@ -244,11 +255,14 @@ func (b *book) decide(now time.Duration) decision {
 	if b.twin != "" {
 		return decision{err: fmt.Errorf("another process announces this node's id %s, from %s: was the data folder copied? Give each node a folder of its own", b.self.Node, b.twin)}
 	}
-	if members, err := b.members(); err != nil || len(members) > 0 {
-		if err == nil && now-b.memberSince() < min(b.wait/6, 500*time.Millisecond) {
-			return decision{why: "a member was found; listening whether there is only one cluster"}
-		}
-		return decision{members: members, err: err}
+	switch members, conflict := b.members(); {
+	case conflict != "":
+		return decision{why: conflict}
+	case len(members) == 0:
+	case now-b.memberSince() < min(b.wait/6, 500*time.Millisecond):
+		return decision{why: "a member was found; listening whether there is only one cluster"}
+	default:
+		return decision{members: members}
 	}
 	for _, p := range b.peers {
 		if p.State == Founding {
@@ -284,6 +298,8 @@ func (b *book) decide(now time.Duration) decision {
 		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another: see its log", b.describe(witness))}
 	case b.self.JoinOnly:
 		return decision{why: "no member is heard, and this node only joins (--founders)"}
+	case b.unanswered:
+		return decision{why: "not all nodes of --join have answered, and a silent one may have the cluster. To found it without them, give --bootstrap-expect"}
 	case seekers < int(expect):
 		return decision{why: fmt.Sprintf("%d of %d nodes are present; the cluster is founded when all are (--bootstrap-expect)", seekers, expect)}
 	case !b.echoed || now-b.echo > b.wait:
@@ -325,59 +341,6 @@ func alienError(a alien) error {
 		return fmt.Errorf("%s announces this cluster in another version of the protocol: install the same version everywhere", a.from)
 	}
 	return fmt.Errorf("%s announces a cluster of this name with another secret: check --secret, which must be the same on every node (or choose another --cluster name for another cluster)", a.from)
-}
-
-// members returns the members that can be joined, proven ones first. If any are proven to be alive,
-// only these decide which cluster it is.
-func (b *book) members() ([]Announcement, error) {
-	var list []*peer
-	proven := false
-	for _, p := range b.peers {
-		if p.State == Member {
-			list = append(list, p)
-			proven = proven || p.prove
-		}
-	}
-	slices.SortFunc(list, func(x, y *peer) int { return cmp.Compare(x.Node, y.Node) })
-	var out []Announcement
-	for _, p := range list {
-		if proven && !p.prove {
-			continue
-		}
-		if proven && len(out) > 0 && out[0].Cluster != p.Cluster {
-			return nil, twoClusters(out[0], p.Announcement)
-		}
-		out = append(out, p.Announcement)
-	}
-	return out, nil
-}
-
-// foreign returns members of other clusters with the same name and secret that are proven to be
-// alive.
-func (b *book) foreign(now time.Duration) []Announcement {
-	b.expire(now)
-	if b.state != Member {
-		return nil
-	}
-	var out []Announcement
-	for _, p := range b.peers {
-		if p.State == Member && p.Cluster != b.cluster && p.prove && now-p.fresh <= b.ttl(Member) {
-			out = append(out, p.Announcement)
-		}
-	}
-	slices.SortFunc(out, func(x, y Announcement) int { return cmp.Compare(x.Node, y.Node) })
-	return out
-}
-
-// memberSince is when the first member was heard.
-func (b *book) memberSince() time.Duration {
-	first := time.Duration(math.MaxInt64)
-	for _, p := range b.peers {
-		if p.State == Member {
-			first = min(first, p.since)
-		}
-	}
-	return first
 }
 
 func (b *book) become(cluster uint64, caHash [32]byte, mesh string) {

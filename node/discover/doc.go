@@ -9,6 +9,7 @@
 // A seeking node founds a cluster only if all of this is true for a whole waiting time:
 //
 //   - neither it nor a seeker that it hears has ever seen a member, and no node is founding,
+//   - every listed node has answered, unless the operator has named a number,
 //   - it has heard the same seekers, and each of them, itself included, hears exactly these,
 //   - they are as many as the largest number that any of them expects,
 //   - it has the lowest node id of them, and
@@ -19,7 +20,7 @@
 //
 // Two parts of a network that do not hear each other are two networks, and found two clusters. To
 // prevent that, let the nodes expect more than half of all nodes. When two such clusters meet
-// later, their members report each other. Nothing is merged.
+// later, their members see each other, and package member stops one of them.
 //
 // Joining itself uses package mesh. A member announces the hash of its cluster's CA, and both sides
 // derive the same join token from the secret.

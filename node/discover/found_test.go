@@ -35,7 +35,7 @@ type simNode struct {
 	found   time.Duration // time of founding; 0: did not found
 	cluster uint64
 	joined  time.Duration
-	refused error // error of a node that sees two clusters and joins neither
+	refused string // why a node that sees two clusters joins neither
 	heard   map[int][]time.Duration
 }
 
@@ -87,8 +87,8 @@ func (w *world) boot(i int, id wire.NodeID, expect uint32) {
 			return
 		}
 		switch v := book.decide(w.now); {
-		case v.err != nil:
-			n.refused = v.err
+		case contains(v.why, "two clusters"):
+			n.refused = v.why
 			return
 		case v.found:
 			n.found, n.cluster = w.now, uint64(i)+1
@@ -190,7 +190,7 @@ func TestOneFounder(t *testing.T) {
 			if node.found != 0 {
 				who = append(who, i)
 			}
-			if node.cluster == 0 && node.refused == nil {
+			if node.cluster == 0 && node.refused == "" {
 				t.Fatalf("IMROUTE_SEED=%d: node %d of %d is in no cluster: %s", seed, i, n, node.book.decide(w.now).why)
 			}
 		}
@@ -211,7 +211,7 @@ func TestOneFounder(t *testing.T) {
 			}
 		}
 		for i, node := range w.nodes {
-			if node.refused != nil && len(who) < 2 { // two founders that could not hear each other make two clusters
+			if node.refused != "" && len(who) < 2 { // two founders that could not hear each other make two clusters
 				t.Fatalf("IMROUTE_SEED=%d: node %d of %d sees two clusters where %d was founded: %v", seed, i, n, len(who), node.refused)
 			}
 		}
@@ -302,7 +302,16 @@ func TestSplitIsSeen(t *testing.T) {
 		a.View = append(a.View, b.me())
 		b.hear(a, "x", w.now)
 	}
-	if v := b.decide(w.now); v.err == nil || v.members != nil {
+	if v := b.decide(w.now); !contains(v.why, "two clusters") || v.members != nil {
+		t.Fatalf("%+v", v)
+	}
+	// It joins once one of them has stopped serving.
+	for i := 2; i < 4; i++ {
+		a := w.nodes[i].book.compose(w.now)
+		a.Summary.Superseded = true
+		b.hear(a, "x", w.now)
+	}
+	if v := b.decide(w.now + w.wait); len(v.members) != 2 || v.members[0].Cluster != w.nodes[0].cluster {
 		t.Fatalf("%+v", v)
 	}
 	// One cluster ends, so the reports stop.
@@ -386,6 +395,7 @@ func TestNoFounding(t *testing.T) {
 		{"another version", func(b *book) { b.hearAlien(Member, "10.0.0.9", errVersion, 2*second) }, "same version", true},
 		{"somebody founds", func(b *book) { b.hear(&Announcement{State: Founding, Node: 9, Instance: 90, Seq: 1}, "x", 2*second) }, "is founding", false},
 		{"a newcomer", func(b *book) { b.hear(&Announcement{State: Seeking, Node: 9, Instance: 90, Seq: 1}, "x", 2*second) }, "listening; 2", false},
+		{"a listed node is silent", func(b *book) { b.unanswered = true }, "not all nodes of --join have answered", false},
 		{"too few", func(b *book) { b.self.Expect = 3 }, "1 of 3", false},
 	} {
 		b := fresh()

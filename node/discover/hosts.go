@@ -120,7 +120,7 @@ func (h *Hosts) look() {
 	lookups.Wait()
 	if len(listed) == 0 {
 		for _, entry := range h.join {
-			listed = append(listed, host{name: entry})
+			listed = append(listed, host{mesh: entry, name: entry})
 		}
 	}
 	h.mu.Lock()
@@ -132,14 +132,14 @@ func (h *Hosts) look() {
 func (h *Hosts) resolve(ctx context.Context, mesh string) host {
 	addr, err := announceAddr(mesh)
 	if err != nil {
-		return host{name: mesh}
+		return host{mesh: mesh, name: mesh}
 	}
 	name, port, _ := net.SplitHostPort(addr)
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 	if i := slices.IndexFunc(h.listed, func(o host) bool { return o.name == addr }); i >= 0 && err != nil && ctx.Err() != nil {
 		return h.listed[i]
 	}
-	found := host{name: addr}
+	found := host{mesh: mesh, name: addr}
 	number, _ := strconv.ParseUint(port, 10, 16) // announceAddr wrote it
 	for _, ip := range ips {
 		found.addrs = append(found.addrs, netip.AddrPortFrom(ip.Unmap(), uint16(number)))

@@ -65,7 +65,7 @@ type Announcement struct {
 	// View is sorted. A seeker names the seekers that it hears, including itself, at most the
 	// maxView lowest. Other nodes name those that they have just heard and that want to know.
 	View    []Seen   `cbor:"7,keyasint,omitempty"`
-	Mesh    string   `cbor:"8,keyasint,omitempty"`  // members: where to join
+	Mesh    string   `cbor:"8,keyasint,omitempty"`  // where the node is joined, or will be
 	Cluster uint64   `cbor:"9,keyasint,omitempty"`  // members: the cluster's id
 	CAHash  [32]byte `cbor:"10,keyasint,omitempty"` // members: hash of the cluster's CA
 
@@ -80,6 +80,10 @@ type Summary struct {
 	Clients int   `cbor:"3,keyasint,omitempty"`
 	Stores  bool  `cbor:"4,keyasint,omitempty"` // something was stored
 	Empty   bool  `cbor:"5,keyasint,omitempty"` // a node that is up to date knows that nothing was
+
+	Age        int64 `cbor:"160,keyasint,omitempty"` // seconds since Founded, by the cluster's own clocks
+	Serving    bool  `cbor:"161,keyasint,omitempty"` // the node holds a lease and admits clients
+	Superseded bool  `cbor:"162,keyasint,omitempty"` // the node has stopped serving in favour of another cluster
 }
 
 // Why an announcement is not accepted. The texts are label values of a metric.

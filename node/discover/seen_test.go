@@ -56,7 +56,9 @@ func TestSeekerOutlivesMember(t *testing.T) {
 
 // TestSummaryFits: a member's announcement that fills a packet without a summary can still be sent.
 func TestSummaryFits(t *testing.T) {
-	large := func() Summary { return Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true} }
+	large := func() Summary {
+		return Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true, Age: 1 << 33, Serving: true}
+	}
 	a := openOn(t, &ether{}, Config{Node: 1, Hooks: &Hooks{Summary: large}})
 	msg := Announcement{State: Member}
 	for range maxView {

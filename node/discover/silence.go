@@ -12,6 +12,7 @@ import (
 
 // A host is a node that the operator listed.
 type host struct {
+	mesh  string           // as it was listed, with a port
 	name  string           // HOST:PORT of its announcements, or a dns: entry without records
 	addrs []netip.AddrPort // for announcements; empty if the name was not found
 }
@@ -58,8 +59,8 @@ func (h *Hosts) member() string {
 }
 
 // silence names the listed nodes that this one does not hear, and what to check. It is empty if
-// all are heard.
-func (h *Hosts) silence() string {
+// all are heard. A node is recognised by the address that it sends from, or else by its mesh address in advertised.
+func (h *Hosts) silence(advertised []string) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own, _ := netip.ParseAddrPort(h.conn.LocalAddr().String())
@@ -73,6 +74,7 @@ func (h *Hosts) silence() string {
 	var unknown, silent, report []string
 	for _, host := range h.listed {
 		switch {
+		case slices.Contains(advertised, host.mesh):
 		case len(host.addrs) == 0:
 			unknown = append(unknown, host.name)
 		case slices.ContainsFunc(host.addrs, heard):

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh"
@@ -34,7 +35,7 @@ type Discover struct {
 	Mode       string        // DiscoverLAN, DiscoverJoin, DiscoverOff, or empty: as the data folder says, else off
 	Cluster    string        // the cluster's name; required unless the data folder has it
 	Secret     string        // shared by all nodes, at least discover.MinSecret characters; required like Cluster
-	Expect     int           // found a cluster only when this many nodes are there; 0: see expect
+	Expect     int           // found a cluster only when this many nodes are there; 0: all of Config.Join, or any on a LAN
 	Wait       time.Duration // how long to listen before founding; default 3 s
 	Interfaces []string      // by name; default: all
 	Port       int           // UDP; default discover.DefaultPort
@@ -96,17 +97,24 @@ func (d *Discover) Choose(join []string) {
 // Seeks tells whether a new node looks for its cluster, and may found it.
 func (d *Discover) Seeks() bool { return d.Mode == DiscoverLAN || d.Mode == DiscoverJoin }
 
-// expect is the number of nodes that found a cluster together. On a LAN, those that are there after
-// Wait suffice. With known addresses, more than half of them must be there, and at least two: a
-// node that lost its disk never founds a second cluster while it cannot reach the others.
-func (d *Discover) expect(join []string) (int, error) {
-	if d.Expect != 0 || d.Mode != DiscoverJoin || d.Founders == "none" {
-		return d.Expect, nil
+// awaitsAll tells whether a founding needs an answer from every address to join. Any silent one may be a member that
+// restarts.
+func (d *Discover) awaitsAll() bool {
+	return d.Expect == 0 && d.Mode == DiscoverJoin && d.Founders != "none"
+}
+
+// expect is the number of nodes that found a cluster together. On a LAN, those that are there after Wait suffice. With
+// known addresses it takes two, so that a node which lists only itself founds nothing after the loss of its disk.
+func (d *Discover) expect() int {
+	if d.awaitsAll() {
+		return 2
 	}
-	if slices.ContainsFunc(join, func(entry string) bool { return strings.HasPrefix(entry, discover.DNSPrefix) }) {
-		return 0, errors.New("a name stands for any number of nodes: say with --bootstrap-expect how many found the cluster, more than half of all")
-	}
-	return max(2, len(join)/2+1), nil
+	return d.Expect
+}
+
+// joinsByName tells whether an address to join is a dns: entry, which may stand for any nodes.
+func (c *Config) joinsByName() bool {
+	return slices.ContainsFunc(c.Join, func(entry string) bool { return strings.HasPrefix(entry, discover.DNSPrefix) })
 }
 
 // checkKey returns why no key can be derived from the name and the secret, unless neither was given.
@@ -139,7 +147,8 @@ type lan struct {
 	given func() *discover.Key
 	file  secretFile
 
-	founded int64 // of the cluster, in Unix seconds; set by Announce
+	founded atomic.Int64     // of the cluster, in Unix seconds; 0: unknown, or before Announce
+	now     func() time.Time // Parts.Now; set by New
 }
 
 // listen opens the agent, which hears other nodes and announces this one.
@@ -154,8 +163,8 @@ func (s *Self) listen() error {
 		name, dev = s.Name, s.Shared.Dev
 	}
 	s.lan.agent = discover.Open(discover.Config{
-		Key: s.lan.key, Node: s.ID, Name: name, Dev: dev, Expect: d.Expect, Wait: d.Wait,
-		Known: d.Mode == DiscoverJoin,
+		Key: s.lan.key, Node: s.ID, Name: name, Dev: dev, Expect: d.expect(), Wait: d.Wait,
+		Known: d.Mode == DiscoverJoin, Mesh: s.cfg.Mesh, AwaitAll: d.awaitsAll(),
 		Conn:  conn, Logger: s.cfg.Log.With("part", "discovery"),
 
 		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
@@ -165,9 +174,9 @@ func (s *Self) listen() error {
 	return nil
 }
 
-// isListed tells whether this node is among those to join. A dns: entry may stand for any node.
+// isListed tells whether this node is among those to join.
 func (s *Self) isListed() bool {
-	if slices.ContainsFunc(s.cfg.Join, func(entry string) bool { return strings.HasPrefix(entry, discover.DNSPrefix) }) {
+	if s.cfg.joinsByName() {
 		return true
 	}
 	addrs, _ := discover.Expand(context.Background(), nil, s.cfg.Join) // only adds default ports
@@ -199,8 +208,8 @@ func (s *Self) discover(ctx context.Context) (err error) {
 	if s.lan.key == nil {
 		return errors.New("to be found, a cluster needs --cluster NAME and --secret SECRET, the same on every node")
 	}
-	if d.Expect, err = d.expect(s.cfg.Join); err != nil {
-		return err
+	if d.awaitsAll() && s.cfg.joinsByName() {
+		return errors.New("a name stands for any number of nodes: say with --bootstrap-expect how many found the cluster, more than half of all")
 	}
 	if s.cfg.Name == "" {
 		// A node that lost its disk gets the same name again, so that it replaces its former self.
@@ -219,7 +228,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 	if err := s.keepDiscovery(s.lan.key); err != nil {
 		return err
 	}
-	s.cfg.Log.Info("looking for the cluster", "cluster", d.Cluster, "name", s.cfg.Name, "wait", d.Wait, "expect", d.Expect)
+	s.cfg.Log.Info("looking for the cluster", "cluster", d.Cluster, "name", s.cfg.Name, "wait", d.Wait)
 	for began := time.Now(); ; {
 		members, err := s.lan.agent.Seek(ctx)
 		if err != nil {
@@ -390,7 +399,10 @@ func (s *Self) Announce(addr string) error {
 			return nil
 		}
 	}
-	s.lan.addr, s.lan.founded = addr, s.founded()
+	if err := s.loadFounded(); err != nil {
+		return err
+	}
+	s.lan.addr = addr
 	s.announce()
 	return nil
 }

@@ -61,10 +61,13 @@ type Self struct {
 
 	cfg      Config
 	lan      lan
+	listened bool        // this process has founded the cluster after listening for another one
 	leased   atomic.Bool // see Member.Leased
 	identity atomic.Pointer[identity.Identity]
 	secrets  atomic.Pointer[Secrets]
 	cas      atomic.Pointer[[]*identity.CA] // whose keys this node holds; nil on a node that is no voter
+
+	superseded atomic.Pointer[supersession] // nil while this node may serve
 }
 
 // Enter makes a data folder a member's: it founds a cluster, joins one, or loads what an earlier
@@ -86,6 +89,7 @@ func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 	switch {
 	case cfg.Dir.HasSecret(datadir.NodeCert), cfg.Dir.LastBoot() > 0: // founding again would overwrite a member's keys
 		if err = s.load(); err == nil {
+			s.superseded.Store(loadSupersession(cfg.Dir))
 			err = s.loadDiscovery()
 		}
 	case !cfg.Bootstrap && len(cfg.Join) == 0 && !cfg.Discover.Seeks():
@@ -99,7 +103,7 @@ func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 		}
 		switch {
 		case cfg.Bootstrap:
-			err = s.found()
+			err = s.bootstrap(ctx)
 		case cfg.Discover.Seeks():
 			err = s.discover(ctx)
 		default:
@@ -347,6 +351,9 @@ func (s *Self) store(cert []byte, key crypto.Signer, caCert, caKey []byte, membe
 func (s *Self) BootstrapRaft(st *store.Store) error {
 	if st.HasState() || s.cas.Load() == nil || len(s.Peers.Others()) > 0 {
 		return nil
+	}
+	if s.listened { // a named voter stands for election at once, which makes up for that time
+		return st.Bootstrap(s.ID)
 	}
 	return st.Bootstrap()
 }

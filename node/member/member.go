@@ -86,6 +86,8 @@ type Member struct {
 
 	stranger atomic.Pointer[stranger] // the latest; nil: none
 
+	stoppedServing chan struct{} // closed once this node is superseded and has no sessions
+
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 	disk   diskProbe
 }
@@ -100,7 +102,14 @@ func New(self *Self, parts Parts) *Member {
 		restart:   make(chan wire.NodeID, 1),
 		refused:   make(chan struct{}, 1),
 		cleanedUp: make(chan struct{}),
+
+		stoppedServing: make(chan struct{}),
 	}
+	self.lan.now = parts.Now
+	if self.superseded.Load() != nil {
+		close(m.stoppedServing)
+	}
+	parts.Mesh.Handle(wire.CallSuperseded, wire.Answer(m.handleSuperseded))
 	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
 	parts.Mesh.Handle(wire.CallWhere, wire.Answer(m.handleWhere))
 	return m
@@ -112,6 +121,7 @@ func (m *Member) Run(ctx context.Context) {
 		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
 		m.scrubFolder, m.checkSecret,
 		m.reportSilence, m.trackAddresses, m.watchRecovery,
+		m.knock, m.watchRivals, m.followSupersession,
 	}
 	if len(m.adminCert.names) > 0 {
 		work = append(work, m.keepAdminCertificate)

@@ -38,10 +38,6 @@ func TestSecrets(t *testing.T) {
 	if err != nil || *got != *shared {
 		t.Fatalf("handed over: %v, %v", got, err)
 	}
-	shared.Secrets = made // below TrustFeatureLevel
-	if got, err := decodeShared(shared.encode()); err != nil || *got.Secrets != *made {
-		t.Fatalf("handed over: %v, %v", got, err)
-	}
 	if _, err := decodeShared([]byte("x")); err == nil {
 		t.Error("rubbish was accepted")
 	}

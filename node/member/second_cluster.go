@@ -3,6 +3,7 @@ package member
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,26 +24,61 @@ func (s *Self) seenCluster() string {
 }
 
 func (s *Self) keepSeenCluster(addr string) error {
-	return s.cfg.Dir.SetSecret(datadir.SeenCluster, []byte(s.lan.key.Cluster()+"\n"+addr+"\n"))
+	return keepSeenCluster(s.cfg.Dir, s.lan.key.Cluster(), addr)
 }
 
-// keepFounded records when the cluster was founded, in Unix seconds. The time of an unset clock is unknown.
+func keepSeenCluster(dir *datadir.Dir, cluster, addr string) error {
+	return dir.SetSecret(datadir.SeenCluster, []byte(cluster+"\n"+addr+"\n"))
+}
+
+// keepFounded records when the cluster was founded, in Unix seconds, and the name of this machine. The time of an
+// unset clock is unknown.
 func (s *Self) keepFounded(unix int64) error {
 	if !walltime.IsSet(time.Unix(unix, 0)) {
 		return s.cfg.Dir.RemoveSecret(datadir.Founded)
 	}
-	return s.cfg.Dir.SetSecret(datadir.Founded, fmt.Appendln(nil, unix))
+	s.lan.founded.Store(unix)
+	host, _ := os.Hostname() // stays unknown
+	return s.cfg.Dir.SetSecret(datadir.Founded, fmt.Appendf(nil, "%d\n%s\n", unix, host))
 }
 
-// founded returns what keepFounded recorded. Without a record, the time at which this node became
-// a member stands in.
-func (s *Self) founded() (unix int64) {
-	if b, err := s.cfg.Dir.Secret(datadir.Founded); err == nil {
-		_, _ = fmt.Sscan(string(b), &unix) // stays unknown
-	} else if info, err := os.Stat(s.cfg.Dir.SecretPath(datadir.JoinedCA)); err == nil && walltime.IsSet(info.ModTime()) {
+// loadFounded reads what keepFounded recorded. Without a record, the time at which this node became a member stands in.
+//
+// A copy of a cluster of one node, as on a machine from an image, is as old as the copy. An image is often older than
+// the cluster that it was made for. A new address alone proves no copy, so it only decides a tie with the original.
+func (s *Self) loadFounded() error {
+	dir := s.cfg.Dir
+	var unix int64
+	var recordedOn string
+	if b, err := dir.Secret(datadir.Founded); err == nil {
+		_, _ = fmt.Sscan(string(b), &unix, &recordedOn) // either may stay unknown
+	} else if info, err := os.Stat(dir.SecretPath(datadir.JoinedCA)); err == nil && walltime.IsSet(info.ModTime()) {
 		unix = info.ModTime().Unix()
 	}
-	return unix
+	s.lan.founded.Store(unix)
+	host, _ := os.Hostname()
+	formerAddr, _ := s.Peers.Addr(s.ID)
+	switch newAddr := formerAddr != "" && formerAddr != s.cfg.Mesh; {
+	case len(s.Peers.Others()) > 0:
+	case dir.Moved(), newAddr && recordedOn != "" && recordedOn != host:
+		return s.keepFounded(max(time.Now().Unix(), unix+1))
+	case newAddr:
+		return s.keepFounded(unix + 1)
+	}
+	return nil
+}
+
+// agreeOnFounded takes over the earliest founding time that a member announces, so that all judge alike.
+func (s *Self) agreeOnFounded() error {
+	members := slices.DeleteFunc(s.lan.agent.Members(), func(m discover.Announcement) bool {
+		_, member := s.Peers.Addr(m.Node)
+		return !member
+	})
+	known := s.lan.founded.Load()
+	if founded := earliest(discover.Summary{Founded: known}, s.Identity().Cluster, members).Founded; founded != known {
+		return s.keepFounded(founded)
+	}
+	return nil
 }
 
 // summary describes this node's cluster. Call it only after Announce.
@@ -51,16 +87,26 @@ func (s *Self) founded() (unix int64) {
 func (s *Self) summary() discover.Summary {
 	table := s.cfg.Table
 	current := s.leased.Load() // first, so that the table is at least as new
-	settings := table.Settings()
-	stores := len(settings.History) > 0 || settings.Database || s.cfg.Dir.HasSecret(datadir.History) ||
-		len(table.APIKeys())+len(table.Bans()) > 0 || table.HasBlocks()
+	stores, founded, superseded := s.stores(), s.lan.founded.Load(), s.superseded.Load() != nil
 	return discover.Summary{
-		Founded: s.lan.founded,
+		Founded: founded,
+		Age:     walltime.Read(s.lan.now).Unix() - founded,
 		Nodes:   max(len(table.Nodes()), len(s.Peers.Others())+1),
 		Clients: int(table.Stats().Routes),
 		Stores:  stores,
 		Empty:   current && !stores,
+
+		Serving:    current && !superseded,
+		Superseded: superseded,
 	}
+}
+
+// stores tells whether this node knows of anything that its cluster has stored.
+func (s *Self) stores() bool {
+	table := s.cfg.Table
+	settings := table.Settings()
+	return len(settings.History) > 0 || settings.Database || s.cfg.Dir.HasSecret(datadir.History) ||
+		len(table.APIKeys())+len(table.Bans())+table.GroupRules().Len() > 0 || table.HasBlocks()
 }
 
 // OtherClusters returns a problem for each other cluster with this one's name and secret. It has
@@ -76,13 +122,20 @@ func (s *Self) OtherClusters() (problems []string) {
 		cluster, now := s.Identity().Cluster, time.Now()
 		ours := earliest(s.summary(), cluster, s.lan.agent.Members())
 		theirs := earliest(p.Summary, p.Cluster, foreign)
-		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), announces itself under this cluster's name and secret, "+
-			"and clients of one cannot reach those of the other. This cluster, %016x, %s. The other %s. "+
-			"Give one up, usually the younger: stop its nodes, move their data folders aside and start them again. They then join the one that remains",
-			p.Cluster, p.Name, p.Mesh, cluster, describeCluster(ours, now), describeCluster(theirs, now)))
+		remedy := "Give one up, usually the younger: " + giveUp
+		if ours.Superseded {
+			remedy = "This one has stopped serving"
+		} else if p.Summary.Superseded {
+			remedy = "The other has stopped serving. Once you have what you need of its data, " + giveUp
+		}
+		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), announces itself under this cluster's name and secret. "+
+			"This cluster, %016x, %s. The other %s. %s",
+			p.Cluster, p.Name, p.Mesh, cluster, describeCluster(ours, now), describeCluster(theirs, now), remedy))
 	}
 	return problems
 }
+
+const giveUp = "stop its nodes, move their data folders aside and start them again. They then join the cluster that remains"
 
 // earliest gives a summary the earliest founding time that a member of the cluster announces, and the data
 // that any of them knows of.

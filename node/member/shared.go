@@ -19,7 +19,6 @@ import (
 // Shared is what all members of a cluster know. The founder makes it, joiners receive it, and the
 // data folder keeps it.
 type Shared struct {
-	*Secrets         // only from a cluster below TrustFeatureLevel, where all nodes have the same ones
 	Dev      bool    `json:"dev,omitempty"` // the cluster is in development mode
 	Timings  Timings `json:"timings"`
 }
@@ -33,8 +32,8 @@ type handedOver struct {
 // Secrets are what one node makes and keeps to itself. The cluster agrees on their public sides,
 // so every node accepts them, until this node is no member any more.
 type Secrets struct {
-	AdminToken string `json:"admin_token"` // the operators' bearer token
-	ClientKeys string `json:"client_keys"` // the key for login tokens: a key file for auth.ParseKeys
+	AdminToken string // the operators' bearer token
+	ClientKeys string // the key for login tokens: a key file for auth.ParseKeys
 }
 
 // TokenPrefix begins every operators' token.

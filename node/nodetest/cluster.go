@@ -164,7 +164,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		o.prepare(c, t)
 	}
 	if nodes := c.Nodes[:o.Nodes]; o.BySecret {
-		startAll(t, nodes, c.bySecret(t)...)
+		startAll(t, nodes, append(c.bySecret(t), "--bootstrap-expect", fmt.Sprint(len(nodes)))...) // spare nodes are listed too
 	} else {
 		startAll(t, nodes[:1], "--bootstrap")
 		if len(nodes) > 1 {

@@ -88,6 +88,9 @@ func (f *fleet) couldSurviveZone(s admin.ClusterStatus) bool {
 
 // event returns the kind of what it has done, or "" if the cluster does not allow what was drawn.
 func (f *fleet) event() (kind string) {
+	if m, ok := f.machines.(*simMachines); ok && m.splitIsDue(f) {
+		return m.splitDNS(f)
+	}
 	up, stopped := f.running(), f.stopped()
 	room, spare := f.most-len(up), len(up)-fewest
 	switch draw := f.random.IntN(100); {

@@ -47,6 +47,9 @@ func (o *Ops) canServe() admin.Readiness {
 	if o.Restoring != nil && o.Restoring() {
 		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
 	}
+	if superseded := o.Member.Superseded(); superseded != "" {
+		why = append(why, superseded)
+	}
 	if o.Member.Draining() {
 		why = append(why, "draining")
 	}

@@ -182,7 +182,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		s.fail(w, bad)
 		return
 	}
-	if err := s.checkLevel(hr.Context(), rt); err != nil {
+	if err := s.checkServing(hr.Context(), rt, who); err != nil {
 		s.fail(w, asError(err))
 		return
 	}
@@ -210,10 +210,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	s.call(r, arrived)
 }
 
-// checkLevel lets the routes that only report a state pass at any feature level, so that operators can see why a node waits.
-func (s *Server) checkLevel(ctx context.Context, rt *route) error {
+// checkServing lets the routes that only report a state always pass, so that operators can see why a node does not serve.
+func (s *Server) checkServing(ctx context.Context, rt *route, who caller) error {
 	if rt.open || rt.scope == anyScope || rt.scope == wire.ScopeRead || rt.scope == wire.ScopeMetrics {
 		return nil
+	}
+	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; s.cfg.Superseded != nil && !operatorReads {
+		if why := s.cfg.Superseded(); why != "" {
+			return admin.Errorf(admin.StatusUnavailable, "%s", why)
+		}
 	}
 	return s.cfg.Backend.CheckLevel(ctx)
 }

@@ -13,7 +13,6 @@ bootstrap: true
 # name: a
 # advertise: a.example.com
 # join: [a.example.com:7900, b.example.com:7900, c.example.com:7900]
-# bootstrap-expect: 3                 # all of them, so that new machines never found a second cluster
 # cluster: chat
 # secret-file: /etc/imroute/secret    # openssl rand -base64 24
 # mesh: :7900

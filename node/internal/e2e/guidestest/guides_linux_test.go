@@ -206,7 +206,8 @@ func firewall(l *lab) {
 	l.Log("two clusters meet")
 	l.await("d", health, `\bok\b`)
 	l.startWith("d", "--join a,d --advertise d")
-	l.await("a", health, `This cluster, \w+, is \d+ min old .* 3 node.* and stored data\. The other is \d+ min old .* 1 node.* no stored data`)
+	l.await("d", journal, "joins the one that has superseded it")
+	l.await("a", "imctl node list", `(?m)^\W*d .* up`)
 
 	l.run("c", asOperator+"imctl node leave c --yes", "c has left")
 	l.await("c", "systemctl is-active imroute", "^inactive")

@@ -2,7 +2,6 @@ package membertest
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -11,7 +10,6 @@ import (
 
 	"imroute/mesh"
 	"imroute/node"
-	"imroute/node/admin"
 	"imroute/node/discover"
 	"imroute/node/member"
 	"imroute/raftfsm"
@@ -173,61 +171,6 @@ func TestS2Discovery(t *testing.T) {
 		}
 		if _, err := nodes[0].Parts().Member.AdmitJoiner(c.Ctx, ask, &net.UDPAddr{}); testcluster.IsError(err, "node name") != nil {
 			t.Errorf("a member that announces itself: %v", err)
-		}
-	})
-}
-
-// TestSplitLAN founds two clusters on a divided network. When the network is whole again, nodes see
-// both clusters and refuse to join either.
-func TestSplitLAN(t *testing.T) {
-	tier.CI(t, "a long story in virtual time")
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		lan := &lanInMemory{}
-		lan.cut(map[string]int{"n2": 1})
-		nodes := c.StartAll(discovering(c, "n1", lan), discovering(c, "n2", lan))
-		if nodes[0].ClusterID() == nodes[1].ClusterID() {
-			t.Fatal("the nodes formed one cluster across the split")
-		}
-		status := func(n *node.Node) admin.ClusterStatus {
-			st, err := n.Parts().ClusterStatus(c.Ctx)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return st
-		}
-		if st := status(nodes[0]); st.Health != admin.HealthOK {
-			t.Fatalf("%+v", st)
-		}
-		lan.cut(nil)
-		for i, n := range nodes {
-			c.Until(n.Name()+" sees the other cluster", func() error {
-				other := nodes[1-i]
-				st := status(n)
-				if all := strings.Join(st.Problems, "\n"); st.Health != admin.HealthDegraded ||
-					!strings.Contains(all, "another cluster, "+other.ClusterID()+" (node "+other.Name()) || !strings.Contains(all, "Give one up") {
-					return fmt.Errorf("%s: %v", st.Health, st.Problems)
-				}
-				if count := len(n.Parts().Secrets.Foreign()); count != 1 {
-					return fmt.Errorf("counts %v other clusters", count)
-				}
-				return nil
-			})
-		}
-		newcomer := discovering(c, "n3", lan)
-		// a longer wait lets the newcomer hear both clusters before it chooses
-		newcomer.Discover.Wait = 3 * time.Second
-		if _, err := c.Open(newcomer); err == nil || !strings.Contains(err.Error(), "two clusters announce themselves") {
-			t.Errorf("a newcomer: %v", err)
-		}
-		c.Stop(nodes[1])
-		c.Until("the given-up cluster is forgotten", func() error {
-			if st := status(nodes[0]); st.Health != admin.HealthOK {
-				return fmt.Errorf("%v", st.Problems)
-			}
-			return nil
-		})
-		if n := c.StartAll(expecting(c, 2, "n3", lan))[0]; n.ClusterID() != nodes[0].ClusterID() {
-			t.Error("n3 is not in the remaining cluster")
 		}
 	})
 }
