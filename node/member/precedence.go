@@ -39,7 +39,7 @@ func precedes(a, b discover.Announcement) bool {
 		return y.Nodes == 1
 	case inUse(x) != inUse(y):
 		return inUse(x)
-	case x.Founded == 0 || y.Founded == 0:
+	case x.Founded == 0 || y.Founded == 0 || isSet(x.Founded) != isSet(y.Founded):
 		return !inUse(x) && tie < 0
 	case olderBy > 2*ageError: // ages do not depend on the clocks of the two clusters agreeing
 		return true

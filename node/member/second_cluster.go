@@ -31,10 +31,9 @@ func keepSeenCluster(dir *datadir.Dir, cluster, addr string) error {
 	return dir.SetSecret(datadir.SeenCluster, []byte(cluster+"\n"+addr+"\n"))
 }
 
-// keepFounded records when the cluster was founded, in Unix seconds, and the name of this machine. The time of an
-// unset clock is unknown.
+// keepFounded records when the cluster was founded, in Unix seconds, and the name of this machine. 0 is unknown.
 func (s *Self) keepFounded(unix int64) error {
-	if !walltime.IsSet(time.Unix(unix, 0)) {
+	if unix <= 0 {
 		return s.cfg.Dir.RemoveSecret(datadir.Founded)
 	}
 	s.lan.founded.Store(unix)
@@ -68,18 +67,25 @@ func (s *Self) loadFounded() error {
 	return nil
 }
 
-// agreeOnFounded takes over the earliest founding time that a member announces, so that all judge alike.
+// agreeOnFounded takes over the earliest founding time that a member announces, so that all judge alike. A cluster
+// that was founded without a set clock counts its age from when it learns the time.
 func (s *Self) agreeOnFounded() error {
 	members := slices.DeleteFunc(s.lan.agent.Members(), func(m discover.Announcement) bool {
 		_, member := s.Peers.Addr(m.Node)
 		return !member
 	})
 	known := s.lan.founded.Load()
-	if founded := earliest(discover.Summary{Founded: known}, s.Identity().Cluster, members).Founded; founded != known {
-		return s.keepFounded(founded)
+	founded := earliest(discover.Summary{Founded: known}, s.Identity().Cluster, members).Founded
+	if now := walltime.Read(s.lan.now).Unix(); isSet(now) && !isSet(founded) {
+		founded = now
 	}
-	return nil
+	if founded == known {
+		return nil
+	}
+	return s.keepFounded(founded)
 }
+
+func isSet(unix int64) bool { return walltime.IsSet(time.Unix(unix, 0)) }
 
 // summary describes this node's cluster. Call it only after Announce.
 //
@@ -88,9 +94,13 @@ func (s *Self) summary() discover.Summary {
 	table := s.cfg.Table
 	current := s.leased.Load() // first, so that the table is at least as new
 	stores, founded, superseded := s.stores(), s.lan.founded.Load(), s.superseded.Load() != nil
+	now := walltime.Read(s.lan.now).Unix()
+	if isSet(now) != isSet(founded) {
+		founded = 0
+	}
 	return discover.Summary{
 		Founded: founded,
-		Age:     walltime.Read(s.lan.now).Unix() - founded,
+		Age:     now - founded,
 		Nodes:   max(len(table.Nodes()), len(s.Peers.Others())+1),
 		Clients: int(table.Stats().Routes),
 		Stores:  stores,

@@ -15,7 +15,7 @@ import (
 // The table is empty, as after a start without a majority.
 func TestClusterIsCalledEmptyOnlyWithProof(t *testing.T) {
 	s := &Self{cfg: Config{Dir: folder(t), Table: raftfsm.NewFSM(raftfsm.FSMConfig{})}, Peers: &Peers{}}
-	s.lan.founded.Store(1)
+	s.lan.founded.Store(time.Now().Unix())
 	expect := func(want string, others ...discover.Announcement) {
 		t.Helper()
 		if got := describeCluster(earliest(s.summary(), 7, others), time.Now()); !strings.HasSuffix(got, want) {

@@ -188,8 +188,7 @@ func TestDiscoverLAN(t *testing.T) {
 }
 
 // TestDiscoverSplitLAN: without an expected number of nodes, each part of a split LAN founds a
-// cluster. When the parts reconnect, both clusters report the conflict, and a new node is
-// refused. A node with an emptied data folder joins the other cluster.
+// cluster. When the parts reconnect, the node of the younger one joins the older one, and so does a new node.
 func TestDiscoverSplitLAN(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" {
 		t.Skip("part of make faults (IMROUTE_FAULTS=1): it takes half a minute")
@@ -198,37 +197,20 @@ func TestDiscoverSplitLAN(t *testing.T) {
 	a, b, late := l.nodes[0], l.nodes[1], l.nodes[2]
 	l.isolate(a)
 	l.start(a)
-	l.start(b)
 	l.until(a, 0, `^ok`, "cluster", "health")
+	l.start(b)
 	l.until(b, 0, `^ok`, "cluster", "health")
 	if x, y := l.cluster(a), l.cluster(b); x == y {
 		t.Fatalf("both nodes are in cluster %s, although the link between them is cut", x)
 	}
-	mine, other := l.cluster(a), l.cluster(b)
+	older := l.cluster(a)
 
 	l.must(l.spaces.Heal())
-	l.until(a, 2, other, "cluster", "health")
-	l.until(b, 2, mine, "cluster", "health")
-	l.logs(a, `level=ERROR`)
-	l.logs(b, `level=ERROR`)
+	l.logs(b, `level=ERROR.*superseded`)
 	l.start(late)
-	select {
-	case <-l.runs[late].Exited:
-		if l.runs[late].Err == nil {
-			t.Error("a new node starts successfully although there are two clusters")
-		}
-	case <-time.After(lanWait):
-		t.Error("a new node is not refused")
-	}
-	l.kill(late)
-
-	l.kill(b)
-	l.must(os.RemoveAll(l.data(b)))
-	l.must(os.RemoveAll(l.data(b) + ".json"))
-	l.start(b)
-	l.until(b, 0, `m1 .*up.*m2 .*up`, "node", "list")
-	if x := l.cluster(b); x != mine {
-		t.Errorf("the emptied node is in cluster %s, want %s", x, mine)
+	l.until(a, 0, `(leader|voter) +up.*(leader|voter) +up.*(leader|voter) +up`, "node", "list")
+	if x := l.cluster(a); x != older {
+		t.Errorf("the nodes are in cluster %s, want %s", x, older)
 	}
 	l.until(a, 0, `^ok`, "cluster", "health")
 }
