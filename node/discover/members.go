@@ -92,7 +92,9 @@ func (b *book) sightings(now time.Duration) (all []Sighting) {
 			all = append(all, Sighting{p.Announcement, now - p.at})
 		}
 	}
-	slices.SortFunc(all, func(x, y Sighting) int { return cmp.Or(cmp.Compare(x.Node, y.Node), cmp.Compare(x.Instance, y.Instance)) })
+	slices.SortFunc(all, func(x, y Sighting) int {
+		return cmp.Or(cmp.Compare(x.Node, y.Node), cmp.Compare(x.Instance, y.Instance))
+	})
 	return all
 }
 

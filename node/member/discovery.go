@@ -165,7 +165,7 @@ func (s *Self) listen() error {
 	s.lan.agent = discover.Open(discover.Config{
 		Key: s.lan.key, Node: s.ID, Name: name, Dev: dev, Expect: d.expect(), Wait: d.Wait,
 		Known: d.Mode == DiscoverJoin, Mesh: s.cfg.Mesh, AwaitAll: d.awaitsAll(),
-		Conn:  conn, Logger: s.cfg.Log.With("part", "discovery"),
+		Conn: conn, Logger: s.cfg.Log.With("part", "discovery"),
 
 		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
 		SeenAt:   s.seenCluster(),

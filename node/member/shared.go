@@ -19,8 +19,8 @@ import (
 // Shared is what all members of a cluster know. The founder makes it, joiners receive it, and the
 // data folder keeps it.
 type Shared struct {
-	Dev      bool    `json:"dev,omitempty"` // the cluster is in development mode
-	Timings  Timings `json:"timings"`
+	Dev     bool    `json:"dev,omitempty"` // the cluster is in development mode
+	Timings Timings `json:"timings"`
 }
 
 // handedOver is Shared as a joiner receives it.

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"imroute/node/internal/testkit/child"
 	"imroute/testdata/tier"

@@ -10,7 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
-	"imroute/node/member"
+	membership "imroute/node/member"
 )
 
 const (
@@ -77,7 +77,7 @@ func (m *simMachines) splitDNS(f *fleet) (kind string) {
 		return splitKind
 	}
 	for _, n := range machines {
-		if err := younger[n.Index].Wait(); !errors.Is(err, member.ErrStartOver) {
+		if err := younger[n.Index].Wait(); !errors.Is(err, membership.ErrStartOver) {
 			s.blame("%s of the empty cluster has ended with %v", n.Name, err)
 		}
 	}
