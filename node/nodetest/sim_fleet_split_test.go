@@ -59,6 +59,7 @@ func (m *simMachines) splitDNS(f *fleet) (kind string) {
 	if stores {
 		m.storeAt(younger[machines[0].Index])
 	}
+	f.status() // only a cluster with a quorum stops another one
 	s.net.Paths.Heal()
 	s.c.Wait(bothServe)
 	for _, n := range machines {
