@@ -123,9 +123,10 @@ func (m *Member) followSupersession(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	m.log.Error(m.Superseded())
 	s := *m.self.superseded.Load()
-	for clock.Sleep(ctx, judgeEvery) { // by then, the table has the changes that were under way
+	logRemedy := sync.OnceFunc(func() { m.log.Error(m.Superseded()) })
+	// After the first pause, the table has the changes that were under way.
+	for clock.Sleep(ctx, judgeEvery) {
 		if slices.ContainsFunc(m.rivals(), func(r discover.Sighting) bool { return r.Cluster == s.By.Cluster }) {
 			m.tellSuperseded(ctx)
 		}
@@ -138,6 +139,7 @@ func (m *Member) followSupersession(ctx context.Context) {
 			m.Stop(errJoinsOther)
 			return
 		}
+		logRemedy()
 	}
 }
 
@@ -156,7 +158,7 @@ func LeaveSuperseded(cfg Config) error {
 	if s == nil || !s.Joins || !cfg.mayJoinOther() {
 		return nil
 	}
-	cfg.Log.Info("this node's cluster has stored nothing, so the node joins the one that has superseded it", "at", s.By.Mesh)
+	cfg.Log.Warn("this node's cluster has stored nothing, so the node joins the one that has superseded it", "at", s.By.Mesh)
 	if err := keepSeenCluster(dir, cfg.Discover.Cluster, s.By.Mesh); err != nil {
 		return err
 	}

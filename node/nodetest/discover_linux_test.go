@@ -205,7 +205,7 @@ func TestDiscoverSplitLAN(t *testing.T) {
 	older := l.cluster(a)
 
 	l.must(l.spaces.Heal())
-	l.logs(b, `level=ERROR.*superseded`)
+	l.logs(b, `joins the one that has superseded it`)
 	l.start(late)
 	l.until(a, 0, `(leader|voter) +up.*(leader|voter) +up.*(leader|voter) +up`, "node", "list")
 	if x := l.cluster(a); x != older {

@@ -207,7 +207,7 @@ func firewall(l *lab) {
 	l.await("d", health, `\bok\b`)
 	l.startWith("d", "--join a,d --advertise d")
 	l.await("d", journal, "joins the one that has superseded it")
-	l.await("a", "imctl node list", `(?m)^\W*d .* up`)
+	l.await("a", asOperator+"imctl node list", `\bd .* up`)
 
 	l.run("c", asOperator+"imctl node leave c --yes", "c has left")
 	l.await("c", "systemctl is-active imroute", "^inactive")
