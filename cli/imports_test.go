@@ -22,7 +22,7 @@ func TestImportRules(t *testing.T) {
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
 	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
-	// internal/base/walltime, textfile, internal/api/refusal and internal/base/netconn. Parts of a node may import only parts further down in this list.
+	// internal/base/walltime, dial, textfile, internal/api/refusal and internal/base/netconn. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/ports", "imroute/testdata/tier", "imroute/testdata/wait"},
@@ -43,7 +43,7 @@ func TestImportRules(t *testing.T) {
 		),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace", "internal/routing/succession"),
-		"imroute/node/lead":     parts("quorum", "clock", "internal/history/nostore", "internal/routing/spread", "internal/routing/succession"),
+		"imroute/node/lead":     parts("quorum", "clock", "admin", "internal/history/nostore", "internal/routing/spread", "internal/routing/succession"),
 		"imroute/node/quorum":   parts("clock"),
 		"imroute/node/topic":    parts("clock"),
 		"imroute/node/presence": parts("clock"),
@@ -81,6 +81,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/auth":     {},
 		"imroute/node/passwd":   {},
 		"imroute/node/textfile": {},
+		"imroute/node/dial":     {},
 		"imroute/node/datadir":  {},
 		"imroute/node/discover": {"imroute/node/work", "imroute/node/guard"},
 		"imroute/node/assign":   {},
@@ -176,7 +177,7 @@ func TestImportRules(t *testing.T) {
 			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/base/netconn")
 			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
 			common = append(common, "imroute/node/internal/api/order", "imroute/node/textfile")
-			common = append(common, "imroute/node/internal/base/walltime")
+			common = append(common, "imroute/node/internal/base/walltime", "imroute/node/dial")
 		}
 		for _, imp := range p.Imports {
 			if strings.HasPrefix(imp, "imroute/") && !allows(allowed[rule], imp) && !allows(common, imp) {

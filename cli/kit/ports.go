@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/dial"
 )
 
 // Listeners returns the addresses of a node's four listeners. The first is UDP, the others are
@@ -120,7 +121,7 @@ func IsMesh(ctx context.Context, addr string) bool {
 
 // askPort sends a question and returns the beginning of the answer; nil without one.
 func askPort(ctx context.Context, network, addr string, question []byte) []byte {
-	c, err := new(net.Dialer).DialContext(ctx, network, addr)
+	c, err := new(dial.Dialer).DialContext(ctx, network, addr)
 	if err != nil {
 		return nil
 	}

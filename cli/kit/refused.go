@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/dial"
 )
 
 // refusals remembers why logins failed. The last reason alone may be that of a node that is down.
@@ -26,7 +27,7 @@ type refusals struct {
 
 // dial opens a connection, and notes whether any address accepts one.
 func (r *refusals) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	c, err := new(net.Dialer).DialContext(ctx, network, addr)
+	c, err := new(dial.Dialer).DialContext(ctx, network, addr)
 	if err == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()

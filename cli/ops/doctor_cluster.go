@@ -16,6 +16,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/node/admin"
 	"imroute/node/auth"
+	"imroute/node/dial"
 )
 
 const (
@@ -230,7 +231,7 @@ func (d *doctor) sayOf(what, check, state, text string) {
 func certificateAt(ctx context.Context, addr string) (*x509.Certificate, error) {
 	ctx, cancel := context.WithTimeout(ctx, portWait)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := new(dial.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

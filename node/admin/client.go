@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/dial"
 	"imroute/node/textfile"
 )
 
@@ -40,7 +41,7 @@ type ClientConfig struct {
 	// TLS applies to https addresses. If TLS is set, an address without a scheme is https. Nil: an
 	// address without a scheme is http, and https uses the certificate authorities of the system.
 	TLS *tls.Config
-	// DialContext connects to an address; network is "tcp". Nil: a net.Dialer.
+	// DialContext connects to an address; network is "tcp". The default races the IP addresses of a name.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 	// DialTimeout bounds connecting to one address. 0: 3 s.
 	DialTimeout time.Duration
@@ -92,15 +93,15 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		return nil, Errorf(StatusBadRequest, "no admin address is known").
 			WithHint("start a cluster with imctl dev, or name a node's admin address with --addr")
 	}
-	dial := cfg.DialContext
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
+	connect := cfg.DialContext
+	if connect == nil {
+		connect = new(dial.Dialer).DialContext
 	}
 	tr := &http.Transport{
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 			defer cancel()
-			return dial(ctx, network, addr)
+			return connect(ctx, network, addr)
 		},
 		TLSHandshakeTimeout:   cfg.DialTimeout,
 		ExpectContinueTimeout: cfg.DialTimeout,

@@ -58,7 +58,7 @@ type Config struct {
 
 	// TLS is for tls:// and wss://. Default: the system's roots, and the host name of the address.
 	TLS *tls.Config
-	// DialContext opens network connections. Default: a net.Dialer.
+	// DialContext opens network connections. The default races the IP addresses of a name.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 	// ConcurrentDials says that DialContext is safe for concurrent use, and returns when its context ends. Without
 	// it, a Client with a DialContext dials one address at a time, and each that does not answer costs DialTimeout.

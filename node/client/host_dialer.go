@@ -4,42 +4,32 @@ import (
 	"context"
 	"math/rand/v2"
 	"net"
-	"sync"
 	"sync/atomic"
+
+	"imroute/node/dial"
 )
 
-// hostDialer is the default of Config.DialContext. A net.Dialer always begins with the first address
-// of a host. It never reaches the others if that one accepts connections and then hangs, or if it
-// drops them and the time-out is below 2 s. So after a login has timed out, every other dial
-// takes a random order. The rest keep net.Dialer's fallback from IPv6 to IPv4.
+// hostDialer is the default of Config.DialContext. It races the addresses of a name. The first of them would win
+// every time if it accepts connections and then hangs, so after a login has timed out, the order is random.
 type hostDialer struct {
 	lookup   func(ctx context.Context, host string) ([]string, error)
 	timedOut atomic.Bool
-	shuffled sync.Map // has the addresses whose last dial took a random order
 }
 
-// shuffles alternates for each address. With one count for all, two hosts would never swap methods.
-func (d *hostDialer) shuffles(addr string) bool {
-	_, did := d.shuffled.LoadOrStore(addr, true)
-	if did {
-		d.shuffled.Delete(addr)
-	}
-	return !did
-}
+func newHostDialer() *hostDialer { return &hostDialer{lookup: dial.Lookup} }
 
 func (d *hostDialer) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAlive: -1} // the protocol has its own pings
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil || host == "" || !d.timedOut.Load() || !d.shuffles(addr) {
-		return dialer.DialContext(ctx, network, addr)
+	dialer := dial.Dialer{Net: net.Dialer{KeepAlive: -1}, Lookup: d.order} // the protocol has its own pings
+	if races.Load() > maxRaces {
+		dialer.Stagger = 4 * dial.Stagger
 	}
+	return dialer.DialContext(ctx, network, addr)
+}
+
+func (d *hostDialer) order(ctx context.Context, host string) ([]string, error) {
 	ips, err := d.lookup(ctx, host)
-	var conn net.Conn
-	for _, i := range rand.Perm(len(ips)) {
-		conn, err = dialer.DialContext(ctx, network, net.JoinHostPort(ips[i], port))
-		if err == nil || ctx.Err() != nil {
-			break
-		}
+	if d.timedOut.Load() {
+		rand.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
 	}
-	return conn, err
+	return ips, err
 }

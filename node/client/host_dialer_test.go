@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,41 +10,24 @@ import (
 	"imroute/node/internal/front/wsconn"
 )
 
+// The first address of a name accepts connections, so it wins every race, but it may hang afterwards.
 func TestLoginsReachOtherAddressesOfAHostAfterATimeout(t *testing.T) {
-	first, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.Close()
-	_, port, _ := net.SplitHostPort(first.Addr().String())
-	var cfg Config
-	times := newLoginTimes(&cfg)
-	lookups := 0
-	times.dialer.lookup = func(context.Context, string) ([]string, error) {
-		lookups++
-		return []string{"127.0.0.1"}, nil
-	}
-	dial := func(host string) {
-		t.Helper()
-		conn, err := cfg.DialContext(t.Context(), "tcp", net.JoinHostPort(host, port))
-		if err != nil {
-			t.Fatal(err)
+	times := newLoginTimes(new(Config))
+	times.dialer.lookup = func(context.Context, string) ([]string, error) { return []string{"hangs", "works"}, nil }
+	firsts := func() int {
+		seen := map[string]bool{}
+		for range 64 {
+			ips, _ := times.dialer.order(t.Context(), "chat.test")
+			seen[ips[0]] = true
 		}
-		conn.Close()
+		return len(seen)
 	}
-	dial("127.0.0.1")
+	before := firsts()
 	times.tooSlow(1, true)
-	dial("127.0.0.2") // only the address that the lookup returns has a listener
-	for i, want := range []int{2, 2, 3, 3} {
-		dial("127.0.0.1")
-		if lookups != want {
-			t.Fatalf("%d lookups after dial %d, want %d: every other dial is an ordinary one", lookups, i, want)
-		}
-	}
+	during := firsts()
 	times.answered()
-	dial("127.0.0.1")
-	if lookups != 3 {
-		t.Errorf("%d dials chose an address, want 3, and none after the answer", lookups)
+	if after := firsts(); before != 1 || during != 2 || after != 1 {
+		t.Errorf("%d addresses come first, %d after a time-out, and %d after an answer", before, during, after)
 	}
 }
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"net"
 	"time"
 )
 
@@ -32,7 +31,7 @@ type loginTimes struct {
 
 // newLoginTimes takes a Config before it has its defaults, and gives it the default dialer.
 func newLoginTimes(cfg *Config) loginTimes {
-	dialer := &hostDialer{lookup: net.DefaultResolver.LookupHost}
+	dialer := newHostDialer()
 	if cfg.DialContext == nil {
 		cfg.DialContext, cfg.ConcurrentDials = dialer.dial, true
 	}
@@ -69,5 +68,4 @@ func (t *loginTimes) tooSlow(addresses int, connected bool) {
 func (t *loginTimes) answered() {
 	t.late, t.unanswered, t.doublings = 0, 0, 0
 	t.dialer.timedOut.Store(false)
-	t.dialer.shuffled.Clear()
 }

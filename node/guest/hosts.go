@@ -6,15 +6,12 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"imroute/node/clock"
+	"imroute/node/dial"
 	"imroute/node/discover"
 )
-
-// dialStagger is how long a node that is down delays the attempt at the next one.
-const dialStagger = 250 * time.Millisecond
 
 // visitOne uses one host. It returns no error if the host has asked the guest to leave, which then goes on in
 // the background. served tells whether the host gave a lease.
@@ -59,41 +56,41 @@ func (g *Guest) candidates() ([]string, error) {
 }
 
 // dial connects to the first node that answers.
-func (g *Guest) dial() (first *visit, err error) {
+func (g *Guest) dial() (*visit, error) {
 	addrs, err := g.candidates()
-	ctx, cancel := context.WithCancel(g.ctx)
-	defer cancel()
-	var mu sync.Mutex
-	var attempts sync.WaitGroup
-	for _, addr := range addrs {
-		turn, next := context.WithCancel(ctx)
-		attempts.Go(func() {
-			defer next()
-			v, failure := g.newVisit(ctx, addr)
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case failure != nil:
-				err = failure
-			case first == nil:
-				first = v
-				cancel()
-			default:
-				v.end(nil)
-				v.conn.Close()
-			}
-		})
-		if g.cfg.ListenPacket != nil { // it need not be safe for concurrent use
-			attempts.Wait()
-		}
-		if clock.Sleep(turn, dialStagger); ctx.Err() != nil {
-			break
-		}
-	}
-	if attempts.Wait(); first == nil {
+	if err != nil {
 		return nil, err
 	}
-	return first, nil
+	return g.first(g.ctx, addrs, g.dialHost)
+}
+
+// dialHost races the IP addresses of a name, of which the mesh would only try one.
+func (g *Guest) dialHost(ctx context.Context, addr string) (*visit, error) {
+	host, port, _ := net.SplitHostPort(addr)                    // discover.Expand has joined them
+	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip4", host) // the mesh reports an error, and knows IPv6
+	if len(ips) < 2 {
+		return g.newVisit(ctx, addr)
+	}
+	var addrs []string
+	for _, i := range rand.Perm(len(ips)) {
+		addrs = append(addrs, net.JoinHostPort(ips[i].Unmap().String(), port))
+	}
+	v, err := g.first(ctx, addrs, g.newVisit)
+	if err == nil {
+		v.addr = addr
+	}
+	return v, err
+}
+
+func (g *Guest) first(ctx context.Context, addrs []string, connect func(context.Context, string) (*visit, error)) (*visit, error) {
+	stagger := dial.Stagger
+	if g.cfg.ListenPacket != nil { // it need not be safe for concurrent use
+		stagger = 0
+	}
+	return dial.First(ctx, addrs, stagger, connect, func(v *visit) {
+		v.end(nil)
+		v.conn.Close()
+	})
 }
 
 // leaseLeft returns the shortest lease at any host.
