@@ -43,6 +43,11 @@ const (
 	KindUnblock      Kind = 24 // Blocks: the names are removed; without names, all of that user
 	KindGroupRules   Kind = 25 // GroupRules: all changes are made, or none
 	KindNodeStop     Kind = 26 // Node, Incarnation: see Node.Stopping. Proposed by the node itself
+
+	KindNodeSigns      Kind = 47 // Node, ExpiresUnix: raises Node.SignedUntil. Proposed by the node itself
+	KindFormerKeys     Kind = 48 // FormerKeys from a backup
+	KindFormerKeysEnd  Kind = 49 // Node, or ExpiresUnix: drops the key of that node, or those that end by then
+	KindFormerKeysDate Kind = 50 // ExpiresUnix replaces Unrecorded in the former keys. Proposed by the leader
 )
 
 var kindNames = []string{
@@ -52,9 +57,10 @@ var kindNames = []string{
 	KindKeyCreate: "key-create", KindKeyRevoke: "key-revoke", KindNodeKeys: "node-keys",
 	KindBan: "ban", KindUnban: "unban", KindBansEnd: "bans-end", KindRotate: "rotate",
 	KindBlock: "block", KindUnblock: "unblock", KindGroupRules: "group-rules", KindNodeStop: "node-stop",
+	KindNodeSigns: "node-signs", KindFormerKeys: "former-keys", KindFormerKeysEnd: "former-keys-end", KindFormerKeysDate: "former-keys-date",
 }
 
-func (k Kind) known() bool { return k >= KindInit && int(k) < len(kindNames) }
+func (k Kind) known() bool { return int(k) < len(kindNames) && kindNames[k] != "" }
 
 func (k Kind) String() string { return wire.Name(kindNames, k, "kind") }
 
@@ -96,6 +102,8 @@ type Command struct {
 	Zone        string           `cbor:"33,keyasint,omitempty"`
 	Automatic   bool             `cbor:"34,keyasint,omitempty"` // no operator has asked for this removal: see FSM.MayReturn
 	Stamp       wire.Stamp       `cbor:"43,keyasint,omitzero"`  // of one ban, block or group rule, see stamps.go
+
+	FormerKeys []FormerKey `cbor:"170,keyasint,omitempty"`
 }
 
 // OpKind names an op of a batch. Numbers are append-only.
@@ -185,6 +193,7 @@ const (
 	MembershipFeatureLevel uint32 = 15
 
 	// PrivateFeatureLevel closes the groups that have no setting, and lets an MQTT message be marked as restricted.
+	// From this level on, the table also keeps the login keys of former members.
 	PrivateFeatureLevel uint32 = 16
 
 	// MinFeatureLevel is the lowest level at which this program serves. It reads the data of all lower ones.
@@ -215,6 +224,8 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
+	case c.Kind >= KindNodeSigns && c.Kind <= KindFormerKeysDate:
+		return PrivateFeatureLevel
 	case c.Zone != "", c.Automatic, c.Kind == KindNodeStop, c.Settings.turnsOnAutomation():
 		return MembershipFeatureLevel
 	case c.Ban.BeganUnix != 0:
@@ -402,6 +413,12 @@ func (c *Command) checkFields() error {
 		return c.checkKey()
 	case KindTokenRevoke, KindKeyRevoke:
 		return checkTokenID(c.ID)
+	case KindFormerKeys:
+		for _, k := range c.FormerKeys {
+			if err := CheckName(k.Name); err != nil {
+				return err
+			}
+		}
 	case KindNodeKeys:
 		if c.Keys.Mesh == (wire.Key{}) {
 			return errors.New("the key of the node's certificates is missing")

@@ -47,6 +47,10 @@ func sampleCommands() []*Command {
 		{Kind: KindBansEnd, ExpiresUnix: 7},
 		{Kind: KindGroupRules, GroupRules: []GroupRule{{Tenant: "t", Group: "g", User: "u", Flags: GroupMuted, Clear: GroupWriter}}},
 		{Kind: KindInit, ClusterID: 1, Level: 4, HashKey: 5},
+		{Kind: KindNodeSigns, Node: 1, ExpiresUnix: 7},
+		{Kind: KindFormerKeys, FormerKeys: []FormerKey{{Node: 3, Name: "n3", Key: wire.Key{3}, SignedUntil: 7}}},
+		{Kind: KindFormerKeysDate, ExpiresUnix: 7},
+		{Kind: KindFormerKeysEnd, Node: 3},
 	}
 }
 

@@ -39,6 +39,9 @@ func (t *Table) raiseLevel(c *Command) (_ Result, events []Event) {
 	}
 	if t.FeatureLevel < PrivateFeatureLevel && c.Level >= PrivateFeatureLevel {
 		events = []Event{{Kind: GroupAccessChanged, Topic: wire.Topic{Tenant: AllTenants, Kind: wire.TopicGroup}}}
+		for _, m := range t.nodes {
+			m.SignedUntil = Unrecorded
+		}
 	}
 	t.FeatureLevel = c.Level
 	return Result{Code: wire.OK}, events

@@ -203,7 +203,7 @@ func (t *Table) rotate(c *Command) (Result, []Event) {
 		return Result{Code: wire.OK}, nil
 	}
 	if c.Secret == ClientKey {
-		t.Settings.LoginKeys = nil
+		t.Settings.LoginKeys, t.formerKeys = nil, nil
 	}
 	inherited := t.endInherited(c.Secret)
 	var events []Event
@@ -277,6 +277,7 @@ const automaticKept = 64
 
 // remove counts as an operator's removal if one has been asked for, whatever automatic says.
 func (t *Table) remove(index uint64, m *member, automatic bool) []Event {
+	t.keepLoginKey(m)
 	events := t.end(m)
 	delete(t.nodes, m.ID)
 	delete(t.byName, m.Name)

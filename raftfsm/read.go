@@ -85,19 +85,6 @@ func (f *FSM) Nodes() []Node {
 	return list
 }
 
-// LoginKeys returns the public sides of all keys that sign login tokens. Their order says nothing.
-func (f *FSM) LoginKeys() []wire.Key {
-	f.metaMu.RLock()
-	defer f.metaMu.RUnlock()
-	list := slices.Clone(f.table.Settings.LoginKeys)
-	for _, m := range f.table.nodes {
-		if m.Keys.Login != (wire.Key{}) {
-			list = append(list, m.Keys.Login)
-		}
-	}
-	return list
-}
-
 // Removed tells whether a node was a member and may never be one again. Of automatic removals, the table
 // remembers only the latest.
 func (f *FSM) Removed(id wire.NodeID) bool {

@@ -196,6 +196,8 @@ func (sr *snapshotReader) readChunk(kind byte, payload []byte) error {
 		return readList(sr, payload, func(r GroupRule) { t.groups = t.groups.with([]GroupRule{r}, &t.ruleBytesOf) })
 	case chunkStamps:
 		return readList(sr, payload, t.putStamps)
+	case chunkFormerKeys:
+		return readList(sr, payload, func(k FormerKey) { t.formerKeys = append(t.formerKeys, k) })
 	default:
 		return damaged("chunk of unknown kind %d", kind)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // A snapshot is: magic (8 bytes) · format version (2, big-endian) · chunks. The chunks are one
-// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks, rules for groups,
+// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks, rules for groups, stamps, former login keys,
 // stamps and one trailer. Nothing may follow. Version 2 added topics. It is written only after
 // TopicFeatureLevel is agreed, so that older members can read the snapshots before.
 //
@@ -39,6 +39,7 @@ const (
 
 	chunkGroupRules = 11 // comes before the trailer, from RevisionFeatureLevel on
 	chunkStamps     = 12 // comes before the trailer, from DeliveryFeatureLevel on
+	chunkFormerKeys = 33 // comes before the trailer, from PrivateFeatureLevel on
 
 	routesChunk = 64 << 10  // a chunk of routes or topics is written once it has this many bytes
 	maxChunk    = 512 << 10 // the largest chunk is a node with the results of a full batch
@@ -168,6 +169,7 @@ func (v *View) WriteSnapshot(w io.Writer) error {
 	for part := range v.stamps.parts() {
 		cw.value(chunkStamps, part)
 	}
+	writeList(cw, chunkFormerKeys, v.former)
 	cw.value(chunkTrailer, snapshotTrailer{cw.chunks + 1, routes, topics})
 	if cw.err != nil {
 		return fmt.Errorf("write snapshot: %w", cw.err)

@@ -20,6 +20,8 @@ type Table struct {
 	groups  *GroupRules
 	stamps  stampLogs
 
+	formerKeys []FormerKey // views share the slice
+
 	blocksOf, ruleBytesOf tally
 
 	owners  owners
@@ -150,6 +152,15 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.nodeRole(c)
 	case KindNodeKeys:
 		return t.nodeKeys(c)
+	case KindNodeSigns:
+		return t.nodeSigns(c), nil
+	case KindFormerKeys:
+		t.putFormerKeys(c.FormerKeys)
+		return Result{Code: wire.OK}, nil
+	case KindFormerKeysEnd:
+		return t.endFormerKeys(c), nil
+	case KindFormerKeysDate:
+		return t.dateFormerKeys(c), nil
 	case KindRotate:
 		return t.rotate(c)
 	case KindNodeRemove:

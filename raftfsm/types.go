@@ -40,6 +40,8 @@ type Node struct {
 	Zone string `cbor:"12,keyasint,omitempty"`
 	// Stopping says that the node's process was told to stop, and wants to leave first. It ends with the incarnation.
 	Stopping bool `cbor:"13,keyasint,omitempty"`
+	// SignedUntil is a time, in seconds since 1970, by which all login tokens of the node have expired. 0: it has signed none.
+	SignedUntil int64 `cbor:"170,keyasint,omitempty"`
 }
 
 // Role is what an operator wants a node to be in Raft.

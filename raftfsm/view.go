@@ -22,6 +22,7 @@ type View struct {
 	blocks  blocks
 	groups  *GroupRules
 	stamps  stampLogs
+	former  []FormerKey
 	owners  []owner
 	counts  []int // rows by owner
 	rows    int   // without void rows
@@ -41,7 +42,7 @@ func (t *Table) Grab(index uint64) *View {
 	v := &View{
 		Index: index, meta: t.meta, rows: t.rows - t.owners.void,
 		owners: slices.Clone(t.owners.list), counts: slices.Clone(t.owners.rows), tokens: byKey(t.tokens), keys: byKey(t.keys), bans: t.bans,
-		blocks: t.blocks, groups: t.groups, stamps: maps.Clone(t.stamps),
+		blocks: t.blocks, groups: t.groups, stamps: maps.Clone(t.stamps), former: t.formerKeys,
 	}
 	for _, m := range byKey(t.nodes) {
 		v.members = append(v.members, *m)
@@ -121,6 +122,9 @@ func (v *View) Hash() uint64 {
 	}
 	if len(v.bans) > 0 {
 		add(v.bans)
+	}
+	for part := range slices.Chunk(v.former, listChunk) {
+		add(part)
 	}
 	for part := range SplitBlockLists(v.BlockLists()) {
 		add(part)

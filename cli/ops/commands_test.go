@@ -259,6 +259,8 @@ func TestOutput(t *testing.T) {
 func TestExitCodes(t *testing.T) {
 	api := clitest.NewAPI(t, answers())
 	api.Refuse("GET /v1/routes/lost", 503, admin.StatusUnavailable, "no quorum", "start enough voters: see imctl cluster status")
+	api.Refuse("DELETE /v1/nodes/n9", 404, admin.StatusNotFound, "there is no such node", "")
+	api.Set("DELETE /v1/nodes/gone", 200, nil)
 	api.Refuse("POST /v1/client-tokens", 401, admin.StatusUnauthorized, "the token is wrong", "")
 	api.Set("PUT /v1/groups/plant/b/#", 200, admin.GroupSettings{Group: "plant/b/#", Access: admin.AccessMembers})
 	api.Set("GET /v1/nodes", 200, []admin.Node{node1, node2})
@@ -323,6 +325,8 @@ func TestExitCodes(t *testing.T) {
 		{"group add lobby bob/phone", kit.ExitError, "", "names a device"},
 		{"node remove n1 --yes", kit.ExitError, "", "n1 is alive (up)\nhint: let the node leave with \"imctl node leave n1\", or add --force"},
 		{"node remove n9 --yes", kit.ExitNotFound, "", "there is no node n9"},
+		{"node remove gone", kit.ExitNotFound, "", "a former node, add --yes"},
+		{"node remove gone --yes", kit.ExitOK, "login tokens are now revoked", ""},
 		{"node remove node-two", kit.ExitError, "", "the input is no terminal"},
 		{"node demote n1", kit.ExitError, "", "add --yes to go on"},
 		{"version", kit.ExitOK, "imctl v0.9.0-dev (", ""},

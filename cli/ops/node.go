@@ -186,7 +186,10 @@ join again with an empty data folder. A node that is alive should leave instead.
 it anyway: the cluster first waits until the node may not deliver any more, for up to one lease.
 
 While no other node writes the stored conversations, only --force removes a node. Its copy may be
-the only complete one.`,
+the only complete one.
+
+The login tokens that the node signed become invalid. To revoke those of a node that has left or
+was removed automatically, give its former name or id.`,
 		Args: kit.Args(1, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error { return remove(ctx, a, c, args[0], force) })
@@ -206,7 +209,7 @@ func remove(ctx context.Context, a *kit.App, c *admin.Client, ref string, force 
 		i = slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID.String() == ref })
 	}
 	if i < 0 {
-		return kit.NotFound("\""+a.Program()+" node list\" shows the nodes", "there is no node %s", ref)
+		return removeFormer(ctx, a, c, ref)
 	}
 	n := nodes[i]
 	question := "remove " + n.Name + " (" + n.ID.String() + ") for good?"
@@ -227,4 +230,18 @@ func remove(ctx context.Context, a *kit.App, c *admin.Client, ref string, force 
 		return err
 	}
 	return a.Answer(map[string]any{"name": n.Name, "id": n.ID, "removed": true}, func() { a.Printf("%s was removed\n", n.Name) })
+}
+
+// removeFormer revokes the login tokens of a node that is no member.
+func removeFormer(ctx context.Context, a *kit.App, c *admin.Client, ref string) error {
+	hint := "\"" + a.Program() + " node list\" shows the nodes"
+	if a.Confirm(ctx, ref+" is no member. If it was one, revoke the login tokens that it signed?") != nil {
+		return kit.NotFound(hint+". To revoke the login tokens of a former node, add --yes", "there is no node %s", ref)
+	}
+	if err := c.Remove(ctx, ref, false); admin.IsNotFound(err) {
+		return kit.NotFound(hint, "there is no node %s", ref)
+	} else if err != nil {
+		return err
+	}
+	return a.Answer(map[string]any{"name": ref, "removed": true}, func() { a.Printf("%s had already gone, and its login tokens are now revoked\n", ref) })
 }

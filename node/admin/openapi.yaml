@@ -6725,7 +6725,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Take a dead node out of the cluster
+      summary: Take a dead node out of the cluster, and revoke its login tokens
       x-scope: admin
     get:
       operationId: getNode

@@ -263,7 +263,7 @@ func (l *Leader) allowed(from wire.NodeID, command []byte) (*raftfsm.Command, er
 		return nil, err
 	}
 	switch cmd.Kind {
-	case raftfsm.KindBatch, raftfsm.KindNodeUp, raftfsm.KindNodeDown, raftfsm.KindNodeKeys, raftfsm.KindNodeStop:
+	case raftfsm.KindBatch, raftfsm.KindNodeUp, raftfsm.KindNodeDown, raftfsm.KindNodeKeys, raftfsm.KindNodeStop, raftfsm.KindNodeSigns:
 		if cmd.Node != from {
 			return nil, errors.New(cmd.Kind.String() + " of another node")
 		}

@@ -221,6 +221,7 @@ func (l *Leader) serve(ctx context.Context, term uint64) error {
 func (l *Leader) keepPlanning(ctx context.Context, t *tenure) {
 	for running := true; running && l.leads(t.term); running = clock.Tick(ctx, votersTick) {
 		l.endBans(ctx)
+		l.endFormerKeys(ctx)
 		if err := l.keepVoters(ctx, t); err != nil && !errors.Is(err, store.ErrNotLeader) && ctx.Err() == nil {
 			l.log.Warn("changing the membership failed; retrying", "err", err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"crypto/x509"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -205,16 +206,15 @@ func (m *Member) agreeKeys(ctx context.Context) error {
 	return m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeKeys, Node: m.self.ID, Keys: m.self.Keys()})
 }
 
-// LoginKey returns the key of a member that verifies its login tokens.
+// LoginKey returns the key that verifies the login tokens of a present or former member.
 func (m *Member) LoginKey(id string) (auth.Key, bool) {
 	find := func() (auth.Key, bool) {
 		if in := m.Inherited(); in.LoginID != "" && in.LoginID == id {
 			return auth.Key{ID: id, Alg: auth.AlgEdDSA, Key: in.Login[:]}, true
 		}
-		for _, key := range m.Table.LoginKeys() {
-			if keyID(key) == id {
-				return auth.Key{ID: id, Alg: auth.AlgEdDSA, Key: key[:]}, true
-			}
+		prefix, _ := hex.DecodeString(strings.TrimPrefix(id, keyPrefix)) // the comparison refuses a malformed id
+		if key, ok := m.Table.LoginKey(prefix); ok && keyID(key) == id {
+			return auth.Key{ID: id, Alg: auth.AlgEdDSA, Key: key[:]}, true
 		}
 		return auth.Key{}, false
 	}

@@ -41,6 +41,8 @@ type backupHead struct {
 	GroupRules []raftfsm.GroupRule `cbor:"10,keyasint,omitempty"` // likewise
 
 	MadeUnix int64 `cbor:"11,keyasint,omitempty"` // 0 up to release 0.4.0, which ignores it
+
+	FormerKeys []raftfsm.FormerKey `cbor:"170,keyasint,omitempty"` // from raftfsm.PrivateFeatureLevel on
 }
 
 // lacksMessages reports whether the cluster had stored conversations that are not in its backup. They are in a
@@ -124,6 +126,7 @@ func headOf(table *raftfsm.FSM, inherited raftfsm.Inherited, now time.Time) *bac
 		Cluster: table.ClusterID(), Generation: table.Generation(), FeatureLevel: table.FeatureLevel(),
 		Settings: table.Settings(), LoginKeys: table.LoginKeys(), APIKeys: table.APIKeys(), Bans: table.Bans(),
 		Blocks: table.Grab().BlockLists(), GroupRules: slices.Collect(table.GroupRules().All()), MadeUnix: now.Unix(),
+		FormerKeys: table.FormerKeys(),
 	}
 	// Login tokens outlive the cluster. Admin tokens do not.
 	h.Settings.Inherited = inherited

@@ -46,7 +46,7 @@ func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (ad
 	}, nil
 }
 
-func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
+func (o *Ops) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
 	t := &o.LoginTokens
 	switch {
 	case t.Off:
@@ -67,5 +67,8 @@ func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Dura
 		return admin.ClientToken{}, admin.Errorf(admin.StatusBadRequest, "%v", err)
 	}
 	expires := o.now().Add(ttl).UTC().Truncate(time.Second)
+	if err := o.recordToken(ctx, expires); err != nil {
+		return admin.ClientToken{}, err
+	}
 	return admin.ClientToken{Client: client.ID, Tenant: client.Tenant, Token: token, Expires: expires}, nil
 }

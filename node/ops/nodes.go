@@ -281,7 +281,9 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 		return err
 	}
 	node, err := o.find(ref)
-	if err != nil {
+	if admin.IsNotFound(err) {
+		return o.revokeFormer(ctx, ref, err)
+	} else if err != nil {
 		return err
 	}
 	if node.State != raftfsm.Down && !force {

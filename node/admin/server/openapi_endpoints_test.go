@@ -49,7 +49,7 @@ var endpoints = map[string]endpoint{
 	},
 	"POST /v1/nodes/{node}/promote": {summary: "Make a node a voter", out: admin.Node{}},
 	"POST /v1/nodes/{node}/demote":  {summary: "Make a node a non-voter", query: []string{"force:boolean"}, out: admin.Node{}},
-	"DELETE /v1/nodes/{node}":       {summary: "Take a dead node out of the cluster", query: []string{"force:boolean"}, out: done{}},
+	"DELETE /v1/nodes/{node}":       {summary: "Take a dead node out of the cluster, and revoke its login tokens", query: []string{"force:boolean"}, out: done{}},
 
 	"GET /v1/recent":             {summary: "Clients, messages, delivery time and failures of the last hour", out: admin.Recent{}},
 	"GET /v1/overview":           {summary: "The cluster with the reports of all nodes, at most a second old", out: admin.Overview{}},
