@@ -40,6 +40,7 @@ func (s *simulation) asFleet(events int) []Violation {
 	m := &simMachines{s: s}
 	f := &fleet{t: s.t, c: s.c, machines: m, random: rand.New(rand.NewPCG(s.seed, 2)), note: s.note, most: 15}
 	m.found()
+	m.signTokens(f.c.Nodes[:fewest])
 	w := f.run(events, LoadOptions{Pause: time.Second, Clients: 6, Takeovers: 30, Writers: 1, sparse: true})
 	// An election may need a second round, and the look-ups have pauses.
 	ti := s.c.Timings
@@ -51,6 +52,8 @@ func (s *simulation) asFleet(events int) []Violation {
 	}
 	lost, _ := w.readBack(s.t)
 	w.stop()
+	m.checkTokens(f.running())
+	m.scaleToZero(f.running())
 	return lost
 }
 
@@ -69,13 +72,18 @@ func (s *simulation) checkNothingRemains(n *simNode, running int) {
 		return err
 	})
 	var snapshot bytes.Buffer
-	if err := parts.Table.Grab().WriteSnapshot(&snapshot); err != nil || snapshot.Len() > 6000+running*600 {
+	if err := parts.Table.Grab().WriteSnapshot(&snapshot); err != nil || snapshot.Len() > 6000+running*600+len(parts.Table.FormerKeys())*80 {
 		s.blame("the table of %s takes %d bytes with %d nodes: %v", n.name, snapshot.Len(), running, err)
 	}
 }
 
 // simMachines gives each start a journal of its own, because a node may come back as a new member.
-type simMachines struct{ s *simulation }
+type simMachines struct {
+	s      *simulation
+	tokens []signedToken
+
+	production bool // nodes start without development mode
+}
 
 func (m *simMachines) bySecret() bool { return m.s.seed%2 == 1 }
 
@@ -134,6 +142,7 @@ func (m *simMachines) start(nodes []*Node, keepFolders bool) {
 		}
 	}
 	m.startAt(nodes, meshesOf(running))
+	m.signTokens(nodes)
 }
 
 func (m *simMachines) startAt(nodes []*Node, join []string) {
@@ -144,6 +153,9 @@ func (m *simMachines) startAt(nodes []*Node, join []string) {
 		cfg.Data, cfg.Bootstrap, cfg.Join, cfg.Token = m.data(n), join == nil, join, s.token
 		cfg.Zone, cfg.LeaveOnStop, cfg.RemoveAfter, cfg.AutoRebalance = zoneOf(s.c.Nodes[n.i]), true, removeAfter(s.c.Timings), true
 		cfg.CheckEvery, cfg.StoreLog = 0, 256<<10
+		if m.production {
+			cfg.Dev, cfg.Journal, cfg.ClientTLS.ByProxy, cfg.Admin.Bind = false, "", true, node.Off
+		}
 		n.noteStart()
 		s.net.Plug(n.i)
 		n.expecting.Store(false)

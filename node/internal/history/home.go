@@ -94,6 +94,8 @@ type Host struct {
 	Started func() bool
 	// Generation returns how often the cluster was recovered, even if the table lags behind.
 	Generation func() uint16
+	// Owner returns how this cluster is known to a database.
+	Owner func() Owner
 	// Choose notes in the routing table where the conversations are. Only the first choice counts.
 	Choose func(raftfsm.SettingsChange) error
 	// WasMember tells whether this node has had a copy before, and NoteMember writes that down.
@@ -128,6 +130,13 @@ type Host struct {
 
 	Now         func() time.Time             // the cluster's time; nil: the machine's
 	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
+}
+
+// Owner identifies a cluster in a store that outlives it.
+type Owner struct {
+	Cluster  uint64 `json:",string"`
+	Recovery uint16 `json:",omitempty"` // the generation of its last "raft recover"
+	Secret   string `json:",omitempty"` // derived from its name and secret; empty: it has none
 }
 
 // HasFolder tells whether the node has had a copy, or was named in a recovery of the store.

@@ -77,6 +77,7 @@ func TestMessagesBeforeRestore(t *testing.T) {
 		c.StopAll()
 		restoreDatabase()
 		n = c.Found(name, db.store)
+		awaitDatabase(c, n) // the dump has the first cluster's heartbeat
 		writesToBob(c, n, given, "a", "b")
 		if err := n.Parts().Restore(c.Ctx, bytes.NewReader(backup), false); err != nil {
 			t.Fatal(err)

@@ -23,6 +23,12 @@ type storage struct {
 	noStamps atomic.Bool                     // the last Screen could not get the tables that its batch needs
 	refusal  atomic.Pointer[history.Failure] // why they are not
 	unsized  atomic.Bool                     // the last Screen of a deletion has failed
+
+	// See owner.go.
+	others   ownerWatch
+	recorded record      // by the last Claim; guarded by writing
+	occupied atomic.Bool // the last Claim has met errOccupied
+	beating  atomic.Bool // the database may have a heartbeat of this node
 }
 
 // Ask implements history.Storage. While this node has no connection to its database, it counts as a
@@ -43,17 +49,23 @@ func (s *storage) Claim(ctx context.Context, term uint64) error {
 	if err := h.choose(); err != nil || h.Mismatch() != nil {
 		return errors.Join(history.ErrNotWriter, err)
 	}
-	err := s.Lead(ctx, uint64(wire.MakeEpoch(h.Host.Generation(), term))) // a recovered cluster may have lower terms
+	err := s.take(ctx, wire.MakeEpoch(h.Host.Generation(), term)) // a recovered cluster may have lower terms
 	fenced := errors.Is(err, history.ErrNotWriter)
+	s.occupied.Store(errors.Is(err, errOccupied))
 	s.fenced.Store(fenced)
 	if fenced {
-		h.Seldom.Write(slog.LevelWarn, "fenced", "this node cannot write to the stored conversations", "err", fencedText)
+		h.Seldom.Write(slog.LevelWarn, "fenced", "this node cannot write to the stored conversations", "err", s.whyFenced())
+		return history.ErrNotWriter
 	}
 	return err
 }
 
-const fencedText = "another cluster has written to this database. Give each cluster its own database. " +
-	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
+func (s *storage) whyFenced() string {
+	if s.occupied.Load() {
+		return occupiedText
+	}
+	return fencedText
+}
 
 func (s *storage) Fenced() bool { return s.fenced.Load() }
 

@@ -95,6 +95,11 @@ func (s *Store) disconnect() {
 func (s *Store) Lead(ctx context.Context, term uint64) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	return s.leadLocked(ctx, term, func(context.Context, *pgxpool.Conn) error { return nil })
+}
+
+// leadLocked is Lead. It calls confirm in the same transaction, once the row of progress is locked.
+func (s *Store) leadLocked(ctx context.Context, term uint64, confirm func(context.Context, *pgxpool.Conn) error) error {
 	var last history.At
 	take := func(ctx context.Context, conn *pgxpool.Conn) error {
 		// The update waits for a transaction of the earlier writer.
@@ -102,6 +107,9 @@ func (s *Store) Lead(ctx context.Context, term uint64) error {
 		if errors.Is(err, pgx.ErrNoRows) {
 			return history.ErrNotWriter
 		} else if err != nil {
+			return err
+		}
+		if err := confirm(ctx, conn); err != nil {
 			return err
 		}
 		_, err = conn.Exec(ctx, "commit")

@@ -1,0 +1,60 @@
+package postgres
+
+import (
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+func TestWhenAnOwnerIsGone(t *testing.T) {
+	// watches reads the same heartbeats until their cluster is gone, and returns how long that took.
+	watches := func(w *ownerWatch, beats string, from time.Duration) (took time.Duration) {
+		for !w.isGone(beats, from+took) {
+			took += time.Second
+		}
+		return took
+	}
+	if took := watches(new(ownerWatch), "", time.Hour); took != 0 {
+		t.Errorf("without a heartbeat it takes %v", took)
+	}
+	w := new(ownerWatch)
+	if took := watches(w, "a", time.Hour); took != goneAfter {
+		t.Errorf("after a crash it takes %v", took)
+	}
+	if took := watches(w, "a", 2*time.Hour); took != goneAfter {
+		t.Errorf("after an outage of the database it takes %v", took)
+	}
+	if took := watches(w, "", 2*time.Hour+goneAfter); took != goneAfterSeen {
+		t.Errorf("after a stop that it has seen, it takes %v", took)
+	}
+}
+
+func TestWhoSucceedsAnOwner(t *testing.T) {
+	owner := history.Owner{Cluster: 1, Recovery: 1, Secret: "s"}
+	found := ownership{term: uint64(wire.MakeEpoch(100, 9)), record: record{Owner: owner}}
+	for _, c := range []struct {
+		name       string
+		who        history.Owner
+		generation uint16
+		may        bool
+	}{
+		{"same secret", history.Owner{Cluster: 2, Secret: "s"}, 0, true},
+		{"other secret", history.Owner{Cluster: 2, Secret: "t"}, 0, false},
+		{"other secret, same generation", history.Owner{Cluster: 2, Secret: "t"}, 100, false},
+		{"no secret", history.Owner{Cluster: 2}, 0, false},
+		{"restored", history.Owner{Cluster: 2}, 101, true},
+		{"recovered", history.Owner{Cluster: 1, Recovery: 2}, 2, true},
+		{"given up", history.Owner{Cluster: 1, Secret: "s"}, 0, false},
+	} {
+		epoch := wire.MakeEpoch(c.generation, 2)
+		if _, err := found.succeed(c.who, epoch, record{}, false); err == nil {
+			t.Errorf("%s: takes the database from a living cluster", c.name)
+		}
+		next, err := found.succeed(c.who, epoch, record{}, true)
+		if (err == nil) != c.may || c.may && (next.term(epoch) <= found.term || next.term(epoch+1) <= next.term(epoch)) {
+			t.Errorf("%s: %+v, %v", c.name, next, err)
+		}
+	}
+}
