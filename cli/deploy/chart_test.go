@@ -17,12 +17,13 @@ import (
 )
 
 // rendered returns the output of "helm template", which needs no cluster.
-func rendered(t *testing.T, release, namespace, values string) (string, error) {
+func rendered(t *testing.T, release, namespace, values string, flags ...string) (string, error) {
 	t.Helper()
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("helm is missing: `make tools` installs it where there is micromamba")
 	}
 	helm := exec.Command("helm", "template", release, "./chart", "--namespace", namespace, "--values", "-")
+	helm.Args = append(helm.Args, flags...)
 	helm.Stdin, helm.Env = strings.NewReader(values), []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
 	out, err := helm.CombinedOutput()
 	return string(out), err
@@ -101,7 +102,7 @@ func TestValuesOfTheChart(t *testing.T) {
 		"postgresql: {existingSecret: db, key: uri}":     {"IMROUTE_STORE_FILE", `secretName: "db"`, `key: "uri", path: url`},
 		"tls: {host: a.example, existingSecret: cert}":   {`secretName: "cert"`},
 		"backups: {to: s3://acme, existingSecret: keys}": {`secretRef: {name: "keys"}`},
-		"zones: {enabled: true}":                         {"topologyKey: topology.kubernetes.io/zone", "name: IMROUTE_ZONE"},
+		"zones: {enabled: true, podsHaveLabel: true}":    {"topologyKey: topology.kubernetes.io/zone", "name: IMROUTE_ZONE"},
 		"serviceMonitor: {enabled: true}":                {"kind: ServiceMonitor", `name: "chat-metrics", key: ca.crt`},
 
 		"{nameSuffix: im, priorityClassName: high, podLabels: {tier: 1}}": {
@@ -159,6 +160,24 @@ func TestValuesOfTheChart(t *testing.T) {
 	} {
 		if out, err := rendered(t, "chat", "prod", values); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v\n%s", values, err, out)
+		}
+	}
+}
+
+func TestZonesNeedTheLabelOfPods(t *testing.T) {
+	for _, c := range []struct {
+		version, zones string
+		refused        bool
+	}{
+		{"1.34.9", "{enabled: true}", true},
+		{"v1.34.1-eks-113cf36", "{enabled: true}", true},
+		{"1.34.9", "{enabled: true, podsHaveLabel: true}", false},
+		{"1.34.9", "{enabled: false}", false},
+		{"v1.35.0-gke.1", "{enabled: true}", false},
+	} {
+		out, err := rendered(t, "chat", "prod", "zones: "+c.zones, "--kube-version", c.version)
+		if (err != nil) != c.refused || c.refused && !strings.Contains(out, "zones.podsHaveLabel") {
+			t.Errorf("%+v: %v\n%s", c, err, out)
 		}
 	}
 }

@@ -110,9 +110,11 @@ podSecurityContext: {}
 securityContext: {} # of the container
 
 # Spreads the pods over zones, and with them the votes and the copies of the store. Each pod needs the label
-# topology.kubernetes.io/zone, which Kubernetes sets if it has the feature PodTopologyLabelsAdmission.
+# topology.kubernetes.io/zone, which Kubernetes sets from 1.35 on.
 zones:
   enabled: false
+  # Required before 1.35: the feature PodTopologyLabelsAdmission or an admission webhook sets that label.
+  podsHaveLabel: false
 
 priorityClassName: ""
 podLabels: {}

@@ -225,6 +225,9 @@ start
 {{- if and (has .Values.service.type (list "LoadBalancer" "NodePort")) (not .Values.tls.host) (not (trim .Values.service.tlsProxy)) -}}
 {{- fail (printf "service.type %s would expose the client ports without TLS: set tls.host, or name the proxy that ends TLS in service.tlsProxy. An Ingress needs only the type ClusterIP" .Values.service.type) -}}
 {{- end -}}
+{{- if and (kindIs "map" .Values.zones) .Values.zones.enabled (not .Values.zones.podsHaveLabel) (semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version) -}}
+{{- fail (printf "zones.enabled: the pods would have no zone, because Kubernetes %s does not give them the label topology.kubernetes.io/zone by default. Use 1.35 or later. If the feature PodTopologyLabelsAdmission or an admission webhook sets the label, set zones.podsHaveLabel. With helm template, give --kube-version" .Capabilities.KubeVersion.Version) -}}
+{{- end -}}
 {{- $protective := (.Files.Get "known.json" | fromJson).protective -}}
 {{- range $flag, $value := .Values.flags -}}
 {{- if and (has (trimPrefix "--" $flag) $protective) (kindIs "slice" $value | ternary $value (list $value) | join "" | trim | empty) -}}
