@@ -112,6 +112,10 @@ func (o *backupOptions) choosePlace() (err error) {
 	}
 	folder := backups.Folder{Dir: filepath.Dir(o.file)}
 	o.place, o.name = folder, filepath.Base(o.file)
+	given, _ := filepath.Split(o.file) // unlike Dir, it keeps a leading ./
+	if err := (backups.Folder{Dir: given}).CheckIntended(); err != nil {
+		return kit.Fail("file", "", "cannot write the backup: %w", err)
+	}
 	probe, err := os.CreateTemp(folder.Dir, o.name+".*.part")
 	if err != nil {
 		return kit.Fail("file", "name a file in a folder that exists and that you may write to",

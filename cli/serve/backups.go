@@ -2,7 +2,6 @@ package serve
 
 import (
 	"fmt"
-	"slices"
 
 	"imroute/node"
 )
@@ -36,6 +35,5 @@ func (o *startOptions) planBackups() error {
 	for _, key := range archive.Recipients {
 		o.Backups.Recipients += fmt.Sprintln(key)
 	}
-	o.BackupHints = func() []string { return slices.Concat(hints, archive.Hints()) }
 	return nil
 }

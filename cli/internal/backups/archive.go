@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync/atomic"
+	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -20,25 +20,17 @@ import (
 type Archive struct {
 	Place      Place
 	Recipients []age.Recipient // none: backups are not encrypted
-
-	hint atomic.Pointer[string] // of the last List, because health must not wait for a disk
-}
-
-// Hints says why the place is probably not what the operator meant.
-func (a *Archive) Hints() []string {
-	if hint := a.hint.Load(); hint != nil && *hint != "" {
-		return []string{*hint}
-	}
-	return nil
 }
 
 func (a *Archive) List(ctx context.Context, cluster string) ([]time.Time, error) {
 	return kit.WithContext(ctx, func() (times []time.Time, _ error) {
 		if folder, ok := a.Place.(Folder); ok {
+			if err := folder.CheckIntended(); err != nil {
+				return nil, err
+			}
 			if err := os.MkdirAll(folder.Dir, 0o700); err != nil {
 				return nil, err
 			}
-			a.hint.Store(new(folder.hint()))
 		}
 		entries, err := List(ctx, a.Place, cluster)
 		for _, e := range entries {
@@ -66,6 +58,21 @@ func (a *Archive) Save(ctx context.Context, cluster string, at time.Time, backup
 			return fmt.Errorf("the backup failed its check: %s differs from what was written", a.Place.Path(name))
 		}
 		return nil
+	})
+}
+
+const forkNote = `A copied or recovered data folder has made backups here under the id of its original.
+While this file exists, --restore-from needs the name of one backup.
+Delete it once all backups with this id are of the cluster that you would restore.
+`
+
+// MarkFork implements autobackup.ForkMarker.
+func (a *Archive) MarkFork(ctx context.Context, cluster string) error {
+	return within(ctx, func() error {
+		if forked, err := isForked(ctx, a.Place, cluster); forked || err != nil { // a bucket may forbid overwriting
+			return err
+		}
+		return a.Place.Put(ctx, forkName(cluster), strings.NewReader(forkNote), int64(len(forkNote)))
 	})
 }
 

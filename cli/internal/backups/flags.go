@@ -56,7 +56,7 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 	flagkind.Text(f, &b.Encryption, "backup-s3-encryption", "", EncryptionUsage)
 	flagkind.Folder(f, &b.RestoreFrom, "restore-from", "",
 		"when this node founds the cluster, restore the newest whole backup in this `place`, or this backup, before any client is admitted. "+
-			"Remove it afterwards")
+			"If the place has backups of several clusters, give PLACE/imroute-CLUSTER. Remove it afterwards")
 	flagkind.File(f, &b.RestoreIdentity, "restore-identity", "file with the private key for --restore-from; read only for that restore")
 	flagkind.Protective(f, "backup-to", "backup-encrypt-to", "backup-s3-encryption")
 }

@@ -77,6 +77,15 @@ func nameOf(cluster string, made time.Time, encrypted bool) string {
 	return name
 }
 
+// forkName names the file which says that two clusters have made backups under one id.
+func forkName(cluster string) string { return namePrefix + cluster + ".forked.txt" }
+
+func isForked(ctx context.Context, p Place, cluster string) (bool, error) {
+	sizes, err := p.sizes(ctx, forkName(cluster))
+	_, forked := sizes[forkName(cluster)]
+	return forked, err
+}
+
 func parseName(name string) (Entry, bool) {
 	m := namePattern.FindStringSubmatch(name)
 	if m == nil {

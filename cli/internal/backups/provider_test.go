@@ -271,14 +271,23 @@ func TestSourceChoosesTheNewestWholeBackup(t *testing.T) {
 	restores(damaged, "", nil, "damaged")
 
 	empty, lacking := headOnly(map[int]any{1: 1, 3: 12}), headOnly(map[int]any{1: 1, 3: 12, 4: map[int]any{4: []int{1}}, 10: []any{map[int]any{}}})
-	add(theirs, 5, empty)
-	restores(place, "", empty, "")
 	older := add(ours, 1, must(os.ReadFile("../../../testdata/formats/3/conversations/backup")))
 	add(ours, 2, encrypted.Bytes())
 	add(ours, 4, lacking)
 	restores(place, identity, whole, "")
 	restores(place, "", nil, "--restore-identity")
 	restores(older, "", must(os.ReadFile("../../../testdata/formats/3/conversations/backup")), "")
+
+	add(theirs, 5, empty) // a rehearsal
+	restores(place, identity, nil, "2 clusters, so name one backup, or one of these: "+place+"/imroute-"+theirs)
+	restores(place+"/imroute-"+ours, identity, whole, "")
+	restores(place+"/imroute-"+theirs, "", empty, "")
+
+	archive := &Archive{Place: must(Open(place, p.options(t)))}
+	defer archive.Place.Close()
+	expect(t, archive.MarkFork(t.Context(), ours), "")
+	restores(place+"/imroute-"+ours, identity, nil, "copied or recovered")
+	restores(place+"/"+nameOf(ours, monday.Add(2*time.Hour), false), identity, whole, "")
 	if d := must(Check(bytes.NewReader(lacking), nil)); !strings.Contains(d.Lack(), "mistaken --store") {
 		t.Errorf("a backup without its messages is described as %+v", d)
 	}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +20,8 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Source is what "node start --restore-from" names: a place with automatic backups, or one backup. Nothing is
-// read before Open, so the place and the key may be gone at later starts.
+// Source is what "node start --restore-from" names: a place with automatic backups, those of one cluster as
+// PLACE/imroute-CLUSTER, or one backup. Nothing is read before Open, so the place and the key may be gone at later starts.
 type Source struct {
 	From     string
 	Identity string // file with the private key; may be empty
@@ -40,6 +41,9 @@ func (s Source) Open(ctx context.Context, log *slog.Logger) (_ io.ReadCloser, er
 			place.Close()
 		}
 	}()
+	if err := checkOneCluster(ctx, place, entries); err != nil {
+		return nil, err
+	}
 	name, d, err := s.choose(ctx, place, entries, log)
 	if err != nil {
 		return nil, err
@@ -101,11 +105,12 @@ func (s Source) find(ctx context.Context) (Place, []Entry, error) {
 	if info, err := os.Stat(s.From); !IsS3(s.From) && err == nil && !info.IsDir() {
 		return Folder{Dir: filepath.Dir(s.From)}, []Entry{{Name: filepath.Base(s.From)}}, nil
 	}
-	place, err := Open(s.From, s.Options)
+	from, cluster := splitCluster(s.From)
+	place, err := Open(from, s.Options)
 	if err != nil {
 		return nil, nil, err
 	}
-	entries, listErr := List(ctx, place, "")
+	entries, listErr := List(ctx, place, cluster)
 	if listErr == nil && len(entries) > 0 {
 		return place, entries, nil
 	}
@@ -123,6 +128,41 @@ func (s Source) find(ctx context.Context) (Place, []Entry, error) {
 		err = fmt.Errorf("%s has no automatic backups: check the name, and whether its disk is mounted", s.From)
 	}
 	return nil, nil, err
+}
+
+var clusterSuffix = regexp.MustCompile(`^(.+)[/\\]` + namePrefix + `([0-9a-f]{16})$`)
+
+// splitCluster divides PLACE/imroute-CLUSTER. Any other name, and a folder of that name, is a place.
+func splitCluster(from string) (place, cluster string) {
+	m := clusterSuffix.FindStringSubmatch(from)
+	if _, err := os.Stat(from); m == nil || !IsS3(from) && err == nil {
+		return from, ""
+	}
+	return m[1], m[2]
+}
+
+// checkOneCluster refuses automatic backups of several clusters. The newest may be that of a rehearsal, or of a
+// cluster that was started by mistake after the loss.
+func checkOneCluster(ctx context.Context, place Place, entries []Entry) error {
+	var clusters, choices []string
+	for _, e := range slices.Backward(entries) {
+		if e.Cluster != "" && !slices.Contains(clusters, e.Cluster) {
+			clusters = append(clusters, e.Cluster)
+			choices = append(choices, fmt.Sprintf("%s (last backup %s)", place.Path(namePrefix+e.Cluster), e.Made.Format(time.RFC3339)))
+		}
+	}
+	if len(clusters) > 1 {
+		return fmt.Errorf("the place has backups of %d clusters, so name one backup, or one of these: %s", len(clusters), strings.Join(choices, ", "))
+	}
+	if len(clusters) == 0 {
+		return nil
+	}
+	forked, err := isForked(ctx, place, clusters[0])
+	if forked {
+		return fmt.Errorf("a copied or recovered data folder has made some of these backups, as %s says, so name one backup: "+
+			"`imctl backup list` shows them", place.Path(forkName(clusters[0])))
+	}
+	return err
 }
 
 // findObject is find for the key of one object. It returns no entry if there is none.
@@ -146,15 +186,9 @@ func (s Source) findObject(ctx context.Context) (Place, []Entry, error) {
 }
 
 // choose returns the newest whole backup. Only a fault of the file itself leads to an older one: a wrong key or
-// a failing network must not cost a day of messages. A cluster whose last backup is empty was probably started
-// after the loss, so its backups come last.
+// a failing network must not cost a day of messages.
 func (s Source) choose(ctx context.Context, place Place, entries []Entry, log *slog.Logger) (name string, _ Description, _ error) {
-	var empty Description // the newest such backup
-	skipped := map[string]bool{}
 	for _, e := range slices.Backward(entries) {
-		if skipped[e.Cluster] {
-			continue
-		}
 		d, damage, err := s.check(ctx, place, e.Name)
 		switch {
 		case err != nil:
@@ -167,19 +201,11 @@ func (s Source) choose(ctx context.Context, place Place, entries []Entry, log *s
 			log.Warn("skipping a backup that is not whole", "file", e.File, "err", damage)
 		case d.LacksMessages && !d.Database:
 			log.Warn("skipping a backup that is not whole", "file", e.File, "err", d.Lack())
-		case d.StoreBytes > 0 || d.APIKeys+d.Bans+d.BlockLists+d.GroupRules > 0:
-			return e.Name, d, nil
 		default:
-			log.Info("this backup is of an empty cluster; looking for one of another cluster", "file", e.File)
-			if skipped[e.Cluster] = true; name == "" {
-				name, empty = e.Name, d
-			}
+			return e.Name, d, nil
 		}
 	}
-	if name == "" {
-		return "", empty, fmt.Errorf("none of the %d backups in %s is whole", len(entries), s.From)
-	}
-	return name, empty, nil
+	return "", Description{}, fmt.Errorf("none of the %d backups in %s is whole", len(entries), s.From)
 }
 
 // check tells damage of a file from an error that keeps it from being read.

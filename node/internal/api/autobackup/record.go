@@ -113,6 +113,15 @@ func (r *record) classify(listed []int64) (own, earlier, foreign []int64) {
 	return own, earlier, foreign
 }
 
+// forks reports whether the place has backups with this cluster's id that may be another cluster's: newer ones that it
+// has not made, or only such that it has not made.
+func (s *Scheduler) forks() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own, earlier, foreign := s.record.classify(s.listed)
+	return len(foreign) > 0 || len(own) == 0 && len(earlier) > 0
+}
+
 // saveRecord writes the record if it has changed. Without it, some backups would never be deleted, which is no
 // reason to make none.
 func (s *Scheduler) saveRecord() {

@@ -65,12 +65,20 @@ func TestCopyDeletesNoBackupOfTheOriginal(t *testing.T) {
 				real.start(1)
 				real.after(2*period+period/2, keep)
 				real.stop(1)
+				if real.places[1].forked {
+					real.t.Fatal("the original has marked its own backups as forked")
+				}
 				originals, _ := real.places[1].List(t.Context(), "")
 
 				rehearsal := &cluster{t: real.t, places: real.places, dirs: real.dirs}
 				change(rehearsal)
 				rehearsal.start(1)
 				real.after(5*period, keep+5)
+				real.locked(func() {
+					if !real.places[1].forked {
+						real.t.Error("a restore could take a backup of the copy unasked")
+					}
+				})
 				if has, _ := real.places[1].List(t.Context(), ""); len(has) != 2*keep || !slices.Equal(has[:keep], originals) {
 					real.t.Fatalf("the place has %v, and had %v", has, originals)
 				}

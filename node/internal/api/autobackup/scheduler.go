@@ -26,6 +26,12 @@ type Place interface {
 	Remove(ctx context.Context, cluster string, at time.Time) error
 }
 
+// ForkMarker is a Place that can note that two clusters write backups under one id, so that no restore takes the
+// newest of them unasked.
+type ForkMarker interface {
+	MarkFork(ctx context.Context, cluster string) error
+}
+
 // Config is what a Scheduler works with. Every field but Place and Hints is required.
 type Config struct {
 	Place Place // nil: this node makes no backups
@@ -189,6 +195,11 @@ func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Now().Add(
 func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.cfg.Every, time.Hour))
 	defer cancel()
+	if marker, ok := s.cfg.Place.(ForkMarker); ok && s.forks() {
+		if err := marker.MarkFork(ctx, s.cfg.Cluster); err != nil {
+			return err
+		}
+	}
 	began := time.Now()
 	backup, size, err := s.cfg.Backup(ctx)
 	if err != nil {

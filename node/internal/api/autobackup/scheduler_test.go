@@ -48,6 +48,12 @@ type place struct {
 	has     []time.Time
 	full    bool
 	listErr error
+	forked  bool
+}
+
+func (p *place) MarkFork(context.Context, string) error {
+	p.locked(func() { p.forked = true })
+	return nil
 }
 
 func (p *place) List(context.Context, string) (has []time.Time, err error) {
