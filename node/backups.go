@@ -45,6 +45,13 @@ type BackupPlace interface {
 	Remove(ctx context.Context, cluster string, at time.Time) error
 }
 
+// BackupForkMarker may be implemented by a BackupPlace. A copied or recovered data folder makes backups under the
+// id of its original, so a restore must not simply take the newest one.
+type BackupForkMarker interface {
+	// MarkFork comes before a Save if the place has backups with that id which may be another cluster's.
+	MarkFork(ctx context.Context, cluster string) error
+}
+
 func (b Backups) validate() error {
 	switch {
 	case b.To == nil && (b.Every != 0 || b.Keep != 0 || b.KeepAll):
@@ -59,8 +66,10 @@ func (b Backups) validate() error {
 
 // newBackups needs n.ops.
 func (n *Node) newBackups() *autobackup.Scheduler {
+	forks, _ := n.cfg.Backups.To.(BackupForkMarker)
 	return autobackup.New(autobackup.Config{
 		Place: n.cfg.Backups.To,
+		Forks: forks,
 		Every: cmp.Or(n.cfg.Backups.Every, defaultBackupEvery),
 		Keep:  cmp.Or(n.cfg.Backups.Keep, defaultBackupKeep),
 

@@ -3,8 +3,11 @@ package serve
 import (
 	"fmt"
 
+	"imroute/cli/internal/backups"
 	"imroute/node"
 )
+
+var _ node.BackupForkMarker = (*backups.Archive)(nil)
 
 // planBackups checks the flags for backups. A place that is out of reach must not keep the node from
 // starting, so the cluster's health reports that.

@@ -66,7 +66,7 @@ While this file exists, --restore-from needs the name of one backup.
 Delete it once all backups with this id are of the cluster that you would restore.
 `
 
-// MarkFork implements autobackup.ForkMarker.
+// MarkFork implements node.BackupForkMarker.
 func (a *Archive) MarkFork(ctx context.Context, cluster string) error {
 	return within(ctx, func() error {
 		if forked, err := isForked(ctx, a.Place, cluster); forked || err != nil { // a bucket may forbid overwriting

@@ -26,15 +26,15 @@ type Place interface {
 	Remove(ctx context.Context, cluster string, at time.Time) error
 }
 
-// ForkMarker is a Place that can note that two clusters write backups under one id, so that no restore takes the
-// newest of them unasked.
+// ForkMarker is node.BackupForkMarker.
 type ForkMarker interface {
 	MarkFork(ctx context.Context, cluster string) error
 }
 
-// Config is what a Scheduler works with. Every field but Place and Hints is required.
+// Config is what a Scheduler works with. Every field but Place, Forks and Hints is required.
 type Config struct {
-	Place Place // nil: this node makes no backups
+	Place Place      // nil: this node makes no backups
+	Forks ForkMarker // may be nil
 	Every time.Duration
 	Keep  int
 
@@ -195,8 +195,8 @@ func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Now().Add(
 func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.cfg.Every, time.Hour))
 	defer cancel()
-	if marker, ok := s.cfg.Place.(ForkMarker); ok && s.forks() {
-		if err := marker.MarkFork(ctx, s.cfg.Cluster); err != nil {
+	if s.cfg.Forks != nil && s.forks() {
+		if err := s.cfg.Forks.MarkFork(ctx, s.cfg.Cluster); err != nil {
 			return err
 		}
 	}

@@ -119,7 +119,7 @@ func (c *cluster) start(ids ...wire.NodeID) {
 	for _, id := range ids {
 		cfg := c.config(id)
 		if c.places[id] != nil {
-			cfg.Place = c.places[id]
+			cfg.Place, cfg.Forks = c.places[id], c.places[id]
 		}
 		if c.change != nil {
 			c.change(&cfg)
