@@ -17,6 +17,8 @@ const exitCodesHelp = `Exit codes of imctl
      Try again later
   5  restart: "cluster restart" ended this "node start". Its supervisor starts it
      again
+  7  still a voter: "node start --leave-on-stop" has stopped before another node
+     took over its vote. The cluster still counts on its data folder
 
 "node start --removed-exit-code" chooses the code of a node that is no longer a
 member. The units of "imctl deploy" use 6.

@@ -41,6 +41,8 @@ type JoinRequest struct {
 
 	// Inquiry makes the request a question, whether Node is still a member. Only Lineage is set.
 	Inquiry *Standing `cbor:"12,keyasint,omitempty"`
+
+	DefaultName bool `cbor:"150,keyasint,omitempty"` // no operator has chosen Name, so the cluster may change it
 }
 
 // PublicKey returns the joining node's key, after a check that the node has the private one. The
@@ -72,6 +74,8 @@ type JoinReply struct {
 	// The answer to an inquiry has only these fields, and Cluster.
 	Removed   bool `cbor:"8,keyasint,omitempty"`
 	MayReturn bool `cbor:"9,keyasint,omitempty"` // as a new member
+
+	Name string `cbor:"150,keyasint,omitempty"` // of the new member; 0.8.0 sends none, and never changes it
 }
 
 // Member describes a member to a new node.

@@ -43,6 +43,7 @@ const (
 	KindUnblock      Kind = 24 // Blocks: the names are removed; without names, all of that user
 	KindGroupRules   Kind = 25 // GroupRules: all changes are made, or none
 	KindNodeStop     Kind = 26 // Node, Incarnation: see Node.Stopping. Proposed by the node itself
+	KindNodeSpare    Kind = 27 // Node: see Node.Spare. Proposed by the leader
 )
 
 var kindNames = []string{
@@ -52,6 +53,7 @@ var kindNames = []string{
 	KindKeyCreate: "key-create", KindKeyRevoke: "key-revoke", KindNodeKeys: "node-keys",
 	KindBan: "ban", KindUnban: "unban", KindBansEnd: "bans-end", KindRotate: "rotate",
 	KindBlock: "block", KindUnblock: "unblock", KindGroupRules: "group-rules", KindNodeStop: "node-stop",
+	KindNodeSpare: "node-spare",
 }
 
 func (k Kind) known() bool { return k >= KindInit && int(k) < len(kindNames) }
@@ -187,6 +189,9 @@ const (
 	// PrivateFeatureLevel closes the groups that have no setting, and lets an MQTT message be marked as restricted.
 	PrivateFeatureLevel uint32 = 16
 
+	// SpareFeatureLevel lets nodes without a vote keep spare copies of the store.
+	SpareFeatureLevel uint32 = 16
+
 	// MinFeatureLevel is the lowest level at which this program serves. It reads the data of all lower ones.
 	MinFeatureLevel        = MembershipFeatureLevel
 	MaxFeatureLevel uint32 = 16 // the highest this program can read
@@ -215,6 +220,8 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
+	case c.Kind == KindNodeSpare:
+		return SpareFeatureLevel
 	case c.Zone != "", c.Automatic, c.Kind == KindNodeStop, c.Settings.turnsOnAutomation():
 		return MembershipFeatureLevel
 	case c.Ban.BeganUnix != 0:
@@ -353,7 +360,7 @@ func (c *Command) check(featureLevel, known uint32) error {
 // leader proposes nonsense.
 func (c *Command) checkFields() error {
 	switch c.Kind {
-	case KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeRemove, KindNodeRole, KindNodeDown, KindNodeKeys, KindNodeStop, KindBatch:
+	case KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeRemove, KindNodeRole, KindNodeDown, KindNodeKeys, KindNodeStop, KindNodeSpare, KindBatch:
 		if c.Node == 0 {
 			return errors.New("node id is missing")
 		}

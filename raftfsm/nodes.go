@@ -151,6 +151,15 @@ func (t *Table) nodeStop(c *Command) (Result, []Event) {
 	return Result{Code: wire.OK}, nodeChanged(m)
 }
 
+func (t *Table) nodeSpare(c *Command) (Result, []Event) {
+	m, r := t.member(c.Node)
+	if m == nil {
+		return r, nil
+	}
+	m.Spare = true
+	return Result{Code: wire.OK}, nodeChanged(m)
+}
+
 func (t *Table) nodeRole(c *Command) (Result, []Event) {
 	m, r := t.member(c.Node)
 	if m == nil {

@@ -144,6 +144,8 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.nodeDrain(c)
 	case KindNodeDown:
 		return t.nodeDown(c)
+	case KindNodeSpare:
+		return t.nodeSpare(c)
 	case KindNodeStop:
 		return t.nodeStop(c)
 	case KindNodeRole:

@@ -40,6 +40,8 @@ type Node struct {
 	Zone string `cbor:"12,keyasint,omitempty"`
 	// Stopping says that the node's process was told to stop, and wants to leave first. It ends with the incarnation.
 	Stopping bool `cbor:"13,keyasint,omitempty"`
+	// Spare says that the node keeps a copy of the store even while it has no vote. It lasts as long as the membership.
+	Spare bool `cbor:"150,keyasint,omitempty"`
 }
 
 // Role is what an operator wants a node to be in Raft.

@@ -20,6 +20,8 @@ const (
 	ExitNoQuorum = 4 // no majority of voters answers: nothing was changed, try again later
 	// "node start": "cluster restart" ended this node, and its supervisor should start it again.
 	ExitRestart = 5
+	// "node start --leave-on-stop": the node has stopped, but the cluster still counts on its vote.
+	ExitStillVotes = 7
 )
 
 // Failure is an error as imctl shows it: what happened, what to do next, and the exit code.

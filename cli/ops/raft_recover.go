@@ -146,7 +146,7 @@ node has a copy, no new node can join until you have removed the lost nodes and 
 `)
 	}
 	if p.NoCopy {
-		b.WriteString(`This node has no copy of the stored conversations; only voters have one. Unless another remaining
+		b.WriteString(`This node has no copy of the stored conversations; only voters and spares have one. Unless another remaining
 node has a copy, ALL stored messages are lost. If you have a backup, restore it into a new cluster
 instead.
 `)

@@ -27,7 +27,8 @@ func newStoreStatusCmd(a *kit.App) *cobra.Command {
 		Long: `Status asks every node. CHANGES counts messages and other changes, deleted ones included. LAG is
 how many of them the copy does not have yet, or else how many log entries it lacks, such as those of
 MQTT. SIZE is without the log. Equal copies may differ in size. FSYNC is how long a durable write
-takes (99th percentile). WAITING counts messages of the node's clients that are being stored.`,
+takes (99th percentile). WAITING counts messages of the node's clients that are being stored.
+A spare copy has no vote. It can take over from a voter once it has no LAG and no PROBLEM.`,
 		RunE: kit.Ask(a, (*admin.Client).StoreStatus, func(s admin.StoreStatus) {
 			if s.Database {
 				a.Printf("the conversations are in a PostgreSQL database, whose own tools look after the copies\n")
@@ -56,6 +57,8 @@ takes (99th percentile). WAITING counts messages of the node's clients that are 
 				role := "yes"
 				if n.Name == s.Writer {
 					role = "writer"
+				} else if n.Spare {
+					role = "spare"
 				}
 				t.Row(n.Name, role, n.Changes, n.Lag, bytesText(n.Bytes), kit.Short(time.Duration(n.FsyncP99US)*time.Microsecond), n.Waiting, problem)
 			}

@@ -46,6 +46,8 @@ func reserveDefaultBinds(t *testing.T) {
 
 // fakeServer is a node with only an admin API.
 type fakeServer struct {
+	stepDownErr error
+
 	set   settings
 	log   *slog.Logger
 	open  error
@@ -133,7 +135,7 @@ func (f *fakeServer) end(err error) {
 	f.once.Do(func() { f.err = err; close(f.ended) })
 }
 
-func (f *fakeServer) StepDown(context.Context) {}
+func (f *fakeServer) StepDown(context.Context) error { return f.stepDownErr }
 
 func (f *fakeServer) Close(context.Context) error {
 	f.end(nil)

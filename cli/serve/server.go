@@ -13,7 +13,7 @@ import (
 type server interface {
 	Open(ctx context.Context) error
 	Wait() error
-	StepDown(ctx context.Context) // moves clients and leadership to other nodes
+	StepDown(ctx context.Context) error // moves clients and leadership to other nodes
 	Close(ctx context.Context) error
 	Reload() // reads the files that flags name again
 	Ready() <-chan struct{}

@@ -57,7 +57,8 @@ func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token TOKEN | --join ADDR,ADDR,… --cluster NAME --secret SECRET)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
 the signal, the node first moves its clients to other nodes. A second signal ends it at once.
-With --leave-on-stop, it also leaves the cluster where that is safe.
+With --leave-on-stop, it also leaves the cluster where that is safe. A voter that could not hand over
+then exits with 7, and says what is at risk.
 A node with --dev but without that flag does not drain: it stops without moving its clients.
 
 Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
@@ -271,10 +272,11 @@ func addressInUse(err error) bool {
 // close stops the node in order. A second signal stops it at once. After its clients have moved,
 // CloseTimeout does that, too.
 func (o *startOptions) close(n server, why error) error {
+	var stillVotes error
 	if why == nil && (!n.Dev() || o.LeaveOnStop) { // a cluster for development stops as a whole
 		ctx, cancel := context.WithTimeout(o.Forced, max(supervisorTime, o.settings.DrainTimeout))
 		defer cancel()
-		n.StepDown(ctx)
+		stillVotes = n.StepDown(ctx)
 	}
 	ctx, cancel := context.WithTimeout(o.Forced, CloseTimeout)
 	defer cancel()
@@ -284,6 +286,12 @@ func (o *startOptions) close(n server, why error) error {
 	}
 	if why != nil {
 		return o.startError(why)
+	}
+	if stillVotes != nil {
+		return &kit.Failure{
+			Exit: kit.ExitStillVotes, Code: "still_votes", Text: errors.Join(stillVotes, err).Error(),
+			Hint: "keep its data folder, and start it again. Stop no other node until \"" + o.Program() + " cluster health\" reports ok",
+		}
 	}
 	if err != nil {
 		return kit.Fail("close", "", "the node did not stop in order: %w", err)

@@ -29,6 +29,9 @@ type StoreNode struct {
 	Error   string `json:"error,omitempty"` // why the node did not answer
 	// only while the node receives a whole copy
 	Transfer *StoreTransfer `json:"transfer,omitzero"`
+	// The node keeps a copy without a vote, so that it can take over from a voter. The copy is complete unless it lags,
+	// is being received or has an error.
+	Spare bool `json:"spare,omitzero"`
 }
 
 // StoreTransfer is the progress of a whole copy on its way to a node.

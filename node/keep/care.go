@@ -67,6 +67,9 @@ func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careReques
 	}
 	r = &Copy{Problem: k.problem(ctx), Status: k.Status(), Heals: true}
 	r.Lost = r.Problem == "" && k.home.Lost(ctx)
+	if q.Check != 0 && k.awaitsSpareCopy(&r.Status) {
+		return &Copy{Heals: true}, nil // there is nothing to compare yet, perhaps for hours
+	}
 	if c := k.home.Storage(); q.Check != 0 && c != nil {
 		r.Sum, r.Rows, err = c.Checksum(ctx, q.Check)
 	}
@@ -74,6 +77,12 @@ func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careReques
 		err = wire.Errorf(wire.Unavailable, "%s", r.Problem)
 	}
 	return r, err
+}
+
+// awaitsSpareCopy tells whether this node is a spare whose copy is still empty, or on its way.
+func (k *Keeper) awaitsSpareCopy(st *Status) bool {
+	self, _ := k.cfg.Table.Node(k.cfg.Self)
+	return self.Spare && !st.Votes && !st.Damaged && (st.Transfer != history.Transfer{} || st.Changes == 0 && !st.Sessions)
 }
 
 // Nodes asks all nodes for their Status, and waits for two seconds at most. It returns nothing if

@@ -47,6 +47,8 @@ type Config struct {
 	// Sound returns the voters that are up and could take over, also with their copies of the store. It may ask
 	// other nodes. Nil: none, so only operators move votes.
 	Sound func(context.Context) []wire.NodeID
+	// Copied returns the non-voters whose copies of the store are complete. It may ask other nodes. Nil: none.
+	Copied func(context.Context) []wire.NodeID
 	// Removable tells whether the cluster can do without the data of a non-voter that is down. It may ask other
 	// nodes. Nil: it cannot.
 	Removable func(context.Context, wire.NodeID) bool
@@ -91,6 +93,8 @@ type Leader struct {
 type tenure struct {
 	term  uint64
 	since map[phase]time.Duration // see ages; only keepVoters uses it
+
+	steady map[wire.NodeID]wire.Incarnation // see restarts; likewise
 
 	mu     sync.Mutex // locked before Leader.mu
 	grants *Grants

@@ -29,6 +29,7 @@ const (
 	planRemove   plannedChange = "remove"    // from the configuration
 	planForget   plannedChange = "forget"    // remove from the table, as an operator asked
 	planExpel    plannedChange = "expel"     // remove from the table, after Settings.RemoveAfter
+	planSpare    plannedChange = "spare"     // let it keep a spare copy of the store
 	planHandOver plannedChange = "hand over" // the leadership; node 0: to any voter
 )
 
@@ -43,21 +44,25 @@ type membership struct {
 
 	ready func(wire.NodeID) bool           // the node is up and has caught up
 	age   func(raftfsm.Node) time.Duration // for how long the node has been up, or down
+	// restarts counts how often the node has come up again since it last stayed up for lostAfter.
+	restarts func(raftfsm.Node) int
 
 	// These ask other nodes: see the fields of Config with their names.
 	needed    func(wire.NodeID) bool
 	removable func(wire.NodeID) bool
 	sound     func() []wire.NodeID
+	copied    func() []wire.NodeID
 }
 
-// planMembership compares the Raft configuration with the table and returns the next change. All rules of
-// membership stand in this file, in this order:
+// planMembership compares the Raft configuration with the table and returns the next change. The rules of
+// membership apply in this order:
 //
 //  1. followTable: the configuration has the table's members, with the roles that operators asked for.
 //  2. fill: non-voters take the places of missing voters.
-//  3. release: lost and stopping voters lose their votes.
+//  3. release: lost, stopping and crash-looping voters lose their votes.
 //  4. exchange: votes move to better nodes, and surplus votes go.
 //  5. expel: nodes that have been down for too long are removed.
+//  6. addSpare, in spares.go: some non-voters get copies of the store, so that they can take a vote at once.
 //
 // A promotion always comes before the demotion that it makes up for.
 func planMembership(m *membership) plan {
@@ -139,7 +144,7 @@ type tally struct {
 	voters   []raftfsm.Node
 	staying  []raftfsm.Node // voters that are in none of the next three lists
 	lost     []raftfsm.Node // voters
-	absent   []raftfsm.Node // voters that are down and not yet lost, while another one stops
+	absent   []raftfsm.Node // voters that are in a crash loop, or down and not yet lost while another one stops
 	stopping []raftfsm.Node // voters
 	allUp    bool           // no voter is down
 
@@ -148,6 +153,7 @@ type tally struct {
 }
 
 // count does not wait for a voter that is down while another one stops, because that one has only seconds left.
+// For the same reason, it then uses a node in a crash loop like any other.
 func (m *membership) count() *tally {
 	t := &tally{membership: m, target: int(m.settings.Voters), allUp: true}
 	hurry := slices.ContainsFunc(m.nodes, func(n raftfsm.Node) bool { return n.Stopping && m.votes(n.ID) })
@@ -174,11 +180,33 @@ func (m *membership) count() *tally {
 			t.staying = append(t.staying, n)
 		}
 	}
+	if !hurry {
+		t.setCrashLoopsAside()
+	}
 	return t
 }
 
+// crashLoop is the number of restarts after which a node should not vote, if it never stayed up for lostAfter in between.
+const crashLoop = 3
+
+func (m *membership) inCrashLoop(n raftfsm.Node) bool {
+	return n.Role == raftfsm.RoleAuto && m.restarts(n) >= crashLoop
+}
+
+// setCrashLoopsAside treats such a voter as absent even while it is up. Unlike a lost one, it thus loses its vote only
+// while MinVoters others are sound.
+func (t *tally) setCrashLoopsAside() {
+	for _, n := range t.staying {
+		if t.inCrashLoop(n) {
+			t.absent = append(t.absent, n)
+		}
+	}
+	t.staying = slices.DeleteFunc(t.staying, t.inCrashLoop)
+	t.candidates = slices.DeleteFunc(t.candidates, t.inCrashLoop)
+}
+
 func (t *tally) plan() plan {
-	for _, rule := range []func() plan{t.fill, t.release, t.exchange, t.expel} {
+	for _, rule := range []func() plan{t.fill, t.release, t.exchange, t.expel, t.addSpare} {
 		if p := rule(); p != (plan{}) {
 			return p
 		}
@@ -186,7 +214,8 @@ func (t *tally) plan() plan {
 	return plan{}
 }
 
-// fill promotes a candidate from the zone with the fewest voters, while fewer voters stay than the target.
+// fill promotes a candidate from the zone with the fewest voters, while fewer voters stay than the target. A copy of
+// the store goes before the zone, because the vote is needed now, and exchange can move it later.
 //
 // An even number of voters survives no more failures than one less. So a candidate that would make the number even
 // waits for another one, unless a stopping voter could not leave without it. Stopping voters that cannot leave in any
@@ -198,7 +227,7 @@ func (t *tally) fill() plan {
 		have, awaited = have+len(t.stopping), false
 	}
 	if have < t.target && len(t.candidates) > 0 && (have%2 == 0 || len(t.candidates) >= 2 || awaited) {
-		return plan{planPromote, inEmptiestZone(t.candidates, t.staying).ID}
+		return plan{planPromote, inEmptiestZone(t.bestPrepared(t.candidates), t.staying).ID}
 	}
 	return plan{}
 }
@@ -259,6 +288,7 @@ func (t *tally) exchange() plan {
 	if len(unfit) > 0 {
 		return t.replaceUnfit(unfit)
 	}
+	t.candidates = sparesFirst(t.candidates)
 	if len(movable) == 0 || t.level < raftfsm.MembershipFeatureLevel {
 		return plan{}
 	}

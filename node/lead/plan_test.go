@@ -17,6 +17,7 @@ import (
 //
 //	!  it has the role of a voter     -  it is down, and lost       ~  it has only just gone down, or come back
 //	>  it is stopping                 ?  its copy is not sound      *  it leads
+//	+  it is a spare                  =  its copy is complete       %  it is in a crash loop
 func parseCluster(text string, s raftfsm.Settings) *membership {
 	var config []store.Member
 	var nodes []raftfsm.Node
@@ -24,6 +25,7 @@ func parseCluster(text string, s raftfsm.Settings) *membership {
 	has := func(id wire.NodeID, mark string) bool { return strings.Contains(words[id-1], mark) }
 	for i, word := range words {
 		n := raftfsm.Node{ID: wire.NodeID(i + 1), Incarnation: 2, State: raftfsm.Up, Zone: strings.Trim(strings.ToLower(word[:1]), "x")}
+		n.Spare = has(n.ID, "+")
 		if has(n.ID, "!") {
 			n.Role = raftfsm.RoleVoter
 		}
@@ -42,6 +44,20 @@ func parseCluster(text string, s raftfsm.Settings) *membership {
 			return m.lostAfter - 1
 		}
 		return m.lostAfter
+	}
+	m.restarts = func(n raftfsm.Node) int {
+		if has(n.ID, "%") {
+			return crashLoop
+		}
+		return crashLoop - 1
+	}
+	m.copied = func() (copied []wire.NodeID) {
+		for _, n := range nodes {
+			if has(n.ID, "=") {
+				copied = append(copied, n.ID)
+			}
+		}
+		return copied
 	}
 	up := m.sound
 	m.sound = func() []wire.NodeID {
@@ -62,6 +78,8 @@ func (m *membership) carryOut(p plan) {
 		m.config = slices.Delete(m.config, i, i+1)
 	case planForget, planExpel:
 		m.nodes = slices.DeleteFunc(m.nodes, func(n raftfsm.Node) bool { return n.ID == p.node })
+	case planSpare:
+		m.nodes[slices.IndexFunc(m.nodes, func(n raftfsm.Node) bool { return n.ID == p.node })].Spare = true
 	case planHandOver:
 		m.self = p.node
 	}
@@ -71,6 +89,7 @@ func (m *membership) carryOut(p plan) {
 func TestPlansInOrder(t *testing.T) {
 	three, five := raftfsm.Settings{Voters: 3}, raftfsm.Settings{Voters: 5}
 	removing := raftfsm.Settings{Voters: 5, RemoveAfter: time.Minute}
+	storing := raftfsm.Settings{Voters: 3, History: []wire.NodeID{1}}
 	for _, c := range []struct {
 		name, cluster string
 		settings      raftfsm.Settings
@@ -112,6 +131,25 @@ func TestPlansInOrder(t *testing.T) {
 		{"nor does the voter of a target of one", "X> x x x", raftfsm.Settings{Voters: 1}, ""},
 		{"a stopping leader hands over to a voter that stays", "X>* X> X", five, "hand over 3"},
 
+		{"a voter in a crash loop is replaced, even while it is up", "X X X% x", three, "promote 4, demote 3"},
+		{"and while it is down", "X X X%-~ x", five, "promote 4, demote 3"},
+		{"but only by a sound one", "X X X% x?", three, "promote 4"},
+		{"the last three keep their votes", "X X% X%", three, ""},
+		{"and so does an operator's voter", "X X X!% x", three, ""},
+		{"a node in a crash loop gets no vote", "X X X- x%", three, ""},
+		{"unless a voter stops", "X X X> x%", three, "promote 4, demote 3"},
+
+		{"three non-voters become spares", "X X X x x x x", storing, "spare 4, spare 5, spare 6"},
+		{"in different zones", "A B C a a b b c", storing, "spare 4, spare 6, spare 8"},
+		{"each zone with a voter gets one", "A B C a+ a+ a+ b d", storing, "spare 7"},
+		{"a former voter's copy is used", "X X X x+ x+ x x=", storing, "spare 7"},
+		{"a spare that restarts is not replaced", "X X X x+ x+ x+-~ x", storing, ""},
+		{"one that is lost or in a crash loop is", "X X X x+ x+% x+- x x", storing, "spare 7, spare 8"},
+		{"a single voter has no spare", "X x", storing, ""},
+		{"a complete copy goes before the zone", "A> B C a+ b+=", storing, "promote 5, demote 1, promote 4, demote 2, spare 2"},
+		{"and one that is under way before none", "X- X X x x+", storing, "promote 5, demote 1, spare 4"},
+		{"a vote moves to its zone's spare", "A A+ B c c+", storing, "promote 5, demote 1, spare 1, spare 4"},
+
 		{"a dead non-voter goes", "X X X x-", removing, "expel 4, remove 4"},
 		{"not before its time", "X X X x-~", removing, ""},
 		{"nor without the setting", "X X X x-", five, ""},
@@ -150,6 +188,40 @@ func TestLowerTargetNeedsTheFeatureLevel(t *testing.T) {
 	m.level = raftfsm.ReplayFeatureLevel
 	if p := planMembership(m); p != (plan{}) {
 		t.Errorf("got %v", p)
+	}
+}
+
+// A node of 0.8.0 knows no spares.
+func TestSparesNeedTheFeatureLevel(t *testing.T) {
+	m := parseCluster("X X X x", raftfsm.Settings{Voters: 3, History: []wire.NodeID{1}})
+	m.level = raftfsm.SpareFeatureLevel - 1
+	if p := planMembership(m); p != (plan{}) {
+		t.Errorf("got %v", p)
+	}
+}
+
+func TestRestartsCountUntilANodeStaysUp(t *testing.T) {
+	var leader tenure
+	for _, step := range []struct {
+		at          time.Duration
+		incarnation wire.Incarnation
+		state       raftfsm.NodeState
+		want        int
+	}{
+		{0, 0, raftfsm.Down, 0},
+		{1, 1, raftfsm.Up, 0},
+		{2, 2, raftfsm.Up, 1},
+		{3, 2, raftfsm.Down, 1},
+		{30, 2, raftfsm.Down, 1},
+		{31, 4, raftfsm.Up, 3},
+		{40, 4, raftfsm.Up, 3},
+		{41, 4, raftfsm.Up, 0},
+		{42, 5, raftfsm.Up, 1},
+	} {
+		nodes := []raftfsm.Node{{ID: 1, Incarnation: step.incarnation, State: step.state}}
+		if got := leader.restarts(nodes, leader.ages(step.at, nodes), 10)(nodes[0]); got != step.want {
+			t.Errorf("%+v: got %d", step, got)
+		}
 	}
 }
 

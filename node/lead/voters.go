@@ -71,19 +71,25 @@ func (l *Leader) membership(ctx context.Context, t *tenure) (*membership, error)
 	}
 	table := l.cfg.Table
 	nodes := table.Nodes()
+	age := t.ages(l.awake.read(clock.Now()), nodes)
+	ask := func(survey func(context.Context) []wire.NodeID) func() []wire.NodeID {
+		return sync.OnceValue(func() []wire.NodeID {
+			if survey == nil {
+				return nil
+			}
+			return survey(ctx)
+		})
+	}
 	return &membership{
 		self: l.cfg.Self, config: config, nodes: nodes, settings: table.Settings(), level: table.FeatureLevel(),
 		lostAfter: lostAfter * l.cfg.Lease,
 		ready:     l.ready,
-		age:       t.ages(l.awake.read(clock.Now()), nodes),
+		age:       age,
+		restarts:  t.restarts(nodes, age, lostAfter*l.cfg.Lease),
 		needed:    func(id wire.NodeID) bool { return l.cfg.Needed != nil && l.cfg.Needed(ctx, id) },
 		removable: func(id wire.NodeID) bool { return l.cfg.Removable != nil && l.cfg.Removable(ctx, id) },
-		sound: sync.OnceValue(func() []wire.NodeID {
-			if l.cfg.Sound == nil {
-				return nil
-			}
-			return l.cfg.Sound(ctx)
-		}),
+		sound:     ask(l.cfg.Sound),
+		copied:    ask(l.cfg.Copied),
 	}, nil
 }
 
@@ -111,6 +117,21 @@ func (t *tenure) ages(now time.Duration, nodes []raftfsm.Node) func(raftfsm.Node
 	return func(n raftfsm.Node) time.Duration { return now - since[phaseOf(n)] }
 }
 
+// restarts returns a function that tells how often one of the nodes has come up again since it last stayed up for
+// steadyAfter. A new leader counts them anew.
+func (t *tenure) restarts(nodes []raftfsm.Node, age func(raftfsm.Node) time.Duration, steadyAfter time.Duration) func(raftfsm.Node) int {
+	steady := map[wire.NodeID]wire.Incarnation{}
+	for _, n := range nodes {
+		last, known := t.steady[n.ID]
+		if !known || last == 0 || n.State != raftfsm.Down && age(n) >= steadyAfter { // 0: it had only joined
+			last = n.Incarnation
+		}
+		steady[n.ID] = last
+	}
+	t.steady = steady
+	return func(n raftfsm.Node) int { return int(n.Incarnation - steady[n.ID]) }
+}
+
 // ready tells whether a node is up and has caught up.
 func (l *Leader) ready(id wire.NodeID) bool {
 	v, heard := l.heard(id)
@@ -134,8 +155,11 @@ func (l *Leader) change(ctx context.Context, p plan, row raftfsm.Node) error {
 		return l.shrink(ctx, p.node, l.cfg.Store.Remove)
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRemove, Node: p.node, By: l.cfg.Self}
-	if p.what == planExpel {
+	switch p.what {
+	case planExpel:
 		cmd.Automatic, cmd.Incarnation = true, row.Incarnation
+	case planSpare:
+		cmd = &raftfsm.Command{Kind: raftfsm.KindNodeSpare, Node: p.node}
 	}
 	r, err := l.apply(ctx, cmd)
 	return cmp.Or(err, r.Err())

@@ -19,6 +19,8 @@ func factsOf(config []store.Member, nodes []raftfsm.Node, s raftfsm.Settings) *m
 	m := &membership{config: config, nodes: nodes, settings: s, level: raftfsm.MaxFeatureLevel, lostAfter: time.Minute}
 	m.ready = func(id wire.NodeID) bool { return m.row(id).State != raftfsm.Down }
 	m.age = func(raftfsm.Node) time.Duration { return time.Minute }
+	m.restarts = func(raftfsm.Node) int { return 0 }
+	m.copied = func() []wire.NodeID { return nil }
 	m.needed = func(wire.NodeID) bool { return false }
 	m.removable = func(wire.NodeID) bool { return true }
 	m.sound = func() (sound []wire.NodeID) {

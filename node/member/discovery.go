@@ -203,7 +203,8 @@ func (s *Self) discover(ctx context.Context) (err error) {
 		return err
 	}
 	if s.cfg.Name == "" {
-		// A node that lost its disk gets the same name again, so that it replaces its former self.
+		s.unnamed = true
+		// A node that lost its disk gets the same name again, so that it replaces its former self. See nameFor.
 		s.cfg.Name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(s.cfg.Mesh)
 		if d.Mode != DiscoverJoin || raftfsm.CheckName(s.cfg.Name) != nil {
 			s.cfg.Name = defaultName(s.ID)

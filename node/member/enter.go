@@ -61,6 +61,7 @@ type Self struct {
 
 	cfg      Config
 	lan      lan
+	unnamed  bool        // cfg.Name is a default that this start has chosen
 	leased   atomic.Bool // see Member.Leased
 	identity atomic.Pointer[identity.Identity]
 	secrets  atomic.Pointer[Secrets]

@@ -221,10 +221,12 @@ func findPeers(peers []RecoverPeer, dir *datadir.Dir) (members []store.Member, e
 
 // makePlan compares the peers with the table.
 func makePlan(cfg RecoverConfig, dir *datadir.Dir, table *raftfsm.FSM, found store.Found, members []store.Member) (RecoverPlan, error) {
+	self, _ := table.Node(dir.ID())
+	unfilled := self.Spare && !dir.HasSecret(datadir.History)
 	p := RecoverPlan{
 		Cluster: fmt.Sprintf("%016x", table.ClusterID()), Index: found.Index, Term: found.Term, Routes: table.Stats().Routes,
 		Generation: cfg.Generation, CAKey: loadCAs(dir, table.CACert()) != nil,
-		NoCopy: len(table.Settings().History) > 0 && !hasCopy(dir),
+		NoCopy: len(table.Settings().History) > 0 && (!hasCopy(dir) || unfilled),
 	}
 	if table.ClusterID() == 0 {
 		return p, errors.New("the table of this node is empty: it had not received the state of its cluster yet, so there is nothing to recover; " +

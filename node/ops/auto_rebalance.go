@@ -94,6 +94,12 @@ func (o *Ops) followMembers(ctx context.Context) {
 	}
 }
 
+// allowsRebalance tells whether the cluster has no problem but dead nodes, which may stay members for long. If their
+// votes are missed, that is a further problem.
+func allowsRebalance(st admin.ClusterStatus) bool {
+	return st.Health == admin.HealthOK || st.Health == admin.HealthDegraded && len(st.Problems) == int(st.NodesDown)
+}
+
 func (o *Ops) autoRebalance(ctx context.Context, b *balancer) {
 	ctx, cancel := context.WithTimeout(ctx, balanceQuiet)
 	defer cancel()
@@ -107,7 +113,7 @@ func (o *Ops) autoRebalance(ctx context.Context, b *balancer) {
 	if b.started = false; rate == 0 {
 		return
 	}
-	if st, err := o.ClusterStatus(ctx); err != nil || st.Health != admin.HealthOK {
+	if st, err := o.ClusterStatus(ctx); err != nil || !allowsRebalance(st) {
 		b.notBefore = clock.Now() + balanceQuiet/2 // health asks all nodes
 		return
 	}

@@ -70,11 +70,12 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 	o.checkLanes(f)
 	survey := o.survey(ctx)
 	copies := survey.copies
-	checkStore(f, copies, o.voters())
+	checkStore(f, survey)
 	if st.Hints = o.tableHints(); quorum {
 		st.Hints = append(st.Hints, o.quotaHints(ctx, copies)...)
 	}
 	noteDamage(&st, copies)
+	checkSpares(f, &st, survey)
 	if quorum {
 		f.survey = survey
 		checkRedundancy(f, &st, survey)
@@ -133,7 +134,7 @@ func (o *Ops) hearsNobody() bool {
 	return !slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.ID != o.Self && o.Mesh.Connected(n.ID) })
 }
 
-// checkNodes counts the nodes and names those that need an operator.
+// checkNodes counts the nodes and names those that need an operator. Each of st.NodesDown adds one problem.
 func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	voters := o.voters()
 	live, eligible, open, signers := 0, 0, 0, 0

@@ -58,7 +58,7 @@ func TestStoreHealth(t *testing.T) {
 		"lacks 3 MiB of disk space": {good, receiver(history.Transfer{Size: 8 << 20, ShortBy: 5 << 19})},
 	} {
 		f := &findings{health: admin.HealthOK}
-		checkStore(f, copies, []wire.NodeID{1, 2, 3})
+		checkStore(f, &survey{copies: copies, voters: []wire.NodeID{1, 2, 3}})
 		got := strings.Join(f.problems, "; ")
 		if !strings.Contains(got, strings.TrimSpace(want)) || (strings.TrimSpace(want) == "") != (got == "") || len(f.problems) > 1 {
 			t.Errorf("%q, want %q", got, want)

@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/history"
 	"imroute/node/internal/history/nostore"
 	"imroute/node/keep"
 	"imroute/raftfsm"
@@ -33,6 +34,8 @@ type replication struct {
 	Disk     string        `cbor:"5,keyasint,omitempty"` // see member.Member.DiskFault
 	Damage   string        `cbor:"6,keyasint,omitempty"` // see member.Member.Damage
 	Changing bool          `cbor:"7,keyasint,omitempty"` // the members in Store may not be committed
+
+	Spares backlog `cbor:"150,keyasint,omitempty"` // like Store, for the copies without a vote
 }
 
 func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*replication, error) {
@@ -41,6 +44,11 @@ func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*repl
 	r := &replication{}
 	var wg sync.WaitGroup
 	wg.Go(func() { r.Store = o.Keeper.Backlog(ctx) })
+	wg.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, catchUpWait/2) // a voter that stops waits for several surveys
+		defer cancel()
+		r.Spares = o.Keeper.SpareBacklog(ctx)
+	})
 	r.Table = o.Store.Backlog(ctx)
 	wg.Wait()
 	r.Changing = r.Store != nil && o.Keeper.Status().Changing
@@ -61,6 +69,7 @@ type survey struct {
 	answers map[wire.NodeID]replication
 	table   backlog // nil: unknown
 	store   backlog // likewise
+	spares  backlog // of the copies without a vote
 	copies  []keep.Copy
 	onNodes bool // the store exists, and is no database
 
@@ -92,7 +101,7 @@ func (o *Ops) survey(ctx context.Context) *survey {
 			s.table = r.Table
 		}
 		if r.Store != nil {
-			s.store, s.changing = r.Store, r.Changing
+			s.store, s.spares, s.changing = r.Store, r.Spares, r.Changing
 		}
 	}
 	return s
@@ -200,6 +209,29 @@ func (s *survey) copyFault(id wire.NodeID, l loss) string {
 		return ""
 	}
 	return "its copy of the store is being filled"
+}
+
+// isSpare tells whether a node has a copy without a vote in either group, or is meant to have one.
+func (s *survey) isSpare(c keep.Copy) bool {
+	_, votes := s.store[c.Node.ID]
+	return s.onNodes && (c.Node.Spare || c.Copy) && !slices.Contains(s.voters, c.Node.ID) && !votes && (s.store != nil || !c.Votes)
+}
+
+// spareFault returns why the copy of a node without a vote could not take over at once, or "".
+func (s *survey) spareFault(id wire.NodeID) string {
+	c := s.copyOf(id)
+	lacks, listed := s.spares[id]
+	switch why := cmp.Or(s.nodeFault(id, nil), s.storeFault(id)); {
+	case why != "":
+		return why
+	case c.Transfer != history.Transfer{}:
+		return "it " + describeTransfer(transferTo(c, s.copies))
+	case !listed:
+		return "no writer has reported on its copy"
+	case lacks > 0:
+		return fmt.Sprintf("its copy lags behind (log entries: %d)", lacks)
+	}
+	return ""
 }
 
 // checkRedundancy sets st.MayFail, and names the voters that could not take over. checkStore has the

@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
+	"imroute/node/internal/history/nostore"
+	"imroute/node/lead"
+	"imroute/raftfsm"
 )
 
 // How long after its first lease an obstacle may keep a serving node out of its load balancer.
@@ -19,15 +23,19 @@ const (
 )
 
 // rollout keeps a voter that has just started from being ready until the next node may stop: briefly for Ready,
-// and without a limit for ReadyForRollout. Later it has no say.
+// and without a limit for ReadyForRollout. The latter then also waits until a machine may be lost permanently. Later
+// it has no say.
 type rollout struct {
 	reason   atomic.Pointer[string] // nil before the first survey
 	released chan struct{}          // closed once Ready ignores the reason
+
+	unprepared atomic.Pointer[string] // see watchSuccessors; nil before its first survey
 }
 
-// ReadyForRollout is like Ready, but a voter that has just started waits as long as no other node may stop.
+// ReadyForRollout is like Ready, but a voter that has just started waits as long as no other node may stop. A spare
+// waits for its copy, and a new node until any one machine may be replaced.
 func (o *Ops) ReadyForRollout() admin.Readiness {
-	return heldUp(o.Ready(), o.rollout.obstacle)
+	return heldUp(o.Ready(), func() string { return cmp.Or(o.rollout.obstacle(), reasonIn(&o.rollout.unprepared)) })
 }
 
 // heldUp withdraws readiness if there is an obstacle.
@@ -58,8 +66,10 @@ func (r *rollout) record(reason string, catchingUp bool, waited time.Duration) {
 }
 
 // obstacle returns why the next node may not stop yet, or "".
-func (r *rollout) obstacle() string {
-	if reason := r.reason.Load(); reason != nil {
+func (r *rollout) obstacle() string { return reasonIn(&r.reason) }
+
+func reasonIn(last *atomic.Pointer[string]) string {
+	if reason := last.Load(); reason != nil {
 		return *reason
 	}
 	return "the other voters have not answered yet"
@@ -94,9 +104,73 @@ func (o *Ops) watchRollout(ctx context.Context) {
 		}
 		o.rollout.record(reason, catchingUp, clock.Now()-began)
 		if reason == "" || !clock.Sleep(ctx, pause) {
+			break
+		}
+	}
+	o.watchSuccessors(ctx)
+}
+
+// watchSuccessors returns once this node has the copy that it is meant to have. In a rollout of machines, the next one
+// is deleted as soon as a new node is ready. So a node in its first incarnation also waits for all votes and copies
+// that the leader is going to give out. A restarted node does not: a rolling restart may be what repairs the others.
+func (o *Ops) watchSuccessors(ctx context.Context) {
+	self, _ := o.Table.Node(o.Self)
+	isNew := self.Incarnation <= 1
+	for pause := poll; ctx.Err() == nil; pause = min(2*pause, catchUpWait) {
+		reason := ""
+		if isNew {
+			reason = changeDue(o.upNodes(), o.voters(), o.Table.Settings(), o.Table.FeatureLevel())
+		}
+		if self, _ = o.Table.Node(o.Self); reason == "" && (self.Spare || isNew && len(o.voters()) >= lead.MinVoters) {
+			reason = o.survey(ctx).unprepared(o.Self, isNew)
+		}
+		o.rollout.unprepared.Store(&reason)
+		if reason == "" || !clock.Sleep(ctx, pause) {
 			return
 		}
 	}
+}
+
+// changeDue describes a change of votes or spares that the leader is about to make, or is empty.
+func changeDue(up []raftfsm.Node, voters []wire.NodeID, settings raftfsm.Settings, level uint32) string {
+	eligible := 0
+	for _, n := range up {
+		if n.Stopping && slices.Contains(voters, n.ID) {
+			return "node " + n.Name + " is still handing over its vote"
+		}
+		if slices.Contains(voters, n.ID) || n.Role == raftfsm.RoleAuto && n.State == raftfsm.Up && !nostore.Unfit(n, settings) {
+			eligible++
+		}
+	}
+	if due := votersDue(eligible, settings.Voters); uint32(len(voters)) < due {
+		return fmt.Sprintf("%d of %d voters have their votes", len(voters), due)
+	}
+	if len(lead.SparesDue(up, voters, settings, level)) > 0 {
+		return "another node has yet to get a spare copy of the store"
+	}
+	return ""
+}
+
+// unprepared returns why the copy of this node, or with all that of any node, could not take over, or "". With all,
+// any one node must also be free to fail.
+func (s *survey) unprepared(self wire.NodeID, all bool) string {
+	for _, n := range s.up {
+		why := ""
+		switch {
+		case n.ID != self && !all, !s.onNodes:
+		case slices.Contains(s.able, n.ID):
+			why = s.copyFault(n.ID, stops)
+		case n.Spare && lead.MayBeSpare(n) && s.isSpare(s.copyOf(n.ID)):
+			why = s.spareFault(n.ID)
+		}
+		if why != "" {
+			return fmt.Sprintf("node %s could not take over the store: %s", s.name(n.ID), why)
+		}
+	}
+	if all && s.mayFail() == 0 {
+		return "the cluster would not survive the loss of a voter: `imctl cluster health` says why"
+	}
+	return ""
 }
 
 // catchingUp describes what a voter is still receiving, or is empty.

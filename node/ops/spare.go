@@ -203,6 +203,17 @@ func (o *Ops) SoundVoters(ctx context.Context) (sound []wire.NodeID) {
 	return sound
 }
 
+// SoundSpares returns the non-voters whose copies of the store could take over at once. It asks the nodes.
+func (o *Ops) SoundSpares(ctx context.Context) (sound []wire.NodeID) {
+	s := o.survey(ctx)
+	for _, n := range s.up {
+		if s.isSpare(s.copyOf(n.ID)) && s.spareFault(n.ID) == "" {
+			sound = append(sound, n.ID)
+		}
+	}
+	return sound
+}
+
 // Removable tells whether the cluster can permanently do without a non-voter that is down. It asks the nodes.
 func (o *Ops) Removable(ctx context.Context, id wire.NodeID) bool {
 	s := o.survey(ctx)
@@ -234,6 +245,28 @@ func (o *Ops) KeepsVote(ctx context.Context) string {
 		return ""
 	}
 	return fmt.Sprintf("the cluster has only %d voter(s) and too few nodes to take over, and nothing automatic goes below %d", len(voters), lead.MinVoters)
+}
+
+// AtRisk describes what the cluster is left with if this node, which stops, never starts again. It is empty if the
+// node has no vote in the routing table or the store.
+func (o *Ops) AtRisk(ctx context.Context) string { return o.survey(ctx).atRisk(o.Self) }
+
+func (s *survey) atRisk(self wire.NodeID) string {
+	if !slices.Contains(s.voters, self) && !(s.onNodes && s.votesInStore(self)) {
+		return ""
+	}
+	others := func(n need) int {
+		margin, _ := s.margin(n, stops, self)
+		return margin + len(n.members)/2 + 1
+	}
+	risk := fmt.Sprintf("without it, %d of %d voters are left", others(need{members: s.voters, fault: s.tableLag}), len(s.voters))
+	if s.onNodes {
+		risk += fmt.Sprintf(", and the number of complete copies of the stored messages is %d", others(s.soundCopies(stops)))
+	}
+	if s.survives([]wire.NodeID{self}) {
+		return risk + ". The cluster survives fewer failures until another node has taken its place"
+	}
+	return risk + ". That is no majority: the cluster stops working, and stored messages may be lost with this disk"
 }
 
 // CopiesSuffice tells whether the store continues with only these copies. The caller has asked the nodes, so that

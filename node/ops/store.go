@@ -28,12 +28,12 @@ func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 		n := admin.StoreNode{
 			Name: c.Node.Name, Copy: c.Copy, Changes: c.Changes, Lag: c.Lag, BehindMS: uint32(c.Behind.Milliseconds()),
 			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full, Error: c.Problem,
-			Transfer: transferTo(c, survey.copies),
+			Transfer: transferTo(c, survey.copies), Spare: survey.isSpare(c),
 		}
 		if c.Err != nil {
 			n.Error = c.Err.Error()
 		} else if n.Lag == 0 { // the node knows nothing of MQTT's rows, or of changes that have not reached it
-			n.Lag = survey.store[c.Node.ID]
+			n.Lag = max(survey.store[c.Node.ID], survey.spares[c.Node.ID])
 		}
 		if c.Writes {
 			out.Writer = n.Name
@@ -45,7 +45,8 @@ func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 
 // checkStore names what is wrong with the copies of stored conversations. Each voter that is up
 // should have one.
-func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
+func checkStore(f *findings, s *survey) {
+	copies, voters := s.copies, s.voters
 	if len(copies) == 0 {
 		return // no message was ever stored
 	}
@@ -59,6 +60,9 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 			"Make the standby synchronous, and clear this report with `imctl store acknowledge-loss`")
 	}
 	for _, c := range copies {
+		if c.Node.Spare && s.isSpare(c) && !c.Damaged {
+			continue // see checkSpares
+		}
 		transfer := transferTo(c, copies)
 		if transfer != nil && (slices.Contains(voters, c.Node.ID) || c.Behind > lagging) {
 			f.add(admin.HealthDegraded, "node %s %s", c.Node.Name, describeTransfer(transfer))
@@ -80,6 +84,21 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 		case c.Behind > lagging && transfer == nil:
 			f.add(admin.HealthDegraded, "the copy of stored conversations on node %s has lacked %d changes for %v: check its disk and its network; "+
 				"if both work, restart the node", c.Node.Name, c.Lag, c.Behind.Round(time.Second))
+		}
+	}
+}
+
+// checkSpares names the spare copies that could not take over. One that is being filled needs no operator, so that is a hint.
+func checkSpares(f *findings, st *admin.ClusterStatus, s *survey) {
+	for _, c := range s.copies {
+		if !c.Node.Spare || !s.isSpare(c) || c.Err != nil || c.Damaged || !s.isUp(c.Node.ID) { // checkNodes and checkStore say so
+			continue
+		}
+		switch why := s.spareFault(c.Node.ID); {
+		case c.Problem != "" || c.Transfer.ShortBy > 0:
+			f.add(admin.HealthDegraded, "the spare copy of the store on node %s could not take over: %s", c.Node.Name, why)
+		case why != "":
+			st.Hints = append(st.Hints, fmt.Sprintf("the spare copy of the store on node %s could not take over yet: %s", c.Node.Name, why))
 		}
 	}
 }

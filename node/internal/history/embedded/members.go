@@ -16,9 +16,13 @@ import (
 
 // This file decides which nodes have copies.
 
+// minCopies is lead.MinVoters for the store.
+const minCopies = 3
+
 // follow makes one change that brings the members of the store's group closer to the voters of the
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
-// is up loses its vote: there would be fewer copies. A member whose copy is needed always keeps its vote.
+// stays up loses its vote: there would be fewer copies. A member whose copy is needed always keeps its vote.
+// Spares are members without a vote, and nothing waits for them.
 func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
 	h.changing <- struct{}{} // Dismiss frees it within its own deadline
 	defer func() { <-h.changing }()
@@ -54,13 +58,22 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 			filling = true
 		}
 	}
-	if filling {
-		return nil
+	for _, n := range h.Table.Nodes() {
+		if n.Spare && !down(n.ID) && !slices.ContainsFunc(members, func(m store.Member) bool { return m.ID == n.ID }) {
+			return named("add", n.ID, c.AddNonvoter(ctx, n.ID))
+		}
+	}
+	staying := 0
+	for _, m := range members {
+		if m.Voter && slices.Contains(voters, m.ID) && !down(m.ID) {
+			staying++
+		}
 	}
 	for _, m := range members {
-		_, in := h.Table.Node(m.ID)
+		node, in := h.Table.Node(m.ID)
 		switch {
 		case slices.Contains(voters, m.ID):
+		case m.Voter && filling && (!node.Stopping || staying < minCopies): // a node that stops cannot wait for hours
 		case m.Voter && (down(m.ID) || h.CopyNeeded(ctx, m.ID)):
 		case m.Voter && m.ID == h.Self:
 			if err := c.TransferLeadership(ctx, 0); !errors.Is(err, store.ErrNoTarget) {
@@ -76,7 +89,7 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 			return named("remove", m.ID, c.Remove(ctx, m.ID))
 		}
 	}
-	if id := c.Faster(); id != 0 {
+	if id := c.Faster(); id != 0 && !filling {
 		if err := c.TransferLeadership(ctx, id); err != nil {
 			return named("hand over to", id, err)
 		}
