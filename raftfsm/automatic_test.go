@@ -93,6 +93,29 @@ func TestOnlyAnOperatorsRemovalIsFinal(t *testing.T) {
 	}
 }
 
+func TestFrozenSpare(t *testing.T) {
+	c := newCommands(t, SettingsChange{})
+	c.join(1)
+	spare := &Command{Kind: KindNodeSpare, Node: 1}
+	entry, err := Encode(spare)
+	frozen, _ := os.ReadFile("../testdata/formats/9/node-spare")
+	if err != nil || !bytes.Equal(entry, frozen) {
+		t.Fatalf("it is written as %x, want %x: %v", entry, frozen, err)
+	}
+	if _, err := decode(frozen, MembershipFeatureLevel); !errors.Is(err, ErrTooNew) {
+		t.Errorf("release 0.8.0 reads it with %v", err)
+	}
+	c.want(wire.BadRequest, spare)
+	c.want(wire.OK, &Command{Kind: KindFeatureLevel, Level: SpareFeatureLevel})
+	c.want(wire.OK, spare)
+	c.want(wire.NotMember, &Command{Kind: KindNodeSpare, Node: 2})
+	c.want(wire.OK, &Command{Kind: KindNodeUp, Node: 1, Boot: 1})
+	table, _, err := readSnapshot(bytes.NewReader(written(t, c.table)), 1, MaxFeatureLevel)
+	if err != nil || !table.nodes[1].Spare {
+		t.Errorf("the node is no spare after a start and a snapshot: %v", err)
+	}
+}
+
 func TestFrozenMembership(t *testing.T) {
 	c := newCommands(t, SettingsChange{RemoveAfter: new(15 * time.Minute), AutoRebalance: new(true)})
 	c.join(1)

@@ -297,6 +297,16 @@ func TestParentPipe(t *testing.T) {
 }
 
 // Only "imctl dev" gets an exit code of its own for an address in use.
+func TestVoterThatHasNotHandedOverFails(t *testing.T) {
+	f := newFakeServer(settings{}, nil)
+	f.stepDownErr = errors.New("2 of 3 voters are left")
+	o := &startOptions{App: &kit.App{Forced: t.Context()}}
+	failure, _ := errors.AsType[*kit.Failure](o.close(f, nil))
+	if failure == nil || failure.Exit != kit.ExitStillVotes || failure.Text != f.stepDownErr.Error() {
+		t.Errorf("got %+v", failure)
+	}
+}
+
 func TestExitCodeForAnAddressInUse(t *testing.T) {
 	w := newWorld(t, func(s settings, log *slog.Logger) (server, error) {
 		f := newFakeServer(s, log)

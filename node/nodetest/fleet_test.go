@@ -30,6 +30,8 @@ type fleet struct {
 	note     func(format string, args ...any)
 	most     int // running nodes
 
+	replacements func() (kind string) // one event in six, like event; may be nil
+
 	used   []*Node        // have run before, and may return with their folders
 	counts map[string]int // of events
 
@@ -88,6 +90,9 @@ func (f *fleet) couldSurviveZone(s admin.ClusterStatus) bool {
 
 // event returns the kind of what it has done, or "" if the cluster does not allow what was drawn.
 func (f *fleet) event() (kind string) {
+	if f.replacements != nil && f.random.IntN(6) == 0 {
+		return f.replacements()
+	}
 	up, stopped := f.running(), f.stopped()
 	room, spare := f.most-len(up), len(up)-fewest
 	switch draw := f.random.IntN(100); {

@@ -51,6 +51,7 @@ type simulation struct {
 type simNode struct {
 	s         *simulation
 	i         int
+	meshHost  int // whose address the mesh has; i, unless a cloud has given out the addresses anew
 	name      string
 	disk      int // number of the data folder; a node with a new disk is a new member with the same name
 	n         *node.Node
@@ -79,7 +80,7 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 	}
 	s.c.dial, s.c.Net = s.net.DialContext, &Network{paths: s.net.Paths}
 	for i := range nodes {
-		n := &simNode{s: s, i: i, name: fmt.Sprintf("n%d", i+1), log: &tailLog{}}
+		n := &simNode{s: s, i: i, meshHost: i, name: fmt.Sprintf("n%d", i+1), log: &tailLog{}}
 		shown := &Node{Name: n.name, Index: i, c: s.c, ClientTCP: n.addr(7901), ClientWS: n.addr(7902), AdminAddr: n.addr(7903), inProcess: n.running}
 		shown.dialAdmin(t, "")
 		s.nodes, s.c.Nodes = append(s.nodes, n), append(s.c.Nodes, shown)
@@ -93,7 +94,11 @@ func (s *simulation) host(i int) *node.Host {
 }
 
 func (n *simNode) addr(port int) string {
-	return net.JoinHostPort(simnet.Addr(n.i).String(), fmt.Sprint(port))
+	host := n.i
+	if port == 7900 {
+		host = n.meshHost
+	}
+	return net.JoinHostPort(simnet.Addr(host).String(), fmt.Sprint(port))
 }
 
 // label returns the name and the disk number, because several members may share a name in one

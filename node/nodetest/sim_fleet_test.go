@@ -19,6 +19,7 @@ import (
 
 // TestFleet lets 3 to 15 whole nodes in three zones come and go under load, in virtual time. Besides the usual checks,
 // a stopping node must leave, no outage may outlast an election, and nothing may remain of former nodes.
+// sim_fleet_replace_test.go adds refreshes with a slow copy, crash loops and reused addresses.
 // Even seeds join with a token, and odd ones with a secret. TestSimulation describes the other variables.
 //
 //	IMROUTE_SIM_EVENTS=500  events for each seed (make sim-fleet); default 25
@@ -39,6 +40,7 @@ func TestFleet(t *testing.T) {
 func (s *simulation) asFleet(events int) []Violation {
 	m := &simMachines{s: s}
 	f := &fleet{t: s.t, c: s.c, machines: m, random: rand.New(rand.NewPCG(s.seed, 2)), note: s.note, most: 15}
+	f.replacements = (&replacements{fleet: f, s: s}).event
 	m.found()
 	w := f.run(events, LoadOptions{Pause: time.Second, Clients: 6, Takeovers: 30, Writers: 1, sparse: true})
 	// An election may need a second round, and the look-ups have pauses.
@@ -166,9 +168,8 @@ func (m *simMachines) terminate(nodes []*Node) {
 		m.s.c.history.process(n.label(), ProcessStop)
 		ctx, cancel := context.WithTimeout(m.s.ctx, 45*time.Second)
 		defer cancel()
-		n.n.StepDown(ctx)
-		if !n.n.Parts().Dir.HasSecret(datadir.Left) {
-			m.s.t.Errorf("%s has stopped without leaving", n.label())
+		if err := n.n.StepDown(ctx); err != nil || !n.n.Parts().Dir.HasSecret(datadir.Left) {
+			m.s.t.Errorf("%s has stopped without leaving: %v", n.label(), err)
 		}
 		n.stop()
 	})

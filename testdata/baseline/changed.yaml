@@ -8,6 +8,7 @@ routes.txt:
 fields.txt:
   node/admin Detail json refuses_audiences: "`refuses_audiences` in a node's details"
 go.txt:
+  "./node: (*Node).StepDown: changed from func(context.Context) to func(context.Context) error": "`Node.StepDown` returns an error"
   "./node/admin: Detail.RefusesAudiences: removed": "`admin.Detail.RefusesAudiences`"
   "./node/auth: (*Verifier).SawAudience: removed": "`auth.Verifier.SawAudience`"
   "./node/auth: Options.RefuseAudience: removed": "`auth.Options.RefuseAudience`"

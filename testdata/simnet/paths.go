@@ -15,6 +15,9 @@ type Path struct {
 	Loss   float64       // share of lost packets, 0 to 1
 	Delay  time.Duration // extra delay of every packet
 	Jitter time.Duration // additional random delay, at most this much; reorders packets
+	// BulkRate limits packets of more than 1000 bytes to so many bytes per second, and drops the rest. A transfer is then
+	// slow, and heartbeats are not. 0: no limit.
+	BulkRate int
 }
 
 // Paths has the faults between the nodes of a network, in memory or through proxies. Several goroutines
@@ -24,6 +27,7 @@ type Paths struct {
 
 	mu     sync.Mutex
 	paths  map[[2]int]Path
+	busy   map[[2]int]time.Time // until when a path has used up its BulkRate
 	random *rand.Rand
 	late   []packet // sorted by due time
 	timer  *time.Timer
@@ -41,7 +45,7 @@ const maxLate = 20_000
 
 // NewPaths returns paths without faults between that many nodes.
 func NewPaths(nodes int, random *rand.Rand) *Paths {
-	n := &Paths{paths: map[[2]int]Path{}, random: random}
+	n := &Paths{paths: map[[2]int]Path{}, busy: map[[2]int]time.Time{}, random: random}
 	n.nodes.Store(int64(nodes))
 	return n
 }
@@ -124,6 +128,9 @@ func Pass(n *Paths, from, to int, latency time.Duration, b []byte, send func([]b
 	if p.Cut || p.Loss > 0 && n.random.Float64() < p.Loss {
 		return
 	}
+	if p.BulkRate > 0 && len(b) > 1000 && !n.admitLocked([2]int{from, to}, time.Duration(len(b))*time.Second/time.Duration(p.BulkRate)) {
+		return
+	}
 	delay := latency + p.Delay
 	if p.Jitter > 0 {
 		delay += time.Duration(n.random.Int64N(int64(p.Jitter)))
@@ -144,6 +151,16 @@ func Pass(n *Paths, from, to int, latency time.Duration, b []byte, send func([]b
 	case place == 0: // each reset makes the runtime visit all timers, which is most of the work with 100 nodes
 		n.timer.Reset(delay)
 	}
+}
+
+// admitLocked charges a path for the time of a packet, unless it has sent a second ahead.
+func (n *Paths) admitLocked(path [2]int, cost time.Duration) bool {
+	ahead := max(time.Until(n.busy[path]), 0)
+	if ahead > time.Second {
+		return false
+	}
+	n.busy[path] = time.Now().Add(ahead + cost)
+	return true
 }
 
 // dueLocked counts the packets that are due at a time.

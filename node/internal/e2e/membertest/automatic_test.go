@@ -58,7 +58,7 @@ func sigterm(c *testcluster.Cluster, nodes ...*node.Node) (left []string) {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(c.Ctx, 45*time.Second)
 			defer cancel()
-			n.StepDown(ctx)
+			_ = n.StepDown(ctx) // the folder shows whether it has left
 			c.Stop(n)
 		})
 	}
