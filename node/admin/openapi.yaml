@@ -4000,6 +4000,9 @@ components:
           type: string
         name:
           type: string
+        spare:
+          description: The node keeps a copy without a vote, so that it can take over from a voter. The copy is complete unless it lags, is being received or has an error.
+          type: boolean
         transfer:
           $ref: '#/components/schemas/StoreTransfer'
           description: only while the node receives a whole copy

@@ -202,7 +202,7 @@ type ballast struct {
 
 const (
 	ballastSender = "ballast"
-	ballastSize = 128 << 10
+	ballastSize   = 128 << 10
 )
 
 func ballastPayload(number, size int) []byte {

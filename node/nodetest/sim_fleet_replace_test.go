@@ -19,7 +19,7 @@ type replacements struct {
 // A copy of the ballast over a slow line takes longer than a node may take to stop.
 const (
 	fleetBallast = 12 // messages of ballastSize
-	slowLine     = fleetBallast * ballastSize / 50
+	slowLine     = fleetBallast * ballastSize / 30
 )
 
 func (r *replacements) event() (kind string) {
