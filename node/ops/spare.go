@@ -263,10 +263,13 @@ func (s *survey) atRisk(self wire.NodeID) string {
 	if s.onNodes {
 		risk += fmt.Sprintf(", and the number of complete copies of the stored messages is %d", others(s.soundCopies(stops)))
 	}
-	if s.survives([]wire.NodeID{self}) {
+	switch {
+	case s.survives([]wire.NodeID{self}):
 		return risk + ". The cluster survives fewer failures until another node has taken its place"
+	case s.onNodes:
+		return risk + ". The cluster may stop working, and stored messages may be lost with this disk"
 	}
-	return risk + ". That is no majority: the cluster stops working, and stored messages may be lost with this disk"
+	return risk + ". The cluster may stop working until this node returns"
 }
 
 // CopiesSuffice tells whether the store continues with only these copies. The caller has asked the nodes, so that

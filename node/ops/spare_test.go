@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin"
 	"imroute/node/keep"
+	"imroute/raftfsm"
 )
 
 func TestNeeded(t *testing.T) {
@@ -79,6 +81,50 @@ func TestNeeded(t *testing.T) {
 		if len(c.stop) > 0 && s.mayFail() > 0 {
 			t.Errorf("%s: a node may fail, although %v are needed", name, c.stop)
 		}
+	}
+}
+
+// withSpare adds node 4 to three sound voters.
+func withSpare(change func(*survey, *keep.Copy)) *survey {
+	s, spare := soundSurvey(3), raftfsm.Node{ID: 4, Spare: true}
+	s.up, s.answers[4], s.spares = append(s.up, spare), replication{}, backlog{4: 0}
+	s.copies = append(s.copies, keep.Copy{Node: spare, Status: keep.Status{Copy: true}})
+	change(s, &s.copies[3])
+	return s
+}
+
+func TestSpareCopies(t *testing.T) {
+	for name, c := range map[string]struct {
+		change          func(*survey, *keep.Copy)
+		problems, hints int
+	}{
+		"complete":      {func(*survey, *keep.Copy) {}, 0, 0},
+		"not opened":    {func(_ *survey, c *keep.Copy) { c.Copy = false }, 0, 1},
+		"not added":     {func(s *survey, _ *keep.Copy) { s.spares = nil }, 0, 1},
+		"lagging":       {func(s *survey, _ *keep.Copy) { s.spares[4] = 9 }, 0, 1},
+		"on its way":    {func(_ *survey, c *keep.Copy) { c.Transfer.Size, c.Behind = 9, time.Hour }, 0, 1},
+		"without space": {func(_ *survey, c *keep.Copy) { c.Transfer.ShortBy = 1 }, 1, 0},
+		"damaged":       {func(_ *survey, c *keep.Copy) { c.Damaged, c.Problem = true, "damaged" }, 1, 0},
+	} {
+		s, f, st := withSpare(c.change), &findings{health: admin.HealthOK}, &admin.ClusterStatus{}
+		checkStore(f, s)
+		if checkSpares(f, st, s); len(f.problems) != c.problems || len(st.Hints) != c.hints || s.mayFail() != 1 {
+			t.Errorf("%s: problems %q, hints %q, and %d may fail", name, f.problems, st.Hints, s.mayFail())
+		}
+		complete := c.problems+c.hints == 0
+		if (s.unprepared(4, false) == "") != complete || (s.unprepared(1, true) == "") != complete || s.unprepared(1, false) != "" {
+			t.Errorf("%s: the spare and a new node must wait for the copy, and a restarted voter must not", name)
+		}
+		if risk := s.atRisk(4); risk != "" {
+			t.Errorf("%s: a spare that stops says %q", name, risk)
+		}
+	}
+}
+
+func TestNewNodeWaitsForADeadVoter(t *testing.T) {
+	s := withSpare(func(s *survey, _ *keep.Copy) { s.up = s.up[1:] })
+	if s.unprepared(4, true) == "" {
+		t.Error("the next machine may go, although the spare has no vote yet")
 	}
 }
 

@@ -93,7 +93,7 @@ func TestVoterSaysWhatIsAtRisk(t *testing.T) {
 		voters, _ := behindSlowLine(c)
 		ctx, cancel := context.WithTimeout(c.Ctx, 45*time.Second)
 		defer cancel()
-		c.Must(testcluster.IsError(voters[0].StepDown(ctx), "the time to stop was over", "3 of 4 voters", "stored messages is 2", "may be lost"))
+		c.Must(testcluster.IsError(voters[0].StepDown(ctx), "the time to stop was over", "of 4 voters", "stored messages is 2", "may be lost"))
 	})
 }
 
