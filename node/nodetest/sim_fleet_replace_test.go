@@ -25,10 +25,8 @@ const (
 func (r *replacements) event() (kind string) {
 	switch r.random.IntN(4) {
 	case 0:
-		return r.refresh(1)
-	case 1:
-		return r.refresh(3)
-	case 2:
+		return r.refresh(1 + 2*r.random.IntN(2))
+	case 1, 2:
 		return r.crashLoop()
 	}
 	return r.reuseAddress()
