@@ -31,8 +31,8 @@ acknowledges a message after printing it, and reconnects by itself when its node
 --output json it prints one object a line; "event" is connected, waiting, message, gap, left or closed.
 
 With --missed it first prints stored messages, up to 100 of each conversation, and then also shows
-who reads and recalls messages: the events conversation, read and recalled. To continue where an
-earlier run ended, name the last "at" of its JSON output with --since. If the store was wiped since,
+who reads and recalls messages: the events conversation, read and recalled. To get everything since
+an earlier run, name the last "at" of its JSON output with --since. If the store was wiped since,
 or restored from a backup that lacks that position, the event reset comes, and all messages follow again.`,
 		Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
@@ -176,11 +176,9 @@ func (o *connectOptions) showReset() {
 
 func (o *connectOptions) showGap(gap bool) {
 	if gap {
-		o.Event(connectEvent{Event: "gap"}, "* %s\n", gapText)
+		o.Event(connectEvent{Event: "gap"}, "* messages to groups may be missing here\n")
 	}
 }
-
-const gapText = "messages to groups may be missing here"
 
 func (o *connectOptions) showLeft(group string, why *wire.Error) {
 	o.Event(connectEvent{Event: "left", Group: group, Code: why.Code, Reason: why.Code.String(), Text: why.Text},
