@@ -93,6 +93,9 @@ func (f *fleet) event() (kind string) {
 	if f.replacements != nil && f.random.IntN(6) == 0 {
 		return f.replacements()
 	}
+	if m, ok := f.machines.(*simMachines); ok && m.splitIsDue(f) {
+		return m.splitDNS(f)
+	}
 	up, stopped := f.running(), f.stopped()
 	room, spare := f.most-len(up), len(up)-fewest
 	switch draw := f.random.IntN(100); {
