@@ -43,6 +43,7 @@ const (
 	KindUnblock      Kind = 24 // Blocks: the names are removed; without names, all of that user
 	KindGroupRules   Kind = 25 // GroupRules: all changes are made, or none
 	KindNodeStop     Kind = 26 // Node, Incarnation: see Node.Stopping. Proposed by the node itself
+	KindNodeSpare    Kind = 27 // Node: see Node.Spare. Proposed by the leader
 
 	KindNodeSigns      Kind = 47 // Node, ExpiresUnix: raises Node.SignedUntil. Proposed by the node itself
 	KindFormerKeys     Kind = 48 // FormerKeys from a backup
@@ -58,6 +59,7 @@ var kindNames = []string{
 	KindBan: "ban", KindUnban: "unban", KindBansEnd: "bans-end", KindRotate: "rotate",
 	KindBlock: "block", KindUnblock: "unblock", KindGroupRules: "group-rules", KindNodeStop: "node-stop",
 	KindNodeSigns: "node-signs", KindFormerKeys: "former-keys", KindFormerKeysEnd: "former-keys-end", KindFormerKeysDate: "former-keys-date",
+	KindNodeSpare: "node-spare",
 }
 
 func (k Kind) known() bool { return int(k) < len(kindNames) && kindNames[k] != "" }
@@ -196,6 +198,9 @@ const (
 	// From this level on, the table also keeps the login keys of former members.
 	PrivateFeatureLevel uint32 = 16
 
+	// SpareFeatureLevel lets nodes without a vote keep spare copies of the store.
+	SpareFeatureLevel uint32 = 16
+
 	// MinFeatureLevel is the lowest level at which this program serves. It reads the data of all lower ones.
 	MinFeatureLevel        = MembershipFeatureLevel
 	MaxFeatureLevel uint32 = 16 // the highest this program can read
@@ -226,6 +231,8 @@ func (c *Command) needs() uint32 {
 	switch {
 	case c.Kind >= KindNodeSigns && c.Kind <= KindFormerKeysDate:
 		return PrivateFeatureLevel
+	case c.Kind == KindNodeSpare:
+		return SpareFeatureLevel
 	case c.Zone != "", c.Automatic, c.Kind == KindNodeStop, c.Settings.turnsOnAutomation():
 		return MembershipFeatureLevel
 	case c.Ban.BeganUnix != 0:
@@ -364,7 +371,7 @@ func (c *Command) check(featureLevel, known uint32) error {
 // leader proposes nonsense.
 func (c *Command) checkFields() error {
 	switch c.Kind {
-	case KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeRemove, KindNodeRole, KindNodeDown, KindNodeKeys, KindNodeStop, KindBatch:
+	case KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeRemove, KindNodeRole, KindNodeDown, KindNodeKeys, KindNodeStop, KindNodeSpare, KindBatch:
 		if c.Node == 0 {
 			return errors.New("node id is missing")
 		}

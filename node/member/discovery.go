@@ -212,7 +212,8 @@ func (s *Self) discover(ctx context.Context) (err error) {
 		return errors.New("a name stands for any number of nodes: say with --bootstrap-expect how many found the cluster, more than half of all")
 	}
 	if s.cfg.Name == "" {
-		// A node that lost its disk gets the same name again, so that it replaces its former self.
+		s.unnamed = true
+		// A node that lost its disk gets the same name again, so that it replaces its former self. See nameFor.
 		s.cfg.Name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(s.cfg.Mesh)
 		if d.Mode != DiscoverJoin || raftfsm.CheckName(s.cfg.Name) != nil {
 			s.cfg.Name = defaultName(s.ID)

@@ -61,6 +61,7 @@ type Self struct {
 
 	cfg      Config
 	lan      lan
+	unnamed  bool        // cfg.Name is a default that this start has chosen
 	listened bool        // this process has founded the cluster after listening for another one
 	leased   atomic.Bool // see Member.Leased
 	identity atomic.Pointer[identity.Identity]
