@@ -111,7 +111,7 @@ func (s *Session) onAck(id wire.MessageID) {
 			confirmed = []wire.MessageID{id}
 		}
 	}
-	last := s.awaitsAcks && !s.expectsAckLocked()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
 	s.mu.Unlock()
 	if code == wire.Delivered && len(confirmed) > 0 {
 		s.journal("told", checked, confirmed)
@@ -121,7 +121,7 @@ func (s *Session) onAck(id wire.MessageID) {
 	}
 	tell(notes)
 	if last {
-		s.Close(wire.Superseded, "")
+		s.Close(end.Code, end.Text)
 	}
 }
 

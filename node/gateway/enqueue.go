@@ -70,7 +70,7 @@ func confirmOf(ack wire.AckMode) front.Confirm {
 // which is None for some repeats.
 func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	epoch := cmp.Or(s.epoch, o.epoch)
-	forNextSession := s.awaitsAcks && o.cast == nil && !o.stored // its sender can repeat it; see ackWait
+	forNextSession := s.deferredEnd != nil && o.cast == nil && !o.stored // its sender can repeat it; see ackWait
 	if s.closing || forNextSession || epoch == 0 || o.epoch != 0 && o.epoch != epoch {
 		if !o.stored && (o.cast == nil || s.listLocked() == nil) {
 			s.g.st.drop(DropClosed, 1)

@@ -112,3 +112,20 @@ func TestUnconfirmedMessagesAreBounded(t *testing.T) {
 	rc.wait(t, 1, wire.Timeout)
 	c.hangUp()
 }
+
+func TestTakeoverWaitsForAReceipt(t *testing.T) {
+	r := newRig(t, func(c *Config, _ *fakeNode) { c.clock = newManualClock() })
+	c := r.dial()
+	s := r.loginWithReceipts(c)
+	var rc receipts
+	write(t, s, c, &rc, message(1, wire.AckOwner, ""))
+	s.Close(wire.Replaced, "by a newer login")
+	if code := s.Deliver(message(2, wire.AckOwner, ""), &rc, nil); code != wire.NotOwner {
+		t.Errorf("a later message gets %v", code)
+	}
+	c.send(&wire.Frame{Type: wire.TypeAck, Instance: 7, ID: 1})
+	rc.wait(t, 1, wire.Delivered)
+	if kick := expectKick(t, c, wire.Replaced); kick.Text != "by a newer login" {
+		t.Errorf("the kick says %q", kick.Text)
+	}
+}

@@ -87,12 +87,12 @@ type Session struct {
 	phase       phase
 	epoch       wire.Epoch
 	closing     bool
-	awaitsAcks  bool // before it closes; see ackWait
-	writing     bool // a writer exists; stays true once closing
-	sending     load // of a write that has its deadline and has not ended
-	welcomed    bool // the writer has written welcome
-	parked      bool // deliver frames wait for the lease
-	deaf        bool // see turnDeaf
+	deferredEnd *wire.Error // with which it closes after ackWait; nil: it does not wait
+	writing     bool        // a writer exists; stays true once closing
+	sending     load        // of a write that has its deadline and has not ended
+	welcomed    bool        // the writer has written welcome
+	parked      bool        // deliver frames wait for the lease
+	deaf        bool        // see turnDeaf
 	code        wire.Code
 	text        string
 	tokenEnds   time.Duration // 0: never
@@ -237,9 +237,9 @@ func (s *Session) openWith(epoch wire.Epoch, welcomeLocked func()) {
 // sleeps.
 func clockField() uint32 { return wire.ClockField(int64(nodeclock.Now() / time.Millisecond)) }
 
-// ackWait is how long a client that has moved as it was asked to may still acknowledge messages at its former session.
-// Their senders would otherwise get Unknown. The session writes no further messages meanwhile, because the client may no
-// longer read. To the fence, the wait is the same as a late call of Close.
+// ackWait is how long a client may still acknowledge messages after it has moved as it was asked to, or send receipts
+// after another login has replaced it. Their senders would otherwise get Unknown. The session writes no further messages
+// meanwhile, because the client may no longer read. To the fence, the wait is the same as a late call of Close.
 const ackWait = 100 * time.Millisecond
 
 // Close ends the session and returns at once. Messages that were not written are reported as
@@ -251,12 +251,13 @@ func (s *Session) Close(code wire.Code, text string) {
 		s.mu.Unlock()
 		return
 	}
-	if s.awaitsAcks {
-		code = wire.Superseded
+	if s.deferredEnd != nil {
+		code, text = s.deferredEnd.Code, s.deferredEnd.Text
 	}
 	moved := code == wire.Superseded && s.goawayAt != 0 && !s.deaf
-	if moved && !s.awaitsAcks && s.expectsAckLocked() {
-		s.awaitsAcks = true
+	owesReceipt := code == wire.Replaced && s.unconfirmed.first != nil && !s.deaf
+	if s.deferredEnd == nil && (owesReceipt || moved && s.expectsAckLocked()) {
+		s.deferredEnd = &wire.Error{Code: code, Text: text}
 		s.g.cfg.clock.AfterFunc(ackWait, func() { s.Close(code, text) })
 		s.mu.Unlock()
 		return

@@ -17,7 +17,7 @@ import (
 func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
 
 func (s *Session) deliverableLocked() bool {
-	return s.phase == open && !s.parked && !s.deaf && !s.awaitsAcks && s.out.hasMessagesLocked()
+	return s.phase == open && !s.parked && !s.deaf && s.deferredEnd == nil && s.out.hasMessagesLocked()
 }
 
 // takeAnswers begins the write of a chunk of control frames. It returns nil if there is none, or if more
