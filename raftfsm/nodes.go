@@ -151,6 +151,15 @@ func (t *Table) nodeStop(c *Command) (Result, []Event) {
 	return Result{Code: wire.OK}, nodeChanged(m)
 }
 
+func (t *Table) nodeSpare(c *Command) (Result, []Event) {
+	m, r := t.member(c.Node)
+	if m == nil {
+		return r, nil
+	}
+	m.Spare = true
+	return Result{Code: wire.OK}, nodeChanged(m)
+}
+
 func (t *Table) nodeRole(c *Command) (Result, []Event) {
 	m, r := t.member(c.Node)
 	if m == nil {
@@ -203,7 +212,7 @@ func (t *Table) rotate(c *Command) (Result, []Event) {
 		return Result{Code: wire.OK}, nil
 	}
 	if c.Secret == ClientKey {
-		t.Settings.LoginKeys = nil
+		t.Settings.LoginKeys, t.formerKeys = nil, nil
 	}
 	inherited := t.endInherited(c.Secret)
 	var events []Event
@@ -277,6 +286,7 @@ const automaticKept = 64
 
 // remove counts as an operator's removal if one has been asked for, whatever automatic says.
 func (t *Table) remove(index uint64, m *member, automatic bool) []Event {
+	t.keepLoginKey(m)
 	events := t.end(m)
 	delete(t.nodes, m.ID)
 	delete(t.byName, m.Name)

@@ -259,6 +259,8 @@ func TestOutput(t *testing.T) {
 func TestExitCodes(t *testing.T) {
 	api := clitest.NewAPI(t, answers())
 	api.Refuse("GET /v1/routes/lost", 503, admin.StatusUnavailable, "no quorum", "start enough voters: see imctl cluster status")
+	api.Refuse("DELETE /v1/nodes/n9", 404, admin.StatusNotFound, "there is no such node", "")
+	api.Set("DELETE /v1/nodes/gone", 200, nil)
 	api.Refuse("POST /v1/client-tokens", 401, admin.StatusUnauthorized, "the token is wrong", "")
 	api.Set("PUT /v1/groups/plant/b/#", 200, admin.GroupSettings{Group: "plant/b/#", Access: admin.AccessMembers})
 	api.Set("GET /v1/nodes", 200, []admin.Node{node1, node2})
@@ -300,8 +302,9 @@ func TestExitCodes(t *testing.T) {
 		{"history recall bob last --with alice", kit.ExitError, "", "want the number of a message"},
 		{"history forget bob", kit.ExitError, "", "add --yes"},
 		{"store keep --age 30d", kit.ExitError, "", "beyond an age of 30 days in each conversation"},
-		{"store keep --age 6m", kit.ExitError, "", "beyond an age of 6 minutes in each conversation"},
-		{"store keep --age 6m", kit.ExitError, "", "For that many months, write --age 180d"},
+		{"store keep --age 6min", kit.ExitError, "", "beyond an age of 6 minutes in each conversation"},
+		{"store keep --age 6m --yes", kit.ExitError, "", "write 6min, or 180d for months"},
+		{"mqtt publish lamp on --retain --expiry 6m", kit.ExitError, "", "write 6min, or 180d for months"},
 		{"store keep --age soon", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --age 300y", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --count 0", kit.ExitError, "", "use --forever to keep everything"},
@@ -323,6 +326,8 @@ func TestExitCodes(t *testing.T) {
 		{"group add lobby bob/phone", kit.ExitError, "", "names a device"},
 		{"node remove n1 --yes", kit.ExitError, "", "n1 is alive (up)\nhint: let the node leave with \"imctl node leave n1\", or add --force"},
 		{"node remove n9 --yes", kit.ExitNotFound, "", "there is no node n9"},
+		{"node remove gone", kit.ExitNotFound, "", "a former node, add --yes"},
+		{"node remove gone --yes", kit.ExitOK, "login tokens are now revoked", ""},
 		{"node remove node-two", kit.ExitError, "", "the input is no terminal"},
 		{"node demote n1", kit.ExitError, "", "add --yes to go on"},
 		{"version", kit.ExitOK, "imctl v0.9.0-dev (", ""},

@@ -2,10 +2,12 @@ package serve
 
 import (
 	"fmt"
-	"slices"
 
+	"imroute/cli/internal/backups"
 	"imroute/node"
 )
+
+var _ node.BackupForkMarker = (*backups.Archive)(nil)
 
 // planBackups checks the flags for backups. A place that is out of reach must not keep the node from
 // starting, so the cluster's health reports that.
@@ -36,6 +38,5 @@ func (o *startOptions) planBackups() error {
 	for _, key := range archive.Recipients {
 		o.Backups.Recipients += fmt.Sprintln(key)
 	}
-	o.BackupHints = func() []string { return slices.Concat(hints, archive.Hints()) }
 	return nil
 }

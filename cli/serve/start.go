@@ -57,7 +57,8 @@ func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token TOKEN | --join ADDR,ADDR,… --cluster NAME --secret SECRET)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
 the signal, the node first moves its clients to other nodes. A second signal ends it at once.
-With --leave-on-stop, it also leaves the cluster where that is safe.
+With --leave-on-stop, it also leaves the cluster where that is safe. A voter that could not hand over
+then exits with 7, and says what is at risk.
 A node with --dev but without that flag does not drain: it stops without moving its clients.
 
 Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
@@ -75,15 +76,15 @@ A single node for development, without tokens:
 
 With a shared secret, all nodes take the same flags, at every start and in any order:
   imctl node start --join A:7900,B:7900,C:7900 --cluster NAME --secret SECRET
-More than half of the nodes at these addresses agree on who founds the cluster. Later ones join. A
-node that lost its disk joins again, and never founds a second cluster alone. For nodes to find each
-other, the UDP port four above the mesh port must be open, too.
+Once all nodes at these addresses have answered that they know no cluster, one of them founds it.
+Later ones join, and so does a node that lost its disk. For nodes to find each other, the UDP port
+four above the mesh port must be open, too.
 
 On one local network, nodes find each other without addresses:
   imctl node start --discover lan --cluster NAME --secret SECRET
 If the network is split at the founding, each part may found a cluster. --bootstrap-expect N prevents
-that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. Two
-clusters of one name report each other in "imctl cluster health". You then have to give one up.
+that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. When
+two clusters of one name and secret meet, the younger one stops serving.
 
 With a secret, nodes connect over the network, and the admin API stays on this machine. Clients on
 other machines need --client-cert and --client-key. The default data folder is ./imroute-data.`,
@@ -271,10 +272,11 @@ func addressInUse(err error) bool {
 // close stops the node in order. A second signal stops it at once. After its clients have moved,
 // CloseTimeout does that, too.
 func (o *startOptions) close(n server, why error) error {
+	var stillVotes error
 	if why == nil && (!n.Dev() || o.LeaveOnStop) { // a cluster for development stops as a whole
 		ctx, cancel := context.WithTimeout(o.Forced, max(supervisorTime, o.settings.DrainTimeout))
 		defer cancel()
-		n.StepDown(ctx)
+		stillVotes = n.StepDown(ctx)
 	}
 	ctx, cancel := context.WithTimeout(o.Forced, CloseTimeout)
 	defer cancel()
@@ -284,6 +286,12 @@ func (o *startOptions) close(n server, why error) error {
 	}
 	if why != nil {
 		return o.startError(why)
+	}
+	if stillVotes != nil {
+		return &kit.Failure{
+			Exit: kit.ExitStillVotes, Code: "still_votes", Text: errors.Join(stillVotes, err).Error(),
+			Hint: "keep its data folder, and start it again. Stop no other node until \"" + o.Program() + " cluster health\" reports ok",
+		}
 	}
 	if err != nil {
 		return kit.Fail("close", "", "the node did not stop in order: %w", err)

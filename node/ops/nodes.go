@@ -47,6 +47,9 @@ func (o *Ops) canServe() admin.Readiness {
 	if o.Restoring != nil && o.Restoring() {
 		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
 	}
+	if superseded := o.Member.Superseded(); superseded != "" {
+		why = append(why, superseded)
+	}
 	if o.Member.Draining() {
 		why = append(why, "draining")
 	}
@@ -281,7 +284,9 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 		return err
 	}
 	node, err := o.find(ref)
-	if err != nil {
+	if admin.IsNotFound(err) {
+		return o.revokeFormer(ctx, ref, err)
+	} else if err != nil {
 		return err
 	}
 	if node.State != raftfsm.Down && !force {

@@ -26,9 +26,15 @@ type Place interface {
 	Remove(ctx context.Context, cluster string, at time.Time) error
 }
 
-// Config is what a Scheduler works with. Every field but Place and Hints is required.
+// ForkMarker is node.BackupForkMarker.
+type ForkMarker interface {
+	MarkFork(ctx context.Context, cluster string) error
+}
+
+// Config is what a Scheduler works with. Every field but Place, Forks and Hints is required.
 type Config struct {
-	Place Place // nil: this node makes no backups
+	Place Place      // nil: this node makes no backups
+	Forks ForkMarker // may be nil
 	Every time.Duration
 	Keep  int
 
@@ -189,6 +195,11 @@ func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Now().Add(
 func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.cfg.Every, time.Hour))
 	defer cancel()
+	if s.cfg.Forks != nil && s.forks() {
+		if err := s.cfg.Forks.MarkFork(ctx, s.cfg.Cluster); err != nil {
+			return err
+		}
+	}
 	began := time.Now()
 	backup, size, err := s.cfg.Backup(ctx)
 	if err != nil {
