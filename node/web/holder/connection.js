@@ -332,7 +332,7 @@ export class Connection {
     this.acks.flushAcks();
     if (bye && welcomed) this.write('{"type":"bye"}');
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
-    this.#socket.close(1000);
+    this.#socket.close(4116); // connection_lost: the node would take 1000 for a bye
     this.onclose?.({ code: 1006, reason: why.message });
   }
 }

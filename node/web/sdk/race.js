@@ -203,11 +203,14 @@ export class Race {
   }
 }
 
+/** The close code of connection_lost. A node takes 1000 for a bye, and then keeps no messages for the next session. */
+const ABANDONED = 4116;
+
 /** @param {WebSocket} ws */
 export function closeSocket(ws) {
   ws.onopen = ws.onmessage = ws.onclose = null;
   try {
-    ws.close(1000);
+    ws.close(ABANDONED);
   } catch {
     // The connection never opened.
   }

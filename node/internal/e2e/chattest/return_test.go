@@ -58,10 +58,10 @@ func (n *network) change(node string) {
 func TestReturnIfFree(t *testing.T) {
 	w := &world{Cluster: testcluster.Start(t, 2), t: t}
 	here, there := w.Nodes[0].Addrs().ClientTCP, w.Nodes[1].Addrs().ClientTCP
-	dial := func(id string, returnIfFree bool) (*client.Client, *network) {
+	dial := func(id string, evicts bool) (*client.Client, *network) {
 		way := &network{t: t, node: here}
 		c, err := client.Dial(w.ctx(), client.Config{
-			Addrs: []string{here}, Client: id, ReturnIfFree: returnIfFree, DialContext: way.dial, BackoffMax: 50 * time.Millisecond,
+			Addrs: []string{here}, Client: id, EvictOnReturn: evicts, DialContext: way.dial, BackoffMax: 50 * time.Millisecond,
 		})
 		w.check(err)
 		t.Cleanup(func() {
@@ -83,7 +83,7 @@ func TestReturnIfFree(t *testing.T) {
 	}
 
 	first, _ := dial("ann", false)
-	older, way := dial("ann", true)
+	older, way := dial("ann", false)
 	ends(first, wire.Replaced) // the first login takes the id over
 	returns(older, way, here)  // the node still has the former session
 	returns(older, way, there)
@@ -95,9 +95,9 @@ func TestReturnIfFree(t *testing.T) {
 	_, err := newer.Conversations(w.ctx(), client.ListPage{})
 	w.check(err)
 
-	_, way = dial("bob", false)
+	_, way = dial("bob", true)
 	way.change("")
 	newer, _ = dial("bob", false)
 	way.change(there)
-	ends(newer, wire.Replaced) // the default
+	ends(newer, wire.Replaced)
 }

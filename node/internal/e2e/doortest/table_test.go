@@ -362,6 +362,7 @@ var noDoors = map[string]string{
 	"Private ForMembers Restricts HasBlocks Fences":  "they tell whether a check is needed",
 	"ModeOf UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":        "services, renewals, pushes and read marks: see package access",
+	"QueueGrant SendsAsMember":                       "the ledger applies their answers to queues and wills",
 	"Epoch Release Discard Purge":                    "they only delete",
 }
 

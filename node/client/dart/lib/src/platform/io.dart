@@ -88,7 +88,7 @@ final class _IoSocket implements Socket {
   void close() {
     _listener = null;
     _http.close(force: true);
-    _socket?.close(WebSocketStatus.normalClosure).ignore();
+    _socket?.close(4116).ignore(); // connection_lost: the node would take 1000 for a bye
   }
 }
 
