@@ -17,6 +17,36 @@ func mutations() []mutation {
 		{name: "no-lease-check-before", rule: "the lease is checked before a delivery", trouble: cutFollower},
 		{name: "no-lease-check-after", rule: "the lease is checked again before delivered is reported", trouble: cutSlowAcks},
 		{name: "delivered-on-accept", rule: "delivered is reported after the write", trouble: moves},
+		{
+			name: "delivered-on-write", rule: "delivered is reported after the recipient's receipt",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestDeadLineIsNotDelivered"},
+			why:     "a silent line needs no fault of a node",
+		},
+		{
+			name: "repeat-for-anybody", rule: "only the same instance gets a message again whose receipt is missing",
+			standIn: [2]string{"./node/gateway", "TestOnlyTheSameInstanceGetsARepeat"},
+			why:     "a takeover would have to meet a silent line",
+		},
+		{
+			name: "repeat-is-offline", rule: "a repeat that finds nobody has an unknown outcome",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestRepeatThatFindsNobodyIsUnknown"},
+			why:     "the recipient would have to leave while its sender reconnects",
+		},
+		{
+			name: "sync-skips", rule: "a position brings every message after it",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestPositionBringsEverything"},
+			why:     "the workloads name a limit",
+		},
+		{
+			name: "return-evicts", rule: "a returning client leaves a newer login alone",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestNewerLoginWins"},
+			why:     "an eviction breaks no guarantee",
+		},
+		{
+			name: "no-default-resume", rule: "a client resumes without an option",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestClientsResumeByDefault"},
+			why:     "a client without resume breaks no guarantee",
+		},
 		{name: "grant-unconfirmed", rule: "a lease is granted after ConfirmTerm", trouble: believer},
 		{name: "read-unconfirmed", rule: "a read is answered after ConfirmTerm", trouble: believer},
 		{
