@@ -119,7 +119,7 @@ func (r *Router) ended(f *inFlight, node wire.NodeID, o wire.Outcome) {
 	if f.doubt && o.Code == wire.Offline { // also if an MQTT client is back, but has not subscribed yet
 		o = wire.Outcome{Code: wire.Unknown, Text: textDoubt + ", and the recipient is offline now"}
 	}
-	if f.doubt && f.m.IsRequest() && (o.Code == wire.Unavailable || o.Code == wire.Overloaded) { // these say that nobody has begun it
+	if f.doubt && (o.Code == wire.Unavailable || o.Code == wire.Overloaded || o.Code == wire.OutOfOrder) { // these say that nobody has it
 		o = wire.Outcome{Code: wire.Unknown, Text: textDoubt + ", and the successor has not taken it"}
 	}
 	if o.Code != wire.Delivered && !r.blocked(&f.m) { // a back end would wake the recipient's phone

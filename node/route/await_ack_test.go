@@ -113,6 +113,18 @@ func TestInFlightWheel(t *testing.T) {
 	}
 }
 
+// The recipient's former session may have had the message, so the next one's refusal does not prove that it is missing.
+func TestRefusalAfterMissingReceiptEndsAsUnknown(t *testing.T) {
+	g := newRouterRig(t)
+	alice := g.login("alice", 10)
+	for _, refusal := range []wire.Code{wire.Unavailable, wire.Overloaded, wire.OutOfOrder} {
+		f := g.await(alice, alice.message(wire.ToClient, "bob", 1, wire.AckOwner), time.Minute)
+		g.inFlight.doubted(f.ref)
+		g.answered(0, wire.Status{Ref: f.ref, Code: refusal})
+		alice.wants(t, "1 unknown")
+	}
+}
+
 // A request that a former holder may have handled must not end as one that nobody has begun.
 func TestRequestInDoubtEndsAsUnknown(t *testing.T) {
 	g := newRouterRig(t)
