@@ -59,6 +59,30 @@ func TestSyncAfterReconnect(t *testing.T) {
 	})
 }
 
+// TestLimitOfNewDevice: only a first sync that was interrupted keeps its limit.
+func TestLimitOfNewDevice(t *testing.T) {
+	for replayed, want := range map[wire.Flag]uint32{1: newDeviceLimit, 0: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, "a:1", "b:1")
+			cfg := n.config("a:1", "b:1")
+			cfg.Sync = &Sync{}
+			var a *fakeConn
+			c := open(t, cfg, func() { a = n.nodes["a:1"].welcome(1) })
+			a.send(wire.Frame{Type: wire.TypeResult, ID: a.want(wire.TypeSync).ID, Code: wire.Unavailable})
+			a.send(wire.Frame{
+				Type: wire.TypeDeliver, From: "bob", To: "alice", Instance: 7, ID: 1, Epoch: 1, Seq: 1, At: 10,
+				Replayed: replayed, Payload: []byte("hi"),
+			})
+			wantMessage(t, c, "hi")
+			a.conn.Close()
+			if f := n.nodes["b:1"].welcome(2).want(wire.TypeSync); f.At != 10 || f.Limit != want {
+				t.Errorf("after a message with replayed %d, the sync has at %d and limit %d", replayed, f.At, f.Limit)
+			}
+			shut(t, c)
+		})
+	}
+}
+
 // TestStoredWhileMoving: two sessions overlap, and still each message comes once.
 func TestStoredWhileMoving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
