@@ -79,6 +79,7 @@ func (f *fleet) dial(ctx context.Context, t *Target, configure func(i int, cfg *
 // login logs in one client, within most.
 func login(ctx context.Context, t *Target, cfg client.Config, most time.Duration) (*client.Client, error) {
 	cfg.OnlyJSON = t.onlyJSON
+	cfg.OnResume = func(bool) {} // or each client of a killed node would log its gap
 	if t.Configure != nil {
 		if err := t.Configure(&cfg); err != nil {
 			return nil, err
