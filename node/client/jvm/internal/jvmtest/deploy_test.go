@@ -246,10 +246,7 @@ func TestRollingDeploy(t *testing.T) {
 		classes, properties := released, []string(nil)
 		if !isOld(name) {
 			classes = classPath(t, "example")
-			properties = []string{
-				"--imroute.stomp.shared-user-registry=true", "--imroute.stomp.close-on-gap=true",
-				"--imroute.stomp.local-destinations=" + clock,
-			}
+			properties = []string{"--deploy.asks-registry=true", "--imroute.stomp.local-destinations=" + clock}
 		}
 		command := java("-Xmx512m", "-cp", classes, "imroute.deploy.DeployApp", "--deploy.instance="+name, fmt.Sprint("--deploy.users=", deployUsers),
 			"--imroute.name=shop", "--imroute.stomp.enabled=true",

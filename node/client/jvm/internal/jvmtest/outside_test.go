@@ -69,21 +69,17 @@ func TestOutsideWithTooOldASpringBoot(t *testing.T) {
 }
 
 func TestOutsideRestClients(t *testing.T) {
-	const okHttp, jdk = "OkHttp3ClientHttpRequestFactory", "SimpleClientHttpRequestFactory"
+	const okHttp = "OkHttp3ClientHttpRequestFactory"
 	for _, version := range []string{"2.7.18", "3.3.13", "3.4.13"} {
 		t.Run(version, func(t *testing.T) {
-			start, isAffected := buildOnBoot(t, version), version < "3.4"
-			for _, restore := range []string{"", "true", "false"} {
-				args := []string{"--imroute.stomp.shared-user-registry=true"}
-				if restore != "" {
-					args = append(args, "--imroute.restore-rest-client="+restore)
-				}
-				out, err := start(args...)
-				if err != nil ||
-					strings.Contains(out, "imroute.restore-rest-client=true") != (isAffected && restore == "") ||
-					strings.Contains(out, okHttp) != (isAffected && restore != "true") ||
-					strings.Contains(out, jdk) != (isAffected && restore == "true") {
-					t.Errorf("with restore-rest-client=%s, the app ends with %v:\n%s", restore, err, out)
+			start := buildOnBoot(t, version)
+			for _, setting := range []string{"enabled=true", "enabled=off", "restore-rest-client=no"} {
+				out, err := start("--imroute." + setting)
+				detects := version < "3.4" && setting == "restore-rest-client=no"
+				if err != nil || !strings.Contains(out, "chosen: "+okHttp) ||
+					strings.Contains(out, "bean: "+okHttp) != detects ||
+					strings.Contains(out, "new: "+okHttp) != (detects || version < "3") {
+					t.Errorf("with %s, the app ends with %v:\n%s", setting, err, out)
 				}
 			}
 		})

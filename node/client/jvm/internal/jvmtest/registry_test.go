@@ -70,7 +70,7 @@ func BenchmarkStompRegistry(b *testing.B) {
 	node := cluster.Nodes[0].ClientWS
 	for _, addr := range []string{relay(b, node, &sent), node, node} {
 		apps = append(apps, startAppAt(b, ports.Free(b), java("-Xmx3g", "-cp", classPath(b, "example"), "imroute.stomp.StompApp",
-			"--imroute.stomp.enabled=true", "--imroute.stomp.shared-user-registry=true", "--server.tomcat.max-connections=20000",
+			"--imroute.stomp.enabled=true", "--server.tomcat.max-connections=20000",
 			"--spring.application.name=shop", "--management.endpoints.web.exposure.include=metrics"), keyFile, "ws://"+addr))
 	}
 	own, other := apps[0], apps[1]

@@ -37,7 +37,6 @@ fun connect(context: Context, user: String, device: String, api: Api): Imroute {
         .url("wss://chat.example.com")
         .client("$user/$device")
         .token { api.loginToken() }
-        .resume()
         .storage(Storage.inFolder(File(context.noBackupFilesDir, "imroute-$user")))
         .saveViews()
         .newestFirst()

@@ -4,7 +4,10 @@ package imroute.client;
 public enum Ack {
   /** Nothing: the call succeeds once the message is queued. A refusal goes to {@code onError}. */
   NONE,
-  /** The recipient's node has written the message to the recipient's connection. */
+  /**
+   * The recipient's SDK has read the message. A message to many, or to a client that sends no
+   * receipts, was written to the recipient's connection.
+   */
   OWNER,
   /** The recipient's application has handled the message. */
   CLIENT

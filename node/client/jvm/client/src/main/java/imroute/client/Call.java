@@ -24,6 +24,7 @@ final class Call {
 
   final Frame frame;
   final Kind kind;
+  Runnable onSent = () -> {};
   Consumer<Frame> onResult = result -> {};
   Consumer<ImrouteException> onFailure = why -> {};
 

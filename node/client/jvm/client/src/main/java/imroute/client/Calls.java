@@ -118,6 +118,7 @@ final class Calls {
       call.sends++;
       call.parts.clear();
       channel.write(call.frame);
+      call.onSent.run();
       if (call.wantsResult()) {
         moveTo(call, channel);
         query = call.kind == Call.Kind.QUERY ? call : query;

@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -52,7 +53,7 @@ final class Connector implements Link.Events {
     /** A link that is no longer the active one has fallen silent. */
     default void fellSilent(Link link) {}
 
-    /** The cluster has ended or refused the login with a final code. */
+    /** The cluster has ended or refused the login with a final code, or the user is signed out. */
     void refused(ImrouteException why);
   }
 
@@ -109,8 +110,9 @@ final class Connector implements Link.Events {
     Loop.Timer deadline = loop.noTimer;
 
     @Override
-    public Link dial(HttpUrl url) {
-      Link next = new Link(shared, http, url, session, Connector.this);
+    public Link dial(HttpUrl url, List<InetAddress> ips) {
+      Link next =
+          new Link(shared, http, url, hostAddresses.newLookup(ips), session, Connector.this);
       links.add(next);
       dialled.add(next);
       return next;
@@ -118,7 +120,7 @@ final class Connector implements Link.Events {
 
     @Override
     public void timeOut(Link late) {
-      timeouts += hostAddresses.hasUntried(late.url.host()) ? 0 : 1;
+      timeouts += late.lookup.hasUntried() ? 0 : 1;
       String text = "no answer in time from the address " + DialErrors.show(late.url);
       late.end(new ImrouteException(Code.LOGIN_TIMEOUT, text));
     }
@@ -165,7 +167,6 @@ final class Connector implements Link.Events {
     this.hostAddresses = new HostAddresses(base.dns());
     this.http =
         base.newBuilder()
-            .dns(hostAddresses)
             .dispatcher(new Dispatcher(readers))
             .connectionPool(new ConnectionPool())
             .connectTimeout(0, TimeUnit.SECONDS)
@@ -308,17 +309,24 @@ final class Connector implements Link.Events {
     }
     Attempt begun = new Attempt();
     attempt = begun;
-    shared.fetchToken(begun.session.tokenSource, token -> dial(begun, token));
+    shared.fetchToken(
+        begun.session.tokenSource, token -> dial(begun, token), why -> tokenFailed(begun, why));
   }
 
-  private void dial(Attempt begun, @Nullable String token) {
+  private void tokenFailed(Attempt begun, ImrouteException why) {
     if (attempt != begun) {
       return;
     }
-    if (token == null) {
-      attempt = null;
-      noteFailure(new ImrouteException(Code.UNAVAILABLE, "the token source failed"));
-      schedule(Shared.pause(++failures));
+    attempt = null;
+    noteFailure(why);
+    if (why.getCode() == Code.FORBIDDEN) {
+      owner.refused(why);
+    }
+    schedule(Shared.pause(++failures));
+  }
+
+  private void dial(Attempt begun, String token) {
+    if (attempt != begun) {
       return;
     }
     begun.token = token;
@@ -437,7 +445,7 @@ final class Connector implements Link.Events {
     searches = 0;
     shared.outage = null;
     logged.clear();
-    hostAddresses.attemptEnded(link.url.host(), true);
+    link.lookup.ended(true);
     addresses.welcomed(link.url, welcome);
     link.welcomed(welcome);
     if (former != null && former.isSilent()) {
@@ -461,7 +469,7 @@ final class Connector implements Link.Events {
     links.remove(link);
     if (attempt != null && attempt.dialled.contains(link)) {
       if (why.getCode() != Code.BYE) {
-        hostAddresses.attemptEnded(link.url.host(), false);
+        link.lookup.ended(false);
       }
       if (attempt.outlasts(link, why)) {
         return;
@@ -525,12 +533,12 @@ final class Connector implements Link.Events {
 
   private void tryAgain(Link link, ImrouteException why, boolean atLogin) {
     Code code = why.getCode();
-    boolean mayLackKey =
-        atLogin && code == Code.BAD_TOKEN && addresses.hasUntriedAfterBadToken(link.url);
-    boolean isFinal = why.getRetryClass() == RetryClass.FINAL && code != Code.SUPERSEDED;
     Renewal renewal = link.own.session.renewal;
-    if ((isFinal && !mayLackKey && !renewal.isFailedFetch(code, atLogin))
-        || renewal.isHopeless(code, atLogin)) {
+    boolean isFinal = why.getRetryClass() == RetryClass.FINAL && code != Code.SUPERSEDED;
+    isFinal &= !renewal.isFailedFetch(code, atLogin);
+    boolean mayLackKey =
+        isFinal && atLogin && code == Code.BAD_TOKEN && addresses.hasUntriedAfterBadToken(link.url);
+    if ((isFinal && !mayLackKey) || renewal.isHopeless(code, atLogin)) {
       owner.refused(why);
     }
     if (why.getRetryAfterMillis() > 0) {

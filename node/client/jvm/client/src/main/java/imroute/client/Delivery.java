@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The recipients of a bundle finish on any thread, and only add themselves to a list. The loop
  * acknowledges the whole list with one frame: when the last has finished, or else after a short
- * time (see {@link Receipts}).
+ * time (see {@link BundledAcks}).
  */
 final class Delivery {
   /** The bytes that a message takes in the queue of one recipient. */
@@ -30,7 +30,7 @@ final class Delivery {
   private final Shared shared;
 
   /** Null unless the frame has come with {@code to_slots}. */
-  private final @Nullable Receipts receipts;
+  private final @Nullable BundledAcks acks;
 
   // Guarded by this.
   private int unfinished;
@@ -38,10 +38,10 @@ final class Delivery {
   private List<Channel> acknowledged = new ArrayList<>();
 
   /** The caller hands it to the recipients, and then calls {@link #release}. */
-  Delivery(Frame frame, Shared shared, @Nullable Receipts receipts) {
+  Delivery(Frame frame, Shared shared, @Nullable BundledAcks acks) {
     this.frame = frame;
     this.shared = shared;
-    this.receipts = receipts;
+    this.acks = acks;
     payload = Payload.of(frame);
     isStored = frame.has("at");
     // A stored message is known by its at alone, and no sender has the instance 0.
@@ -53,7 +53,7 @@ final class Delivery {
     shared.incoming.add(weight);
   }
 
-  private static @Nullable String audienceOf(Frame frame) {
+  static @Nullable String audienceOf(Frame frame) {
     String kind = frame.getString("kind");
     switch (kind) {
       case "group":
@@ -75,15 +75,15 @@ final class Delivery {
   /** Returns the credit of a recipient that is done with the message, and may acknowledge it. */
   void settle(Channel recipient, boolean acknowledge) {
     shared.incoming.remove(RECIPIENT_WEIGHT);
-    if (receipts != null) {
+    if (acks != null) {
       if (collect(recipient, acknowledge)) {
-        receipts.flushSoon(this);
+        acks.flushSoon(this);
       }
     } else if (acknowledge || recipient.slot != 0) {
       shared.loop.dispatch(
           () -> {
             if (acknowledge) {
-              recipient.write(ack());
+              recipient.write(ackOf(frame));
             }
             recipient.returnCredit();
           });
@@ -107,22 +107,22 @@ final class Delivery {
       }
     }
     shared.incoming.remove(weight);
-    if (receipts != null) {
+    if (acks != null) {
       shared.loop.dispatch(this::flush);
     }
   }
 
   /** Settles for those recipients of a bundle that have finished. Only the loop may call it. */
   synchronized void flush() {
-    Objects.requireNonNull(receipts).write(ack(), acknowledged);
+    Objects.requireNonNull(acks).write(ackOf(frame), acknowledged);
     finished.forEach(Channel::returnCredit);
     acknowledged = new ArrayList<>();
     finished = new ArrayList<>();
   }
 
-  Frame ack() {
+  static Frame ackOf(Frame deliver) {
     return new Frame("ack")
-        .put("id", frame.getString("id"))
-        .put("instance", frame.getString("instance"));
+        .put("id", deliver.getString("id"))
+        .put("instance", deliver.getString("instance"));
   }
 }

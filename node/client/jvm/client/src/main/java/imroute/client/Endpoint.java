@@ -28,7 +28,6 @@ public abstract class Endpoint {
   Endpoint(Session session) {
     this.session = session;
     this.loop = session.shared.loop;
-    session.resume = session.shared.resume ? new Resume(session) : null;
   }
 
   /** Returns the id. The token may decide it at the first login. */
@@ -124,7 +123,10 @@ public abstract class Endpoint {
         });
   }
 
-  /** Joins a group, until {@link #leave} or the end of the id. */
+  /**
+   * Joins a group, until {@link #leave} or the end of the id. After a temporary failure, as in an
+   * outage, the SDK repeats the join until it takes effect or is refused.
+   */
   public CompletableFuture<@Nullable Void> join(String group) {
     return changeMembership("join", group);
   }

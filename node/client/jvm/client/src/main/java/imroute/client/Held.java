@@ -62,6 +62,9 @@ public final class Held extends Endpoint {
     session.receiver.gate = this::admits;
     session.receiver.onFailure = holder.fenced ? this::listenerFailed : null;
     session.receiver.answersAreFree = holder.fenced;
+    if (session.shared.resume && options.resume && !holder.fenced) { // a fenced id has one login
+      session.resume = new Resume(session);
+    }
     if (options.sync) {
       session.sync().position = options.since;
       session.sync().limit = options.syncLimit;
@@ -138,19 +141,29 @@ public final class Held extends Endpoint {
   /** Logs in on the holder's present connection. It counts among the logins until the answer. */
   void logIn() {
     awaitsToken = true;
-    session.shared.fetchToken(
-        session.tokenSource,
-        token -> {
-          awaitsToken = false;
-          Slots connection = holder.connections.usable();
-          if (token != null && connection != null && needsLogin()) {
-            login = connection.open(this);
-            login.write(loginFrame(token));
-          } else {
-            holder.logins.answered(this);
-            retry(0);
-          }
-        });
+    session.shared.fetchToken(session.tokenSource, this::logInWith, this::tokenFailed);
+  }
+
+  private void logInWith(String token) {
+    awaitsToken = false;
+    Slots connection = holder.connections.usable();
+    if (connection != null && needsLogin()) {
+      login = connection.open(this);
+      login.write(loginFrame(token));
+    } else {
+      holder.logins.answered(this);
+      retry(0);
+    }
+  }
+
+  private void tokenFailed(ImrouteException why) {
+    awaitsToken = false;
+    holder.logins.answered(this);
+    if (why.getCode() == Code.FORBIDDEN) {
+      end(why);
+    } else {
+      retry(0);
+    }
   }
 
   private Frame loginFrame(String token) {
@@ -164,7 +177,7 @@ public final class Held extends Endpoint {
       // A first login may have waited out an outage. The node lets it replace only older ones.
       frame.putInt("age_ms", Math.min(Math.max(1, Loop.now() - heldAt), MAX_AGE_MILLIS));
     }
-    return frame.putInt("credit", Channel.CREDIT);
+    return frame.put("receipts", true).putInt("credit", Channel.CREDIT);
   }
 
   private void retry(long atLeastMillis) {
@@ -187,6 +200,9 @@ public final class Held extends Endpoint {
         finish(slot, frame.getInt("timeout_ms"));
       }
     } else {
+      if (holder.fenced && !isHeld()) {
+        session.sendsReceipts = false;
+      }
       session.receive(slot, frame);
     }
   }

@@ -62,6 +62,9 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     super(
         new Session(
             new Shared(builder, MAX_INCOMING), builder.id, builder.tokenSource, builder.listener));
+    if (builder.resume && builder.listener != NO_LISTENER) { // views need no replay
+      session.resume = new Resume(session);
+    }
     returnIfFree = builder.returnIfFree;
     syncLimit = builder.syncLimit;
     restAfterMillis = builder.restAfterMillis;
@@ -279,9 +282,18 @@ public final class Imroute extends Endpoint implements AutoCloseable {
           Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
           loop.after(CLOSE_MILLIS, end);
           flushViews();
-          records.afterWrites(
-              () -> session.receiver.afterQueued(() -> session.calls.whenIdle(end)));
+          Runnable finishConfirmed =
+              () -> {
+                session.sendsReceipts = false;
+                afterWork(end);
+              };
+          records.afterWrites(() -> afterWork(finishConfirmed));
         });
+  }
+
+  /** Runs a task once the listener has had what waits now, and the calls have their results. */
+  private void afterWork(Runnable task) {
+    session.receiver.afterQueued(() -> session.calls.whenIdle(task));
   }
 
   /**
@@ -319,7 +331,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
     @Override
     public void completeLogin(Frame login) {
-      login.put("if_free", returnIfFree && session.epoch() != 0);
+      login.put("receipts", true).put("if_free", returnIfFree && session.epoch() != 0);
     }
 
     @Override
@@ -371,7 +383,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     private int syncLimit;
     private boolean fromNow = true;
     private boolean revisions;
-    private boolean returnIfFree;
+    private boolean returnIfFree = true;
     private long restAfterMillis = 30_000;
 
     private Builder() {}
@@ -394,8 +406,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     }
 
     /**
-     * Catches up on the stored messages after a position: the {@link Message#getAt} that the app
-     * has handled last. 0 brings the latest messages of every conversation.
+     * Catches up on all stored messages after a position: the {@link Message#getAt} that the app
+     * has handled last. 0 brings the latest 100 messages of every conversation.
      */
     public Builder syncFrom(long at) {
       sync = true;
@@ -411,8 +423,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     }
 
     /**
-     * Sets how many missed messages of each conversation a catch-up brings: the latest 100 by
-     * default, and at most 1,000. {@link Change#getFirst} shows where they begin.
+     * Limits a catch-up to the latest missed messages of each conversation, at most 1,000. {@link
+     * Change#getFirst} shows where they begin.
      */
     public Builder syncLimit(int messages) {
       syncLimit = Sync.checkLimit(messages);
@@ -432,7 +444,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
      * Also keeps the first 50 conversations, and the last page of 10 recent threads, in the {@link
      * #storage}, so that a start without a network shows them. It needs {@link #client}, which says
      * offline whose views to show, and turns revisions on. The views are erased when the cluster
-     * ends the client with {@code KICKED}, {@code FORBIDDEN} or {@code BAD_TOKEN}.
+     * ends the client with {@code KICKED}, {@code FORBIDDEN} or {@code BAD_TOKEN}, and when the
+     * {@link TokenSource} reports a logout.
      */
     public Builder saveViews() {
       saveViews = true;
@@ -459,11 +472,18 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     }
 
     /**
-     * After a lost connection, ends with {@code ALREADY_ONLINE} instead of evicting a newer login.
+     * Sets what the client does if it finds a newer login under its id after a lost connection or a
+     * rest. With true, the default, it ends with {@code ALREADY_ONLINE}. With false, it evicts that
+     * login.
      */
-    public Builder returnIfFree() {
-      returnIfFree = true;
+    public Builder returnIfFree(boolean on) {
+      returnIfFree = on;
       return this;
+    }
+
+    /** Is the same as {@code returnIfFree(true)}, which is the default. */
+    public Builder returnIfFree() {
+      return returnIfFree(true);
     }
 
     /**

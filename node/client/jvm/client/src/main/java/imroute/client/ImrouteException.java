@@ -37,7 +37,7 @@ public final class ImrouteException extends RuntimeException {
     this.retryAfterMillis = retryAfterMillis;
   }
 
-  /** Makes an error, for the tests of an application. */
+  /** Makes an error, for a {@link TokenSource} or for the tests of an application. */
   public static ImrouteException of(Code code, String text) {
     return new ImrouteException(code, text);
   }

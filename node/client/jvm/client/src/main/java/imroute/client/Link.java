@@ -38,6 +38,8 @@ final class Link {
   private static final long MAX_OVERFLOW = 32 << 20;
 
   final HttpUrl url;
+  final HostAddresses.Lookup lookup;
+  final Receipts receipts;
   final long dialledAt = Loop.now();
 
   /** The connection's own session. */
@@ -73,10 +75,18 @@ final class Link {
 
   private volatile boolean ended;
 
-  Link(Shared shared, OkHttpClient http, HttpUrl url, Session session, Events events) {
+  Link(
+      Shared shared,
+      OkHttpClient http,
+      HttpUrl url,
+      HostAddresses.Lookup lookup,
+      Session session,
+      Events events) {
     this.shared = shared;
     this.loop = shared.loop;
     this.url = url;
+    this.lookup = lookup;
+    this.receipts = new Receipts(loop);
     this.events = events;
     this.ticker = loop.noTimer;
     this.own = new Channel(this, 0, session);
@@ -84,7 +94,11 @@ final class Link {
         new Request.Builder().url(url).header("Sec-WebSocket-Protocol", "imroute.v1.json").build();
     this.sockets = new LinkSockets(http.socketFactory(), this::heard);
     this.socket =
-        http.newBuilder().socketFactory(sockets).build().newWebSocket(request, new Reader());
+        http.newBuilder()
+            .dns(lookup)
+            .socketFactory(sockets)
+            .build()
+            .newWebSocket(request, new Reader());
   }
 
   void welcomed(Frame welcome) {
@@ -120,6 +134,9 @@ final class Link {
   void write(Frame frame) {
     if (ended) {
       return;
+    }
+    if (frame.type().equals("bye") || frame.has("handover")) {
+      receipts.flush(); // the node takes none after the end of a login
     }
     String json = frame.toJson();
     sentAt = Loop.now();

@@ -25,11 +25,15 @@ public interface Listener {
   default void onReset() {}
 
   /**
-   * The id is back after a lost connection or a move, or its node had to drop a message. It needs
-   * {@link Settings#resume}. Without a gap, the missed messages to many follow. With a gap, some
-   * may be lost, so reload what they keep current.
+   * The id is back after a lost connection, a rest or a move, or its node had to drop a message.
+   * Without a gap, the missed messages to many follow. With a gap, some may be lost, so reload what
+   * they keep current. By default, a gap is a warning of the logger {@code imroute}.
    */
-  default void onResume(boolean gap) {}
+  default void onResume(boolean gap) {
+    if (gap) {
+      Resume.logGap();
+    }
+  }
 
   /** The cluster has ended the membership in a group, or the part in a service. */
   default void onLeft(Recipient groupOrService) {}

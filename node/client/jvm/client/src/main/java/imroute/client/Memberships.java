@@ -83,7 +83,7 @@ final class Memberships {
     if (changes != null && changes.remove(group, call) && changes.isEmpty()) {
       changes = null;
     }
-    if (error != null && (session.resume == null || error.getRetryClass() == RetryClass.FINAL)) {
+    if (error != null && (!session.shared.resume || error.getRetryClass() == RetryClass.FINAL)) {
       return;
     }
     if (!wasOvertaken && joins) {

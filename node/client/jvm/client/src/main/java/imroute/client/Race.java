@@ -1,5 +1,7 @@
 package imroute.client;
 
+import java.net.InetAddress;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,12 +14,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Opens one link, at whichever of several addresses answers first.
  *
- * <p>The next address is dialled when the previous one fails or stays silent. None is dialled once
- * a link has its TCP connection, so a node that is slow with its handshakes causes no further ones.
+ * <p>The next address is dialled when the previous one fails or stays silent, and so is the next IP
+ * address of a host name. None is dialled once a link has its TCP connection, so a node that is
+ * slow with its handshakes causes no further ones.
  */
 final class Race {
   interface Dialer {
-    Link dial(HttpUrl url);
+    /** Resolves the host, unless its IP addresses are given. */
+    Link dial(HttpUrl url, List<InetAddress> ips);
 
     /** Ends a link that has not opened in time. */
     void timeOut(Link link);
@@ -79,7 +83,7 @@ final class Race {
       if (!inTurn) {
         tick = loop.after(Math.max(STAGGER_MILLIS, pauseMillis), this::stalled);
       }
-      newest = start(plan.get(0));
+      newest = start(plan.get(0), Collections.emptyList());
     }
   }
 
@@ -95,7 +99,7 @@ final class Race {
         () -> {
           keepDialling(url);
           if (isDue(url)) {
-            start(url);
+            start(url, Collections.emptyList());
           }
         };
     redial = loop.after(Math.max(pauseMillis, (Loop.now() - began) / 5), again);
@@ -106,10 +110,25 @@ final class Race {
         && running.keySet().stream().noneMatch(link -> link.hasConnected() || link.url.equals(url));
   }
 
-  private Link start(HttpUrl url) {
-    Link link = dialer.dial(url);
+  private Link start(HttpUrl url, List<InetAddress> ips) {
+    Link link = dialer.dial(url, ips);
     running.put(link, loop.after(timeoutMillis, () -> dialer.timeOut(link)));
+    if (!inTurn) {
+      loop.after(STAGGER_MILLIS, () -> startNextIp(link));
+    }
     return link;
+  }
+
+  /** Dials the other IP addresses of a host beside a link that is still silent. */
+  private void startNextIp(Link silent) {
+    if (!running.containsKey(silent) || running.keySet().stream().anyMatch(Link::hasConnected)) {
+      return;
+    }
+    if (!silent.lookup.isResolved()) {
+      loop.after(STAGGER_MILLIS, () -> startNextIp(silent));
+    } else if (!silent.lookup.remaining().isEmpty()) {
+      start(silent.url, silent.lookup.remaining());
+    }
   }
 
   private void stalled() {
@@ -143,5 +162,6 @@ final class Race {
     running.values().forEach(Loop.Timer::cancel);
     running.remove(winner);
     running.keySet().forEach(link -> link.end(new ImrouteException(Code.BYE, "")));
+    running.clear();
   }
 }

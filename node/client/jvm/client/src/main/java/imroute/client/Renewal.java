@@ -1,7 +1,6 @@
 package imroute.client;
 
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /** Replaces the token of a session before it expires. */
 final class Renewal {
@@ -14,8 +13,8 @@ final class Renewal {
   /** So is one that only returns error pages: its user may have been signed out. */
   private static final int MAX_FAILED_FETCHES = 15;
 
-  /** The characters that RFC 6750 allows. A source may return an empty text after a logout. */
-  private static final Pattern BEARER_TOKEN = Pattern.compile("[A-Za-z0-9_.~+/=-]*");
+  /** The characters that RFC 6750 allows. */
+  private static final Pattern BEARER_TOKEN = Pattern.compile("[A-Za-z0-9_.~+/=-]+");
 
   private final Session session;
   private Loop.Timer timer;
@@ -23,6 +22,7 @@ final class Renewal {
   private int expiredLogins;
   private int failedFetches;
   private boolean mayBeToken;
+  private boolean isEmpty;
 
   /** Only a hash of the token in force is kept, because a holder has many. */
   private long tokenHash;
@@ -37,12 +37,14 @@ final class Renewal {
     expiredLogins = hash == tokenHash ? expiredLogins : 0;
     tokenHash = hash;
     mayBeToken = session.tokenSource == null || BEARER_TOKEN.matcher(token).matches();
+    isEmpty = token.isEmpty();
     failedFetches = mayBeToken ? 0 : failedFetches;
   }
 
   /**
-   * Returns whether a login was refused because the source returned something else than a token,
-   * such as an error page. The node is asked first, because in development mode it takes any text.
+   * Returns whether a login was refused because the source returned nothing, or something else than
+   * a token, such as an error page. The node is asked first, because in development mode it takes
+   * any text.
    */
   boolean isFailedFetch(Code code, boolean atLogin) {
     return atLogin && !mayBeToken && (code == Code.BAD_TOKEN || code == Code.PROTOCOL_ERROR);
@@ -53,9 +55,9 @@ final class Renewal {
     return failedFetches >= MAX_FAILED_FETCHES;
   }
 
-  /** Counts the logins that failed with one and the same expired token, or for lack of a token. */
+  /** Counts the logins that failed with one and the same expired token, or with an error page. */
   boolean isHopeless(Code code, boolean atLogin) {
-    if (isFailedFetch(code, atLogin)) {
+    if (isFailedFetch(code, atLogin) && !isEmpty) {
       failedFetches++;
       return gotNoToken();
     }
@@ -81,7 +83,9 @@ final class Renewal {
     timer =
         session.shared.loop.after(
             Math.max(MIN_PAUSE_MILLIS, millis),
-            () -> session.shared.fetchToken(session.tokenSource, token -> renew(channel, token)));
+            () ->
+                session.shared.fetchToken(
+                    session.tokenSource, token -> renew(channel, token), why -> askAgain(channel)));
   }
 
   private void askAgain(Channel channel) {
@@ -91,8 +95,8 @@ final class Renewal {
     }
   }
 
-  private void renew(Channel channel, @Nullable String token) {
-    if (channel != session.channel() || token == null || Hashes.ofText(token) == tokenHash) {
+  private void renew(Channel channel, String token) {
+    if (channel != session.channel() || token.isEmpty() || Hashes.ofText(token) == tokenHash) {
       askAgain(channel);
       return;
     }

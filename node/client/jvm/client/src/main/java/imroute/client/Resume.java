@@ -1,5 +1,9 @@
 package imroute.client;
 
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+
 /**
  * Asks each login for the messages to many that the session has missed, and reports gaps.
  *
@@ -10,30 +14,44 @@ package imroute.client;
  * application's reload and the next message.
  */
 final class Resume {
+  private static final long LOG_PAUSE_MILLIS = 1000;
+  private static final AtomicLong nextLogAt = new AtomicLong(Loop.now());
+
   private final Session session;
 
   private String ticket = "";
   private long received;
   private long stored;
   private int logins;
-
-  /** False for an id that is handed over, which ends with its login. */
-  private boolean confirmed;
-
+  private boolean requested;
   private boolean owesGap;
 
   Resume(Session session) {
     this.session = session;
   }
 
-  void welcomed(Frame welcome) {
-    logins++;
-    confirmed = welcome.getBoolean("resume");
+  /** Logs at most once per second, because all ids of a holder have their gaps together. */
+  static void logGap() {
+    long due = nextLogAt.get();
+    if (Loop.now() >= due && nextLogAt.compareAndSet(due, Loop.now() + LOG_PAUSE_MILLIS)) {
+      String text =
+          "messages to groups may be missing; reload the state in Listener.onResume, or in a"
+              + " listener of Spring's SocketGapEvent";
+      Logger.getLogger("imroute").logp(Level.WARNING, null, null, text);
+    }
   }
 
-  /** Runs once for each login, when its joins are sent and the former login has ended. */
+  void welcomed() {
+    logins++;
+    requested = false;
+  }
+
+  /**
+   * Asks once for each login, when its joins and its sync are sent and the former login has ended.
+   */
   void request(Channel channel) {
-    if (confirmed) {
+    if (!requested) {
+      requested = true;
       channel.write(
           new Frame("resume")
               .put("ticket", ticket)

@@ -25,7 +25,14 @@ final class Session {
   final Calls calls;
   final Renewal renewal;
   final Receiver receiver;
+
+  /** Null if the id does not resume. */
   @Nullable Resume resume;
+
+  /**
+   * False once the listener may no longer get what is read, so that no sender is told otherwise.
+   */
+  boolean sendsReceipts = true;
 
   private volatile String id;
   private volatile long epoch;
@@ -158,11 +165,10 @@ final class Session {
 
   /**
    * Returns whether a welcome lacks the resume that the login has asked for. A current node also
-   * leaves it out while it ends its incarnation, so another login follows. An id that is handed
-   * over never resumes.
+   * leaves it out while it ends its incarnation, so another login follows.
    */
   boolean lacksResume(Frame welcome) {
-    return resume != null && !welcome.getBoolean("resume") && !welcome.has("handover");
+    return resume != null && !welcome.getBoolean("resume");
   }
 
   static String tooOld(Frame welcome) {
@@ -185,6 +191,7 @@ final class Session {
     publicInstance = welcome.getLong("instance");
     maxPayload = welcome.getInt("max_payload");
     channel = opened;
+    opened.wantsReceipts = welcome.getBoolean("receipts");
     renewal.accepted(opened, welcome);
     if (memberships != null) {
       memberships.restore();
@@ -197,15 +204,15 @@ final class Session {
     }
     calls.flush();
     if (resume != null) {
-      resume.welcomed(welcome);
+      resume.welcomed();
     }
-    if (former == null) {
-      requestResume();
-    }
+    requestResume();
   }
 
-  private void requestResume() {
-    if (resume != null && channel != null && !channel.closed) {
+  /** Asks for the missed messages to many, unless it is too early. */
+  void requestResume() {
+    boolean isDue = former == null && (sync == null || sync.isSent());
+    if (resume != null && isDue && channel != null && !channel.closed) {
       resume.request(channel);
     }
   }
@@ -287,6 +294,10 @@ final class Session {
   }
 
   void receive(Channel from, Frame frame) {
+    if (from != channel && from != former) {
+      return;
+    }
+    confirm(from, frame);
     if (from == channel && former != null) {
       if (deferred == null) {
         deferred = new ArrayList<>();
@@ -295,14 +306,28 @@ final class Session {
       if (from.slot != 0 && deferred.size() >= MAX_DEFERRED) {
         finishFormer();
       }
-    } else if (from == channel || from == former) {
+    } else {
       handle(from, frame);
     }
+  }
+
+  private void confirm(Channel from, Frame frame) {
+    if (sendsReceipts
+        && from.wantsReceipts
+        && Receipts.isNeededFor(frame)
+        && !isOlderThan(from == channel ? epoch : handledEpoch, frame)) {
+      from.link.receipts.add(from, frame);
+    }
+  }
+
+  private static boolean isOlderThan(long epoch, Frame deliver) {
+    return deliver.has("epoch") && Unsigned.above(epoch, deliver.getLong("epoch"));
   }
 
   /** Takes a message that other slots get too. */
   void receive(Channel from, Delivery bundle) {
     if (from == (former == null ? channel : former)) {
+      confirm(from, bundle.frame);
       deliver(from, bundle);
     } else {
       receive(from, bundle.frame);
@@ -361,12 +386,12 @@ final class Session {
     if (takesCredit) {
       from.takeCredit();
     }
-    boolean isStale = frame.has("epoch") && Unsigned.above(handledEpoch, frame.getLong("epoch"));
+    boolean isStale = isOlderThan(handledEpoch, frame);
     if (isStale || frame.has("re")) {
       if (!isStale) {
         calls.answer(frame);
         if (frame.getString("ack").equals("client")) {
-          from.write(delivery.ack());
+          from.write(Delivery.ackOf(frame));
         }
       }
       if (takesCredit) {

@@ -26,7 +26,7 @@ public abstract class Settings<B extends Settings<B>> {
   long timeoutMillis = 10_000;
   long byeMillis = 1000;
   Ack ack = Ack.OWNER;
-  boolean resume;
+  boolean resume = true;
   Consumer<Throwable> onError = e -> Logger.getLogger("imroute").log(Level.WARNING, "imroute", e);
 
   Settings() {
@@ -95,14 +95,19 @@ public abstract class Settings<B extends Settings<B>> {
   }
 
   /**
-   * After a connection was lost for up to 30 s, gets the messages to groups, to all and to prefixes
-   * that were missed, once and in order. {@link Listener#onResume} reports whether that was
-   * possible. A join or leave that fails with a temporary error, as in an outage, is repeated until
-   * it takes effect or is refused.
+   * Sets whether an id gets the messages to groups, to all and to prefixes that it has missed while
+   * its connection was lost for up to 30 s. {@link Listener#onResume} reports whether that was
+   * possible. The default is true. With false, those messages are lost without a report, and a join
+   * or leave that has failed is not repeated.
    */
-  public B resume() {
-    resume = true;
+  public B resume(boolean on) {
+    resume = on;
     return self();
+  }
+
+  /** Is the same as {@code resume(true)}, which is the default. */
+  public B resume() {
+    return resume(true);
   }
 
   /**

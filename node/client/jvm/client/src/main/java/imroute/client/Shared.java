@@ -4,7 +4,9 @@ import java.security.SecureRandom;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadLocalRandom;
@@ -90,13 +92,17 @@ final class Shared {
     outgoing.addAndGet(-weight);
   }
 
-  /** Asks the application for a token. The loop gets one answer, which is null after a failure. */
-  void fetchToken(@Nullable TokenSource source, Consumer<@Nullable String> then) {
+  /**
+   * Asks the application for a token, and gives the loop one answer. A failure has the code {@code
+   * FORBIDDEN} if the user is signed out. An empty token goes to the node, which may need none.
+   */
+  void fetchToken(
+      @Nullable TokenSource source, Consumer<String> then, Consumer<ImrouteException> failed) {
     if (source == null) {
       loop.post(() -> then.accept(""));
       return;
     }
-    TokenFetch fetch = new TokenFetch(source, then);
+    TokenFetch fetch = new TokenFetch(source, then, failed);
     fetches.add(fetch);
     loop.workers.execute(fetch.task);
   }
@@ -112,38 +118,50 @@ final class Shared {
   private final class TokenFetch {
     final FutureTask<Boolean> task;
 
-    private final Consumer<@Nullable String> then;
+    private final Consumer<String> then;
+    private final Consumer<ImrouteException> failed;
     private final Loop.Timer deadline;
 
-    TokenFetch(TokenSource source, Consumer<@Nullable String> then) {
+    TokenFetch(TokenSource source, Consumer<String> then, Consumer<ImrouteException> failed) {
       this.then = then;
+      this.failed = failed;
       this.task = new FutureTask<>(() -> ask(source), true);
       this.deadline = loop.after(TOKEN_MILLIS, this::giveUp);
     }
 
     private void ask(TokenSource source) {
       try {
-        String token = source.token().trim();
-        loop.post(() -> finish(token, null));
+        String token = Objects.toString(source.token(), "").trim();
+        loop.post(() -> finish(() -> then.accept(token)));
       } catch (Throwable e) {
-        loop.post(
-            () ->
-                finish(null, new ImrouteException(Code.UNAVAILABLE, "the token source failed", e)));
+        Throwable cause = e instanceof ExecutionException ? e.getCause() : Outcome.unwrap(e);
+        if (cause instanceof ImrouteException
+            && ((ImrouteException) cause).getCode() == Code.FORBIDDEN) {
+          loop.post(() -> finish(() -> failed.accept((ImrouteException) cause)));
+        } else {
+          loop.post(
+              () -> fail(new ImrouteException(Code.UNAVAILABLE, "the token source failed", e)));
+        }
       }
     }
 
     private void giveUp() {
       task.cancel(true);
-      finish(null, new ImrouteException(Code.TIMEOUT, "the token source does not return"));
+      fail(new ImrouteException(Code.TIMEOUT, "the token source does not return"));
     }
 
-    private void finish(@Nullable String token, @Nullable ImrouteException error) {
+    private void fail(ImrouteException why) {
+      finish(
+          () -> {
+            loop.report(why);
+            failed.accept(why);
+          });
+    }
+
+    private void finish(Runnable answer) {
       if (fetches.remove(this)) {
         deadline.cancel();
-        if (error != null) {
-          loop.report(error);
-        }
-        then.accept(token);
+        answer.run();
       }
     }
   }

@@ -15,7 +15,7 @@ final class Slots {
 
   private final Shared shared;
   private final Runnable onEmpty;
-  private final Receipts receipts;
+  private final BundledAcks acks;
 
   private boolean retired;
   private boolean saidBye;
@@ -35,14 +35,14 @@ final class Slots {
     @Override
     void write(Frame frame) {
       if (frame.type().equals("bye") || frame.has("handover")) {
-        receipts.flush();
+        acks.flush();
       }
       super.write(frame);
     }
 
     @Override
     void grantPortion() {
-      receipts.grant(this);
+      acks.grant(this);
     }
 
     Slots connection() {
@@ -55,7 +55,7 @@ final class Slots {
     this.shared = link.own.session.shared;
     this.onEmpty = onEmpty;
     this.lease = welcome.getBoolean("fenced") ? new Lease(shared.loop, link) : null;
-    this.receipts = new Receipts(shared.loop, link);
+    this.acks = new BundledAcks(shared.loop, link);
   }
 
   boolean isFull() {
@@ -79,7 +79,7 @@ final class Slots {
     if (frame.has("slot")) {
       receive(frame.getInt("slot"), frame);
     } else if (frame.type().equals("deliver")) {
-      deliver(frame.takeSlots(), new Delivery(frame, shared, receipts));
+      deliver(frame.takeSlots(), new Delivery(frame, shared, acks));
     } else {
       for (int number : frame.takeSlots()) {
         receive(number, frame);

@@ -15,11 +15,14 @@ import org.jspecify.annotations.Nullable;
  * listener each login syncs from now, and with one the observed views read ahead of the backlog.
  */
 final class Sync {
+  /** How many messages of each conversation a node gives a client without a position. */
+  private static final int NEW_DEVICE_LIMIT = 100;
+
   private final Session session;
 
   long position;
 
-  /** 0 leaves it to the node. */
+  /** 0 means everything after the position. */
   int limit;
 
   boolean fromNow;
@@ -29,7 +32,11 @@ final class Sync {
   @Nullable Marks marks;
   @Nullable Views views;
 
+  private @Nullable Channel sentOn;
   private @Nullable Channel caughtUpOn;
+
+  /** Whether a new device's first sync is unfinished. Its position is then of an old message. */
+  private boolean isFirst;
 
   Sync(Session session) {
     this.session = session;
@@ -47,6 +54,11 @@ final class Sync {
     return caughtUpOn != null && caughtUpOn == session.channel();
   }
 
+  /** Returns whether the present login has sent its sync, which joins the persistent groups. */
+  boolean isSent() {
+    return sentOn != null && sentOn == session.channel();
+  }
+
   void loggedIn() {
     Channel channel = session.channel();
     if (!hasListener) {
@@ -54,11 +66,8 @@ final class Sync {
       fromNow = true;
     }
     readAgain();
-    // The sync also joins the persistent groups, which a move and a resume need at once.
-    if (views == null
-        || (fromNow && position == 0)
-        || session.isMoving()
-        || session.resume != null) {
+    // The sync also joins the persistent groups, which a move needs at once.
+    if (views == null || (fromNow && position == 0) || session.isMoving()) {
       send();
       return;
     }
@@ -73,17 +82,24 @@ final class Sync {
   /** Sends sync, if there is a login. */
   void send() {
     Channel channel = session.channel();
+    boolean continuesFirst = isFirst && position != 0;
+    isFirst = continuesFirst || (position == 0 && !fromNow && channel != null);
     Frame frame =
         new Frame("sync")
             .put("keep", true)
             .putLong("first", 1)
             .putLong("at", position)
-            .putInt("limit", limit)
+            .putInt("limit", limit == 0 && continuesFirst ? NEW_DEVICE_LIMIT : limit)
             .put("from_now", fromNow && position == 0)
             .putInt("revision", revisions ? 3 : 2)
             .put("end", !revisions)
             .put("recount", views != null);
     Call call = new Call(frame).forThisLogin();
+    call.onSent =
+        () -> {
+          sentOn = channel;
+          session.shared.loop.post(session::requestResume); // after the joins that wait
+        };
     call.onResult =
         result -> {
           long at = result.getLong("at");
@@ -107,6 +123,7 @@ final class Sync {
 
   private void caughtUp(@Nullable Channel channel) {
     caughtUpOn = channel;
+    isFirst = false;
     readAgain();
   }
 
@@ -157,6 +174,7 @@ final class Sync {
   private void reset(Frame frame) {
     position = frame.getLong("at");
     fromNow = false;
+    isFirst = position == 0 && !isCurrent();
     if (views != null) {
       views.reset();
     }

@@ -2,6 +2,7 @@ package imroute.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -9,8 +10,11 @@ import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.net.ConnectException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.net.UnknownHostException;
@@ -31,6 +35,7 @@ import okhttp3.OkHttpClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -100,6 +105,46 @@ final class ConnectTest {
     }
   }
 
+  @Test
+  @EnabledOnOs(value = OS.LINUX, disabledReason = "it needs a full backlog that drops connections")
+  void theDeadRecordsOfANameCostNoTimeOut() throws Exception {
+    String url = node.url().replace("127.0.0.1", "chat.test");
+    int port = Objects.requireNonNull(Addresses.parse(url)).port();
+    List<AutoCloseable> sockets = new ArrayList<>();
+    List<InetAddress> records = new ArrayList<>();
+    try {
+      for (int i = 2; i <= 4; i++) {
+        records.add(InetAddress.getByName("127.0.0." + i));
+        makeDead(new InetSocketAddress("127.0.0." + i, port), sockets);
+      }
+      records.add(InetAddress.getByName("127.0.0.1"));
+      OkHttpClient http = resolving(host -> records);
+      try (Imroute client = Imroute.builder().url(url).okHttp(http).client("ann").start()) {
+        Await.result(client.connected());
+        assertNull(client.getLastError());
+      }
+    } finally {
+      for (AutoCloseable socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  /** Fills the backlog of a new listener, which then answers no further connection. */
+  private static void makeDead(InetSocketAddress address, List<AutoCloseable> sockets)
+      throws IOException {
+    sockets.add(new ServerSocket(address.getPort(), 1, address.getAddress()));
+    assertThrows(
+        SocketTimeoutException.class,
+        () -> {
+          for (int i = 0; i < 10; i++) {
+            Socket socket = new Socket(Proxy.NO_PROXY);
+            sockets.add(socket);
+            socket.connect(address, 100);
+          }
+        });
+  }
+
   /** Names that begin with "gone" get no answer. The others are the loopback address. */
   private static OkHttpClient withGoneHosts(CountDownLatch testEnded) {
     return resolving(
@@ -159,7 +204,7 @@ final class ConnectTest {
     Race.Dialer unused =
         new Race.Dialer() {
           @Override
-          public Link dial(HttpUrl url) {
+          public Link dial(HttpUrl url, List<InetAddress> ips) {
             throw new AssertionError("no address to dial");
           }
 
@@ -216,8 +261,9 @@ final class ConnectTest {
     }
     HostAddresses addresses = new HostAddresses(host -> all);
     for (int wanted : List.of(0, 2, 1, 3, 0)) {
-      assertEquals(all.get(wanted), addresses.lookup("chat.test").get(0));
-      addresses.attemptEnded("chat.test", false);
+      HostAddresses.Lookup lookup = addresses.newLookup(List.of());
+      assertEquals(all.get(wanted), lookup.lookup("chat.test").get(0));
+      lookup.ended(false);
     }
   }
 

@@ -29,6 +29,9 @@ final class FakeNode implements AutoCloseable {
   volatile int revision = 5;
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
+  volatile boolean confirmsReceipts = true;
+  volatile boolean answersSync = true;
+  volatile boolean needsToken;
   volatile boolean lacksKey;
 
   volatile String tenant = "";
@@ -46,7 +49,8 @@ final class FakeNode implements AutoCloseable {
     public void onMessage(WebSocket from, String text) {
       socket.complete(from);
       Frame frame = json(text);
-      if (!silent && (welcomesSlots || !frame.has("slot"))) {
+      boolean leftToTest = frame.type().equals("sync") && !answersSync;
+      if (!silent && !leftToTest && (welcomesSlots || !frame.has("slot"))) {
         answer(frame);
       }
       frames.add(frame);
@@ -61,7 +65,7 @@ final class FakeNode implements AutoCloseable {
         write(answer.put("type", "kick").putInt("code", Code.BUSY.getNumber()).put("full", true));
         return;
       }
-      if (frame.type().equals("login") && lacksKey) {
+      if (frame.type().equals("login") && (lacksKey || (needsToken && !frame.has("token")))) {
         write(answer.put("type", "kick").putInt("code", Code.BAD_TOKEN.getNumber()));
         return;
       }
@@ -77,6 +81,7 @@ final class FakeNode implements AutoCloseable {
                     .put("tenant", tenant)
                     .put("bundles", frame.getBoolean("bundles"))
                     .put("resume", resumes && frame.getBoolean("resume"))
+                    .put("receipts", confirmsReceipts && frame.getBoolean("receipts"))
                     .put("slots", frame.getBoolean("slots"))
                     .put("fenced", frame.getBoolean("fenced")));
         case "ping" ->

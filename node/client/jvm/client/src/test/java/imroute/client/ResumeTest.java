@@ -1,13 +1,16 @@
 package imroute.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -44,7 +47,6 @@ final class ResumeTest {
     return Imroute.builder()
         .url(node.url())
         .client("ann")
-        .resume()
         .timeoutMillis(Await.MILLIS)
         .listener(listener);
   }
@@ -112,9 +114,61 @@ final class ResumeTest {
   }
 
   @Test
+  void aGapThatTheListenerIgnoresIsLogged() throws Exception {
+    Logger logger = Logger.getLogger("imroute");
+    logger.setFilter(record -> !events.add(record.getLevel() + " " + record.getMessage()));
+    try (Imroute client = builder().listener(message -> {}).start()) {
+      FakeNode.Peer peer = join(client);
+      Await.until(
+          "the warning",
+          () -> {
+            peer.write(
+                "{'type':'resume','ticket':'b','gap':true}"); // another test may have just logged
+            return events.stream().anyMatch(line -> line.startsWith("WARNING messages to groups"));
+          });
+    } finally {
+      logger.setFilter(null);
+    }
+  }
+
+  @Test
+  void onlyThoseWhoTakeMessagesToManyResume() throws Exception {
+    for (Imroute.Builder builder :
+        List.of(builder().resume(false), Imroute.builder().url(node.url()).client("ann"))) {
+      try (Imroute client = builder.start()) {
+        assertFalse(node.accept().read("login").has("resume"));
+        Await.result(client.connected());
+      }
+    }
+    try (Holder holder = Holder.builder().url(node.url()).start()) {
+      holder.hold("bob", HoldOptions.defaults().withoutResume().ifFree(), message -> {});
+      assertFalse(node.accept().readSlot().has("resume"));
+    }
+  }
+
+  @Test
+  void theRequestFollowsASyncThatWaitsForTheViews() throws Exception {
+    try (Imroute client = builder().syncFrom(5).start()) {
+      FakeNode.Peer first = node.accept();
+      answer(first, "a");
+      client.inbox().observe(Runnable::run, state -> {});
+      first.read("list");
+      first.cut();
+      FakeNode.Peer next = node.accept();
+      next.read("login");
+      Frame list = next.read(any -> true);
+      assertEquals("list", list.type());
+      next.write(FakeNode.result(list, Code.OK));
+      Frame second = next.read(frame -> List.of("sync", "resume").contains(frame.type()));
+      assertEquals("sync", second.type());
+      assertEquals("a", next.read("resume").getString("ticket"));
+    }
+  }
+
+  @Test
   void aHeldIdLeavesALoginWithoutResume() throws Exception {
     node.resumes = false;
-    try (Holder holder = Holder.builder().url(node.url()).resume().start()) {
+    try (Holder holder = Holder.builder().url(node.url()).start()) {
       holder.hold("bob", message -> {});
       FakeNode.Peer peer = node.accept();
       int slot = peer.readSlot().getInt("slot");

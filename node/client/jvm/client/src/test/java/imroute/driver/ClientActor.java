@@ -52,12 +52,6 @@ final class ClientActor implements Driver.Actor, Listener {
     } else if (connect.flag("sync")) {
       builder.syncFrom(connect.number("since")).revisions();
     }
-    if (connect.flag("returnIfFree")) {
-      builder.returnIfFree();
-    }
-    if (connect.flag("resume")) {
-      builder.resume();
-    }
     client = builder.start();
     if (connect.flag("app")) { // it may have no listener
       var unused = client.ended().thenAccept(this::reportEnd);

@@ -37,8 +37,18 @@ public final class Driver {
         Map.of(
             "offers",
             List.of(
-                "core", "inbox", "views", "if-free", "holder", "fenced", "kinds", "resume",
-                "bundles", "app", "tabs")));
+                "core",
+                "inbox",
+                "views",
+                "if-free",
+                "holder",
+                "fenced",
+                "kinds",
+                "resume",
+                "receipts",
+                "bundles",
+                "app",
+                "tabs")));
     Map<String, Actor> actors = new HashMap<>();
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = in.readLine(); line != null; line = in.readLine()) {

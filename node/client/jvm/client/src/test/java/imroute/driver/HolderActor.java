@@ -34,9 +34,6 @@ final class HolderActor implements Driver.Actor {
             .token(() -> signer.connectionToken(connect.text("client")))
             .tokens(id -> signer.token(id.split("/", 2)[0]))
             .timeoutMillis(Driver.TIMEOUT_MILLIS);
-    if (connect.flag("resume")) {
-      builder.resume();
-    }
     holder = (connect.flag("fenced") ? builder.fenced() : builder).start();
   }
 

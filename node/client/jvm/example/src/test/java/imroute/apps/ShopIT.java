@@ -15,10 +15,12 @@ import java.util.*;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.*;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -33,7 +35,6 @@ import org.springframework.web.socket.messaging.DefaultSimpUserRegistry;
 final class ShopIT {
   private static final String INBOX = "/user/queue/inbox";
   private static final String NEWS = "/topic/news";
-  private static final String SHARED = "--imroute.stomp.shared-user-registry=true";
 
   private final String tenant = "t" + UUID.randomUUID().toString().substring(0, 8);
   private final List<ConfigurableApplicationContext> apps = new ArrayList<>();
@@ -127,18 +128,18 @@ final class ShopIT {
   }
 
   @Test
-  void onlyFalseTurnsSharingOff() {
+  void noTurnsSharingOff() {
     var app = start("--imroute.stomp.enabled=no");
-    assertEquals(true, health(app).getDetails().get("stomp"));
-    assertTrue(warning(app).contains("only imroute.stomp.enabled=false"), warning(app));
-    assertEquals(1, linesWith("only imroute.stomp.enabled=false"));
+    assertEquals(false, health(app).getDetails().get("stomp"));
+    assertEquals(Map.of(), app.getBeansOfType(ImrouteStomp.class));
+    assertEquals("", warning(app));
   }
 
   @Test
   void theSharedRegistryHasAllInstances() throws InterruptedException {
-    var a = start(SHARED);
+    var a = start();
     Tab here = new Tab(a, "ann", INBOX);
-    var b = start(SHARED);
+    var b = start();
     assertNotNull(b.getBean(SimpUserRegistry.class).getUser("ann"));
     Tab there = new Tab(b, "ann", INBOX, NEWS);
     Tab bob = new Tab(b, "bob", NEWS);
@@ -166,14 +167,13 @@ final class ShopIT {
     until(() -> registry.getUser("bob") == null && registry.findSubscriptions(news).isEmpty());
     b.close();
     until(() -> ann.getSessions().size() == 1);
-    assertEquals(0, linesWith("SimpUserRegistry"));
   }
 
   /** Clients of SockJS can choose the id of another's session. */
   @Test
   void userDestinationsResolveOnlyToLocalSessions() throws InterruptedException {
-    var a = start(SHARED);
-    Tab bob = new Tab(start(SHARED), "bob", INBOX);
+    var a = start();
+    Tab bob = new Tab(start(), "bob", INBOX);
     Tab eve = new Tab(a, "eve", "/queue/inbox-user" + bob.session(), NEWS);
     until(() -> a.getBean(SimpUserRegistry.class).getUser("bob") != null);
     send(a, "bob", "private");
@@ -183,19 +183,32 @@ final class ShopIT {
   }
 
   @Test
-  void theLocalRegistryWarnsOnce() throws InterruptedException {
-    var a = start();
+  void theRegistryCanStayLocal() throws InterruptedException {
+    var a = start("--imroute.stomp.shared-user-registry=off");
     Tab bob = new Tab(start(), "bob", INBOX);
     until(() -> a.getBean(ImrouteStomp.class).isOnline("bob"));
-    send(a, "bob", "Spring's own query is no reason");
-    bob.next();
-    SimpUserRegistry registry = a.getBean(DefaultSimpUserRegistry.class);
-    assertNull(registry.getUser("nobody"));
-    assertEquals(0, linesWith("SimpUserRegistry"));
-    assertNull(registry.getUser("bob"));
-    assertEquals(1, linesWith("SimpUserRegistry"));
-    assertEquals(Set.of(), registry.getUsers());
-    assertEquals(1, linesWith("SimpUserRegistry"));
+    send(a, "bob", "messages still cross");
+    bob.gets("messages still cross");
+    assertEquals(Set.of(), a.getBean(DefaultSimpUserRegistry.class).getUsers());
+  }
+
+  @Test
+  void aRegistryThatCannotBeSharedFailsOnlyAStartWithACluster() {
+    BeanPostProcessor replacer =
+        new BeanPostProcessor() {
+          @Override
+          public Object postProcessAfterInitialization(Object bean, String name) {
+            return bean instanceof SimpUserRegistry ? new DefaultSimpUserRegistry() {} : bean;
+          }
+        };
+    Supplier<SpringApplicationBuilder> app =
+        () ->
+            new SpringApplicationBuilder(ShopApp.class)
+                .initializers(context -> context.getBeanFactory().addBeanPostProcessor(replacer));
+    Exception error = assertThrows(RuntimeException.class, () -> start(app.get()));
+    String cause = NestedExceptionUtils.getMostSpecificCause(error).toString();
+    assertTrue(cause.contains("shared-user-registry=false"), cause);
+    assertTrue(start(app.get(), "--imroute.offline=true").isRunning());
   }
 
   @ParameterizedTest
@@ -278,15 +291,14 @@ final class ShopIT {
   @Test
   void aGapClosesOnlyTheSocketsThatMissedMessages() throws Exception {
     try (Link link = new Link()) {
-      String close = "--imroute.stomp.close-on-gap=true";
-      var a = start(close);
-      var b = start(close, link.property());
-      var c = start(link.property());
+      var a = start();
+      var b = start(link.property());
+      var c = start("--imroute.stomp.close-on-gap=false", link.property());
       Tab atSender = new Tab(a, "ann", NEWS);
       Tab affected = new Tab(b, "bob", NEWS);
-      Tab withoutProperty = new Tab(c, "carl", NEWS);
+      Tab exempt = new Tab(c, "carl", NEWS);
       send(a, NEWS, "first");
-      for (Tab tab : List.of(atSender, affected, withoutProperty)) {
+      for (Tab tab : List.of(atSender, affected, exempt)) {
         tab.gets("first");
       }
       link.cut();
@@ -298,7 +310,7 @@ final class ShopIT {
       assertEquals(1, linesWith("close-on-gap closes"));
       Tab again = new Tab(b, "bob", NEWS);
       send(a, NEWS, "last");
-      for (Tab tab : List.of(atSender, again, withoutProperty)) {
+      for (Tab tab : List.of(atSender, again, exempt)) {
         tab.gets("last");
       }
       b.close();

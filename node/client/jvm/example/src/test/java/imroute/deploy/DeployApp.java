@@ -75,7 +75,7 @@ public class DeployApp implements WebSocketMessageBrokerConfigurer {
     @Value("${deploy.users}")
     int users;
 
-    @Value("${imroute.stomp.shared-user-registry:false}")
+    @Value("${deploy.asks-registry:false}")
     boolean asksRegistry;
 
     private int number;

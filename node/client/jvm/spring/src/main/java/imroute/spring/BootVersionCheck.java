@@ -7,8 +7,8 @@ import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigureAfter;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 
 /**
  * Fails the start on Spring Boot before 2.7, which would ignore the starter. Those versions read
@@ -17,7 +17,7 @@ import org.springframework.context.annotation.Bean;
  */
 @AutoConfigureAfter(ImrouteAutoConfiguration.class)
 @ConditionalOnMissingClass("org.springframework.boot.autoconfigure.AutoConfiguration")
-@ConditionalOnProperty(name = "imroute.enabled", matchIfMissing = true)
+@Conditional(Switches.Starter.class)
 @ConditionalOnMissingBean({ImrouteSockets.class, Holder.class, Imroute.class})
 class BootVersionCheck {
   /** Runs before the app's beans can fail for lack of the starter's. */

@@ -21,25 +21,22 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.DependsOn;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 
 /** Makes the starter's beans from the properties. */
 @AutoConfiguration
-@ConditionalOnProperty(name = "imroute.enabled", matchIfMissing = true)
+@Conditional(Switches.Starter.class)
 @EnableConfigurationProperties({ImrouteProperties.class, ImrouteOptions.class})
-@Import({
-  ImrouteHealth.ForBoot3.class,
-  ImrouteHealth.ForBoot4.class,
-  ImrouteMetrics.class,
-  RestClients.class
-})
+@Import({ImrouteHealth.ForBoot3.class, ImrouteHealth.ForBoot4.class, ImrouteMetrics.class})
 public class ImrouteAutoConfiguration {
   /** A class of its own, because other apps need not have spring-messaging. */
-  @ConditionalOnProperty("imroute.stomp.enabled")
+  @Conditional(Switches.Stomp.class)
   static class Stomp {
     @Bean
+    @Conditional(Switches.SharedRegistry.class)
     static BeanPostProcessor imrouteUserRegistryInstaller() {
       return new StompUserRegistry.Installer();
     }
@@ -107,11 +104,9 @@ public class ImrouteAutoConfiguration {
             .tenant(properties.tenant())
             .timeoutMillis(properties.timeout().toMillis())
             .ack(properties.ack())
+            .resume(options.resume())
             .onError(ImrouteAutoConfiguration::log);
     tokens.ifAvailable(source -> builder.tokens(withServerRights(source, properties.name())));
-    if (options.resume()) {
-      builder.resume();
-    }
     String bundle = options.ssl().bundle();
     if (bundle != null && !bundle.isEmpty() && !options.offline()) {
       builder.okHttp(ImrouteTls.client(context, bundle, properties.urls()));

@@ -9,16 +9,14 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 
 /**
  * The health indicator "imroute": up while the app has a connection to a node that accepts its
  * tokens. Spring Boot 3 and 4 have the same types for it, in different packages.
  */
 final class ImrouteHealth {
-  private static final String ENABLED = "management.health.imroute.enabled";
-
   private ImrouteHealth() {}
 
   private static String status(Map<String, Object> details) {
@@ -41,8 +39,8 @@ final class ImrouteHealth {
       addConnection(details, sockets);
     }
     List<String> warnings = new ArrayList<>(check.warnings());
-    details.put("stomp", check.sharesStomp);
-    if (check.sharesStomp) {
+    details.put("stomp", options.stomp().enabled());
+    if (options.stomp().enabled()) {
       StompBridge bridge = stomp.getObject();
       details.put("stompSessions", bridge.sessionCount());
       details.put("stompPeers", bridge.router.otherInstances());
@@ -67,7 +65,7 @@ final class ImrouteHealth {
   }
 
   @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
-  @ConditionalOnProperty(name = ENABLED, matchIfMissing = true)
+  @Conditional(Switches.Health.class)
   static class ForBoot3 {
     @Bean
     HealthIndicator imrouteHealthIndicator(
@@ -83,7 +81,7 @@ final class ImrouteHealth {
   }
 
   @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
-  @ConditionalOnProperty(name = ENABLED, matchIfMissing = true)
+  @Conditional(Switches.Health.class)
   static class ForBoot4 {
     @Bean
     org.springframework.boot.health.contributor.HealthIndicator imrouteHealthContributor(

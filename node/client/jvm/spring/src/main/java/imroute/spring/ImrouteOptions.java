@@ -12,15 +12,15 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     connection. Where that is impossible, the app gets a SocketGapEvent.
  * @param offline Whether to run without a cluster, for tests. All beans exist, STOMP works within
  *     the instance, and calls to the cluster fail at once.
- * @param restoreRestClient Up to Spring Boot 3.3, whether the beans RestTemplateBuilder and
- *     RestClient.Builder use the JDK's client instead of the OkHttp that the starter brings. If it
- *     is unset, they use OkHttp, and the log has a warning.
+ * @param restoreRestClient Up to Spring Boot 3.3, whether Spring Boot ignores the OkHttp that the
+ *     starter brings when it chooses the client of RestTemplate and RestClient. Set it to false if
+ *     the app has OkHttp for that purpose.
  */
 @ConfigurationProperties("imroute")
 record ImrouteOptions(
-    @DefaultValue("false") boolean resume,
+    @DefaultValue("true") boolean resume,
     @DefaultValue("false") boolean offline,
-    @Nullable Boolean restoreRestClient,
+    @DefaultValue("true") boolean restoreRestClient,
     @DefaultValue Ssl ssl,
     @DefaultValue Stomp stomp) {
 
@@ -47,7 +47,7 @@ record ImrouteOptions(
   record Stomp(
       @DefaultValue("false") boolean enabled,
       @DefaultValue("true") boolean preserveOrder,
-      @DefaultValue("false") boolean sharedUserRegistry,
+      @DefaultValue("true") boolean sharedUserRegistry,
       @DefaultValue List<String> localDestinations,
-      @DefaultValue("false") boolean closeOnGap) {}
+      @DefaultValue("true") boolean closeOnGap) {}
 }

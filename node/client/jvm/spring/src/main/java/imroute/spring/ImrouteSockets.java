@@ -42,6 +42,9 @@ import org.springframework.web.socket.WebSocketSession;
 public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
   static final Log LOG = LogFactory.getLog(ImrouteSockets.class);
 
+  /** The app's own ids ignore messages to many. */
+  static final HoldOptions OWN_ID = HoldOptions.defaults().withoutResume();
+
   private static final String ATTRIBUTE = ImrouteSockets.class.getName();
 
   /** Between the web server's graceful shutdown and its stop. */
@@ -100,6 +103,7 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
     @Override
     public void onResume(boolean gap) {
+      AsyncListener.super.onResume(gap); // logs a gap, since the event may have no listener
       if (gap) {
         events.publishEvent(new SocketGapEvent(id, session));
       }
@@ -150,7 +154,7 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
   }
 
   private static Server holdServer(Holder holder, String name) {
-    Held held = holder.hold(name + "/" + UUID.randomUUID(), message -> {});
+    Held held = holder.hold(name + "/" + UUID.randomUUID(), OWN_ID, message -> {});
     return new Server(held, held.ended());
   }
 

@@ -22,16 +22,13 @@ final class PropertyCheck {
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("imroute");
 
   final String name;
-  final boolean sharesStomp;
 
   private final List<String> warnings = new ArrayList<>();
 
   PropertyCheck(ApplicationContext context, ImrouteProperties properties, ImrouteOptions options) {
     name = properties.name();
-    String stomp = context.getEnvironment().getProperty("imroute.stomp.enabled", "false");
-    sharesStomp = !stomp.equalsIgnoreCase("false"); // as @ConditionalOnProperty reads it
-    checkName(DefaultName.source(context.getEnvironment()), options.offline());
-    checkSwitches(properties.enabled(), options.stomp());
+    checkName(DefaultName.source(context.getEnvironment()), options);
+    checkStomp(context.getEnvironment());
     checkUnits(context.getEnvironment());
     checkKeys(context.getEnvironment());
     warnings.forEach(ImrouteSockets.LOG::warn);
@@ -41,8 +38,8 @@ final class PropertyCheck {
     return List.copyOf(warnings);
   }
 
-  private void checkName(String source, boolean offline) {
-    if (source.isEmpty() && sharesStomp && !offline) {
+  private void checkName(String source, ImrouteOptions options) {
+    if (source.isEmpty() && options.stomp().enabled() && !options.offline()) {
       throw new IllegalStateException(
           "imroute.stomp.enabled needs a name that no other app has: set spring.application.name"
               + " or imroute.name");
@@ -64,20 +61,10 @@ final class PropertyCheck {
     }
   }
 
-  /** Spring binds "no", "off" and "0" as false, but its conditions take them for true. */
-  private void checkSwitches(boolean enabled, ImrouteOptions.Stomp stomp) {
-    if (!enabled) {
-      warnings.add("the starter is on, because only imroute.enabled=false turns it off");
-    }
-    if (sharesStomp && !stomp.enabled()) {
-      warnings.add("STOMP is shared, because only imroute.stomp.enabled=false turns that off");
-    }
-    boolean hasSettings =
-        stomp.sharedUserRegistry()
-            || stomp.closeOnGap()
-            || !stomp.preserveOrder()
-            || !stomp.localDestinations().isEmpty();
-    if (!sharesStomp && hasSettings) {
+  private void checkStomp(Environment environment) {
+    Binder binder = Binder.get(environment);
+    if (binder.bind("imroute.stomp", ImrouteOptions.Stomp.class).isBound()
+        && !binder.bind("imroute.stomp.enabled", Boolean.class).isBound()) {
       warnings.add("the properties imroute.stomp.* are ignored without imroute.stomp.enabled=true");
     }
   }

@@ -173,7 +173,9 @@ final class StompBridge
     if (!(users.getUserDestinationResolver() instanceof DefaultUserDestinationResolver resolver)) {
       throw new IllegalStateException("imroute.stomp.enabled needs DefaultUserDestinationResolver");
     }
-    attachRegistries(resolver);
+    if (options.stomp().sharedUserRegistry() && !options.offline()) {
+      attachRegistries(resolver);
+    }
     StompKeys keys = new StompKeys(resolver.getDestinationPrefix());
     List<String> local = options.stomp().localDestinations();
     StompForwarder last = new StompForwarder(broker, users, keys, local, sessions, connection);
@@ -193,14 +195,14 @@ final class StompBridge
   }
 
   private void attachRegistries(DefaultUserDestinationResolver resolver) {
-    boolean shared = options.stomp().sharedUserRegistry();
     for (SimpUserRegistry each : context.getBeansOfType(SimpUserRegistry.class).values()) {
       if (each instanceof StompUserRegistry registry && each != resolver.getSimpUserRegistry()) {
-        registry.attach(directory, shared);
-      } else if (shared) {
+        registry.attach(directory);
+      } else {
         throw new IllegalStateException(
-            "imroute.stomp.shared-user-registry needs Spring's DefaultSimpUserRegistry and"
-                + " DefaultUserDestinationResolver, and no subclasses");
+            "SimpUserRegistry cannot have the users of other instances, because the app has replaced"
+                + " Spring's DefaultSimpUserRegistry or DefaultUserDestinationResolver. Set"
+                + " imroute.stomp.shared-user-registry=false, and ask the bean ImrouteStomp instead");
       }
     }
   }

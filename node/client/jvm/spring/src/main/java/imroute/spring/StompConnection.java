@@ -150,7 +150,7 @@ final class StompConnection implements StompRouter.Host {
 
   private void hold(Holder holder) {
     holdAt = Long.MAX_VALUE;
-    Held own = holder.hold(id, this::receive);
+    Held own = holder.hold(id, ImrouteSockets.OWN_ID, this::receive);
     held = own;
     own.ended()
         .thenAccept(

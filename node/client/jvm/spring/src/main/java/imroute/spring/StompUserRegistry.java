@@ -1,6 +1,5 @@
 package imroute.spring;
 
-import static imroute.spring.ImrouteSockets.LOG;
 import static java.util.stream.Collectors.toSet;
 
 import java.security.Principal;
@@ -8,8 +7,6 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.context.ApplicationEvent;
@@ -21,8 +18,7 @@ import org.springframework.messaging.simp.user.SimpUser;
 import org.springframework.web.socket.messaging.DefaultSimpUserRegistry;
 
 /**
- * The app's SimpUserRegistry: Spring's own, with the users of the other instances, or else with one
- * warning when an answer lacks them.
+ * The app's SimpUserRegistry: Spring's own, with the users of the other instances.
  *
  * <p>Spring's MultiServerUserRegistry does not fit, because it only takes whole snapshots, every 10
  * s. This class extends the default registry only for apps that inject that type.
@@ -65,17 +61,14 @@ final class StompUserRegistry extends DefaultSimpUserRegistry {
   }
 
   private final DefaultSimpUserRegistry local;
-  private final AtomicBoolean warned = new AtomicBoolean();
   private volatile StompDirectory remote = new StompDirectory();
-  private volatile boolean shared;
 
   private StompUserRegistry(DefaultSimpUserRegistry local) {
     this.local = local;
   }
 
-  void attach(StompDirectory remote, boolean shared) {
+  void attach(StompDirectory remote) {
     this.remote = remote;
-    this.shared = shared;
   }
 
   @Override
@@ -95,19 +88,11 @@ final class StompUserRegistry extends DefaultSimpUserRegistry {
 
   @Override
   public @Nullable SimpUser getUser(String name) {
-    SimpUser own = local.getUser(name);
-    if (shared) {
-      return own != null || remote.has(name) ? new User(name) : null;
-    }
-    warnIf(others -> others.has(name));
-    return own;
+    return local.getUser(name) != null || remote.has(name) ? new User(name) : null;
   }
 
   @Override
   public Set<SimpUser> getUsers() {
-    if (!includesOthers()) {
-      return local.getUsers();
-    }
     Set<SimpUser> users = new HashSet<>();
     local.getUsers().forEach(user -> users.add(new User(user.getName())));
     remote.users().forEach(name -> users.add(new User(name)));
@@ -116,9 +101,6 @@ final class StompUserRegistry extends DefaultSimpUserRegistry {
 
   @Override
   public int getUserCount() {
-    if (!includesOthers()) {
-      return local.getUserCount();
-    }
     long onlyHere = local.getUsers().stream().filter(user -> !remote.has(user.getName())).count();
     return remote.userCount() + (int) onlyHere;
   }
@@ -126,28 +108,12 @@ final class StompUserRegistry extends DefaultSimpUserRegistry {
   @Override
   public Set<SimpSubscription> findSubscriptions(SimpSubscriptionMatcher matcher) {
     Set<SimpSubscription> found = local.findSubscriptions(matcher);
-    if (includesOthers()) {
-      for (String name : remote.users()) {
-        for (SimpSession session : new User(name).remoteSessions()) {
-          session.getSubscriptions().stream().filter(matcher::match).forEach(found::add);
-        }
+    for (String name : remote.users()) {
+      for (SimpSession session : new User(name).remoteSessions()) {
+        session.getSubscriptions().stream().filter(matcher::match).forEach(found::add);
       }
     }
     return found;
-  }
-
-  /** For a query about all users. */
-  private boolean includesOthers() {
-    warnIf(others -> others.userCount() > 0);
-    return shared;
-  }
-
-  private void warnIf(Predicate<StompDirectory> isIncomplete) {
-    if (!shared && !warned.get() && isIncomplete.test(remote) && !warned.getAndSet(true)) {
-      LOG.warn(
-          "the app has asked SimpUserRegistry, which lacks the users of other instances. Set"
-              + " imroute.stomp.shared-user-registry=true to include them");
-    }
   }
 
   @Override

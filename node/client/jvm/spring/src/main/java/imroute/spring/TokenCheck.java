@@ -41,7 +41,7 @@ final class TokenCheck {
     if (running.getAndSet(true)) {
       return;
     }
-    Held probe = holder.hold(name + "/" + UUID.randomUUID(), message -> {});
+    Held probe = holder.hold(name + "/" + UUID.randomUUID(), ImrouteSockets.OWN_ID, message -> {});
     probe.connected().thenRun(probe::release);
     probe.ended().thenAccept(this::probed);
   }

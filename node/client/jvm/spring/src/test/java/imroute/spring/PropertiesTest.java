@@ -97,7 +97,6 @@ final class PropertiesTest {
   @ParameterizedTest
   @CsvSource({
     "'name=shop ', ends with a space",
-    "enabled=off, only imroute.enabled=false",
     "stomp.enable=true, unknown property imroute.stomp.enable",
     "ssl-bundle=nodes, unknown property imroute.ssl-bundle",
     "stomp.close-on-gap=true, without imroute.stomp.enabled=true",
@@ -118,6 +117,7 @@ final class PropertiesTest {
             "--imroute.urls[0]=ws://127.0.0.1:1",
             "--imroute.tokenLifetime=2h",
             "--imroute.token_claims.aud=imroute",
+            "--imroute.stomp.enabled=off",
             "--imroute.stomp.preserveOrder=true"));
   }
 
@@ -155,10 +155,28 @@ final class PropertiesTest {
     assertTrue(String.valueOf(error).contains("cannot read imroute.key-file="), error::toString);
   }
 
-  @Test
-  void theStarterCanBeTurnedOff() {
-    try (ConfigurableApplicationContext app = Apps.start("--imroute.enabled=false")) {
+  @ParameterizedTest
+  @ValueSource(strings = {"false", "off", "no", "0"})
+  void theStarterCanBeTurnedOff(String value) {
+    try (ConfigurableApplicationContext app =
+        Apps.start("--imroute.offline=true", "--imroute.enabled=" + value)) {
       assertEquals(0, app.getBeansOfType(ImrouteSockets.class).size());
+    }
+  }
+
+  @Test
+  void aSwitchThatIsNoBooleanIsNamed() {
+    Exception error =
+        assertThrows(RuntimeException.class, () -> offlineHealth("--imroute.stomp.enabled=ture"));
+    assertTrue(String.valueOf(error.getCause()).contains("imroute.stomp.enabled"), error::toString);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"defaults, false", "imroute, off"})
+  void theHealthIndicatorIsTurnedOffLikeSpringsOwn(String name, String value) {
+    String setting = "--management.health." + name + ".enabled=" + value;
+    try (ConfigurableApplicationContext app = Apps.start("--imroute.offline=true", setting)) {
+      assertEquals(0, app.getBeansOfType(HealthIndicator.class).size());
     }
   }
 

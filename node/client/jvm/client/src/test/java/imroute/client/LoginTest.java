@@ -1,0 +1,115 @@
+package imroute.client;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What follows from the answers of a token source, and what a further login asks for. */
+final class LoginTest {
+  private static final ImrouteException SIGNED_OUT =
+      ImrouteException.of(Code.FORBIDDEN, "signed out");
+
+  private final FakeNode node = new FakeNode();
+
+  LoginTest() throws IOException {}
+
+  @AfterEach
+  void close() {
+    node.close();
+  }
+
+  private Imroute.Builder builder() {
+    return Imroute.builder().url(node.url()).client("ann").listener(message -> {});
+  }
+
+  @Test
+  @SuppressWarnings("NullAway")
+  void emptyTokensNeverEndAClient() throws Exception {
+    node.needsToken = true;
+    AtomicInteger asked = new AtomicInteger();
+    TokenSource source =
+        () -> asked.incrementAndGet() > 20 ? "eyJ" : asked.get() % 2 == 0 ? null : " ";
+    try (Imroute client = builder().token(source).start()) {
+      CompletableFuture<?> connected = client.connected();
+      Await.until(
+          "the login",
+          () -> {
+            client.checkNow(); // skips the pauses
+            return connected.isDone();
+          });
+      Await.result(connected);
+    }
+  }
+
+  @Test
+  void aNodeInDevelopmentModeTakesAnEmptyToken() throws Exception {
+    try (Imroute client = builder().token(() -> "").start()) {
+      Await.result(client.connected());
+    }
+  }
+
+  @Test
+  void aLogoutEndsAClient() throws Exception {
+    CompletableFuture<String> token = CompletableFuture.failedFuture(SIGNED_OUT);
+    try (Imroute client = builder().token(token::get).start()) {
+      assertEquals(Code.FORBIDDEN, Await.result(client.ended()).getCode());
+    }
+  }
+
+  @Test
+  void aLogoutEndsOnlyItsOwnId() throws Exception {
+    IdTokens tokens =
+        id -> {
+          if (id.equals("bob")) {
+            throw SIGNED_OUT;
+          }
+          return "eyJ";
+        };
+    try (Holder holder = Holder.builder().url(node.url()).tokens(tokens).start()) {
+      assertEquals(
+          Code.FORBIDDEN, Await.result(holder.hold("bob", message -> {}).ended()).getCode());
+      Await.result(holder.hold("ann", message -> {}).connected());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aReturnSparesANewerLoginUnlessThatIsTurnedOff(boolean spares) throws Exception {
+    try (Imroute client = (spares ? builder() : builder().returnIfFree(false)).start()) {
+      Await.result(client.connected());
+      node.accept().cut();
+      assertEquals(spares, node.accept().read("login").has("if_free"));
+    }
+  }
+
+  @Test
+  void onlyTheFirstSyncOfANewDeviceContinuesWithALimit() throws Exception {
+    node.answersSync = false;
+    try (Imroute client = builder().syncFrom(0).start()) {
+      FakeNode.Peer first = node.accept();
+      assertFalse(first.read("sync").has("limit"));
+      first.write("{'type':'deliver','seq':'1','at':'7'}");
+      first.cut();
+
+      FakeNode.Peer second = node.accept();
+      Frame continued = second.read("sync");
+      assertEquals(7, continued.getLong("at"));
+      assertEquals(100, continued.getInt("limit"));
+      second.write(FakeNode.result(continued, Code.OK).putLong("at", 9));
+      second.cut();
+
+      Frame later = node.accept().read("sync");
+      assertEquals(9, later.getLong("at"));
+      assertFalse(later.has("limit"));
+      assertTrue(client.getEpoch() > 2);
+    }
+  }
+}
