@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.logging.Level;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +39,7 @@ final class Receiver {
   volatile boolean closed;
 
   private volatile boolean abandoned;
+  private volatile boolean loggedDrop;
   private volatile long handlingSince = IDLE;
 
   /** The open stage of an {@link AsyncListener}. Its value says whether it has succeeded. */
@@ -134,8 +136,19 @@ final class Receiver {
     } else {
       if (message.isRequest() && !message.isExpired()) {
         message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
+      } else if (!message.isRequest() && !message.wantsAck()) {
+        logDrop();
       }
       settle(from, delivery, false);
+    }
+  }
+
+  /** The senders of such messages get no error, so only the log can tell of the loss. */
+  private void logDrop() {
+    if (!loggedDrop) {
+      loggedDrop = true;
+      shared.loop.log(
+          Level.WARNING, session.id() + " has ended before its listener got all messages");
     }
   }
 
