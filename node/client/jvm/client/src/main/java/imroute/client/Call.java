@@ -148,7 +148,11 @@ final class Call {
       return false;
     }
     if (kind == Kind.LIVE) {
-      return code == Code.OVERLOADED || code == Code.RATE_LIMITED || code == Code.TOO_LARGE;
+      return code == Code.OFFLINE
+          || code == Code.UNAVAILABLE
+          || code == Code.OVERLOADED
+          || code == Code.RATE_LIMITED
+          || code == Code.TOO_LARGE;
     }
     if (kind != Kind.CHANGE || code == Code.BAD_REQUEST) {
       return false;

@@ -125,7 +125,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   /** Makes sure that a login shows and sends only what belongs to its account. */
   private void checkAccount(Frame welcome) {
     if (records.welcomed(welcome) && session.hasSync()) {
-      session.sync().position = since;
+      session.sync().startOver(since);
       marks.forget();
       if (savedViews != null) {
         savedViews.forget();

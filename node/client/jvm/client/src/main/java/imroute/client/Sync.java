@@ -38,6 +38,11 @@ final class Sync {
   /** Whether a new device's first sync is unfinished. Its position is then of an old message. */
   private boolean isFirst;
 
+  /**
+   * Whether a sync has ended. An empty store leaves the position at 0, but the device is not new.
+   */
+  private boolean hasSynced;
+
   Sync(Session session) {
     this.session = session;
   }
@@ -59,15 +64,26 @@ final class Sync {
     return sentOn != null && sentOn == session.channel();
   }
 
+  /** Forgets what was read. */
+  void startOver(long at) {
+    position = at;
+    hasSynced = false;
+    isFirst = false;
+  }
+
+  private boolean isNew() {
+    return position == 0 && !hasSynced;
+  }
+
   void loggedIn() {
     Channel channel = session.channel();
     if (!hasListener) {
-      position = 0;
+      startOver(0);
       fromNow = true;
     }
     readAgain();
     // The sync also joins the persistent groups, which a move needs at once.
-    if (views == null || (fromNow && position == 0) || session.isMoving()) {
+    if (views == null || (fromNow && isNew()) || session.isMoving()) {
       send();
       return;
     }
@@ -82,15 +98,16 @@ final class Sync {
   /** Sends sync, if there is a login. */
   void send() {
     Channel channel = session.channel();
-    boolean continuesFirst = isFirst && position != 0;
-    isFirst = continuesFirst || (position == 0 && !fromNow && channel != null);
+    boolean continuesFirst = isFirst && !isNew();
+    isFirst = continuesFirst || (isNew() && !fromNow && channel != null);
     Frame frame =
         new Frame("sync")
             .put("keep", true)
             .putLong("first", 1)
             .putLong("at", position)
+            .putLong("after", position == 0 && hasSynced ? 1 : 0)
             .putInt("limit", limit == 0 && continuesFirst ? NEW_DEVICE_LIMIT : limit)
-            .put("from_now", fromNow && position == 0)
+            .put("from_now", fromNow && isNew())
             .putInt("revision", revisions ? 3 : 2)
             .put("end", !revisions)
             .put("recount", views != null);
@@ -103,9 +120,10 @@ final class Sync {
     call.onResult =
         result -> {
           long at = result.getLong("at");
-          if (advance(at)) {
+          if (advance(at) || isNew()) {
             tell(result, listener -> {});
           }
+          hasSynced = true;
           caughtUp(channel);
         };
     call.onFailure =
@@ -134,9 +152,9 @@ final class Sync {
   }
 
   private boolean advance(long at) {
-    boolean isNew = Unsigned.above(at, position);
-    position = isNew ? at : position;
-    return isNew;
+    boolean isLater = Unsigned.above(at, position);
+    position = isLater ? at : position;
+    return isLater;
   }
 
   void deliver(Channel from, Delivery stored) {
@@ -172,9 +190,9 @@ final class Sync {
   }
 
   private void reset(Frame frame) {
-    position = frame.getLong("at");
+    startOver(frame.getLong("at"));
     fromNow = false;
-    isFirst = position == 0 && !isCurrent();
+    isFirst = isNew() && !isCurrent();
     if (views != null) {
       views.reset();
     }
@@ -222,6 +240,7 @@ final class Sync {
     Map<String, Frame> saved = from.take(Records.POSITION);
     for (Frame record : saved.values()) {
       advance(record.getLong("at"));
+      hasSynced = true;
     }
     saved.remove(positionKey(from));
     long at = position;

@@ -4,11 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -88,6 +91,34 @@ final class LoginTest {
       node.accept().cut();
       assertEquals(spares, node.accept().read("login").has("if_free"));
     }
+  }
+
+  @Test
+  void aClientThatHasSyncedWithAnEmptyStoreSkipsNothingLater(@TempDir File folder)
+      throws Exception {
+    Storage storage = Storage.inFolder(folder);
+    try (Imroute client = builder().storage(storage).start()) {
+      FakeNode.Peer first = node.accept();
+      assertTrue(first.read("sync").has("from_now"));
+      first.cut();
+      assertAsksForEverything(node.accept().read("sync"));
+      Await.result(client.connected());
+      Await.until(
+          "the saved position",
+          () ->
+              Objects.requireNonNull(folder.list((dir, name) -> name.startsWith(Records.POSITION)))
+                      .length
+                  > 0);
+    }
+    try (Imroute restarted = builder().storage(storage).start()) {
+      assertAsksForEverything(node.accept().read("sync"));
+      Await.result(restarted.connected());
+    }
+  }
+
+  private static void assertAsksForEverything(Frame sync) {
+    assertEquals(1, sync.getLong("after"));
+    assertFalse(sync.has("from_now") || sync.has("limit"));
   }
 
   @Test

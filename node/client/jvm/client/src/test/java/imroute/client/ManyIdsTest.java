@@ -125,7 +125,7 @@ final class ManyIdsTest {
           begun.incrementAndGet();
           return written;
         };
-    int threads = Thread.activeCount();
+    long threads = threadsOfTheSdk();
     try (Holder holder = builder().start()) {
       FakeNode.Peer peer = node.accept();
       int[] slots = hold(holder, peer, stalled, socket);
@@ -135,12 +135,21 @@ final class ManyIdsTest {
       Await.until("all writes to begin", () -> begun.get() >= stalled);
       peer.write(bundle(3, healthy));
       assertEquals(3, peer.read("ack").getLong("id"));
-      Await.until("few threads", () -> Thread.activeCount() <= threads + 16);
+      Await.until("few threads", () -> threadsOfTheSdk() <= threads + 16);
       assertEquals(stalled, begun.get());
       written.complete("");
       framesFor(peer, "ack", stalled);
       Await.until("the second message", () -> begun.get() == 2 * stalled);
     }
+  }
+
+  /**
+   * Leaves out those of OkHttp, which starts many on a busy machine and keeps them for a minute.
+   */
+  private static long threadsOfTheSdk() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().startsWith("imroute-"))
+        .count();
   }
 
   /** A socket whose writes never complete. */
