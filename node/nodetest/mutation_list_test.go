@@ -17,6 +17,36 @@ func mutations() []mutation {
 		{name: "no-lease-check-before", rule: "the lease is checked before a delivery", trouble: cutFollower},
 		{name: "no-lease-check-after", rule: "the lease is checked again before delivered is reported", trouble: cutSlowAcks},
 		{name: "delivered-on-accept", rule: "delivered is reported after the write", trouble: moves},
+		{
+			name: "delivered-on-write", rule: "delivered is reported after the recipient's receipt",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestDeadLineIsNotDelivered"},
+			why:     "a silent line needs no fault of a node",
+		},
+		{
+			name: "repeat-for-anybody", rule: "only the same instance gets a message again whose receipt is missing",
+			standIn: [2]string{"./node/gateway", "TestOnlyTheSameInstanceGetsARepeat"},
+			why:     "a takeover would have to meet a silent line",
+		},
+		{
+			name: "repeat-is-offline", rule: "a repeat that finds nobody has an unknown outcome",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestRepeatThatFindsNobodyIsUnknown"},
+			why:     "the recipient would have to leave while its sender reconnects",
+		},
+		{
+			name: "sync-skips", rule: "a position brings every message after it",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestPositionBringsEverything"},
+			why:     "the workloads name a limit",
+		},
+		{
+			name: "return-evicts", rule: "a returning client leaves a newer login alone",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestNewerLoginWins"},
+			why:     "an eviction breaks no guarantee",
+		},
+		{
+			name: "no-default-resume", rule: "a client resumes without an option",
+			standIn: [2]string{"./node/internal/e2e/replaytest", "TestClientsResumeByDefault"},
+			why:     "a client without resume breaks no guarantee",
+		},
 		{name: "grant-unconfirmed", rule: "a lease is granted after ConfirmTerm", trouble: believer},
 		{name: "read-unconfirmed", rule: "a read is answered after ConfirmTerm", trouble: believer},
 		{
@@ -158,6 +188,31 @@ func mutations() []mutation {
 			name: "mqtt-will-unchecked", rule: "a will passes the policy when it is due",
 			standIn: [2]string{"./node/internal/history/ledger", "TestSendersAreCheckedWhenTheirMessagesAreStored"},
 			why:     "the workloads of the mutations have no bans or mutes",
+		},
+		{
+			name: "mqtt-grant-ignored", rule: "a session without a grant queues only the rooms of its user",
+			standIn: [2]string{"./node/internal/history/ledger", "TestQueuesOfAGroupWithoutASetting"},
+			why:     "the workloads of the mutations have no private groups",
+		},
+		{
+			name: "mqtt-will-of-outsider", rule: "a will ends with the membership that allowed it",
+			standIn: [2]string{"./node/internal/history/ledger", "TestWillOfARemovedMember"},
+			why:     "the workloads of the mutations have no private groups",
+		},
+		{
+			name: "mqtt-no-horizon", rule: "a value from before a subscription or a return is checked",
+			standIn: [2]string{"./node/nodetest", "TestReturningSessionEndsWithTheRetainedMessage"},
+			why:     "the values would have to cross at one moment",
+		},
+		{
+			name: "mqtt-deletion-unsent", rule: "a subscriber gets a deletion that never reached its node",
+			standIn: [2]string{"./node/nodetest", "TestSuccessorThatNeverReachesTheNode"},
+			why:     "the values would have to cross at one moment",
+		},
+		{
+			name: "hook-401-refuses", rule: "a webhook's 401 is a failure",
+			standIn: [2]string{"./node/internal/access/hook", "TestMeaningOf401"},
+			why:     "the workloads of the mutations have no hooks",
 		},
 		{
 			name: "mqtt-queue-unguarded", rule: "a stored session gives no access to a private group", standIn: [2]string{"./node/internal/mqtt/stored", "TestPrivateGroups"},

@@ -54,7 +54,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 		return c.acceptPublish(m, f.Ack, false)
 	}
 	if d := c.matchDirect(m, wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.Fault); d != nil {
-		return d.directParcel(f.Ack), wire.None
+		return d.directParcel(f), wire.None
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,12 +132,14 @@ func (d *delivery) parcel(ack wire.AckMode) front.Parcel {
 	return p
 }
 
-// directParcel is parcel for a message to this client alone. With QoS 1 and 2, the client's answer is its receipt.
-func (d *delivery) directParcel(ack wire.AckMode) front.Parcel {
-	if ack == wire.AckOwner {
-		ack = wire.AckClient
+// directParcel is parcel for a message to this client alone. With QoS 1 and 2, the client's answer is its receipt. A
+// publisher's PUBACK does not wait for that: MQTT libraries answer after the handler, so two devices whose handlers
+// publish to each other would block.
+func (d *delivery) directParcel(f *wire.Forward) front.Parcel {
+	if f.Ack == wire.AckOwner && len(f.Props) == 0 {
+		return d.parcel(wire.AckClient)
 	}
-	return d.parcel(ack)
+	return d.parcel(f.Ack)
 }
 
 // post queues a delivery that nobody waits for, if the queue has room to spare.

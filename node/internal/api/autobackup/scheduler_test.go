@@ -48,6 +48,12 @@ type place struct {
 	has     []time.Time
 	full    bool
 	listErr error
+	forked  bool
+}
+
+func (p *place) MarkFork(context.Context, string) error {
+	p.locked(func() { p.forked = true })
+	return nil
 }
 
 func (p *place) List(context.Context, string) (has []time.Time, err error) {
@@ -113,7 +119,7 @@ func (c *cluster) start(ids ...wire.NodeID) {
 	for _, id := range ids {
 		cfg := c.config(id)
 		if c.places[id] != nil {
-			cfg.Place = c.places[id]
+			cfg.Place, cfg.Forks = c.places[id], c.places[id]
 		}
 		if c.change != nil {
 			c.change(&cfg)
