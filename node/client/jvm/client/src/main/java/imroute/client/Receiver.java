@@ -169,8 +169,11 @@ final class Receiver {
     }
   }
 
-  /** Takes a stored message for a session with sync. {@code then} runs if the listener got it. */
-  void deliverStored(Channel from, Delivery delivery, Runnable then) {
+  /**
+   * Takes a stored message for a session with sync. If the listener got it, {@code then} learns
+   * whether that has succeeded.
+   */
+  void deliverStored(Channel from, Delivery delivery, Consumer<Boolean> then) {
     Message message = new Message(delivery.frame, delivery.payload, session);
     retain(delivery);
     queue.execute(
@@ -183,7 +186,7 @@ final class Receiver {
               message,
               handled -> {
                 settle(from, delivery, false);
-                then.run();
+                then.accept(handled);
               });
         });
   }

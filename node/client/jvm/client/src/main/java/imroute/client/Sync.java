@@ -43,6 +43,9 @@ final class Sync {
    */
   private boolean hasSynced;
 
+  /** Whether the listener has failed at a message. The saved position then stays before that. */
+  private volatile boolean hasUnhandled;
+
   Sync(Session session) {
     this.session = session;
   }
@@ -160,7 +163,7 @@ final class Sync {
   void deliver(Channel from, Delivery stored) {
     if (advance(stored.id)) {
       showLive(stored.frame);
-      session.receiver.deliverStored(from, stored, () -> save(stored.id));
+      session.receiver.deliverStored(from, stored, handled -> saveAfter(stored.id, handled));
     } else {
       from.returnCredit();
     }
@@ -199,7 +202,12 @@ final class Sync {
     if (marks != null) {
       marks.clear();
     }
-    tell(frame, Listener::onReset);
+    tell(
+        frame,
+        listener -> {
+          hasUnhandled = false; // the saved position is void
+          listener.onReset();
+        });
   }
 
   /** Tells the listener, and then saves the frame's position. */
@@ -215,9 +223,16 @@ final class Sync {
         });
   }
 
+  private void saveAfter(long message, boolean handled) {
+    if (!handled) {
+      hasUnhandled = true;
+    }
+    save(message);
+  }
+
   private void save(long at) {
     try {
-      if (records != null) {
+      if (records != null && !hasUnhandled) {
         save(records, at);
       }
     } catch (IOException e) {

@@ -138,6 +138,31 @@ final class PhoneTest {
   }
 
   @Test
+  void thePositionStaysBeforeAFailedMessage(@TempDir File folder) throws Exception {
+    CountDownLatch inFourth = new CountDownLatch(1);
+    Listener failsInSecond =
+        message -> {
+          if (message.getSeq() == 2) {
+            throw new IllegalStateException("the app's database is locked");
+          }
+          if (message.getSeq() == 4) {
+            inFourth.countDown();
+          }
+        };
+    Imroute first = start(ann().storage(Storage.inFolder(folder)).listener(failsInSecond));
+    FakeNode.Peer peer = node.accept();
+    peer.read("sync");
+    for (int seq = 1; seq <= 4; seq++) {
+      peer.write("{'type':'deliver','from':'bob','seq':'" + seq + "','at':'1" + seq + "'}");
+    }
+    inFourth.await();
+
+    start(ann().storage(Storage.inFolder(folder)).listener(message -> {}));
+    assertEquals("11", node.accept().read("sync").getString("at"));
+    first.close();
+  }
+
+  @Test
   void aBacklogEndsWithClose(@TempDir File folder) throws Exception {
     CountDownLatch stuck = new CountDownLatch(1);
     BlockingQueue<Long> seen = new LinkedBlockingQueue<>();
