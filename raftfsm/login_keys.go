@@ -83,17 +83,18 @@ func (f *FSM) FormerKeys() []FormerKey {
 	return f.table.formerKeys
 }
 
-// LoginKeys returns the public keys of the members, and those of Settings. Their order says nothing.
+// LoginKeys returns the public keys of the members, and then those of Settings. A restore keeps only the first
+// ones, so it drops the oldest after many restores in a row.
 func (f *FSM) LoginKeys() []wire.Key {
 	f.metaMu.RLock()
 	defer f.metaMu.RUnlock()
-	list := slices.Clone(f.table.Settings.LoginKeys)
+	var list []wire.Key
 	for _, m := range f.table.nodes {
 		if m.Keys.Login != (wire.Key{}) {
 			list = append(list, m.Keys.Login)
 		}
 	}
-	return list
+	return append(list, f.table.Settings.LoginKeys...)
 }
 
 // LoginKey returns the one of LoginKeys and FormerKeys that begins with a prefix.

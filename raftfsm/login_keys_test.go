@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -68,6 +69,16 @@ func TestLoginKeysOutliveTheirNodes(t *testing.T) {
 	c.hasKeysOf()
 }
 
+func TestRestoredLoginKeysComeLast(t *testing.T) {
+	c := newCommands(t, SettingsChange{})
+	c.want(wire.OK, &Command{Kind: KindFeatureLevel, Level: PrivateFeatureLevel})
+	c.want(wire.OK, &Command{Kind: KindSetSettings, Settings: SettingsChange{LoginKeys: []wire.Key{{2}, {1}}}})
+	c.sign(3, 0)
+	if got := c.LoginKeys(); !slices.Equal(got, []wire.Key{{3}, {2}, {1}}) {
+		t.Errorf("the keys are %v", got)
+	}
+}
+
 func TestFormerKeysAreBounded(t *testing.T) {
 	c := withFormerKeys(t)
 	var many []FormerKey
@@ -105,5 +116,23 @@ func TestFormerKeysAreFrozen(t *testing.T) {
 	want := []FormerKey{{1, "n1", wire.Key{1}, Unrecorded}, {6, "n6", wire.Key{6}, 300}, {2, "n2", wire.Key{2}, 200}, {3, "n3", wire.Key{3}, 100}}
 	if err != nil || !slices.Equal(table.formerKeys, want) {
 		t.Fatalf("the sample has other keys: %v", err)
+	}
+}
+
+func TestEntriesForLoginKeysAreFrozen(t *testing.T) {
+	for _, c := range []*Command{
+		{Kind: KindNodeSigns, Node: 3, ExpiresUnix: 7},
+		{Kind: KindFormerKeys, FormerKeys: []FormerKey{{3, "n3", wire.Key{3}, 7}}},
+		{Kind: KindFormerKeysEnd, Node: 3},
+		{Kind: KindFormerKeysDate, ExpiresUnix: 7},
+	} {
+		entry, err := Encode(c)
+		frozen, _ := os.ReadFile("../testdata/formats/9/former-keys/" + c.Kind.String())
+		if err != nil || !bytes.Equal(entry, frozen) {
+			t.Errorf("%v is written as %x, want %x: %v", c.Kind, entry, frozen, err)
+		}
+		if _, err := decode(frozen, MembershipFeatureLevel); !errors.Is(err, ErrTooNew) {
+			t.Errorf("release 0.8.0 reads %v with %v", c.Kind, err)
+		}
 	}
 }

@@ -1,7 +1,9 @@
 package member
 
 import (
+	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -64,5 +66,14 @@ func TestClusterFromAnImageIsAsOldAsTheMachine(t *testing.T) {
 		if got := s.lan.founded.Load(); err != nil || got < founded || (got > founded+1) != c.young {
 			t.Errorf("%s: founded %d s later, %v", name, got-founded, err)
 		}
+	}
+}
+
+func TestFrozenSupersession(t *testing.T) {
+	frozen, _ := os.ReadFile("../../testdata/formats/9/superseded.json")
+	want := supersession{Node: 2, By: rival{math.MaxUint64, "o1", "10.0.0.1:7900"}, Joins: true}
+	var got supersession
+	if err := json.Unmarshal(frozen, &got); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

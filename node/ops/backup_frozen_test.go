@@ -62,3 +62,11 @@ func TestFrozenBackupWithTime(t *testing.T) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
+
+func TestFrozenBackupWithFormerKeys(t *testing.T) {
+	want := []raftfsm.FormerKey{{Node: 3, Name: "n3", Key: wire.Key{3}, SignedUntil: 7}}
+	head, _ := os.ReadFile("../../testdata/formats/9/former-keys/backup-head")
+	if h, err := readHead(bytes.NewReader(head)); err != nil || !slices.Equal(h.FormerKeys, want) {
+		t.Errorf("got %+v, %v", h, err)
+	}
+}

@@ -1,6 +1,9 @@
 package postgres
 
 import (
+	"encoding/json"
+	"math"
+	"os"
 	"testing"
 	"time"
 
@@ -56,5 +59,14 @@ func TestWhoSucceedsAnOwner(t *testing.T) {
 		if (err == nil) != c.may || c.may && (next.term(epoch) <= found.term || next.term(epoch+1) <= next.term(epoch)) {
 			t.Errorf("%s: %+v, %v", c.name, next, err)
 		}
+	}
+}
+
+func TestFrozenOwnerRecord(t *testing.T) {
+	frozen, _ := os.ReadFile("../../../../testdata/formats/9/database-owner.json")
+	want := record{history.Owner{Cluster: math.MaxUint64, Recovery: 2, Secret: "ab12"}, 7}
+	var got record
+	if err := json.Unmarshal(frozen, &got); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
