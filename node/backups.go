@@ -78,7 +78,7 @@ func (n *Node) newBackups() *autobackup.Scheduler {
 		Self: n.id, Name: n.name, Cluster: n.ClusterID(), Log: n.log.With("part", "backup"),
 
 		Now:        n.wall.Now,
-		Ready:      func() bool { return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() },
+		Ready:      n.mayBackUp,
 		Generation: n.fsm.Generation,
 		Peers:      n.backupPeers,
 		Backup:     n.ops.Backup,
@@ -88,6 +88,11 @@ func (n *Node) newBackups() *autobackup.Scheduler {
 			return r, err
 		},
 	})
+}
+
+// mayBackUp keeps a superseded cluster away from the place, which it may share with the cluster that goes on.
+func (n *Node) mayBackUp() bool {
+	return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() && !n.superseded()
 }
 
 func (n *Node) backupPeers() map[wire.NodeID]bool {
@@ -108,7 +113,7 @@ func (n *Node) newRestoreGate() (*firstrestore.Gate, error) {
 		Restored:   func() bool { return n.fsm.Generation() >= raftfsm.RestoredGeneration },
 		ExpectedBy: func() (uint64, string) { return n.mesh.ExpectedBy() },
 		Admit: func(admit bool) {
-			if n.member.Leased(admit); admit && n.member.Superseded() == "" {
+			if n.member.Leased(admit); admit && !n.superseded() {
 				n.becameReady()
 			}
 		},

@@ -96,6 +96,8 @@ type Host struct {
 	Generation func() uint16
 	// Owner returns how this cluster is known to a database.
 	Owner func() Owner
+	// Superseded tells whether the cluster has stopped serving in favour of another one. It stays true.
+	Superseded func() bool
 	// Choose notes in the routing table where the conversations are. Only the first choice counts.
 	Choose func(raftfsm.SettingsChange) error
 	// WasMember tells whether this node has had a copy before, and NoteMember writes that down.

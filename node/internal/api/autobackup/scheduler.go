@@ -49,7 +49,7 @@ type Config struct {
 	Log     *slog.Logger
 
 	Now        func() time.Time // the cluster's time
-	Ready      func() bool      // whether the node has a lease, and knows the cluster's time
+	Ready      func() bool      // whether the node may serve, and knows the cluster's time
 	Generation func() uint16
 	Peers      func() map[wire.NodeID]bool // the other members, and whether each is up
 	// Exchange calls Scheduler.Answer of a peer.

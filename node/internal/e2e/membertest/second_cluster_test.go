@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -191,6 +193,39 @@ func TestYoungerClusterWithDataStops(t *testing.T) {
 			c.Must(os.Remove(filepath.Join(cfg.Data, string(datadir.Superseded))))
 		}
 		mustKeepAt(c, c.StartAll(cfgs...)[0])
+	})
+}
+
+// countedPlace counts the backups that it gets, and keeps none.
+type countedPlace struct{ saves atomic.Int64 }
+
+func (*countedPlace) List(context.Context, string) ([]time.Time, error) { return nil, nil }
+func (*countedPlace) Remove(context.Context, string, time.Time) error   { return nil }
+
+func (p *countedPlace) Save(context.Context, string, time.Time, io.Reader, int64) error {
+	p.saves.Add(1)
+	return nil
+}
+
+func TestSupersededClusterMakesNoBackups(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		mustKeepAt(c, c.StartNode(listing(c, "older", 1, "older")))
+		time.Sleep(2 * time.Second)
+		cfg, place := listing(c, "younger", 1, "younger", "older"), &countedPlace{}
+		cfg.Backups = node.Backups{To: place, Every: time.Minute}
+		c.Net.Paths.CutBetween(c.Host("younger"), c.Host("older"))
+		younger := c.StartNode(cfg)
+		mustKeepAt(c, younger)
+		time.Sleep(10 * time.Second)
+
+		c.Net.Paths.Heal()
+		awaitSuperseded(c, younger)
+		before := place.saves.Load()
+		time.Sleep(2 * time.Minute)
+		if after := place.saves.Load(); before == 0 || after != before {
+			t.Errorf("the cluster made %d backups while it served, and %d afterwards", before, after-before)
+		}
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
+	"imroute/node/datadir"
 	"imroute/node/internal/history"
 	"imroute/testdata/testcluster"
 )
@@ -81,6 +84,26 @@ func TestRehearsalLeavesTheDatabaseToItsCluster(t *testing.T) {
 	if err := <-restored; err == nil {
 		t.Error("the restore has reported a success")
 	}
+}
+
+func TestSupersededClusterGivesUpTheDatabase(t *testing.T) {
+	db := newDatabase(t)
+	c, given := testcluster.Parallel(t), &numbers{t: t}
+	stopped := c.Found("stopped", db.group)
+	writesToBob(c, stopped, given, "one")
+	c.Until("the owner is recorded", db.hasOwner)
+	cfg := c.Again("stopped", stopped.Addrs())
+	db.group(&cfg)
+	c.Stop(stopped)
+	c.Must(os.WriteFile(filepath.Join(cfg.Data, string(datadir.Superseded)), nil, 0o600))
+	stopped, err := c.Open(cfg)
+	c.Must(err)
+	c.AwaitProblem(stopped, "leaves the database")
+	if _, err := stopped.Parts().Keeper.DoAll(c.Ctx, time.Second, history.PushMark{}.Op()); err == nil {
+		t.Error("the superseded cluster writes")
+	}
+	c.Backup(stopped)
+	writesToBob(c, c.Found("survivor", db.group), given, "two")
 }
 
 func (d *database) hasOwner() error {

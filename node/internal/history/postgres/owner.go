@@ -229,9 +229,11 @@ func (s *storage) addBeat(q *pgx.Batch) {
 	q.Queue(putOwnerNote, beatKey(s.home.Self), []byte(rand.Text()))
 }
 
-// keepOwnership writes this node's heartbeat, or watches those of another cluster, until ctx ends.
+// keepOwnership writes this node's heartbeat, or watches those of another cluster, until ctx ends. A superseded
+// cluster ends its heartbeats, because the cluster that goes on may be waiting for the database.
 func (s *storage) keepOwnership(ctx context.Context) {
-	for {
+	defer s.endHeartbeat()
+	for !s.home.Superseded() {
 		if err := s.tendOwnership(ctx); err != nil && ctx.Err() == nil && s.Trouble() == nil {
 			s.home.Seldom.Write(slog.LevelDebug, "heartbeat", "cannot write the heartbeat to the database", "err", s.explain(err))
 		}

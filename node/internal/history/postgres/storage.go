@@ -43,7 +43,7 @@ func (s *storage) Ask(ctx context.Context, q history.Query, known history.At) (h
 // Claim also notes in the routing table that the cluster uses a database.
 func (s *storage) Claim(ctx context.Context, term uint64) error {
 	h := s.home
-	if !h.Started() { // a node that is starting has an old table
+	if !h.Started() || h.Superseded() { // a node that is starting has an old table
 		return history.ErrNotWriter
 	}
 	if err := h.choose(); err != nil || h.Mismatch() != nil {
@@ -61,13 +61,16 @@ func (s *storage) Claim(ctx context.Context, term uint64) error {
 }
 
 func (s *storage) whyFenced() string {
-	if s.occupied.Load() {
+	switch {
+	case s.home.Superseded():
+		return "this cluster leaves the database to the one that has superseded it"
+	case s.occupied.Load():
 		return occupiedText
 	}
 	return fencedText
 }
 
-func (s *storage) Fenced() bool { return s.fenced.Load() }
+func (s *storage) Fenced() bool { return s.fenced.Load() || s.home.Superseded() }
 
 func (s *storage) Append(ops []history.Op, done func([]history.Answer, error)) {
 	if s.noStamps.Load() {
