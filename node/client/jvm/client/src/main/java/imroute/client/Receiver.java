@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.logging.Level;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +39,7 @@ final class Receiver {
   volatile boolean closed;
 
   private volatile boolean abandoned;
+  private volatile boolean loggedDrop;
   private volatile long handlingSince = IDLE;
 
   /** The open stage of an {@link AsyncListener}. Its value says whether it has succeeded. */
@@ -134,8 +136,19 @@ final class Receiver {
     } else {
       if (message.isRequest() && !message.isExpired()) {
         message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
+      } else if (!message.isRequest() && !message.wantsAck()) {
+        logDrop();
       }
       settle(from, delivery, false);
+    }
+  }
+
+  /** The senders of such messages get no error, so only the log can tell of the loss. */
+  private void logDrop() {
+    if (!loggedDrop) {
+      loggedDrop = true;
+      shared.loop.log(
+          Level.WARNING, session.id() + " has ended before its listener got all messages");
     }
   }
 
@@ -156,8 +169,11 @@ final class Receiver {
     }
   }
 
-  /** Takes a stored message for a session with sync. {@code then} runs if the listener got it. */
-  void deliverStored(Channel from, Delivery delivery, Runnable then) {
+  /**
+   * Takes a stored message for a session with sync. If the listener got it, {@code then} learns
+   * whether that has succeeded.
+   */
+  void deliverStored(Channel from, Delivery delivery, Consumer<Boolean> then) {
     Message message = new Message(delivery.frame, delivery.payload, session);
     retain(delivery);
     queue.execute(
@@ -170,7 +186,7 @@ final class Receiver {
               message,
               handled -> {
                 settle(from, delivery, false);
-                then.run();
+                then.accept(handled);
               });
         });
   }

@@ -15,11 +15,14 @@ import org.jspecify.annotations.Nullable;
  * listener each login syncs from now, and with one the observed views read ahead of the backlog.
  */
 final class Sync {
+  /** How many messages of each conversation a node gives a client without a position. */
+  private static final int NEW_DEVICE_LIMIT = 100;
+
   private final Session session;
 
   long position;
 
-  /** 0 leaves it to the node. */
+  /** 0 means everything after the position. */
   int limit;
 
   boolean fromNow;
@@ -29,7 +32,19 @@ final class Sync {
   @Nullable Marks marks;
   @Nullable Views views;
 
+  private @Nullable Channel sentOn;
   private @Nullable Channel caughtUpOn;
+
+  /** Whether a new device's first sync is unfinished. Its position is then of an old message. */
+  private boolean isFirst;
+
+  /**
+   * Whether a sync has ended. An empty store leaves the position at 0, but the device is not new.
+   */
+  private boolean hasSynced;
+
+  /** Whether the listener has failed at a message. The saved position then stays before that. */
+  private volatile boolean hasUnhandled;
 
   Sync(Session session) {
     this.session = session;
@@ -47,18 +62,31 @@ final class Sync {
     return caughtUpOn != null && caughtUpOn == session.channel();
   }
 
+  /** Returns whether the present login has sent its sync, which joins the persistent groups. */
+  boolean isSent() {
+    return sentOn != null && sentOn == session.channel();
+  }
+
+  /** Forgets what was read. */
+  void startOver(long at) {
+    position = at;
+    hasSynced = false;
+    isFirst = false;
+  }
+
+  private boolean isNew() {
+    return position == 0 && !hasSynced;
+  }
+
   void loggedIn() {
     Channel channel = session.channel();
     if (!hasListener) {
-      position = 0;
+      startOver(0);
       fromNow = true;
     }
     readAgain();
-    // The sync also joins the persistent groups, which a move and a resume need at once.
-    if (views == null
-        || (fromNow && position == 0)
-        || session.isMoving()
-        || session.resume != null) {
+    // The sync also joins the persistent groups, which a move needs at once.
+    if (views == null || (fromNow && isNew()) || session.isMoving()) {
       send();
       return;
     }
@@ -73,23 +101,32 @@ final class Sync {
   /** Sends sync, if there is a login. */
   void send() {
     Channel channel = session.channel();
+    boolean continuesFirst = isFirst && !isNew();
+    isFirst = continuesFirst || (isNew() && !fromNow && channel != null);
     Frame frame =
         new Frame("sync")
             .put("keep", true)
             .putLong("first", 1)
             .putLong("at", position)
-            .putInt("limit", limit)
-            .put("from_now", fromNow && position == 0)
+            .putLong("after", position == 0 && hasSynced ? 1 : 0)
+            .putInt("limit", limit == 0 && continuesFirst ? NEW_DEVICE_LIMIT : limit)
+            .put("from_now", fromNow && isNew())
             .putInt("revision", revisions ? 3 : 2)
             .put("end", !revisions)
             .put("recount", views != null);
     Call call = new Call(frame).forThisLogin();
+    call.onSent =
+        () -> {
+          sentOn = channel;
+          session.shared.loop.post(session::requestResume); // after the joins that wait
+        };
     call.onResult =
         result -> {
           long at = result.getLong("at");
-          if (advance(at)) {
+          if (advance(at) || isNew()) {
             tell(result, listener -> {});
           }
+          hasSynced = true;
           caughtUp(channel);
         };
     call.onFailure =
@@ -107,6 +144,7 @@ final class Sync {
 
   private void caughtUp(@Nullable Channel channel) {
     caughtUpOn = channel;
+    isFirst = false;
     readAgain();
   }
 
@@ -117,15 +155,15 @@ final class Sync {
   }
 
   private boolean advance(long at) {
-    boolean isNew = Unsigned.above(at, position);
-    position = isNew ? at : position;
-    return isNew;
+    boolean isLater = Unsigned.above(at, position);
+    position = isLater ? at : position;
+    return isLater;
   }
 
   void deliver(Channel from, Delivery stored) {
     if (advance(stored.id)) {
       showLive(stored.frame);
-      session.receiver.deliverStored(from, stored, () -> save(stored.id));
+      session.receiver.deliverStored(from, stored, handled -> saveAfter(stored.id, handled));
     } else {
       from.returnCredit();
     }
@@ -155,15 +193,21 @@ final class Sync {
   }
 
   private void reset(Frame frame) {
-    position = frame.getLong("at");
+    startOver(frame.getLong("at"));
     fromNow = false;
+    isFirst = isNew() && !isCurrent();
     if (views != null) {
       views.reset();
     }
     if (marks != null) {
       marks.clear();
     }
-    tell(frame, Listener::onReset);
+    tell(
+        frame,
+        listener -> {
+          hasUnhandled = false; // the saved position is void
+          listener.onReset();
+        });
   }
 
   /** Tells the listener, and then saves the frame's position. */
@@ -179,9 +223,16 @@ final class Sync {
         });
   }
 
+  private void saveAfter(long message, boolean handled) {
+    if (!handled) {
+      hasUnhandled = true;
+    }
+    save(message);
+  }
+
   private void save(long at) {
     try {
-      if (records != null) {
+      if (records != null && !hasUnhandled) {
         save(records, at);
       }
     } catch (IOException e) {
@@ -204,6 +255,7 @@ final class Sync {
     Map<String, Frame> saved = from.take(Records.POSITION);
     for (Frame record : saved.values()) {
       advance(record.getLong("at"));
+      hasSynced = true;
     }
     saved.remove(positionKey(from));
     long at = position;
