@@ -8599,12 +8599,14 @@ class Client {
     return this.#core.stored.roster(group, page);
   }
 
-  joinForGood(group, options) {
-    return this.#core.stored.changeMembership("join", group, options);
+  async joinForGood(group, options) {
+    await this.#core.stored.changeMembership("join", group, options);
+    if (!this.#core.stored.syncs) await this.join(group); // no sync puts the next session into the group
   }
 
-  leaveForGood(group, options) {
-    return this.#core.stored.changeMembership("leave", group, options);
+  async leaveForGood(group, options) {
+    await this.#core.stored.changeMembership("leave", group, options);
+    this.#core.groups.unwant(group, new ImrouteError(codes.left, "left again before it was joined"));
   }
 
   block(user, options) {

@@ -67,6 +67,10 @@ var elsewhere = map[string]string{
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/internal/history/contracttest TestRepeatBeyondSearch",
 
+	"messages of one session that wait for its receipt, or for the ack `client`": "node/gateway TestUnconfirmedMessagesAreBounded",
+
+	"changes of groups that a client has only joined, which wait while its sync catches up": "node/internal/e2e/replaytest TestVisitorBeyondItsLimitGetsAGap",
+
 	"messages in a replay list": "node/internal/routing/replay TestListIsCompleteOrSaysSo",
 
 	"memory of a node's replay lists and of the replays that it is writing": "node/internal/e2e/replaytest TestOneTenantCannotUseAllMemory",

@@ -58,15 +58,16 @@ func TestTheCopyComesBeforeTheStop(t *testing.T) {
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		voters, fresh := behindSlowLine(c)
 		time.Sleep(20 * time.Second)
-		if !fresh.Parts().Ready().Ready || fresh.Parts().ReadyForRollout().Ready {
-			t.Errorf("during the copy, only a rollout must wait: %+v, %+v", fresh.Parts().Ready(), fresh.Parts().ReadyForRollout())
+		// The slow line may also cost the node its leader for a moment.
+		awaitStatus(c, voters[0], "no problem, but a hint about the copy", func(s admin.ClusterStatus) bool {
+			hints := strings.Join(s.Hints, "\n")
+			return s.Health == admin.HealthOK && strings.Contains(hints, "on node n4 could not take over yet: it is receiving") && fresh.Parts().Ready().Ready
+		})
+		if fresh.Parts().ReadyForRollout().Ready {
+			t.Error("a rollout does not wait for the copy")
 		}
 		if s := storeStatusOf(c, fresh); !s.Spare || s.Transfer == nil {
 			t.Errorf("during the copy: %+v", s)
-		}
-		s := awaitStatus(c, voters[0], "no problem", func(s admin.ClusterStatus) bool { return s.Health == admin.HealthOK })
-		if !strings.Contains(strings.Join(s.Hints, "\n"), "on node n4 could not take over yet: it is receiving") {
-			t.Errorf("the hints are %q", s.Hints)
 		}
 		c.Verify(voters[0])
 		c.Reads("carol", 0, fresh).Gets("alice:first")

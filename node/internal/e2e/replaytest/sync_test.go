@@ -2,6 +2,7 @@ package replaytest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -150,6 +151,24 @@ func TestSlowVisitorMissesNothing(t *testing.T) {
 		close(busy)
 		wait.Until(t, "all direct messages", func() bool { return strings.Count(fmt.Sprint(events.seen()), "bulk") == 40 })
 		events.sees(sent...)
+	})
+}
+
+func TestVisitorBeyondItsLimitGetsAGap(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann, events, busy := r.app(r.config("ann", 0, false)), &app{r: r}, make(chan struct{})
+		cfg := r.config("bob", 1, true, "room")
+		cfg.Sync = &client.Sync{}
+		cfg.OnMessage = func(client.Message) { <-busy }
+		cfg.OnResume = func(gap bool) { events.add(fmt.Sprint("gap:", gap)) }
+		bob, err := client.Dial(r.Ctx, cfg)
+		r.Must(err)
+		r.closeLater(bob)
+		for range 40 {
+			ann.store(strings.Repeat("x", 512<<10), room)
+		}
+		close(busy)
+		wait.Until(t, "a gap", func() bool { return slices.Contains(events.seen(), "gap:true") })
 	})
 }
 

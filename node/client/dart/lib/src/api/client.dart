@@ -294,10 +294,16 @@ final class Imroute {
   Future<void> leave(String group) => _session.memberships.leave(Recipient.group(group));
 
   /// Makes the user a member of [group], whose stored messages then wait for all its devices.
-  Future<void> joinPersistently(String group) => _setMembership('join', group, 'head');
+  Future<void> joinPersistently(String group) async {
+    await _setMembership('join', group, 'head');
+    if (!_session.sync.isWanted) await join(group); // no sync puts the next session into the group
+  }
 
   /// Ends the user's membership in [group].
-  Future<void> leavePersistently(String group) => _setMembership('leave', group, 'leave');
+  Future<void> leavePersistently(String group) async {
+    await _setMembership('leave', group, 'leave');
+    await leave(group);
+  }
 
   Future<void> _setMembership(String type, String group, String change) {
     void tellViews(Frame _) =>

@@ -144,7 +144,13 @@ public abstract class Endpoint {
 
   /** Makes the user a persistent member, whose devices get what was stored while they were away. */
   public CompletableFuture<@Nullable Void> joinPersistently(String group) {
-    return run(new Frame("join").put("to", group).put("keep", true));
+    return run(
+        new Frame("join").put("to", group).put("keep", true),
+        () -> {
+          if (!session.hasSync()) { // no sync puts the next session into the group
+            session.memberships().groups.add(group);
+          }
+        });
   }
 
   /** Ends the persistent membership of the user. */
