@@ -66,8 +66,8 @@ func (n *native) read() {
 	}
 }
 
-// serveFrom handles the result of a read, and reads on until the session ends. It returns why, or nil after
-// errInboxEmpty.
+// serveFrom handles the result of a read, and reads on until the session ends. It returns why, or nil if the
+// goroutine has given up its role.
 func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 	for ; ; err = s.conn.Next(f) {
 		if errors.Is(err, errInboxEmpty) {
@@ -107,6 +107,10 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 		}
 		if why != nil {
 			return why
+		}
+		if f.Type == wire.TypeResume && s.slot() == nil { // the last frame of a login, whose joins have grown this stack
+			go s.resumeReader()
+			return nil
 		}
 	}
 }

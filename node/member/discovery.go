@@ -229,7 +229,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 	if err := s.keepDiscovery(s.lan.key); err != nil {
 		return err
 	}
-	s.cfg.Log.Info("looking for the cluster", "cluster", d.Cluster, "name", s.cfg.Name, "wait", d.Wait)
+	s.cfg.Log.Info("looking for the cluster", "cluster", d.Cluster, "name", s.cfg.Name, "wait", d.Wait, "expect", d.Expect)
 	for began := time.Now(); ; {
 		members, err := s.lan.agent.Seek(ctx)
 		if err != nil {

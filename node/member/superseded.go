@@ -158,7 +158,7 @@ func LeaveSuperseded(cfg Config) error {
 	if s == nil || !s.Joins || !cfg.mayJoinOther() {
 		return nil
 	}
-	cfg.Log.Warn("this node's cluster has stored nothing, so the node joins the one that has superseded it", "at", s.By.Mesh)
+	cfg.Log.Warn("this node's cluster has stored nothing, so the node joins the one that has superseded it", "addr", s.By.Mesh)
 	if err := keepSeenCluster(dir, cfg.Discover.Cluster, s.By.Mesh); err != nil {
 		return err
 	}

@@ -175,7 +175,7 @@ func (n *Node) metric(t testing.TB, name string) (sum float64) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(text) {
-		if fields := strings.Fields(line); strings.HasPrefix(line, name+"{") {
+		if fields := strings.Fields(line); strings.HasPrefix(line, name+"{") || strings.HasPrefix(line, name+" ") {
 			value, _ := strconv.ParseFloat(fields[len(fields)-1], 64)
 			sum += value
 		}
