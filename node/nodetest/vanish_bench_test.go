@@ -32,7 +32,12 @@ func benchmarkVanish(b *testing.B, binary string, resume wire.Flag) {
 	c := Start(b, Options{Binary: binary, Timings: DefaultTimings(), Args: []string{"--journal=", "--log-level", "error"}})
 	var staying []*client.Client
 	for i, n := range c.Nodes { // each room has a member on each node, so that its messages travel in any case
-		member := dialDefault(b, fmt.Sprint("staying", i), n)
+		member, err := client.Dial(b.Context(), client.Config{
+			Addrs: []string{n.ClientTCP}, Client: fmt.Sprint("staying", i), DisableResume: true, OnMessage: func(client.Message) {},
+		})
+		if err != nil {
+			b.Fatal(err)
+		}
 		defer closeNow(member)
 		concurrently(b, vanishRooms, func(room int) error { return member.Join(b.Context(), vanishRoom(room)) })
 		staying = append(staying, member)
