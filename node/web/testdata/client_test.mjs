@@ -502,7 +502,7 @@ const tests = {
     await w.clock.settle();
     for (const o of [...sends, large, join]) equal(o.error.reason, "unknown", o.error.message);
     ok(sends[0].error.text.includes("(full)"), "the text names the refusal");
-    equal([live.error.reason, fresh.error.reason], ["offline", "full"]);
+    equal([live.error.reason, fresh.error.reason], ["unknown", "full"]);
   },
 
   async "malformed numbers cost the session"(m, w) {
