@@ -115,6 +115,10 @@ func (g *Guard) fenceHere(ctx context.Context, q *FenceRequest) error {
 	return g.cfg.Host.Flush(ctx)
 }
 
+// Forget drops all that this node remembers of members and of the join hook's answers. It must precede the first session
+// of each incarnation, because no fence calls a node that is between two of them.
+func (g *Guard) Forget() { g.revoke(Scope{Tenant: raftfsm.AllTenants}) }
+
 func (g *Guard) revoke(scope Scope) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

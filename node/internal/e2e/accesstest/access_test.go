@@ -112,6 +112,30 @@ func testPrivateGroup(t *testing.T, c *testcluster.Cluster, store func(*node.Con
 	c.Verify(n1)
 }
 
+func TestRemovalHoldsAtANodeThatWasCutOff(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		n1, _, n3 := c.Three()
+		c.AddMembers(n1, board, "bob")
+		c.SetAccess(n1, board, admin.AccessMembers)
+		time.Sleep(5 * time.Second) // each node enforces that once more by itself, and forgets the members then
+		bob := c.Dial("bob/web", n3)
+		bob.Joins(board.Name)
+		bob.HangUp()
+		c.Net.Isolate(c.Host("n3"))
+		c.Until("the removal", func() error { return n1.Parts().SetMember(c.Ctx, board, "bob", false) })
+		c.Net.Heal()
+		c.Until("n3 to reach the store", func() error {
+			_, err := n3.Parts().Conversations(c.Ctx, wire.ClientID{ID: "bob"}, 0)
+			if ready := n3.Parts().Ready(); !ready.Ready {
+				return fmt.Errorf("not ready: %v", ready.Reasons)
+			}
+			return err
+		})
+		lockedOut(c, c.Dial("bob/web", n3), board.Name)
+	})
+}
+
 func TestRemovalFromOpenGroup(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Found("n1", testcluster.KeepLease)
