@@ -10,7 +10,6 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/work"
 )
 
 // link sends one message from a sender to a recipient. If it returns no error and done is not nil,
@@ -83,7 +82,7 @@ type recipient struct {
 func (r *recipient) passed(window int64) {
 	over := r.over.Add(1)
 	if r.waiting.Load() && r.sent.Load()-over <= window/2 && r.waiting.CompareAndSwap(true, false) {
-		work.Wake(r.room)
+		kit.Wake(r.room)
 	}
 }
 
@@ -246,7 +245,7 @@ const (
 func (m *meter) finish(ctx context.Context, r *Result) {
 	m.stopping.Store(true)
 	for _, rc := range m.recipients {
-		work.Wake(rc.room)
+		kit.Wake(rc.room)
 	}
 	m.sending.Wait()
 	quiet := drainQuiet

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"imroute/cli/kit"
-	"imroute/node/discover"
+	"imroute/node/memberapi"
 )
 
 const maxNodes = 9
@@ -103,7 +103,7 @@ func (v *values) checkSystemd() error {
 }
 
 func checkCluster(name string) error {
-	if err := discover.CheckCluster(name); err != nil {
+	if err := member.CheckCluster(name); err != nil {
 		return kit.Usage("", "--name: %w", err)
 	}
 	return nil

@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/textfile"
 )
 
@@ -218,10 +217,22 @@ func NewApp(streams IOStreams) *App {
 
 // Pause waits for d. If ctx ends before, it returns the cause.
 func Pause(ctx context.Context, d time.Duration) error {
-	if clock.Sleep(ctx, d) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
 		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
-	return context.Cause(ctx)
+}
+
+// Wake signals on c, unless a signal already waits there.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 func Absolute(path string) string {

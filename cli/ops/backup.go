@@ -16,8 +16,7 @@ import (
 	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
 	"imroute/node/admin"
-	"imroute/node/member"
-	nodeops "imroute/node/ops"
+	"imroute/node/memberapi"
 )
 
 type backupOptions struct {
@@ -132,7 +131,7 @@ func (o *backupOptions) fromFolder(ctx context.Context) error {
 		}
 	}()
 	warnings := slog.New(slog.NewTextHandler(o.IO.Err, &slog.HandlerOptions{Level: slog.LevelWarn})) // of damaged logs
-	backup, size, err := nodeops.BackupStopped(ctx, o.data, warnings)
+	backup, size, err := member.BackupStopped(ctx, o.data, warnings)
 	if errors.Is(err, member.ErrRecoverRunning) {
 		return kit.Fail("running", "stop the node first, or leave out --data", "the node of %s is running", o.data)
 	} else if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/cli/kit"
-	"imroute/node/member"
+	"imroute/node/memberapi"
 )
 
 func TestParsePeers(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	nodeops "imroute/node/ops"
+	"imroute/node/memberapi"
 )
 
 const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +
@@ -82,7 +82,7 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 		return err
 	}
 	// This fails for a backup of a later release, which the cluster has taken all the same.
-	info, _ := nodeops.DescribeBackup(io.NewSectionReader(upload.ReaderAt, 0, upload.total))
+	info, _ := member.DescribeBackup(io.NewSectionReader(upload.ReaderAt, 0, upload.total))
 	missing := backups.Missing(info)
 	result := map[string]any{
 		"restored": fullName(file), "bytes": upload.total, "warning": newAuthority,

@@ -10,8 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/auth"
-	"imroute/node/discover"
-	"imroute/node/member"
+	"imroute/node/memberapi"
 )
 
 // defaultData is the data folder of a node that is started without --data.
@@ -21,13 +20,13 @@ const defaultData = "imroute-data"
 // other flags.
 func (o *startOptions) checkDiscover() error {
 	switch o.Discover.Mode {
-	case "", member.DiscoverLAN, member.DiscoverOff:
+	case "", node.DiscoverLAN, node.DiscoverOff:
 	default:
 		return kit.Usage("", "--discover %q: want lan or off", o.Discover.Mode)
 	}
 	o.Discover.Choose(o.Join)
 	if !o.Discover.Seeks() {
-		if o.Discover.Mode == member.DiscoverOff && len(o.Join) > 0 && o.Discover.Secret != "" {
+		if o.Discover.Mode == node.DiscoverOff && len(o.Join) > 0 && o.Discover.Secret != "" {
 			return kit.Usage("leave out --discover off: with --join, a node announces nothing on the local network",
 				"--discover off also turns off finding the cluster by --cluster and --secret")
 		}
@@ -50,7 +49,7 @@ func (o *startOptions) checkDiscover() error {
 	if o.Bootstrap || o.Token != "" {
 		return kit.Usage("leave out --bootstrap and --token", "with --cluster and --secret, a node finds the cluster or founds it by itself")
 	}
-	if o.Discover.Mode == member.DiscoverLAN && len(o.Join) > 0 {
+	if o.Discover.Mode == node.DiscoverLAN && len(o.Join) > 0 {
 		return kit.Usage("leave out one of them", "--discover lan finds the nodes without --join")
 	}
 	if err := o.Discover.Validate(); err != nil {
@@ -66,7 +65,7 @@ func (o *startOptions) leaveLoopback(log *slog.Logger) {
 	if !o.Discover.Seeks() || o.Dev || o.explicitBinds() || slices.ContainsFunc(o.Join, auth.Loopback) {
 		return
 	}
-	if _, ok := discover.LocalAddr(o.Discover.Interfaces); !ok {
+	if _, ok := member.LocalAddr(o.Discover.Interfaces); !ok {
 		log.Warn("this machine has no address on a network: the node finds only nodes on this machine")
 		return
 	}
@@ -79,7 +78,7 @@ func (o *startOptions) leaveLoopback(log *slog.Logger) {
 // onLAN moves the port for nodes to the machine's address on the LAN, and those for clients if
 // their connections are encrypted. The admin API stays on loopback, because it needs TLS elsewhere.
 func onLAN(a wire.Addrs, interfaces []string, clients bool) wire.Addrs {
-	ip, ok := discover.LocalAddr(interfaces)
+	ip, ok := member.LocalAddr(interfaces)
 	if !ok {
 		return a
 	}

@@ -12,7 +12,7 @@ import (
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
 	"imroute/node/datadir"
-	"imroute/node/member"
+	"imroute/node/memberapi"
 	"imroute/testdata/wait"
 )
 

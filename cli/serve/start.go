@@ -26,9 +26,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/node/auth"
 	"imroute/node/datadir"
-	"imroute/node/discover"
-	"imroute/node/member"
-	"imroute/node/own"
+	"imroute/node/memberapi"
 )
 
 type startOptions struct {
@@ -232,7 +230,7 @@ func (o *startOptions) checkJoin(ctx context.Context) error {
 	if member, err := IsMember(o.Data); member || err != nil {
 		return nil // it knows its peers
 	}
-	addrs := slices.DeleteFunc(slices.Clone(o.Join), func(addr string) bool { return strings.HasPrefix(addr, discover.DNSPrefix) })
+	addrs := slices.DeleteFunc(slices.Clone(o.Join), func(addr string) bool { return strings.HasPrefix(addr, member.DNSPrefix) })
 	if wrong, all := kit.WrongPort(ctx, kit.MeshPort, addrs); all {
 		return wrong
 	}
@@ -459,7 +457,7 @@ func (o *startOptions) startError(err error) error {
 	f := kit.AsFailure(err, o.Timeout.String())
 	text := err.Error()
 	switch {
-	case errors.Is(err, own.ErrRemoved), errors.Is(err, member.ErrGivenUp):
+	case errors.Is(err, member.ErrRemoved), errors.Is(err, member.ErrGivenUp):
 		f.Exit = int(o.removedExit)
 	case errors.Is(err, fs.ErrPermission) && strings.Contains(text, kit.Absolute(o.Data)):
 		f.Hint = o.ownerHint()

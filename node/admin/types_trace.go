@@ -19,8 +19,7 @@ type TraceQuery struct {
 	For    time.Duration // at most MaxTrace; 0: DefaultTrace
 }
 
-// Events of a TraceStep that are about the trace itself. Package trace has the others. Readers must
-// skip events that they do not know.
+// Events of a TraceStep that are about the trace itself. Readers must skip events that they do not know.
 const (
 	TraceBegan = "began" // the first line: as many nodes as count says record steps from now on
 	TraceGap   = "gap"   // steps of this node are missing, and text says why

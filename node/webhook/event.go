@@ -1,22 +1,5 @@
-// Package webhook tells a back end over HTTP what happens to clients: connected, disconnected,
-// undeliverable, kept. On request it also posts every stored change, and MQTT messages.
-//
-// Promised:
-//   - Kept events survive the end of a node: see package keep.
-//   - Change events survive it, too. They arrive in order, and none is dropped.
-//   - So do Publish events, as far as their queue in the store has room.
-//   - The events of one client from one Sender arrive in order.
-//   - A queued event is sent until the back end answers 2xx, as long as the process lives. It may
-//     therefore arrive twice, with the same ID.
-//   - An event that the back end refuses, or fails for while it accepts others, is dropped alone. It
-//     delays only the later events of its client.
-//   - Events that do not fit the bounded queue are dropped and counted.
-//
-// Not promised: order among nodes, which Epoch restores, and the events of a process that is
-// killed.
-//
-// Asker works in the other direction: it asks the back end what a client may do and who its friends
-// are.
+// Package webhook is for a back end in Go that receives imroute's webhooks. [Verify] checks the signature of a
+// request, and [Event] is one of the events in its body. The guide is docs/build/webhooks.md.
 package webhook
 
 import (
@@ -50,11 +33,6 @@ const (
 // NodeLost is the reason for sessions whose node died. The leader reports them.
 const NodeLost = "node_lost"
 
-var (
-	usualKinds = []string{Connected, Disconnected, Undeliverable, Kept}
-	kinds      = []string{Connected, Disconnected, Undeliverable, Kept, Change, Publish}
-)
-
 // Event is one thing that happened.
 type Event struct {
 	// ID is the same when any node reports the same thing again. Remember it to drop repetitions.
@@ -86,30 +64,12 @@ type Event struct {
 	Publish *admin.PublishedMessage `json:"publish,omitempty"`
 }
 
-// Session makes an event of a session.
-func Session(kind, node string, client wire.ClientID, epoch wire.Epoch, reason string) Event {
-	return Event{
-		ID: fmt.Sprintf("%s-%d", kind, uint64(epoch)), Event: kind, Time: time.Now().UTC(), Node: node,
-		Client: client.ID, Tenant: client.Tenant, Epoch: epoch, Reason: reason,
-	}
-}
-
-// Message makes the event of a message that was not delivered.
-func Message(node string, to wire.ClientID, from string, id wire.MessageID, result wire.Code) Event {
-	return Event{
-		ID: fmt.Sprintf("%s-%s-%016x", Undeliverable, id, to.Hash()), Event: Undeliverable, Time: time.Now().UTC(), Node: node,
-		Client: to.ID, Tenant: to.Tenant, Reason: result.String(), From: from, Message: id.String(),
-	}
-}
-
-// body is what is posted.
-type body struct {
-	Events []Event `json:"events"`
-}
-
 // SignatureHeader carries "t=UNIX,v1=HEX": the second of sending, and the HMAC-SHA256 of that
 // number, a dot and the body, under the secret.
 const SignatureHeader = "Imroute-Signature"
+
+// MinSecret is the shortest secret in characters.
+const MinSecret = 16
 
 // Sign returns the value of SignatureHeader.
 func Sign(secret string, at time.Time, body []byte) string {

@@ -22,9 +22,6 @@ import (
 	"imroute/node/work"
 )
 
-// MinSecret is the shortest secret in characters.
-const MinSecret = 16
-
 const (
 	shards         = 4      // requests at once; the events of one client always share a queue
 	maxBatch       = 100    // events in one request

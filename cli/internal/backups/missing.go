@@ -3,11 +3,11 @@ package backups
 import (
 	"time"
 
-	"imroute/node/ops"
+	"imroute/node/memberapi"
 )
 
 // Missing says which rules a cluster may lack after it has restored a backup.
-func Missing(b ops.BackupInfo) string {
+func Missing(b member.BackupInfo) string {
 	since := "since the backup"
 	if !b.Made.IsZero() {
 		since += " of " + b.Made.Format(time.RFC3339)

@@ -10,14 +10,14 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/ops"
+	"imroute/node/memberapi"
 )
 
 // Seal passes a backup to store, encrypted if there are recipients. It checks the backup on the way, so the
 // reader that store gets reaches io.EOF only if the backup is whole.
-func Seal(backup io.Reader, recipients []age.Recipient, store func(io.Reader) error) (ops.BackupInfo, error) {
+func Seal(backup io.Reader, recipients []age.Recipient, store func(io.Reader) error) (member.BackupInfo, error) {
 	r, w := io.Pipe()
-	checked := make(chan ops.BackupInfo)
+	checked := make(chan member.BackupInfo)
 	go func() {
 		info, err := encrypt(w, backup, recipients)
 		w.CloseWithError(err)
@@ -28,7 +28,7 @@ func Seal(backup io.Reader, recipients []age.Recipient, store func(io.Reader) er
 	return <-checked, err
 }
 
-func encrypt(to io.Writer, backup io.Reader, recipients []age.Recipient) (info ops.BackupInfo, err error) {
+func encrypt(to io.Writer, backup io.Reader, recipients []age.Recipient) (info member.BackupInfo, err error) {
 	if len(recipients) == 0 {
 		return copyChecked(to, backup)
 	}
@@ -42,8 +42,8 @@ func encrypt(to io.Writer, backup io.Reader, recipients []age.Recipient) (info o
 	return info, w.Close()
 }
 
-func copyChecked(to io.Writer, backup io.Reader) (ops.BackupInfo, error) {
-	info, err := ops.CheckBackup(io.TeeReader(backup, to))
+func copyChecked(to io.Writer, backup io.Reader) (member.BackupInfo, error) {
+	info, err := member.CheckBackup(io.TeeReader(backup, to))
 	if errors.Is(err, wire.ErrNewer) { // an older imctl must still be able to back up a cluster
 		_, err = io.Copy(to, backup)
 	} else if fault, ok := errors.AsType[*admin.Error](err); ok {
@@ -56,7 +56,7 @@ const ageMagic = "age-encryption.org/"
 
 // Description is what Check finds.
 type Description struct {
-	ops.BackupInfo
+	member.BackupInfo
 	Encrypted bool `json:"encrypted"`
 }
 
@@ -94,7 +94,7 @@ func check(file io.Reader, identities func() ([]age.Identity, error)) (d Descrip
 	source := &watched{Reader: file}
 	var plain io.Reader
 	if plain, d.Encrypted, err = readPlain(source, identities); err == nil {
-		d.BackupInfo, err = ops.CheckBackup(plain)
+		d.BackupInfo, err = member.CheckBackup(plain)
 	}
 	if source.err != nil {
 		return d, unreadable{fmt.Errorf("cannot read the backup, which may well be whole: %w", source.err)}

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"imroute/node/work"
+	"imroute/cli/kit"
 )
 
 const (
@@ -142,7 +142,7 @@ func (c *Client) Publish(topic string, payload []byte, qos byte) error {
 	c.mu.Lock()
 	c.out = appendPublish(c.out, topic, payload, qos, c.lastID)
 	c.mu.Unlock()
-	work.Wake(c.wake)
+	kit.Wake(c.wake)
 	return nil
 }
 
@@ -166,7 +166,7 @@ func (c *Client) queue(packet ...byte) {
 	c.mu.Lock()
 	c.out = append(c.out, packet...)
 	c.mu.Unlock()
-	work.Wake(c.wake)
+	kit.Wake(c.wake)
 }
 
 func (c *Client) writeLoop() error {
