@@ -20,11 +20,11 @@ WITHOUT_PROFILE = $(filter off,$(PGO))
 # out the data for debuggers, and collecting the compiler's garbage less often, saves a fifth of the time.
 QUICK_BUILD = -trimpath -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/pgrig ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/simnet ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo ./testdata/tier ./testdata/fixedorder
+TEST_HELPERS = ./testdata/kit/... ./testdata/tools/testall ./testdata/tools/pgo
 
 # With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
-TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
+TESTALL = $(GO) run ./testdata/tools/testall $(if $(STRICT),-strict)
 
 # A target with a description, which "make help" prints, is a command and not a file.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.* [\#][\#] .*/\1/p' Makefile)
@@ -49,22 +49,22 @@ sdk: ## join node/web/sdk into node/web/imroute.js
 
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
-	$(GO) test -count=1 -run '^TestPageOf' ./node/nodetest -update-pages
+	$(GO) test -count=1 -run '^TestPageOf' ./node/internal/test/faults -update-pages
 
-FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
+FORMATTED = cli docs mesh node raftfsm testdata/kit testdata/tools testdata/openapi/go testdata/formats/*.go
 fmt: ## format the Go files
 	$(GOFUMPT) -l -w $(FORMATTED)
 
 ##@ Install tools
 
 tools: tools-jvm ## install all that the linters and the long tests use, as root on Debian
-	@testdata/tools.sh
+	@testdata/tools/install.sh
 	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
 
-tools-%: ## install one group of testdata/tools.sh, such as tools-jvm, tools-dart or tools-python
-	@testdata/tools.sh $*
+tools-%: ## install one group of testdata/tools/install.sh, such as tools-jvm, tools-dart or tools-python
+	@testdata/tools/install.sh $*
 
-JS_TOOLS = testdata/jslint/node_modules
+JS_TOOLS = testdata/tools/jslint/node_modules
 REACT = testdata/react/node_modules testdata/ai7/node_modules
 OPENAPI = testdata/openapi/node_modules
 $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
@@ -81,7 +81,7 @@ $(OPENAPI_JAVA): testdata/openapi/java/pom.xml
 
 ##@ Test
 
-# The tiers are in testdata/tier, and their runs in testdata/testall. Seeds are fixed: see testdata/seed.
+# The tiers are in testdata/kit/tier, and their runs in testdata/tools/testall. Seeds are fixed: see testdata/kit/seed.
 FAULT_TARGETS = sim sim-fleet sim-large faults fault-matrix combinations mutations
 test test-ci test-long release-check release-race race lint-go $(FAULT_TARGETS): export GOFLAGS += $(QUICK_BUILD)
 fuzz bench model baselines $(FAULT_TARGETS): export GOFLAGS += -tags=long
@@ -105,7 +105,7 @@ race: ## all tests with the race detector
 	@$(TESTALL) "-race -tags long -timeout 60m ./..."
 
 scenarios: build ## run the scenarios for SDKs against the command DRIVER; see docs/develop/scenarios.md
-	@CGO_ENABLED=0 $(GO) run -trimpath ./node/internal/testkit/scenario/run -imctl ./imctl $(ARGS) $(DRIVER)
+	@CGO_ENABLED=0 $(GO) run -trimpath ./node/internal/test/kit/scenario/run -imctl ./imctl $(ARGS) $(DRIVER)
 
 fuzz: ## run each fuzz target for FUZZTIME
 	@for pkg in $$($(GO) list ./...); do \
@@ -122,7 +122,7 @@ BESIDE_MATRIX = $(if $(IMROUTE_FAULTS_ONLY),,$(filter 1/%,$(or $(SHARD),1/1)))
 FAULT_TEST = IMROUTE_FAULTS=1 IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 3h -v
 fault-matrix: export CGO_ENABLED = $(if $(LONG),1,0)
 faults: ## cause each fault once; SHARD=1/3 runs a part, and LONG=1 an hour with the race detector
-	$(if $(BESIDE_MATRIX),CGO_ENABLED=0 $(FAULT_TEST) -run TestOverloadPasses ./node/nodetest)
+	$(if $(BESIDE_MATRIX),CGO_ENABLED=0 $(FAULT_TEST) -run TestOverloadPasses ./node/internal/test/faults)
 	@$(MAKE) --no-print-directory -j2 fault-matrix $(if $(BESIDE_MATRIX),combinations)
 
 ifdef LONG
@@ -130,35 +130,35 @@ fault-matrix: export GOFLAGS += -race -tags=long,pebblegozstd
 fault-matrix: export IMROUTE_FAULTS_MINUTES ?= 55
 fault-matrix: export IMROUTE_FAULTS_AT_ONCE ?= 1
 endif
-fault-matrix: ## only the list in node/nodetest/FAULTS.md and the split LAN, on real processes
-	IMROUTE_FAULTS_SHARD=$(SHARD) $(FAULT_TEST) -run 'TestFaultMatrix$(if $(BESIDE_MATRIX),|TestDiscoverSplitLAN)' ./node/nodetest
+fault-matrix: ## only the list in node/internal/test/faults/FAULTS.md and the split LAN, on real processes
+	IMROUTE_FAULTS_SHARD=$(SHARD) $(FAULT_TEST) -run 'TestFaultMatrix$(if $(BESIDE_MATRIX),|TestDiscoverSplitLAN)' ./node/internal/test/faults
 
 combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
-	nice -n 15 $(call search,-seeds 200) ./node/nodetest '^TestCombinations$$'
+	nice -n 15 $(call search,-seeds 200) ./node/internal/test/faults '^TestCombinations$$'
 
-# search runs seeds that decide the whole run: see testdata/fixedorder. Its argument says how many, unless a variable does.
+# search runs seeds that decide the whole run: see node/internal/test/fixedorder. Its argument says how many, unless a variable does.
 FIRST_SEED = $(or $(IMROUTE_SIM_SEED),$(filter-out random,$(IMROUTE_SEED)))
 SEARCH_LENGTH = $(strip $(IMROUTE_SIM_SEEDS:%=-seeds %) $(IMROUTE_SIM_MINUTES:%=-for %m))
-search = $(GO) run ./testdata/fixedorder $(FIRST_SEED:%=-seed %) $(IMROUTE_SIM_WORKERS:%=-workers %) \
+search = $(GO) run ./node/internal/test/fixedorder $(FIRST_SEED:%=-seed %) $(IMROUTE_SIM_WORKERS:%=-workers %) \
 	$(or $(SEARCH_LENGTH),$(if $(IMROUTE_SIM_SEED),,$(1))) $(ARGS)
 
 sim: ## simulate clusters in virtual time with stalls, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
-	$(call search,-for 5m) ./node/nodetest '^TestSimulation$$'
+	$(call search,-for 5m) ./node/internal/test/faults '^TestSimulation$$'
 
 sim-fleet: export IMROUTE_SIM_EVENTS ?= 500
 sim-fleet: ## simulate IMROUTE_SIM_EVENTS (default 500) events of an autoscaling group, for IMROUTE_SIM_SEEDS random seeds (default 2)
-	$(call search,-seeds 2) ./node/nodetest '^TestFleet$$'
+	$(call search,-seeds 2) ./node/internal/test/faults '^TestFleet$$'
 
 sim-large: export CGO_ENABLED = 0
 sim-large: export IMROUTE_SIM_NODES ?= 100
 sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
-	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
+	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/internal/test/faults
 
 mutations: ## disable each rule of the program and check that a test fails; about 11 minutes
-	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest
+	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/internal/test/faults
 
 model: ## run the large model check of lease, ConfirmTerm and takeover; some minutes
-	IMROUTE_MODEL=large $(GO) test -count=1 -timeout 20m ./node/model
+	IMROUTE_MODEL=large $(GO) test -count=1 -timeout 20m ./node/internal/test/model
 
 ##@ Lint
 
@@ -171,26 +171,26 @@ lint-go: ## check formatting, and run vet and staticcheck
 	@out=$$($(GOFUMPT) -l $(FORMATTED)) || exit 1; if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet -tags long ./... $(TEST_HELPERS)
 	$(STATICCHECK) -tags long ./... $(TEST_HELPERS)
-	$(GO) vet -tags imroute_nostore,long ./node/internal/history/homes ./node/internal/history/nostore ./testdata/nostore
-	$(STATICCHECK) -tags imroute_nostore,long ./node/internal/history/homes ./testdata/nostore
-	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
+	$(GO) vet -tags imroute_nostore,long ./node/internal/store/drivers ./node/internal/base/nostore ./testdata/tools/nostore
+	$(STATICCHECK) -tags imroute_nostore,long ./node/internal/store/drivers ./testdata/tools/nostore
+	for module in compare apidiff; do (cd testdata/tools/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 
 lint-shell: ## run shellcheck
 	@if command -v shellcheck >/dev/null; then scripts=$$(git ls-files '*.sh') && shellcheck .ci/run $$scripts; else $(call missing,shellcheck is not installed); fi
 
 PYTHON_TOOLS = /opt/imroute-python
 PYTHON_PACKAGE = node/admin/python
-MQTT_STORIES = node/internal/e2e/conformance/testdata
+MQTT_STORIES = node/internal/test/e2e/conformance/testdata
 lint-examples lint-python: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
 lint-examples: ## check the examples in Python
-	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else $(call missing,ruff is not installed); fi
-	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ testdata/examples; else $(call missing,mypy is not installed); fi
-	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config testdata/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
+	@if command -v ruff >/dev/null; then ruff format --no-cache --diff docs/examples && ruff check --no-cache docs/examples; else $(call missing,ruff is not installed); fi
+	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ docs/examples; else $(call missing,mypy is not installed); fi
+	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config docs/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
 	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
 
 lint-python: ## check the Python package, and the types of the example that uses it
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else $(call missing,ruff is not installed); fi
-	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute testdata/examples/assistant; \
+	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute docs/examples/assistant; \
 		else $(call missing,mypy and the libraries are not installed: make tools-python); fi
 
 MAVEN ?= mvn
@@ -203,11 +203,12 @@ lint-dart: ## check the formatting and the types of the SDK for Dart
 	@if command -v dart >/dev/null; then cd node/client/dart && dart pub get --offline >/dev/null && \
 		dart format --output=none --set-exit-if-changed . && dart analyze --fatal-infos; else $(call missing,the SDK for Dart needs make tools-dart); fi
 
+WEB_TESTS = node/internal/test/e2e/webtest/testdata
 lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then $(call missing,ESLint and tsc need npm); else set -x; \
-		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js cli/dev/page node/web node/client/jvm/internal node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
-		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
-		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai6.json; fi
+		$(JS_TOOLS)/.bin/eslint --config testdata/tools/jslint/eslint.config.js cli/dev/page node/web node/client/jvm/internal $(WEB_TESTS) node/internal/test/faults/testdata docs/examples testdata/react $(MQTT_STORIES) && \
+		$(JS_TOOLS)/.bin/tsc --project testdata/tools/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/tools/jslint/react-chat.json && \
+		$(JS_TOOLS)/.bin/tsc --project testdata/tools/jslint/ai.json && $(JS_TOOLS)/.bin/tsc --project testdata/tools/jslint/ai6.json; fi
 
 # It is not among the linters, because its result changes without a commit.
 vulncheck: export CGO_ENABLED = 0
@@ -226,17 +227,17 @@ crowd: build ## run 100,000 chat clients on this machine and kill a node, for do
 	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
 compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
-	$(GO) run -C testdata/compare . $(ARGS)
+	$(GO) run -C testdata/tools/compare . $(ARGS)
 
 RELEASE ?= ed10d6e5
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
-	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
+	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" $(ARGS)
 
 figures: build ## measure the tables of docs/reference/performance.md, and write them there; about 40 minutes
-	$(GO) run -C testdata/compare . -page ../../docs/reference/performance.md $(ARGS)
+	$(GO) run -C testdata/tools/compare . -page ../../../docs/reference/performance.md $(ARGS)
 
 ##@ Release
 
@@ -259,7 +260,7 @@ maven: $(if $(filter tools,$(MAKECMDGOALS)),tools-jvm) ## write only the Maven r
 		else $(call missing,the Maven repository was not built: it needs Maven and JDK 17); fi
 
 pgo: build ## renew the compiler's profile from a mix of work, on an idle machine; about two minutes
-	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/pgo $(ARGS) ./imctl $(PROFILE)
+	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/tools/pgo $(ARGS) ./imctl $(PROFILE)
 
 baselines: ## at a release: record its Go names, commands, routes, fields and metrics in testdata/baseline
 	$(GO) test -count=1 -run '^TestCompat' ./cli -write-baselines
@@ -270,7 +271,7 @@ release-check release-rename release-race: STRICT = 1
 release-check: tools-gradle ## what only a release needs beside the three tiers: the builds for all systems, all earlier releases, release-rename and release-race
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
-		"CGO_ENABLED=0 -tags long -timeout 60m -run $(RELEASE_TESTS) ./node/internal/e2e/upgradetest" \
+		"CGO_ENABLED=0 -tags long -timeout 60m -run $(RELEASE_TESTS) ./node/internal/test/e2e/upgradetest" \
 		"CGO_ENABLED=0 -tags long -timeout 60m -run ^Test(Outside|ThreeInstances|Released) ./node/client/jvm/... ./node/client/dart/... ./node/web"
 	@$(MAKE) --no-print-directory release-rename
 	@$(MAKE) --no-print-directory release-race
@@ -291,4 +292,4 @@ release-check release-race: $(JS_TOOLS) tools-react tools-openapi
 
 module: ## rename the Go module before publishing: make module MODULE=example.org/you/imroute
 	@test -n "$(MODULE)" || { echo "usage: make module MODULE=example.org/you/imroute"; exit 1; }
-	GO=$(GO) bash testdata/rename-module.sh "$(MODULE)"
+	GO=$(GO) bash testdata/tools/rename-module.sh "$(MODULE)"

@@ -27,7 +27,7 @@ func sourceFiles(t *testing.T) map[string]string {
 		if err != nil {
 			return err
 		}
-		if d.Name() == "testdata" || d.Name() == "nodetest" || d.Name() == "clitest" || d.Name() == "node_modules" {
+		if d.Name() == "testdata" || name == "node/internal/test" || d.Name() == "clitest" || d.Name() == "node_modules" {
 			return fs.SkipDir
 		}
 		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {

@@ -23,7 +23,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 var writeBaselines = flag.Bool("write-baselines", false, "replace the files in testdata/baseline")
@@ -31,7 +31,7 @@ var writeBaselines = flag.Bool("write-baselines", false, "replace the files in t
 const baselines = "../testdata/baseline"
 
 func TestCompatExportedNames(t *testing.T) {
-	tier.CI(t, "builds testdata/apidiff")
+	tier.CI(t, "builds testdata/tools/apidiff")
 	if runtime.GOOS != "linux" {
 		t.Skip("the baseline has the names of a build for Linux")
 	}
@@ -40,7 +40,7 @@ func TestCompatExportedNames(t *testing.T) {
 	if _, err := os.Stat(file); err != nil && !*writeBaselines {
 		t.Fatal(err)
 	}
-	breaks := inAPIDiff(t, "run", ".", fmt.Sprint("-write=", *writeBaselines), "../..", kit.Absolute(file))
+	breaks := inAPIDiff(t, "run", ".", fmt.Sprint("-write=", *writeBaselines), "../../..", kit.Absolute(file))
 	wantUpgradeSteps(t, "go.txt", strings.FieldsFunc(breaks, func(r rune) bool { return r == '\n' }))
 }
 
@@ -54,7 +54,7 @@ func inAPIDiff(t *testing.T, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Stderr = "../testdata/apidiff", &stderr
+	cmd.Dir, cmd.Stderr = "../testdata/tools/apidiff", &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%v\n%s%s", err, out, &stderr)

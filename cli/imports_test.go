@@ -1,222 +1,116 @@
 package cli
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestImportRules checks the allowed imports between packages.
-func TestImportRules(t *testing.T) {
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "imroute/...").Output()
+// layers orders the folders of the product. A folder may import only those in earlier rows, and those before it
+// in its own row. Below node/internal, the first folder counts, so that all of routing is one entry.
+var layers = [][]string{
+	{"mesh/wire", "mesh", "raftfsm"},
+	{"node/datadir", "node/textfile", "node/dial", internal + "base"},
+	{"node/auth", "node/passwd", "node/admin", "node/webhook", "node/web"},
+	{internal + "telemetry", internal + "transport", "node/client"},
+	{internal + "access", internal + "routing", internal + "hooks", internal + "store"},
+	{internal + "cluster", internal + "mqtt", "node/hold", "node/guest"},
+	{internal + "gateway", internal + "api"},
+	{"node", "node/member", "node/local", "cli", "docs/examples"},
+}
+
+const internal = "node/internal/"
+
+// never lists the imports that the order of the layers would allow, and that are wrong all the same.
+var never = []struct{ from, to, except string }{
+	{from: "raftfsm", to: "mesh"},
+	{to: internal + "store/embedded", except: internal + "store/drivers"},
+	{to: internal + "store/postgres", except: internal + "store/drivers"},
+}
+
+// within reports whether a package is a folder or lies below it.
+func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
+
+// folderOf returns the longest entry of layers that contains a package, and its position, which is -1 if there is none.
+func folderOf(pkg string) (folder string, position int) {
+	position = -1
+	for i, f := range slices.Concat(layers...) {
+		if (pkg == f || f != "node" && within(pkg, f)) && len(f) > len(folder) {
+			folder, position = f, i
+		}
+	}
+	return folder, position
+}
+
+// forTests reports whether only tests may import a package.
+func forTests(pkg string) bool {
+	return within(pkg, internal+"test") || within(pkg, "testdata") || strings.HasSuffix(pkg, "test")
+}
+
+// faultOfImport returns why a package of the product may not import another one, or "".
+func faultOfImport(from, to string) string {
+	fromFolder, fromPosition := folderOf(from)
+	toFolder, toPosition := folderOf(to)
+	switch {
+	case forTests(to):
+		return "it is for tests"
+	case toPosition > fromPosition:
+		return toFolder + " comes after " + fromFolder + " in the layers"
+	}
+	for _, n := range never {
+		if (n.from == "" || n.from == fromFolder) && within(to, n.to) && to != "mesh/wire" && from != n.except {
+			return "the table never forbids it"
+		}
+	}
+	return ""
+}
+
+func TestImportsFollowTheLayers(t *testing.T) {
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "imroute/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	type pkg struct {
-		ImportPath                         string
-		Imports, TestImports, XTestImports []string
-	}
-	// The allowed imports of a package and of the packages below it. The longest matching prefix
-	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
-	// internal/base/walltime, dial, textfile, internal/api/refusal and internal/base/netconn. Parts of a node may import only parts further down in this list.
-	all := []string{"imroute/"}
-	allowed := map[string][]string{
-		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/ports", "imroute/testdata/tier", "imroute/testdata/wait"},
-		"imroute/node/nodetest": all,
-		"imroute/node/internal": all,
-		"imroute/node":          all,
-		"imroute/node/ops": parts(
-			"internal/api/chat", "internal/front", "internal/history/removed", "member", "route", "own",
-			"lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway",
-			"internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access",
-			"internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger",
-			"internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid", "internal/api/settings",
-		),
-		"imroute/node/member": parts(
-			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth",
-			"internal/history", "guard", "internal/history/homes", "internal/history/nostore",
-			"reload",
-		),
-		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
-		"imroute/node/own":      parts("quorum", "clock", "pace", "internal/routing/succession"),
-		"imroute/node/lead":     parts("quorum", "clock", "admin", "internal/history/nostore", "internal/routing/spread", "internal/routing/succession"),
-		"imroute/node/quorum":   parts("clock"),
-		"imroute/node/topic":    parts("clock"),
-		"imroute/node/presence": parts("clock"),
-		"imroute/node/hold":     parts("client", "quorum", "clock", "internal/routing/handover", "internal/routing/ondemand"),
-		"imroute/node/guest": parts(
-			"hold", "own", "quorum", "clock", "discover", "admin",
-			"internal/routing/handover", "internal/routing/ondemand", "internal/front/slotmux",
-		),
-		"imroute/node/local": {"imroute/node", "imroute/node/guest"},
-		"imroute/node/keep": parts(
-			"datadir", "internal/history/homes", "internal/history/removed", "internal/history",
-			"internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin",
-			"internal/history/ledger", "internal/history/line", "internal/history/nostore",
-		),
-		"imroute/node/observe": all,
-		"imroute/node/backend": parts("auth", "clock", "presence", "webhook", "internal/routing/message"),
-		"imroute/node/clock":   {},
-		"imroute/node/trace":   {"imroute/node/clock", "imroute/node/reload"},
-		"imroute/node/gateway": {
-			"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/work",
-			"imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload",
-		},
-		"imroute/node/client": {
-			"imroute/node/internal/routing/handover", "imroute/node/internal/front/slotmux",
-			"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn",
-			"imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work",
-		},
-		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
-		"imroute/node/admin": {
-			"imroute/node/internal/api/profiles", "imroute/node/admin",
-			"imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload",
-			"imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid",
-			"imroute/node/internal/base/budget",
-		},
-		"imroute/node/auth":     {},
-		"imroute/node/passwd":   {},
-		"imroute/node/textfile": {},
-		"imroute/node/dial":     {},
-		"imroute/node/datadir":  {},
-		"imroute/node/discover": {"imroute/node/work", "imroute/node/guard"},
-		"imroute/node/assign":   {},
-		"imroute/node/web":      {"imroute/node/auth"},
-		"imroute/node/pace":     {},
-		"imroute/node/work":     {},
-		"imroute/node/recent":   {},
-		"imroute/node/reload":   {"imroute/node/work"},
-		"imroute/node/guard":    {},
-		"imroute/node/audit":    {},
-		"imroute/raftfsm":       {},
-		"imroute/raftfsm/store": {},
-		"imroute/mesh":          {"imroute/mesh"},
-		"imroute/mesh/lane":     {},
-		"imroute/mesh/identity": {},
-		"imroute/mesh/wire":     {},
-
-		"imroute/node/internal/front/overlapped": {},
-		"imroute/node/internal/routing/handover": {},
-		"imroute/node/internal/front/slotmux":    {"imroute/node/work"},
-
-		"imroute/node/internal/front": {
-			"imroute/node/internal/front/direct", "imroute/node/internal/front/gate",
-			"imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard",
-			"imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn",
-			"imroute/node/internal/front/jsonframe",
-		},
-		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
-		"imroute/node/internal/base/backoff":    {},
-		"imroute/node/internal/base/netconn":    {},
-		"imroute/node/internal/front/direct":    {},
-		"imroute/node/internal/front/gate":      {},
-		"imroute/node/internal/base/walltime":   {"imroute/node/clock"},
-		"imroute/node/internal/base/fair":       {},
-		"imroute/node/internal/routing/filter":  {},
-		"imroute/node/internal/history/nostore": {"imroute/raftfsm", "imroute/node/datadir"},
-		"imroute/node/internal/api/hour":        {},
-		"imroute/node/internal/front/wsconn":    {},
-		"imroute/node/internal/front/jsonframe": {},
-
-		// The store imports these two, so they must not import a client protocol.
-		"imroute/node/internal/routing/message": {},
-		"imroute/node/internal/history/ledger": {
-			"imroute/node/internal/routing/filter", "imroute/node/internal/history/ledger",
-			"imroute/node/internal/routing/message",
-		},
-
-		"imroute/node/internal/mqtt/stored": parts(
-			"internal/routing/everywhere", "internal/history/removed", "internal/history",
-			"internal/routing/message", "clock", "guard", "trace", "internal/routing/filter",
-			"internal/history/ledger", "internal/history/line",
-		),
-		"imroute/node/internal/history/line": parts("internal/history", "clock"),
-
-		"imroute/node/internal/history": parts("admin", "clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
-		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
-
-		"imroute/node/internal/access": {
-			"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work",
-			"imroute/node/internal/routing/filter", "imroute/node/internal/routing/message",
-			"imroute/node/internal/routing/everywhere", "imroute/node/internal/access/accounts",
-			"imroute/node/internal/access/acl",
-		},
-	}
-	allowed["imroute/node/admin/server"] = append([]string{"imroute/node/internal/api/chat"}, allowed["imroute/node/admin"]...)
-	const store = "imroute/node/internal/history"
-	allowed[store+"/embedded"] = append(parts("datadir", "internal/base/scrub"), allowed[store]...)
-	allowed["imroute/node/internal/base/scrub"] = []string{"imroute/node/clock"}
-	allowed[store+"/postgres"] = allowed[store]
-	allowed[store+"/historytest"] = allowed[store]
-	allowed[store+"/homes"] = append([]string{store + "/embedded", store + "/postgres"}, allowed[store]...)
-	seen := 0
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p pkg
-		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		seen++
-		rule := ""
-		for prefix := range allowed {
-			if covers(prefix, p.ImportPath) && len(prefix) > len(rule) {
-				rule = prefix
-			}
-		}
-		if rule == "" {
-			t.Errorf("%s: no rule for this package: give it one here", p.ImportPath)
+	seen := map[string]bool{}
+	for line := range strings.Lines(string(out)) {
+		names := strings.Fields(line)
+		from := strings.TrimPrefix(names[0], "imroute/")
+		if forTests(from) {
 			continue
 		}
-		common := []string{"imroute/mesh/wire"}
-		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
-			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/base/netconn")
-			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
-			common = append(common, "imroute/node/internal/api/order", "imroute/node/textfile")
-			common = append(common, "imroute/node/internal/base/walltime", "imroute/node/dial")
+		folder, position := folderOf(from)
+		if position < 0 {
+			t.Errorf("%s is in no layer: move it below a folder of node/internal", from)
 		}
-		for _, imp := range p.Imports {
-			if strings.HasPrefix(imp, "imroute/") && !allows(allowed[rule], imp) && !allows(common, imp) {
-				t.Errorf("%s imports %s, which the rules forbid", p.ImportPath, imp)
-			}
-			if imp == "imroute/cli/clitest" || strings.HasPrefix(imp, "imroute/node/nodetest") && p.ImportPath != "imroute/node/nodetest" {
-				t.Errorf("%s imports test code: %s", p.ImportPath, imp)
+		seen[folder] = true
+		for _, name := range names[1:] {
+			if to, ours := strings.CutPrefix(name, "imroute/"); ours {
+				if fault := faultOfImport(from, to); fault != "" {
+					t.Errorf("%s may not import %s: %s", from, to, fault)
+				}
 			}
 		}
 	}
-	if seen < 10 {
-		t.Fatalf("only %d packages were seen", seen)
-	}
-}
-
-// parts returns packages of a node, plus the packages that all parts may use: table, store,
-// mesh and the policy.
-func parts(names ...string) []string {
-	out := []string{"imroute/raftfsm", "imroute/mesh", "imroute/node/work", "imroute/node/recent", "imroute/node/internal/access"}
-	for _, name := range names {
-		out = append(out, "imroute/node/"+name)
-	}
-	return out
-}
-
-func allows(rules []string, imp string) bool {
-	for _, r := range rules {
-		if covers(r, imp) {
-			return true
+	for _, folder := range slices.Concat(layers...) {
+		if !seen[folder] {
+			t.Errorf("the layers have %s, where there is no package", folder)
 		}
 	}
-	return false
 }
 
-// covers reports whether a name in the rules stands for a package. The folders of node/internal
-// group unrelated parts by role, so a name there stands for one package alone.
-func covers(name, pkg string) bool {
-	if strings.HasPrefix(name, "imroute/node/internal/") {
-		return pkg == name
+func TestWrongImportsAreFound(t *testing.T) {
+	for _, wrong := range [][2]string{
+		{"raftfsm", "mesh/lane"},
+		{"mesh", "raftfsm"},
+		{"node/client", internal + "routing/quorum"},
+		{internal + "routing", internal + "store"},
+		{internal + "store/coordinator", internal + "mqtt/packet"},
+		{internal + "mqtt", internal + "gateway"},
+		{internal + "api", internal + "store/postgres"},
+		{"node", internal + "test/kit/testcluster"},
+	} {
+		if faultOfImport(wrong[0], wrong[1]) == "" {
+			t.Errorf("%s may import %s", wrong[0], wrong[1])
+		}
 	}
-	return pkg == name || strings.HasPrefix(pkg, strings.TrimSuffix(name, "/")+"/")
 }

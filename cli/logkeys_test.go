@@ -37,7 +37,7 @@ func TestLogKeys(t *testing.T) {
 	found := map[string]bool{}
 	for _, dir := range []string{"../mesh", "../node", "../raftfsm", "serve"} {
 		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if d.Name() == "nodetest" || d.Name() == "client" {
+			if d.Name() == "test" || d.Name() == "client" {
 				return fs.SkipDir
 			}
 			if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {

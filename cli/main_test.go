@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/cli/kit"
-	"imroute/testdata/d1http"
+	"imroute/docs/examples/d1http"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
 	"imroute/node"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // runWhole runs imctl with the commands and flags that only Main adds, and returns its output.

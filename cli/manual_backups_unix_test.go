@@ -18,8 +18,8 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/internal/s3test"
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 // site is a folder with nodes and an operator's shell. Their environment has only the test's own S3 server.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // devCluster is a cluster of "imctl dev" on which the examples of the manual run.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // The broker that TestMoveFromMosquitto replaces. @ is its folder.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // TestMQTTTutorial does what docs/mqtt/overview.md says, with a free port.

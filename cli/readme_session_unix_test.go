@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // TestReadmeSession types the commands of README's session, and expects the lines that it shows.

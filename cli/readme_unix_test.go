@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // TestReadme runs the commands of README.md and of the page that follows it, in a copy of this

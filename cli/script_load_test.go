@@ -15,7 +15,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // loadMain sends messages between pairs of clients until SIGINT: "load ADDR…". Half of them are

@@ -21,9 +21,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"imroute/cli/kit"
-	"imroute/testdata/ports"
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // TestScripts runs the stories in testdata/script. They use real processes and show what a user

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 func TestCallsBetweenThree(t *testing.T) {

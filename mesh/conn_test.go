@@ -17,7 +17,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // Both sides dial at the same moment, many times. They must agree on one working connection per

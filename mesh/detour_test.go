@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // firewall drops the packets from one address to another.

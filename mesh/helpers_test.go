@@ -17,7 +17,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // TestMain makes all meshes patient. On a busy machine, a handshake under the race detector can

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // sink accepts every message and remembers their order.

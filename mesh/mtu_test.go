@@ -8,7 +8,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // narrowLink drops, without a word, each packet that exceeds an MTU of 1,280 over IPv6.

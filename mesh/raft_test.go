@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // recorder is a state machine that records the applied commands.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 
 	"github.com/quic-go/quic-go"
 )

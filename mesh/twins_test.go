@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // A copy of a node's data folder starts while the original node runs. Every peer refuses the

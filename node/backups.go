@@ -11,9 +11,8 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/api/autobackup"
-	"imroute/node/internal/api/firstrestore"
+	"imroute/node/internal/api/backup"
+	"imroute/node/internal/base/clock"
 	"imroute/raftfsm"
 )
 
@@ -65,9 +64,9 @@ func (b Backups) validate() error {
 }
 
 // newBackups needs n.ops.
-func (n *Node) newBackups() *autobackup.Scheduler {
+func (n *Node) newBackups() *backup.Scheduler {
 	forks, _ := n.cfg.Backups.To.(BackupForkMarker)
-	return autobackup.New(autobackup.Config{
+	return backup.NewScheduler(backup.SchedulerConfig{
 		Place: n.cfg.Backups.To,
 		Forks: forks,
 		Every: cmp.Or(n.cfg.Backups.Every, defaultBackupEvery),
@@ -83,7 +82,7 @@ func (n *Node) newBackups() *autobackup.Scheduler {
 		Peers:      n.backupPeers,
 		Backup:     n.ops.Backup,
 		Hints:      n.cfg.BackupHints,
-		Exchange: func(ctx context.Context, to wire.NodeID, own autobackup.Report) (r autobackup.Report, err error) {
+		Exchange: func(ctx context.Context, to wire.NodeID, own backup.Report) (r backup.Report, err error) {
 			err = n.quorum.Ask(ctx, to, wire.CallBackups, &own, &r)
 			return r, err
 		},
@@ -106,8 +105,8 @@ func (n *Node) backupPeers() map[wire.NodeID]bool {
 }
 
 // newRestoreGate makes the part that keeps clients out until Config.RestoreFrom is restored.
-func (n *Node) newRestoreGate() (*firstrestore.Gate, error) {
-	return firstrestore.New(firstrestore.Config{
+func (n *Node) newRestoreGate() (*backup.FirstRestore, error) {
+	return backup.NewFirstRestore(backup.RestoreConfig{
 		Dir: n.dir, Source: n.cfg.RestoreFrom, Founder: len(n.self.Peers.Others()) == 0, Log: n.log.With("part", "backup"),
 		Name: n.name, Now: n.wall.Now, SourceHints: n.cfg.RestoreHints,
 		Restored:   func() bool { return n.fsm.Generation() >= raftfsm.RestoredGeneration },

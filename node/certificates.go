@@ -12,11 +12,11 @@ import (
 	"slices"
 
 	"imroute/mesh/identity"
-	"imroute/node/internal/api/expiry"
-	"imroute/node/internal/front"
+	"imroute/node/internal/api"
+	"imroute/node/internal/base/reload"
+	"imroute/node/internal/cluster"
 	"imroute/node/internal/mqtt/listener"
-	"imroute/node/member"
-	"imroute/node/reload"
+	"imroute/node/internal/transport"
 	"imroute/node/textfile"
 )
 
@@ -48,8 +48,8 @@ func (c *Config) outboundCertificates() map[string]string {
 	return files
 }
 
-func (n *Node) certificates() []expiry.Source {
-	return expiry.Survey(n.files.Certificates(), n.wall.Now())
+func (n *Node) certificates() []api.CertificateSource {
+	return api.SurveyCertificates(n.files.Certificates(), n.wall.Now())
 }
 
 func (n *Node) certificateHints() (hints []string) {
@@ -69,7 +69,7 @@ func (n *Node) certificateHints() (hints []string) {
 
 // adminCertNames returns the names in the certificate of AdminTLS.NodeCert.
 func (c *Config) adminCertNames() []string {
-	names := member.ServerNames(c.Admin.Bind, c.Admin.Advertise)
+	names := cluster.ServerNames(c.Admin.Bind, c.Admin.Advertise)
 	for _, name := range c.AdminNames {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
@@ -127,8 +127,8 @@ func (c *Config) validateClientTLS() error {
 	case o != ClientTLSOptions{} && c.ClientTLS.CertFile == "" && !c.mqttListeners().Has(encrypted):
 		return errors.New("--client-tls-record-size and --client-tls-old-ciphers need TLS at this node: " +
 			"give --client-cert FILE and --client-key FILE")
-	case o.RecordSize != 0 && (o.RecordSize < front.MinRecord || o.RecordSize > front.MaxRecord):
-		return fmt.Errorf("client-tls-record-size is %d: want %d to %d bytes", o.RecordSize, front.MinRecord, front.MaxRecord)
+	case o.RecordSize != 0 && (o.RecordSize < transport.MinRecord || o.RecordSize > transport.MaxRecord):
+		return fmt.Errorf("client-tls-record-size is %d: want %d to %d bytes", o.RecordSize, transport.MinRecord, transport.MaxRecord)
 	}
 	return nil
 }

@@ -11,11 +11,13 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/admin/server"
-	"imroute/node/gateway"
-	"imroute/node/guard"
-	"imroute/node/internal/api/order"
+	"imroute/node/internal/api"
+	"imroute/node/internal/api/server"
+	"imroute/node/internal/base/guard"
+	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/transport"
 	"imroute/node/web"
 	"imroute/raftfsm"
 )
@@ -42,7 +44,7 @@ func (n *Node) newGateway() (err error) {
 	cfg.NoteFenced = func() error { return n.noteGuests() }
 	cfg.Announce = func(ctx context.Context, in ondemand.Instance) error { return n.program.Announce(ctx, in) }
 	cfg.SetBlocked = func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error {
-		return n.ops.ForChat().Changes(order.New(stamp)).SetBlocked(ctx, user, other, blocked)
+		return n.ops.ForChat().Changes(idempotency.NewCall(stamp)).SetBlocked(ctx, user, other, blocked)
 	}
 	cfg.Blocked = func(ctx context.Context, user wire.ClientID) ([]string, error) { return n.ops.Blocked(ctx, user) }
 	cfg.Resume = n.sessions.Resume
@@ -120,7 +122,7 @@ func (n *Node) clientMux(overTLS bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", web.Handler(web.Config{Demo: n.cfg.Dev, Nodes: n.webNodes, TLS: overTLS}))
 	mux.HandleFunc(admin.AssignPath, func(w http.ResponseWriter, r *http.Request) {
-		assign := func(ctx context.Context, q server.AssignQuery) (admin.Assignment, error) {
+		assign := func(ctx context.Context, q api.AssignQuery) (admin.Assignment, error) {
 			return n.assignFor(ctx, q, r.Host)
 		}
 		server.AssignHandler(assign, n.cfg.AnyOrigin).ServeHTTP(w, r)
@@ -138,7 +140,7 @@ func (n *Node) clientMux(overTLS bool) http.Handler {
 }
 
 // assignFor chooses a node for a request whose Host header is host. See Config.ProxyHost.
-func (n *Node) assignFor(ctx context.Context, q server.AssignQuery, host string) (admin.Assignment, error) {
+func (n *Node) assignFor(ctx context.Context, q api.AssignQuery, host string) (admin.Assignment, error) {
 	to, err := n.ops.Assign(ctx, q)
 	proxied, _ := path.Match(strings.ToLower(n.cfg.ProxyHost), lowerHost(host)) // a wrong pattern matches nothing
 	if err != nil || n.cfg.ProxyHost == "" || !proxied {
@@ -148,10 +150,10 @@ func (n *Node) assignFor(ctx context.Context, q server.AssignQuery, host string)
 		return to, nil // the operator advertises an address for clients
 	}
 	// The Go SDK asks for TCP by default, and follows a URL of either kind.
-	if q.Transport != gateway.TransportWS && q.Transport != gateway.TransportTCP {
+	if q.Transport != transport.WS && q.Transport != transport.TCP {
 		return admin.Assignment{}, admin.Errorf(admin.StatusNotFound, "%s has no address for %s", host, q.Transport).WithHint("ask with transport=ws")
 	}
-	to.URL = "wss://" + host + gateway.PathWS
+	to.URL = "wss://" + host + transport.PathWS
 	to.Addr = to.URL
 	return to, nil
 }

@@ -9,9 +9,8 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
-	"imroute/node/guard"
+	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/walltime"
-	"imroute/node/internal/parts"
 )
 
 // Host replaces parts of the operating system, for simulations. A nil field means the real one. All
@@ -84,8 +83,8 @@ func (n *Node) attachClock(lastRun time.Time) {
 }
 
 // Parts is not for users. The tests of this module inspect an open node through it.
-func (n *Node) Parts() parts.Node {
-	return parts.Node{
+func (n *Node) Parts() Parts {
+	return Parts{
 		Ops: n.ops, Request: n.chatCalls().For(nil), Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
 		Backends: n.backends, Files: n.files, Routed: n.routed(),
 	}

@@ -6,9 +6,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/admin/metrics"
+	"imroute/node/internal/api/metrics"
 	"imroute/node/internal/routing/replay"
-	"imroute/node/observe"
 	"imroute/raftfsm"
 )
 
@@ -22,7 +21,7 @@ type nodeMetrics struct {
 
 // openMetrics makes the node's values readable.
 func (n *Node) openMetrics() (err error) {
-	n.metrics.observe, err = observe.New(observe.Parts{
+	n.metrics.observe, err = metrics.ForNode(metrics.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
 		Upkeep: n.upkeep, Kinds: n.Kinds, Replays: &n.metrics.replays,
 		AdminRefused: func() uint64 {
@@ -35,9 +34,9 @@ func (n *Node) openMetrics() (err error) {
 	return err
 }
 
-func (n *Node) upkeep() observe.Upkeep {
+func (n *Node) upkeep() metrics.Upkeep {
 	backups := n.backups.Status()
-	u := observe.Upkeep{
+	u := metrics.Upkeep{
 		LastBackup: backups.Newest, BackupOverdue: backups.Overdue, BackupFailures: backups.Failures,
 		CertificateEnds: map[string]int64{}, CertificatesExpiring: map[string]int{},
 	}

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"imroute/node/auth"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/listener"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/transport"
 )
 
 // MQTTOptions configure MQTT at a node.
@@ -122,7 +122,7 @@ func (o *MQTTOptions) certGrants() (*auth.Grants, error) {
 
 // mqttFronts returns the gateway's fronts for MQTT, if the node listens for it. encrypt is the TLS
 // configuration of the other listeners, or nil.
-func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
+func (n *Node) mqttFronts(encrypt *tls.Config) ([]*transport.Front, error) {
 	if !n.cfg.servesMQTT() {
 		return nil, nil
 	}
@@ -140,7 +140,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters, PrivateByDefault: n.policy.PrivateByDefault,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Window: o.Window, Hooked: n.policy.ScreensPublishes(),
-		Accounts: n.accounts, Node: n.sessions.MQTT, Store: func() *stored.Store { return n.stored },
+		Accounts: n.accounts, Node: n.sessions.MQTT, Store: func() *persist.Store { return n.stored },
 	}), nil
 }
 

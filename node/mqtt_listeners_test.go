@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/front/transports"
+	"imroute/node/internal/transport"
 )
 
 func TestAdvertisedMQTTListener(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAdvertisedMQTTListener(t *testing.T) {
 		if err := cfg.validateMQTT(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if got := cfg.mqttBind(); got != c.want || slices.Contains(cfg.encryptedTransports(), transports.MQTT) != c.encrypted {
+		if got := cfg.mqttBind(); got != c.want || slices.Contains(cfg.encryptedTransports(), transport.MQTT) != c.encrypted {
 			t.Errorf("%s: %+v, with TLS for %q", name, got, cfg.encryptedTransports())
 		}
 	}

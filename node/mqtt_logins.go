@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/acl"
-	"imroute/node/internal/base/settled"
+	"imroute/node/internal/base/reload"
 	"imroute/node/passwd"
 	"imroute/node/textfile"
 )
@@ -56,7 +56,7 @@ const maxAccountsFile = 256 << 20 // bytes; about two million users
 
 func loaderOf[Content any](path string, parse func([]byte) (Content, error), set func(Content)) func() error {
 	read := func(path string) ([]byte, error) { return textfile.Read(path, maxAccountsFile) }
-	return settled.Loader(path, read, parse, set)
+	return reload.SettledLoader(path, read, parse, set)
 }
 
 // accountHints advises operators about the password file and the ACL file. These are no problems of health,

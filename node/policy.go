@@ -5,13 +5,13 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/admin/server"
 	"imroute/node/auth"
-	"imroute/node/backend"
-	"imroute/node/clock"
 	"imroute/node/internal/access"
-	"imroute/node/internal/routing/message"
-	"imroute/node/internal/session"
+	"imroute/node/internal/api/server"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/gateway/handler"
+	"imroute/node/internal/hooks"
 	"imroute/raftfsm"
 )
 
@@ -20,10 +20,10 @@ func (n *Node) newPolicy() *access.Policy {
 	p := access.New(n.ctx, access.Config{
 		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Prove: n.refresh, Accounts: n.accounts,
 		Defaults: auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
-		Host:     session.GroupHost{Rules: n.tableRules(), Presence: n.presence, Keeper: n.keep, Life: n.present.Load},
+		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Keeper: n.keep, Life: n.present.Load},
 		NoEdits:  n.cfg.NoClientEdits, NoStreams: n.cfg.NoClientStreams,
 		// A session is not read while it waits, so its pings get no answer.
-		Wait: min(session.DefaultTimeout, n.cfg.Idle/3),
+		Wait: min(handler.DefaultTimeout, n.cfg.Idle/3),
 		IsMember: func(ctx context.Context, s access.Seat) (bool, error) {
 			return n.keep.IsMember(ctx, s.Group, s.User)
 		},
@@ -44,11 +44,11 @@ func (n *Node) runGuard(context.Context) {
 
 // Types for Config.Hooks.
 type (
-	Hooks          = backend.Hooks
-	PendingMessage = backend.PendingMessage
-	MQTTDetails    = message.Details
-	PendingJoin    = backend.PendingJoin
-	Refusal        = backend.Refusal
+	Hooks          = hooks.Hooks
+	PendingMessage = hooks.PendingMessage
+	MQTTDetails    = mqttmsg.Details
+	PendingJoin    = hooks.PendingJoin
+	Refusal        = hooks.Refusal
 )
 
 // clientAuth checks login tokens with the operator's keys or, without any, with the cluster's own.

@@ -8,20 +8,18 @@ import (
 	"net/url"
 	"strings"
 
-	"imroute/node/gateway"
-	"imroute/node/internal/front/origin"
-	"imroute/node/internal/front/proxy"
-	"imroute/node/internal/front/transports"
+	"imroute/node/internal/transport"
+	"imroute/node/internal/transport/proxy"
 )
 
 // encryptedTransports returns the transports whose advertised address needs TLS.
 func (c *Config) encryptedTransports() []string {
 	encrypted := c.proxyTLS()
 	if c.ClientTLS.CertFile != "" {
-		encrypted = append(encrypted, gateway.TransportTCP, gateway.TransportWS)
+		encrypted = append(encrypted, transport.TCP, transport.WS)
 	}
 	if _, spec := c.mqttListeners().Advertised(); spec.Encrypted || c.ClientTLS.CertFile != "" && !c.servesMQTT() {
-		encrypted = append(encrypted, transports.MQTT)
+		encrypted = append(encrypted, transport.MQTT)
 	}
 	return encrypted
 }
@@ -32,13 +30,13 @@ func (c *Config) proxyTLS() (encrypted []string) {
 		return nil
 	}
 	if c.ClientTCP.advertisesProxy() {
-		encrypted = append(encrypted, gateway.TransportTCP)
+		encrypted = append(encrypted, transport.TCP)
 	}
 	if c.ClientWS.advertisesProxy() {
-		encrypted = append(encrypted, gateway.TransportWS)
+		encrypted = append(encrypted, transport.WS)
 	}
 	if c.mqttBind().advertisesProxy() {
-		encrypted = append(encrypted, transports.MQTT)
+		encrypted = append(encrypted, transport.MQTT)
 	}
 	return encrypted
 }
@@ -63,7 +61,7 @@ func webSocketURL(advertised string) string {
 	}
 	u.Scheme = strings.Replace(u.Scheme, "http", "ws", 1)
 	if u.Path == "" || u.Path == "/" {
-		u.Path = gateway.PathWS
+		u.Path = transport.PathWS
 	}
 	return u.String()
 }
@@ -73,7 +71,7 @@ func (c *Config) validateProxies() error {
 	if _, err := proxy.ParseTrusted(c.TrustedProxies); err != nil {
 		return fmt.Errorf("trusted-proxies: %w", err)
 	}
-	if _, err := origin.Parse(c.AllowedOrigins); err != nil {
+	if _, err := transport.ParseOrigins(c.AllowedOrigins); err != nil {
 		return fmt.Errorf("allowed-origins: %w", err)
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"imroute/node/gateway"
+	"imroute/node/internal/transport"
 )
 
 func TestWhoseAddressIsAdvertised(t *testing.T) {
@@ -18,7 +18,7 @@ func TestWhoseAddressIsAdvertised(t *testing.T) {
 		{":7902", "192.0.2.1:443"}:               true,
 	} {
 		cfg := Config{ClientWS: bind, ClientTLS: ClientTLS{ByProxy: true}}
-		if got := slices.Contains(cfg.proxyTLS(), gateway.TransportWS); got != proxy {
+		if got := slices.Contains(cfg.proxyTLS(), transport.WS); got != proxy {
 			t.Errorf("%v: a proxy: %v, want %v", bind, got, proxy)
 		}
 	}

@@ -5,16 +5,16 @@ import (
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
-	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/purge"
 	"imroute/node/internal/routing/replay"
-	"imroute/node/internal/routing/spread"
-	"imroute/node/own"
-	"imroute/node/route"
+	"imroute/node/internal/routing/topic"
 	"imroute/raftfsm"
 )
 
 // newReplay starts the part that bridges the time between two sessions of a client.
-func (n *Node) newReplay(l *own.Life, joins *spread.Joins) *replay.Service {
+func (n *Node) newReplay(l *ownership.Life, joins *topic.Joins) *replay.Service {
 	sv := replay.New(replay.Config{
 		Self: n.id, Incarnation: l.Incarnation(), Table: n.fsm, Memory: n.cfg.ResumeMemory, Stats: &n.metrics.replays,
 		Ask: n.quorum.Ask, Connected: n.mesh.Connected,
@@ -73,7 +73,7 @@ func (n *Node) handleReplay(ctx context.Context, from wire.NodeID, q *replay.Req
 	return nil, wire.Errorf(wire.NotReady, "this node is not up")
 }
 
-func (n *Node) withdrawFromReplays(gone *removed.Set) {
+func (n *Node) withdrawFromReplays(gone *purge.Set) {
 	if l := n.present.Load(); l != nil {
 		l.Replay.Withdraw(gone)
 	}
@@ -95,13 +95,13 @@ func (n *Node) ending(e *raftfsm.Ending) {
 
 // recipients yields the open sessions, and then the ended ones with a replay list. In this order, one that ends
 // meanwhile is not left out.
-func (n *Node) recipients(yield func(route.Session) bool) {
+func (n *Node) recipients(yield func(routing.Session) bool) {
 	for s := range n.gateway.Sessions {
 		if !yield(s) {
 			return
 		}
 	}
 	if l := n.present.Load(); l != nil {
-		l.Replay.Absent(func(m replay.Member) bool { return yield(m.(*route.Member).Session) })
+		l.Replay.Absent(func(m replay.Member) bool { return yield(m.(*routing.Member).Session) })
 	}
 }

@@ -7,15 +7,15 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/api/apiid"
-	"imroute/node/internal/history"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/store"
 )
 
 // The cluster gives these ids a meaning in every tenant. A person with one would read what was sent to it or by it.
 var (
-	reservedNames    = []string{apiid.DefaultFrom, history.Nobody, stored.TapClient}
+	reservedNames    = []string{idempotency.DefaultFrom, store.Nobody, persist.TapClient}
 	reservedPrefixes = slices.Concat(ondemand.ProgramPrefixes, []string{accounts.IDPrefix})
 )
 

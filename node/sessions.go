@@ -4,17 +4,17 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/history"
-	"imroute/node/internal/routing/message"
-	"imroute/node/internal/session"
-	"imroute/node/keep"
-	"imroute/node/presence"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/gateway/handler"
+	"imroute/node/internal/routing/presence"
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/coordinator"
 )
 
 // newSessions makes the part that serves clients. It needs the keeper, the policy and the stored
 // MQTT sessions.
-func (n *Node) newSessions() *session.Clients {
-	return session.New(n.ctx, session.Config{
+func (n *Node) newSessions() *handler.Clients {
+	return handler.New(n.ctx, handler.Config{
 		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
 		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
 		MaxPayload: n.cfg.MaxPayload,
@@ -30,11 +30,11 @@ type laterParts struct{ n *Node }
 func (p laterParts) Draining() bool { return p.n.member.Draining() }
 func (p laterParts) Leaving() bool  { return p.n.member.Leaving() }
 
-func (p laterParts) Screens(s keep.Session, kind wire.Kind) bool {
+func (p laterParts) Screens(s coordinator.Session, kind wire.Kind) bool {
 	return p.n.sessions.Screens(s, kind)
 }
 
-func (p laterParts) ReviewStop(ctx context.Context, stop *history.Op) *wire.Error {
+func (p laterParts) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
 	return p.n.sessions.ReviewStop(ctx, stop)
 }
 
@@ -44,12 +44,12 @@ func (n *Node) enterWatch(h presence.Holder, group string, enter func()) *wire.E
 	return n.sessions.EnterWatch(h, group, enter)
 }
 
-func (n *Node) keptToShares(op *history.Op) { n.sessions.KeptToShares(op) }
+func (n *Node) keptToShares(op *store.Op) { n.sessions.KeptToShares(op) }
 
-func (n *Node) republish(ctx context.Context, tenant string, all []*message.Message) error {
+func (n *Node) republish(ctx context.Context, tenant string, all []*mqttmsg.Message) error {
 	return n.sessions.Republish(ctx, tenant, all)
 }
 
-func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+func (n *Node) publishWill(ctx context.Context, tenant string, m *mqttmsg.Message, skip []string) error {
 	return n.sessions.PublishWill(ctx, tenant, m, skip)
 }

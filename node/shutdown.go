@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/member"
-	"imroute/node/own"
+	"imroute/node/internal/cluster"
+	"imroute/node/internal/routing/ownership"
 )
 
 // closeWait limits the wait for clients.
@@ -111,7 +111,7 @@ func endsWithin(ctx context.Context, f func()) bool {
 // sayDown ends this node's incarnation in the table, now that every session is closed.
 func (n *Node) sayDown(ctx context.Context) {
 	n.resign(ctx)
-	if why := context.Cause(n.ctx); n.own != nil && !errors.Is(why, member.ErrLeft) && !errors.Is(why, own.ErrRemoved) {
+	if why := context.Cause(n.ctx); n.own != nil && !errors.Is(why, cluster.ErrLeft) && !errors.Is(why, ownership.ErrRemoved) {
 		n.own.SayDown(ctx)
 		if !n.failed.Load() {
 			_ = n.dir.NoteFenced(wire.Boot(n.boot.Load())) // otherwise the next process may wait for the lease

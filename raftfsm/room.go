@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// From SizeFeatureLevel on, the limits that tenants share follow the rule of node/internal/base/fair. It is
+// From SizeFeatureLevel on, the limits that tenants share follow the rule of node/internal/base/quota. It is
 // repeated here because a log must always give the same table, whatever becomes of that package.
 
 // claim is what a tenant would have of a limit after a change.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // sharedLimit takes room in steps, of which the limit has a thousand or, for topics, a hundred.

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/testdata/seed"
+	"imroute/testdata/kit/seed"
 )
 
 // TestQuantiles compares the results with exact quantiles of sorted values.

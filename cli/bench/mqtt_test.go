@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"imroute/cli/kit"
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 func TestMQTTUsage(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 	"imroute/cli/kit"
 	"imroute/node/admin"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // Patience limits a test that hangs. No test may depend on its length.

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"imroute/cli/kit"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 const maxNodes = 9

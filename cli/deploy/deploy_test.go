@@ -15,7 +15,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 func deployed(t *testing.T, args ...string) string {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // scraped is a cluster as Prometheus sees it.

@@ -9,7 +9,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-	"imroute/testdata/ports"
+	"imroute/testdata/kit/ports"
 )
 
 // beside returns a second World with the same context file.

@@ -14,8 +14,8 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 func TestLogMux(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/cli/clitest"
-	"imroute/cli/internal/parentpipe"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -32,7 +31,7 @@ func TestMain(m *testing.M) {
 		if err := fakeNode(mode, os.Args[3:]); err != nil {
 			fmt.Fprintln(os.Stderr, "imctl:", err)
 			if errors.Is(err, syscall.EADDRINUSE) {
-				os.Exit(parentpipe.ExitAddressInUse)
+				os.Exit(kit.ExitAddressInUse)
 			}
 			os.Exit(1)
 		}

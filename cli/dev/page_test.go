@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 // ask sends a request to the page of d. headers are names and values in turn.

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"imroute/cli/internal/parentpipe"
 	"imroute/cli/kit"
 	"imroute/cli/serve"
 	"imroute/mesh/wire"
@@ -73,7 +72,7 @@ func (o *options) planNodes(data string) ([]*Node, error) {
 const maxMoves = 5
 
 func (n *Node) mustMove() bool {
-	return n.child != nil && n.child.exitedWith(parentpipe.ExitAddressInUse) && n.moves < maxMoves
+	return n.child != nil && n.child.exitedWith(kit.ExitAddressInUse) && n.moves < maxMoves
 }
 
 // moveDisplaced starts those nodes again that have lost a port. Another process can take one

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // Size is a flag with a number of bytes. The user may add a unit, such as MB or GiB.
@@ -12,7 +12,7 @@ type Size[T uint32 | uint64 | int] struct{ To *T }
 
 // Set implements pflag.Value.
 func (s Size[T]) Set(text string) error {
-	n, err := reload.ParseSize(text)
+	n, err := textfile.ParseSize(text)
 	if err != nil {
 		return err
 	}

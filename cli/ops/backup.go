@@ -16,7 +16,7 @@ import (
 	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
 	"imroute/node/admin"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 type backupOptions struct {

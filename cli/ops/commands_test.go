@@ -18,7 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

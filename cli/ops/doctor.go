@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"
-	"imroute/cli/internal/waiting"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -72,7 +71,7 @@ The exit code is 0 if nothing is worse than a warning, and 2 if there is a probl
 			d := &doctor{App: a}
 			d.machine(cmd.Context(), clients, data)
 			d.others(cmd.Context(), others)
-			if folder, why := waiting.Find(a.ContextPath(), data); why != "" {
+			if folder, why := kit.FindWaiting(a.ContextPath(), data); why != "" {
 				d.say("this node", problem, "the node of %s waits for its cluster: %s", folder, why)
 			}
 			if err := d.cluster(cmd.Context()); err != nil {

@@ -18,7 +18,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // TestDoctor: every trouble of a cluster is found and comes with a remedy. A healthy cluster gives

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"imroute/cli/internal/editfile"
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/passwd"
@@ -86,7 +85,7 @@ func (o *passwdOptions) run(ctx context.Context) error {
 		}
 	}
 	var done string
-	err := editfile.Edit(ctx, o.file, o.Timeout, func(text []byte) (edited []byte, err error) {
+	err := kit.EditFile(ctx, o.file, o.Timeout, func(text []byte) (edited []byte, err error) {
 		if edited, done, err = o.edit(text, hash); err != nil {
 			return nil, err
 		}

@@ -17,7 +17,7 @@ import (
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 	"imroute/node/textfile"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/cli/kit"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 func TestParsePeers(t *testing.T) {

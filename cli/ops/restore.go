@@ -13,7 +13,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +

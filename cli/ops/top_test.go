@@ -12,7 +12,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/node/admin"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // busyCluster answers with another second of work each time. n2 does not answer the others.

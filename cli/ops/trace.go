@@ -10,7 +10,6 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/trace"
 )
 
 func newTraceCmd(a *kit.App) *cobra.Command {
@@ -91,15 +90,15 @@ const clockTime = "15:04:05.000"
 
 func sessionText(s *admin.TraceStep) string {
 	switch {
-	case s.Event == trace.Close:
+	case s.Event == admin.TraceClose:
 		return "session ended (" + why(s) + ")"
-	case s.Event == trace.Refused:
+	case s.Event == admin.TraceRefused:
 		return "refused (" + why(s) + ")"
-	case s.Event == trace.Dropped:
+	case s.Event == admin.TraceDropped:
 		return "messages dropped (" + why(s) + ")"
-	case s.Event == trace.Replayed:
+	case s.Event == admin.TraceReplayed:
 		return "replay (" + s.Text + ")"
-	case s.Event == trace.Missed:
+	case s.Event == admin.TraceMissed:
 		return "told of a gap (" + s.Text + ")"
 	case s.Reason != "":
 		return "login" + inSlotOf(s.Holder) + " refused (" + why(s) + ")"
@@ -109,9 +108,9 @@ func sessionText(s *admin.TraceStep) string {
 
 func stepText(s *admin.TraceStep) string {
 	switch s.Event {
-	case trace.Received:
+	case admin.TraceReceived:
 		return "received from " + s.From
-	case trace.Sent:
+	case admin.TraceSent:
 		if s.Reason != "" {
 			return "could not leave for " + s.Peer + " (" + why(s) + ")"
 		}
@@ -119,29 +118,29 @@ func stepText(s *admin.TraceStep) string {
 			return "sent to " + s.Peer
 		}
 		return fmt.Sprintf("sent to %s, which holds %s under epoch %d", s.Peer, s.To, s.Epoch)
-	case trace.Refused:
+	case admin.TraceRefused:
 		return "refused (" + why(s) + ")"
-	case trace.Retried:
+	case admin.TraceRetried:
 		return "asking where " + s.To + " is now"
-	case trace.Arrived:
+	case admin.TraceArrived:
 		if s.Seq != 0 {
 			return "arrived from the store, which " + s.Peer + " writes"
 		}
 		return "arrived from " + s.Peer
-	case trace.Queued:
+	case admin.TraceQueued:
 		return "queued for the connection of " + s.Client
-	case trace.Kept:
+	case admin.TraceKept:
 		return "kept for the next session of " + s.Client
-	case trace.Written:
+	case admin.TraceWritten:
 		return "written to " + s.Client
-	case trace.Acknowledged:
+	case admin.TraceAcknowledged:
 		return "acknowledged by " + s.Client
-	case trace.Dropped:
+	case admin.TraceDropped:
 		if s.Code == wire.Unknown || s.Code == wire.Timeout {
 			return "not confirmed by " + s.Client + " (" + why(s) + ")"
 		}
 		return "not delivered to " + s.Client + " (" + why(s) + ")"
-	case trace.Told:
+	case admin.TraceTold:
 		text := "told " + s.From + ": " + why(s)
 		if s.Seq != 0 {
 			text += fmt.Sprintf(", as message %d of the conversation", s.Seq)

@@ -9,7 +9,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // TestCheckExits: a remaining difference or a missing answer means a degraded cluster.

@@ -15,7 +15,7 @@ import (
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
 	"imroute/node/admin"
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 func TestWaiterEndsOnlyWithoutProgress(t *testing.T) {

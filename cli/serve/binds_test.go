@@ -13,7 +13,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node"
-	"imroute/testdata/ports"
+	"imroute/testdata/kit/ports"
 )
 
 // TestPortZeroIsNotRemembered: the node stores the port that the system chose, and reuses it

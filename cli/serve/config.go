@@ -16,7 +16,7 @@ import (
 
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // readFile sets the flags that a configuration file names.
@@ -42,7 +42,7 @@ func (s *sources) applyFile(b []byte) error {
 	if doc.Kind == yaml.MappingNode && len(doc.Content)/2 > maxKeys {
 		return fmt.Errorf("the file has more than %d keys", maxKeys)
 	}
-	file, err := reload.YAMLMapping(doc)
+	file, err := textfile.YAMLMapping(doc)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/auth"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 // defaultData is the data folder of a node that is started without --data.

@@ -17,11 +17,10 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/datadir"
-	"imroute/testdata/ports"
+	"imroute/testdata/kit/ports"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

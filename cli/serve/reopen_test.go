@@ -12,8 +12,8 @@ import (
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
 	"imroute/node/datadir"
-	"imroute/node/memberapi"
-	"imroute/testdata/wait"
+	"imroute/node/member"
+	"imroute/testdata/kit/wait"
 )
 
 // badDisk runs "node start" until its node has ended because of a full disk.

@@ -21,12 +21,10 @@ import (
 
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/internal/owner"
-	"imroute/cli/internal/parentpipe"
-	"imroute/cli/internal/waiting"
 	"imroute/cli/kit"
 	"imroute/node/auth"
 	"imroute/node/datadir"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 type startOptions struct {
@@ -158,7 +156,7 @@ func (o *startOptions) run(ctx context.Context) error {
 	starting, started := context.WithCancel(ctx)
 	defer started()
 	if data := o.Data; !o.noContext {
-		tuning.Go(func() { waiting.Publish(starting, o.ContextPath(), data) })
+		tuning.Go(func() { kit.PublishWaiting(starting, o.ContextPath(), data) })
 	}
 	if o.parentPipe {
 		go func() { // ends with the input, or with the process
@@ -467,7 +465,7 @@ func (o *startOptions) startError(err error) error {
 			f.Text = op.Addr.String() + ": " + text
 		}
 		if o.parentPipe {
-			f.Exit = parentpipe.ExitAddressInUse
+			f.Exit = kit.ExitAddressInUse
 		}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		f.Code, f.Hint = "address", "this machine does not have that address: listen at one that it has, and name the other with --advertise"

@@ -18,11 +18,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"imroute/cli/clitest"
-	"imroute/cli/internal/parentpipe"
 	"imroute/cli/kit"
 	"imroute/node/datadir"
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 // TestNodeStartChecks: missing or contradictory flags cause an error with the right command.
@@ -313,7 +312,7 @@ func TestExitCodeForAnAddressInUse(t *testing.T) {
 		f.open = syscall.EADDRINUSE
 		return f, nil
 	})
-	for flag, want := range map[string]int{"--parent-pipe": parentpipe.ExitAddressInUse, "--parent-pipe=false": kit.ExitError} {
+	for flag, want := range map[string]int{"--parent-pipe": kit.ExitAddressInUse, "--parent-pipe=false": kit.ExitError} {
 		a := w.App(io.Discard, io.Discard)
 		input, parent := io.Pipe()
 		a.IO.In = input

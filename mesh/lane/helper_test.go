@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/seed"
+	"imroute/testdata/kit/seed"
 )
 
 // cutter is a stream that breaks after a number of bytes in either direction.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"imroute/testdata/seed"
+	"imroute/testdata/kit/seed"
 )
 
 // pieces returns its bytes in random portions.

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/api/apiid"
+	"imroute/node/internal/base/idempotency"
 )
 
 // ask makes a call and returns its decoded answer.
@@ -278,7 +278,7 @@ func (c *Client) SendMany(ctx context.Context, m SendManyRequest) (SendManyResul
 	return r, err
 }
 
-func newMessageID() string { return apiid.New().String() }
+func newMessageID() string { return idempotency.NewMessageID().String() }
 
 // Presence asks whether a client is online.
 func (c *Client) Presence(ctx context.Context, client wire.ClientID) (Presence, error) {

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 func TestExportWithoutItsEndFails(t *testing.T) {

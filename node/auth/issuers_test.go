@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/testkit/issuertest"
+	"imroute/node/internal/test/kit/issuertest"
 )
 
 type object = issuertest.Object

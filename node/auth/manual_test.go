@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/testdata/tier"
+	"imroute/testdata/kit/tier"
 )
 
 // TestManualSignsTokens runs the programs of docs/build/login.md, with the key file that it prints.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 // changes passes changes to the callbacks of Sync. A recall, revision or leave waits until the application has

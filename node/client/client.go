@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/recent"
+	"imroute/node/internal/base/recent"
 )
 
 // Client connects one client id to a cluster. Several goroutines may call all methods.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // Config configures a Client. Client is required, and one of Addrs and AssignFrom. A zero value

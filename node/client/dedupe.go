@@ -3,7 +3,7 @@ package client
 import (
 	"slices"
 
-	"imroute/node/recent"
+	"imroute/node/internal/base/recent"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/recent"
+	"imroute/node/internal/base/recent"
 )
 
 // heldDedupe is dedupe for the live messages to many of a held id. A program may have thousands of members of one

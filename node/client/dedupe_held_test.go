@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/slotmux"
-	"imroute/node/internal/routing/handover"
-	"imroute/testdata/seed"
+	"imroute/node/internal/transport/handover"
+	"imroute/node/internal/transport/slotmux"
+	"imroute/testdata/kit/seed"
 )
 
 func heldInbox(forgetAfter time.Duration) *inbox {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/slotmux"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
+	"imroute/node/internal/transport/slotmux"
 )
 
 // This file has what a Client does for package hold: see Config.Holder.

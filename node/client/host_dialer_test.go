@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/front/wsconn"
+	"imroute/node/internal/transport/wsconn"
 )
 
 // The first address of a name accepts connections, so it wins every race, but it may hang afterwards.

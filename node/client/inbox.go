@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/slotmux"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/transport/slotmux"
 )
 
 // messageCost is counted for each buffered message on top of its payload and data.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 // Members is what WatchGroup reports: users who are in a group now, and users who are no longer. A

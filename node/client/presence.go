@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 // Presence says whether a client is online.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/testdata/seed"
+	"imroute/testdata/kit/seed"
 )
 
 func TestManualAck(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 // Revision is a change to a stored message. Message.Apply carries it out.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/direct"
+	"imroute/node/internal/transport/direct"
 )
 
 // A silent node may be dead, busy, or behind a line that stalls. The Client cannot tell these apart, so

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/jsonframe"
-	"imroute/node/internal/front/wsconn"
+	"imroute/node/internal/transport/jsonframe"
+	"imroute/node/internal/transport/wsconn"
 )
 
 const (

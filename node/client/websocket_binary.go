@@ -2,7 +2,7 @@ package client
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/wsconn"
+	"imroute/node/internal/transport/wsconn"
 )
 
 // binaryWebSocket carries the bytes of a TCP connection in binary messages.

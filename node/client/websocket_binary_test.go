@@ -11,7 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/wsconn"
+	"imroute/node/internal/transport/wsconn"
 )
 
 func TestProxiesThatKnowOnlyJSON(t *testing.T) {

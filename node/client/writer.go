@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/direct"
+	"imroute/node/internal/transport/direct"
 )
 
 // gatedConn is a TCP connection that can be written without waiting.

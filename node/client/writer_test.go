@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/direct"
+	"imroute/node/internal/transport/direct"
 )
 
 // Lone messages are written by their sender, who does not wait when the node stops reading.

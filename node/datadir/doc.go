@@ -17,7 +17,7 @@
 //	members.json      the last known members
 //	recovered.json    the recovery that the Raft folder descends from; missing: none
 //	leaving.json      how far the node has come with leaving; missing: it stays
-//	raft/             see package raftfsm/store
+//	raft/             see package raftfsm/raftgroup
 //	raft.damaged/     the last log that was replaced
 //	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM); copies.key has the copies
 //	secrets/          admin.token, client.key, timings, needs-audience, and if they apply dev-mode and discovery

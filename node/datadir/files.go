@@ -73,7 +73,7 @@ func (d *Dir) save(name string, v any) error {
 // rejoin is the advice for a folder without a valid node identity.
 const rejoin = "restore the file from a copy. Otherwise " + lastResort
 
-// lastResort is the advice of package raftfsm/store for a folder that cannot be used.
+// lastResort is the advice of package raftfsm/raftgroup for a folder that cannot be used.
 const lastResort = "keep a copy of the data folder, which may have the last copy of the data. " +
 	"If the other nodes work without this one, remove it, empty its data folder and let it join again as a new member. " +
 	"If too few are sound, run `imctl raft recover` on those. " +

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"imroute/node/clock"
 	"imroute/node/dial"
-	"imroute/node/discover"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/cluster/discover"
 )
 
 // visitOne uses one host. It returns no error if the host has asked the guest to leave, which then goes on in

@@ -12,8 +12,8 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/local"
-	"imroute/testdata/testcluster"
 )
 
 var echo = hold.Handler{Message: func(m client.Message) { m.Reply(m.Payload) }}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // closeWait limits the time in which a holder that has finished writes its last frames.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"imroute/node/client"
-	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/clock"
 )
 
 // change runs f under the lock, and wakes those who await a change.

@@ -10,7 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // Handler is what a program does for an id that it holds. A panic in one of its functions is logged, and

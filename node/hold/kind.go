@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/transport/handover"
 )
 
 // Kind describes ids that are started on demand. Pattern and Open are required.

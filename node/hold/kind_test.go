@@ -16,8 +16,8 @@ import (
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/node/hold"
-	"imroute/testdata/testcluster"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/wait"
 )
 
 // The tests that depend on time-outs run in virtual time, in package nodetest.

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // login says how an id is taken.

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 var errPanicked = errors.New("a handler of the id has panicked, so its state was not saved")

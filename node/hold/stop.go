@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/handover"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/transport/handover"
 )
 
 // stopTimeout is the time that a node which drains or stops gives a holder.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // Opening asks a node for a stream to an id that is held there.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/transport/handover"
 )
 
 // watchHandlers reports the ids whose handler of messages does not return, until the program ends. The log names

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/transport/handover"
 )
 
 // This file fits an orderly move to the program that takes the id over. DESIGN.md has the rules.

@@ -1,140 +1,22 @@
-// Package member is not for users. It makes a data folder a member of a cluster, keeps it one, and
-// lets it leave.
-//
-// [Enter] founds a cluster, joins one, or loads what an earlier start left. The result, [Self], is
-// what the rest of the node is built with. [Member] then works until the node ends: it admits
-// joiners, keeps the mesh in step with the member list, renews certificates, drains and leaves, and
-// notices when this node was removed. DESIGN.md explains the rules.
+// Package member has the errors with which a node ends, and the work on the data folder of a stopped node. Only the
+// errors are for users; imctl needs the rest.
 package member
 
 import (
-	"context"
-	"errors"
-	"log/slog"
-	"sync"
-	"sync/atomic"
-	"time"
-
-	"imroute/mesh"
-	"imroute/mesh/wire"
-	"imroute/node/guard"
-	"imroute/node/quorum"
-	"imroute/raftfsm"
-	"imroute/raftfsm/store"
+	"imroute/node/internal/cluster"
+	"imroute/node/internal/routing/ownership"
 )
 
-// ErrLeft ends a node that left the cluster as an operator asked. A node that was removed ends with
-// own.ErrRemoved.
-var ErrLeft = errors.New("left the cluster")
-
-// Parts are what a Member works with. All fields are required.
-type Parts struct {
-	Table   *raftfsm.FSM
-	Mesh    *mesh.Mesh
-	Store   *store.Store
-	Quorum  *quorum.Client
-	Clients Clients
-	Audit   *slog.Logger // gets who joined, and who was refused
-
-	Addrs  func() wire.Addrs // where this node can be reached
-	Needed func() bool       // whether the others need this node's copy of the stored conversations
-	// Elsewhere tells whether another node takes clients, or may do so.
-	Elsewhere func() bool
-	// AdminNames are the names for a certificate of the admin API; see ServerNames. Empty: it needs
-	// none.
-	AdminNames []string
-	// Stop ends the node. It does not wait for the end.
-	Stop func(why error)
-
-	Now func() time.Time // the cluster's time; nil: the machine's
-
-	BeforeWrite func() error // see node.Host; may be nil
-
-	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
-	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
-
-	// KeepsVote returns why a node that stops should no longer wait to lose its vote, or "". Only BeginLeaving needs it.
-	KeepsVote func(context.Context) string
-	// Promote gives a node a vote if it answers.
-	Promote func(context.Context, wire.NodeID) error
-	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
-	Lineage *Lineage
-	// Zone may be empty.
-	Zone string
-}
-
-// Member is a running node as a member of its cluster. Its methods are safe for concurrent use.
-type Member struct {
-	Parts
-	self *Self
-	log  *slog.Logger
-
-	adminCert adminCert
-	admission admission
-	leave     leave
-	refusals  *guard.Log       // for Audit
-	restart   chan wire.NodeID // capacity 1: the node that passed on an operator's wish
-	ending    atomic.Bool      // this process is about to end; see StepDown
-	refused   chan struct{}    // capacity 1: a peer says that this node is no member
-	out       atomic.Bool      // this node is no longer a member, and about to end
-	cleanedUp chan struct{}    // closed when endMembership has done its work
-	caFile    sync.Mutex       // held while the file with the CA keys changes
-	// Since when the newest CA's key is missing, or 0. Owned by keepSecrets.
-	orphaned time.Duration
-	keyless  atomic.Int64 // by clock.Now: since when this voter finds no CA key; 0: it has one
-	outdated atomic.Bool  // most other members have certificates of an unknown CA
-
-	stranger atomic.Pointer[stranger] // the latest; nil: none
-
-	stoppedServing chan struct{} // closed once this node is superseded and has no sessions
-
-	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
-	disk   diskProbe
-}
-
-// New returns a Member that does nothing yet but answer: see Run.
-func New(self *Self, parts Parts) *Member {
-	m := &Member{
-		Parts: parts, self: self, log: self.cfg.Log,
-		adminCert: adminCert{names: parts.AdminNames, ready: make(chan struct{})},
-		leave:     leave{now: make(chan struct{}, 1), stays: make(chan struct{}, 1)},
-		refusals:  guard.NewLog(parts.Audit),
-		restart:   make(chan wire.NodeID, 1),
-		refused:   make(chan struct{}, 1),
-		cleanedUp: make(chan struct{}),
-
-		stoppedServing: make(chan struct{}),
-	}
-	self.lan.now = parts.Now
-	if self.superseded.Load() != nil {
-		close(m.stoppedServing)
-	}
-	parts.Mesh.Handle(wire.CallSuperseded, wire.Answer(m.handleSuperseded))
-	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
-	parts.Mesh.Handle(wire.CallWhere, wire.Answer(m.handleWhere))
-	return m
-}
-
-// Run returns when ctx has ended and everything that it does is over.
-func (m *Member) Run(ctx context.Context) {
-	work := []func(context.Context){
-		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
-		m.scrubFolder, m.checkSecret,
-		m.reportSilence, m.trackAddresses, m.watchRecovery,
-		m.knock, m.watchRivals, m.followSupersession,
-	}
-	if len(m.adminCert.names) > 0 {
-		work = append(work, m.keepAdminCertificate)
-	}
-	var wg sync.WaitGroup
-	for _, f := range work {
-		wg.Go(func() { f(ctx) })
-	}
-	wg.Wait()
-}
-
-// fail stops the node, whose folder can no longer be trusted, and returns err.
-func (m *Member) fail(err error) error {
-	m.Stop(err)
-	return err
-}
+// Errors of Node.Wait. Test for them with errors.Is.
+var (
+	// ErrDisk ends a node whose disk is full, hung or failing. Open a new node in the same folder once the disk works.
+	ErrDisk = cluster.ErrDisk
+	// ErrRestart ends a node that an operator has asked to restart.
+	ErrRestart = cluster.ErrRestart
+	// ErrRemoved ends a node that has left the cluster, or was removed from it.
+	ErrRemoved = ownership.ErrRemoved
+	// ErrStartOver is an ErrRemoved without an operator. A new node in the same folder may join as a new member.
+	ErrStartOver = cluster.ErrStartOver
+	// ErrGivenUp ends a node whose cluster was recovered without it.
+	ErrGivenUp = cluster.ErrGivenUp
+)

@@ -7,8 +7,8 @@ routes.txt:
   Detail.refuses_audiences boolean: "`refuses_audiences` in a node's details"
 fields.txt:
   node/admin Detail json refuses_audiences: "`refuses_audiences` in a node's details"
-  node/member Secrets json admin_token: "A node serves only at"
-  node/member Secrets json client_keys: "A node serves only at"
+  node/internal/cluster Secrets json admin_token: "A node serves only at"
+  node/internal/cluster Secrets json client_keys: "A node serves only at"
 go.txt:
   "./node: (*Node).StepDown: changed from func(context.Context) to func(context.Context) error": "`Node.StepDown` returns an error"
   "./node/admin: Detail.RefusesAudiences: removed": "`admin.Detail.RefusesAudiences`"

@@ -5,7 +5,7 @@
 #
 # It writes testdata/formats/FORMAT/cluster. Never run it again for a released format. Needs jq, zip,
 # Mosquitto's clients, and Linux for the addresses 127.1.0.x. The keys in the sample protect nothing.
-# node/internal/e2e/upgradetest/cluster_sample_test.go reads it, and knows the story.
+# node/internal/test/e2e/upgradetest/cluster_sample_test.go reads it, and knows the story.
 #
 #	folders.zip    the data folders, and an API key. n3 has stopped in order, and the others were killed
 #	answers.json   what the release itself reported

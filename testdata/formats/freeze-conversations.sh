@@ -4,7 +4,7 @@
 #	testdata/formats/freeze-conversations.sh PATH/TO/imctl FORMAT
 #
 # It writes testdata/formats/FORMAT/conversations. Never run it again for a released format.
-# Needs curl, jq, python3 and PostgreSQL. node/internal/history/contracttest/frozen_test.go reads the samples.
+# Needs curl, jq, python3 and PostgreSQL. node/internal/store/contracttest/frozen_test.go reads the samples.
 #
 #	folder.zip     the folder "history" of a killed node. Pebble and a snapshot have the first
 #	               part of the story, and only the log has the second

@@ -4,7 +4,7 @@
 #	testdata/formats/freeze-mqtt.sh PATH/TO/imctl FORMAT
 #
 # It writes testdata/formats/FORMAT/mqtt. Never run it again for a released format. Needs curl, python3,
-# zip, Mosquitto's clients and PostgreSQL. node/internal/e2e/upgradetest/mqtt_sample_test.go reads the
+# zip, Mosquitto's clients and PostgreSQL. node/internal/test/e2e/upgradetest/mqtt_sample_test.go reads the
 # samples, and knows the story.
 #
 #	embedded.zip   the data folder of a killed node with the embedded store

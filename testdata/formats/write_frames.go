@@ -6,7 +6,7 @@
 //	go run write_frames.go > client-frames.jsonl
 //
 // Each line has one frame three times: its values by their names in Go, its binary form and its
-// JSON form. The tests of node/internal/front read the last release's file. Never edit it.
+// JSON form. The tests of node/internal/transport read the last release's file. Never edit it.
 package main
 
 import (

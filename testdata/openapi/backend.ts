@@ -1,5 +1,5 @@
 // A back end that uses the types that openapi-typescript generates from openapi.yaml.
-// node/internal/e2e/openapitest generates them, compiles this file, and describes what it must do.
+// node/internal/test/e2e/openapitest generates them, compiles this file, and describes what it must do.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// A script's side of node/web/react_test.go. Requests and answers are lines of JSON.
+// A script's side of node/internal/test/e2e/webtest/react_test.go. Requests and answers are lines of JSON.
 
 const { once } = require("node:events");
 const { setTimeout: pause } = require("node:timers/promises");

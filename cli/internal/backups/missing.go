@@ -3,7 +3,7 @@ package backups
 import (
 	"time"
 
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 // Missing says which rules a cluster may lack after it has restored a backup.

@@ -10,7 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/memberapi"
+	"imroute/node/member"
 )
 
 // Seal passes a backup to store, encrypted if there are recipients. It checks the backup on the way, so the

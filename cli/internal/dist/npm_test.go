@@ -54,7 +54,7 @@ await bob.send("ann", "hello").catch((err) => console.log(err.reason));
 // TestNPMPackage installs the package, and uses it as Node.js, esbuild and TypeScript do.
 func TestNPMPackage(t *testing.T) {
 	needs(t, "npm", "node")
-	tools, err := filepath.Abs("../../../testdata/jslint/node_modules")
+	tools, err := filepath.Abs("../../../testdata/tools/jslint/node_modules")
 	if _, missing := os.Stat(tools); err != nil || missing != nil {
 		t.Skip("esbuild, tsc and ws are not installed: make tools")
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"imroute/cli/clitest"
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 const (

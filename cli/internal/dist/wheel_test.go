@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"imroute/node"
-	"imroute/testdata/testpython"
+	"imroute/testdata/kit/testpython"
 )
 
 func TestPythonVersion(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
 
-	"imroute/testdata/testcert"
+	"imroute/testdata/kit/testcert"
 )
 
 // folder writes files, in which @ stands for their folder. It adds those that the configurations name.

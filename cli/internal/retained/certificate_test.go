@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"testing"
 
-	"imroute/testdata/testcert"
+	"imroute/testdata/kit/testcert"
 )
 
 func TestCommonName(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/wait"
 )
 
 // fakeBroker serves one client. It sends what answer returns for each packet.

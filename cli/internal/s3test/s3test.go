@@ -14,8 +14,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // The server's only bucket and user.

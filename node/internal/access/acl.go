@@ -6,8 +6,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/acl"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // An MQTT client with an account has no token. The ACL file decides about each of its messages instead,
@@ -36,7 +36,7 @@ func (p *Policy) MayWrite(a *accounts.Account, topic string) *wire.Error {
 // MayReceive reports whether an account gets a message of a topic now, whether that is live, queued,
 // retained or for a share. Every client gets its own direct messages.
 func (p *Policy) MayReceive(a *accounts.Account, topic string) bool {
-	return a == nil || strings.HasPrefix(topic, message.DirectPrefix) || p.aclAllows(a, acl.Read, topic)
+	return a == nil || strings.HasPrefix(topic, mqttmsg.DirectPrefix) || p.aclAllows(a, acl.Read, topic)
 }
 
 // MayTakeTurns returns why an account's persistent session may not be in a share with this filter, or nil. The

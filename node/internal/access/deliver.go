@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // A message for an MQTT client may wait long after it was admitted, and a filter is in no group from
@@ -19,12 +19,12 @@ func (p *Policy) Fences() uint32 { return p.Guard.fences.Load() + p.accounts.Cha
 
 // MayDeliver reports whether a client is known to have access to a message. It never waits, not even for
 // a lock, so a caller may hold that of the session. After false, Recheck decides. a may be nil.
-func (p *Policy) MayDeliver(c Client, a *accounts.Account, m *message.Message) bool {
+func (p *Policy) MayDeliver(c Client, a *accounts.Account, m *mqttmsg.Message) bool {
 	return p.MayReceive(a, m.Topic) && p.Admits(c, a, m)
 }
 
 // Admits is MayDeliver for a message that has passed MayReceive.
-func (p *Policy) Admits(c Client, a *accounts.Account, m *message.Message) bool {
+func (p *Policy) Admits(c Client, a *accounts.Account, m *mqttmsg.Message) bool {
 	switch p.modeOfTopic(c.Client().Tenant, m.Topic) {
 	case Open:
 		return true
@@ -45,7 +45,7 @@ func (p *Policy) Admits(c Client, a *accounts.Account, m *message.Message) bool 
 // HidesFromFilters reports whether a device needs a subscription to the exact topic of a message, beside a
 // membership. Otherwise a device with a wide filter would wait for the store at each message of each room. It does
 // not wait.
-func (p *Policy) HidesFromFilters(c Client, a *accounts.Account, m *message.Message) bool {
+func (p *Policy) HidesFromFilters(c Client, a *accounts.Account, m *mqttmsg.Message) bool {
 	return m.MayBeOfRoom() && c.IsDevice() && p.modeOfTopic(c.Client().Tenant, m.Topic) == Granted && !p.grantsMessage(c, a, m)
 }
 
@@ -58,7 +58,7 @@ func (p *Policy) modeOfTopic(tenant, topic string) Mode {
 		return Open
 	case filter.IsGroup(topic):
 		return p.ModeOf(tenant, topic)
-	case mode == Granted && !message.IsOfNode(topic):
+	case mode == Granted && !mqttmsg.IsOfNode(topic):
 		return Granted
 	}
 	return Open
@@ -66,7 +66,7 @@ func (p *Policy) modeOfTopic(tenant, topic string) Mode {
 
 // grantsMessage is HasGrant for a message. A device that neither an ACL file nor a list confines gets only what
 // other devices, and back ends as MQTT publishers, have sent. So it reads no room, whatever its name.
-func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *message.Message) bool {
+func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *mqttmsg.Message) bool {
 	if c.IsDevice() && !m.MayBeOfRoom() || a != nil && p.accounts.ACL() != nil || p.ScreensJoins(c) {
 		return true
 	}
@@ -76,15 +76,15 @@ func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *message.Message
 
 // QueueGrant returns what the store must know of a login to apply grantsMessage to its queue. A join list counts
 // for all messages, because MayDequeue refuses those that it does not allow.
-func (p *Policy) QueueGrant(c Client, a *accounts.Account) message.Grant {
+func (p *Policy) QueueGrant(c Client, a *accounts.Account) mqttmsg.Grant {
 	_, hasList, _ := c.Grants().Subscribe("#")
 	switch {
 	case !p.PrivateByDefault(), hasList, a != nil && p.accounts.ACL() != nil, p.ScreensJoins(c), c.OfServer():
-		return message.GrantAll
+		return mqttmsg.GrantAll
 	case c.IsDevice():
-		return message.GrantOfDevices
+		return mqttmsg.GrantOfDevices
 	}
-	return message.GrantNone
+	return mqttmsg.GrantNone
 }
 
 // recheckPause follows a question that the store has not answered.
@@ -92,7 +92,7 @@ const recheckPause = 250 * time.Millisecond
 
 // Recheck asks the ACL file, and the store whether a client has access to a private group. It does not block.
 // Unless the node ends, another goroutine calls done with the result, which holds while Fences returns fences.
-func (p *Policy) Recheck(c Client, a *accounts.Account, m *message.Message, done func(fences uint32, why *wire.Error)) {
+func (p *Policy) Recheck(c Client, a *accounts.Account, m *mqttmsg.Message, done func(fences uint32, why *wire.Error)) {
 	g := p.Guard
 	g.tasks.Go(func() {
 		fences := p.Fences()

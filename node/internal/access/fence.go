@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/everywhere"
+	"imroute/node/internal/base/allnodes"
 	"imroute/raftfsm"
 )
 
@@ -78,7 +78,7 @@ func (g *Guard) fence(ctx context.Context, q *FenceRequest) error {
 	q.Index = g.cfg.Table.Applied()
 	ask := func(ctx context.Context, node wire.NodeID) error { return g.cfg.Ask(ctx, node, q) }
 	var silent []string
-	for _, s := range everywhere.Await(ctx, g.cfg.Table, ask) {
+	for _, s := range allnodes.Await(ctx, g.cfg.Table, ask) {
 		silent = append(silent, fmt.Sprintf("node %s: %v", s.Node.Name, s.Err))
 	}
 	if len(silent) > 0 {

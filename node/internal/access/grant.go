@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 // HasGrant reports whether a client may be in a group of the mode Granted without being a member. The client has

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/raftfsm"
 )
 
@@ -22,7 +22,7 @@ func withLists(name string, lists auth.Lists) *fakeClient {
 func list(patterns ...string) *[]string { return new(append([]string{}, patterns...)) }
 
 // byFilter asks about a message that a client's filter has matched.
-func byFilter(m message.Message) door {
+func byFilter(m mqttmsg.Message) door {
 	return func(r *rig, c Client, topic string) *wire.Error {
 		if why := r.ScreenSubscription(r.t.Context(), c, topic); why != nil {
 			return why
@@ -46,7 +46,7 @@ func share(filter string) door {
 func TestGroupWithoutASetting(t *testing.T) {
 	doors := []door{
 		join, send, publish, watch, subscribe,
-		byFilter(message.Message{Restricted: true}), byFilter(message.Message{Seq: 1}), byFilter(message.Message{}),
+		byFilter(mqttmsg.Message{Restricted: true}), byFilter(mqttmsg.Message{Seq: 1}), byFilter(mqttmsg.Message{}),
 	}
 	for _, tc := range []struct {
 		name   string
@@ -88,7 +88,7 @@ func TestGroupsAreOpenInDevelopmentAndBeforeTheUpgrade(t *testing.T) {
 		"development": newRig(t, raftfsm.MaxFeatureLevel, func(c *Config) { c.Defaults.Dev = true }),
 		"level 15":    newRig(t, raftfsm.PrivateFeatureLevel-1, nil),
 	} {
-		for _, ask := range []door{join, send, publish, watch, subscribe, share("#"), byFilter(message.Message{Seq: 1})} {
+		for _, ask := range []door{join, send, publish, watch, subscribe, share("#"), byFilter(mqttmsg.Message{Seq: 1})} {
 			if why := ask(r, user("bob"), "room"); why != nil {
 				t.Errorf("%s: %v", name, why)
 			}
@@ -109,7 +109,7 @@ func TestOutsiderTakesNoTurnInAShare(t *testing.T) {
 
 func TestTopicThatIsNoGroupNeedsAGrant(t *testing.T) {
 	r, topic := newRig(t, raftfsm.MaxFeatureLevel, nil), "plant/*"
-	read, device := byFilter(message.Message{}), &fakeClient{id: id("pump"), device: true}
+	read, device := byFilter(mqttmsg.Message{}), &fakeClient{id: id("pump"), device: true}
 	if r.MayUseTopic(user("ann"), nil, topic) == nil || read(r, user("ann"), topic) == nil {
 		t.Error("a client without a grant uses the topic")
 	}
@@ -151,7 +151,7 @@ func TestAccessByDefaultCostsNothingPerMessage(t *testing.T) {
 		if name == "join hook" {
 			r.withHooks()
 		}
-		m := &message.Message{Topic: "room", Restricted: !c.device}
+		m := &mqttmsg.Message{Topic: "room", Restricted: !c.device}
 		allocs := testing.AllocsPerRun(100, func() { // its first run may ask
 			why := cmp.Or(r.MaySend(ctx, c, Message{Kind: wire.ToGroup, To: "room"}, outside), r.MayPublish(ctx, c, "room", inside))
 			if why != nil || !r.Admits(c, nil, m) {

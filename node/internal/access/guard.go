@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
-	"imroute/node/work"
+	"imroute/node/internal/base/work"
 )
 
 // Seat is a user in a group.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // Hooks ask the operator's back end. Package hook implements them. A refusal is the result for the
@@ -28,7 +28,7 @@ type PendingMessage struct {
 	Keep    bool
 	Refs    []wire.Ref
 	Payload []byte
-	MQTT    *message.Details
+	MQTT    *mqttmsg.Details
 	Change  string // empty: a new message
 	Seq     uint64
 	Offset  int

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/base/filter"
 )
 
 // MayRead reports whether a client's token lets it read what is stored of a group. Who may join a

@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/base/filter"
 	"imroute/raftfsm"
 )
 

@@ -11,9 +11,9 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/access"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // This file has what is special about a client with an account: one of the password file, an anonymous
@@ -56,7 +56,7 @@ func (c *conn) assignedID() string {
 func (c *conn) mayReceive(topic string) bool { return c.account == nil || c.node.MayReceive(topic) }
 
 // mayMatch is mayReceive for a message, which may also be one of a room.
-func (c *conn) mayMatch(m *message.Message) bool {
+func (c *conn) mayMatch(m *mqttmsg.Message) bool {
 	return !c.device || c.mayReceive(m.Topic) && !c.node.Hides(m)
 }
 

@@ -6,15 +6,15 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/listener"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/transport"
 )
 
 // logIn applies the rules of the client's listener. Unless a certificate says who the client is, authenticate
 // decides.
 func (c *conn) logIn(ctx context.Context) (id auth.Identity, why *wire.Error) {
-	chains := front.Certificates(c.stream)
+	chains := transport.Certificates(c.stream)
 	if len(chains) == 0 {
 		return c.withoutCertificate(ctx)
 	}

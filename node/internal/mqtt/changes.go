@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/mqtt/packet"
 )
 

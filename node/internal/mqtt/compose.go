@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
 )
 
 // Compose returns the message for a PUBLISH that no connection has brought. It refuses what a connection
 // would, and messages to $u/. The strings of p must be valid, and its payload within maxPayload.
-func Compose(from string, p *packet.Publish, maxPayload int, now time.Time) (*message.Message, *wire.Error) {
+func Compose(from string, p *packet.Publish, maxPayload int, now time.Time) (*mqttmsg.Message, *wire.Error) {
 	if err := packet.CheckTopic(p.Topic); err != nil {
 		return nil, wire.Errorf(wire.BadRequest, "topic: %v", err)
 	}
@@ -21,7 +21,7 @@ func Compose(from string, p *packet.Publish, maxPayload int, now time.Time) (*me
 	case isReserved(p.Topic):
 		return nil, wire.Errorf(wire.BadRequest, "topic: nobody can publish to %.64q", p.Topic)
 	}
-	m := &message.Message{
+	m := &mqttmsg.Message{
 		Topic: p.Topic, From: from, QoS: p.QoS, Retain: p.Retain, Payload: p.Payload, Properties: p.Properties.Forwarded(),
 	}
 	size, limit := len(m.Topic)+len(m.Properties)+len(m.Payload), max(maxPayload, minPacket)
@@ -35,7 +35,7 @@ func Compose(from string, p *packet.Publish, maxPayload int, now time.Time) (*me
 }
 
 // PropertiesOf returns the properties with which a subscriber would get m now.
-func PropertiesOf(m *message.Message, now time.Time) packet.Properties {
+func PropertiesOf(m *mqttmsg.Message, now time.Time) packet.Properties {
 	p, _ := packet.ParseProperties(m.Properties) // the publisher's node has encoded them
 	if m.Expires != 0 {
 		p.MessageExpiry = packet.Some(secondsLeft(now, m.Expires))

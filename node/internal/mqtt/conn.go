@@ -9,10 +9,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/mqtt/sys"
+	"imroute/node/internal/transport"
 )
 
 // conn is one client's connection. It implements front.Protocol.
@@ -23,21 +23,21 @@ type conn struct {
 	// Fixed after construction.
 	server *server
 	via    *Listener
-	host   front.Host
+	host   transport.Host
 	node   Node
-	stream front.ByteStream
+	stream transport.ByteStream
 
 	account *accounts.Account // fixed by Identify; nil: a token, a certificate or the webhook names the client
 	device  bool              // likewise: it has an account, or a certificate names it
 
 	// Fixed once the client is welcome.
 	terms
-	hello   *packet.Connect // nil from then on
-	preview *stored.Preview // likewise
-	meter   *sys.Meter      // nil unless the client was identified
-	room    *wire.Room      // memory that the tenant's sessions share
-	session *stored.Session // nil: the store has nothing of this connection
-	said    *said           // nil if the CONNECT had neither a user name nor a will
+	hello   *packet.Connect  // nil from then on
+	preview *persist.Preview // likewise
+	meter   *sys.Meter       // nil unless the client was identified
+	room    *wire.Room       // memory that the tenant's sessions share
+	session *persist.Session // nil: the store has nothing of this connection
+	said    *said            // nil if the CONNECT had neither a user name nor a will
 
 	// Owned by the read goroutine.
 	reader     reader
@@ -82,7 +82,7 @@ type terms struct {
 // maxConnect limits a CONNECT in bytes. Each of its five fields may have 64 KiB.
 const maxConnect = 384 << 10
 
-func (s *server) newConn(via *Listener, stream front.ByteStream, host front.Host) front.Protocol {
+func (s *server) newConn(via *Listener, stream transport.ByteStream, host transport.Host) transport.Protocol {
 	return &conn{
 		server: s, via: via, host: host, node: s.Node(host.Holder()), stream: stream,
 		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, room: s.logins},
@@ -206,7 +206,7 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 	return &wire.Error{Code: wire.Bye}
 }
 
-func (c *conn) End(unwritten []front.Letter) {
+func (c *conn) End(unwritten []transport.Letter) {
 	_ = c.awaitChanges()
 	c.passOn(unwritten)
 	c.awaitStored() // a client may publish and leave at once, and its will comes last

@@ -6,27 +6,27 @@ import (
 	"unsafe"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
-	"imroute/node/internal/routing/once"
+	"imroute/node/internal/routing"
 )
 
 // Props returns what a wire.Forward needs beside topic, sender and payload to carry m.
-func Props(m *message.Message) []byte { return appendProps(nil, m) }
+func Props(m *mqttmsg.Message) []byte { return appendProps(nil, m) }
 
-func appendProps(dst []byte, m *message.Message) []byte {
-	rest := message.Message{QoS: m.QoS, Retain: m.Retain, Restricted: m.Restricted, Expires: m.Expires, At: m.At, Properties: m.Properties}
+func appendProps(dst []byte, m *mqttmsg.Message) []byte {
+	rest := mqttmsg.Message{QoS: m.QoS, Retain: m.Retain, Restricted: m.Restricted, Expires: m.Expires, At: m.At, Properties: m.Properties}
 	return rest.Append(dst)
 }
 
 // messageOf begins the message for props, which it keeps. A sender without MQTT has none: its
 // message has QoS 1 if it must arrive. The result is nil if props cannot be read.
-func (s *server) messageOf(props []byte, mustArrive bool) *message.Message {
+func (s *server) messageOf(props []byte, mustArrive bool) *mqttmsg.Message {
 	if props != nil {
-		m, _ := message.Decode(props) // nil after an error
+		m, _ := mqttmsg.Decode(props) // nil after an error
 		return m
 	}
-	m := &message.Message{Restricted: s.PrivateByDefault()}
+	m := &mqttmsg.Message{Restricted: s.PrivateByDefault()}
 	if mustArrive {
 		m.QoS = 1
 	}
@@ -34,7 +34,7 @@ func (s *server) messageOf(props []byte, mustArrive bool) *message.Message {
 }
 
 // fromForward copies a message for one client.
-func (s *server) fromForward(f *wire.Forward) *message.Message {
+func (s *server) fromForward(f *wire.Forward) *mqttmsg.Message {
 	all := make([]byte, 0, len(f.Props)+len(f.To)+len(f.From)+len(f.Payload)) // one allocation
 	props, all := cut(append(all, f.Props...))
 	m := s.messageOf(props, f.Ack != wire.AckNone)
@@ -67,7 +67,7 @@ func fixed(b []byte) string {
 func (s *server) fromFrame(tenant string, f *wire.Frame) any {
 	m := s.messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
 	if m == nil || f.Code == wire.Gone {
-		return (*message.Message)(nil)
+		return (*mqttmsg.Message)(nil)
 	}
 	m.From, m.Payload = f.From, f.Payload
 	if f.Kind == wire.ToGroup || f.Kind == wire.ToTopic { // otherwise see sendDirect
@@ -76,7 +76,7 @@ func (s *server) fromFrame(tenant string, f *wire.Frame) any {
 	}
 	m.Sender, m.Counter, m.Seq = f.Instance, f.ID, f.Seq
 	if s.latest.outdated(tenant, m) || s.isRepeat(m) {
-		return (*message.Message)(nil)
+		return (*mqttmsg.Message)(nil)
 	}
 	if f.At != 0 {
 		m.At = f.At
@@ -86,7 +86,7 @@ func (s *server) fromFrame(tenant string, f *wire.Frame) any {
 
 // makeSafe does once what each subscriber of m would have to do. The topic stays, because filters are matched
 // against it. If it needs a change, each subscriber makes that.
-func makeSafe(m *message.Message) {
+func makeSafe(m *mqttmsg.Message) {
 	p := packet.Publish{Topic: m.Topic, Forwarded: m.Properties, Payload: m.Payload}
 	p.MakeSafe()
 	m.Properties, m.Safe = p.Forwarded, p.Topic == m.Topic
@@ -94,15 +94,15 @@ func makeSafe(m *message.Message) {
 
 // isRepeat notes a stored message, and reports whether it was published live before: as a will whose
 // sender has died, or as a message with QoS 2 whose publisher has reconnected.
-func (s *server) isRepeat(m *message.Message) bool {
-	return m.At != 0 && s.arrived.Seen(once.Key{At: m.At}, sourceOf(m))
+func (s *server) isRepeat(m *mqttmsg.Message) bool {
+	return m.At != 0 && s.arrived.Seen(routing.StoredKey{At: m.At}, sourceOf(m))
 }
 
-func sourceOf(m *message.Message) once.Source {
+func sourceOf(m *mqttmsg.Message) routing.StoredSource {
 	if m.QoS < 2 {
-		return once.AnySource
+		return routing.AnySource
 	}
-	return once.SourceOf(m.From, m.Topic, 0)
+	return routing.SourceOf(m.From, m.Topic, 0)
 }
 
 // halfSecond in milliseconds. Times are rounded to the nearest second.

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/message"
-	"imroute/node/internal/routing/once"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/routing"
 )
 
 func TestStoredMessageGoesLiveOnce(t *testing.T) {
 	s := &server{latest: newLatest()}
 	passes := func(at uint64, qos uint8) bool {
-		return s.fromFrame("", &wire.Frame{To: "t", Props: Props(&message.Message{At: at, QoS: qos})}).(*message.Message) != nil
+		return s.fromFrame("", &wire.Frame{To: "t", Props: Props(&mqttmsg.Message{At: at, QoS: qos})}).(*mqttmsg.Message) != nil
 	}
 	for range 2 {
 		if !passes(0, 1) {
@@ -22,7 +22,7 @@ func TestStoredMessageGoesLiveOnce(t *testing.T) {
 	if !passes(5, 1) || !passes(4, 2) || passes(5, 1) || passes(4, 2) {
 		t.Error("first copies must pass in any order, and repeats must not")
 	}
-	for at := range uint64(once.Limit) {
+	for at := range uint64(routing.MaxSeenStored) {
 		passes(100+at, 1)
 	}
 	if passes(4, 2) || !passes(5, 1) {
@@ -45,7 +45,7 @@ func TestExpiry(t *testing.T) {
 		{10, 10 * time.Second, 0, true},
 		{1<<32 - 1, -time.Minute, 1<<32 - 1, false}, // this node's clock is behind
 	} {
-		m, then := message.Message{Expires: expiresAt(now, c.seconds)}, now.Add(c.waited)
+		m, then := mqttmsg.Message{Expires: expiresAt(now, c.seconds)}, now.Add(c.waited)
 		if left := secondsLeft(then, m.Expires); left != c.left || m.Expired(then) != c.expired {
 			t.Errorf("%+v: %d s are left, expired: %v", c, left, m.Expired(then))
 		}

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/base/walltime"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/mqtt/persist"
 )
 
 // This file keeps one invariant: a value that is written to the client is the last one of its topic, or a later one
@@ -136,7 +136,7 @@ func (c *conn) rereadLocked(topic string, s *stale) {
 		defer c.mu.Unlock()
 		return s.number == number
 	}
-	s.reading = c.server.Store().Reread(c.host.Client().Tenant, topic, needed, func(value *stored.Value) {
+	s.reading = c.server.Store().Reread(c.host.Client().Tenant, topic, needed, func(value *persist.Value) {
 		if c.host.CloseCode() != wire.None {
 			return
 		}
@@ -164,7 +164,7 @@ func (c *conn) postCorrection(d *delivery) {
 
 // correctionLocked returns the delivery of a topic's value after the message with this number, or nil. value is
 // nil if it was not read.
-func (c *conn) correctionLocked(topic string, s *stale, number uint64, value *stored.Value) *delivery {
+func (c *conn) correctionLocked(topic string, s *stale, number uint64, value *persist.Value) *delivery {
 	s.reading = false
 	if s.number != 0 && (s.number != number || value == nil) {
 		c.rereadLocked(topic, s)
@@ -187,11 +187,11 @@ func (c *conn) correctionLocked(topic string, s *stale, number uint64, value *st
 }
 
 // missingLocked returns the delivery of a value, or nil if the client has that value or gets it anyway.
-func (c *conn) missingLocked(topic string, last *lastValue, value *stored.Value) *delivery {
+func (c *conn) missingLocked(topic string, last *lastValue, value *persist.Value) *delivery {
 	d := &delivery{c: c, m: value.Message, corrects: last.number}
 	deleted := d.m == nil
 	if deleted {
-		d.m = &message.Message{Topic: topic, Retain: true, At: value.ReadAt}
+		d.m = &mqttmsg.Message{Topic: topic, Retain: true, At: value.ReadAt}
 	}
 	if !c.addMatchesLocked(d) {
 		return nil
@@ -199,7 +199,7 @@ func (c *conn) missingLocked(topic string, last *lastValue, value *stored.Value)
 	var needless bool
 	switch {
 	case deleted:
-		needless = last.empty || (&message.Message{Expires: last.expires}).Expired(walltime.Read(c.server.Now))
+		needless = last.empty || (&mqttmsg.Message{Expires: last.expires}).Expired(walltime.Read(c.server.Now))
 	case d.m.At <= last.at:
 		needless = true
 	case d.m.At > last.successor:

@@ -3,17 +3,17 @@ package mqtt
 import (
 	"strings"
 
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/route"
+	"imroute/node/internal/routing"
+	"imroute/node/internal/transport"
 )
 
 // This file has what operators learn about a connection beyond that which the router knows.
 
 var (
-	_ route.Hider  = (*receipt)(nil)
-	_ route.Hider  = (*unanswered)(nil)
-	_ route.Queuer = (*publication)(nil)
+	_ routing.Hider  = (*receipt)(nil)
+	_ routing.Hider  = (*unanswered)(nil)
+	_ routing.Queuer = (*publication)(nil)
 )
 
 // maxSentName bounds the bytes that a connection keeps of its user name, which may have 64 KiB.
@@ -22,7 +22,7 @@ const maxSentName = 255
 // said is what outlives the CONNECT, beside the terms.
 type said struct {
 	userName string
-	will     *front.Will // nil: none
+	will     *transport.Will // nil: none
 }
 
 func (c *conn) keepConnect(hello *packet.Connect) {
@@ -35,18 +35,18 @@ func (c *conn) keepConnect(hello *packet.Connect) {
 	}
 	c.said = &said{userName: name}
 	if w := hello.Will; w != nil {
-		c.said.will = &front.Will{Topic: w.Topic, Delay: w.Delay, Size: uint16(len(w.Payload)), QoS: w.QoS, Retain: w.Retain}
+		c.said.will = &transport.Will{Topic: w.Topic, Delay: w.Delay, Size: uint16(len(w.Payload)), QoS: w.QoS, Retain: w.Retain}
 	}
 }
 
 // Terms describes the CONNECT.
-func (c *conn) Terms() *front.Terms {
+func (c *conn) Terms() *transport.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.out.welcomed { // the login may still be writing these fields
 		return nil
 	}
-	t := &front.Terms{Version: c.version.String(), KeepAlive: c.keepAlive}
+	t := &transport.Terms{Version: c.version.String(), KeepAlive: c.keepAlive}
 	if c.v31 {
 		t.Version = "3.1"
 	}

@@ -3,14 +3,14 @@ package mqtt
 import (
 	"bytes"
 
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
 )
 
 // DetailsOf returns what the message hook learns of m beside its topic and payload.
-func DetailsOf(m *message.Message) *message.Details {
+func DetailsOf(m *mqttmsg.Message) *mqttmsg.Details {
 	p, _ := packet.ParseProperties(m.Properties) // this node has encoded them
-	d := &message.Details{
+	d := &mqttmsg.Details{
 		QoS: m.QoS, Retain: m.Retain,
 		ContentType: p.ContentType.Value, ResponseTopic: p.ResponseTopic, CorrelationData: bytes.Clone(p.CorrelationData),
 	}

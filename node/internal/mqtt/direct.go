@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/base/recent"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/message"
-	"imroute/node/recent"
+	"imroute/node/internal/mqtt/persist"
 )
 
 // Topics that stand for clients.
 const (
-	directPrefix   = message.DirectPrefix
-	presencePrefix = message.PresencePrefix
+	directPrefix   = mqttmsg.DirectPrefix
+	presencePrefix = mqttmsg.PresencePrefix
 )
 
 // isReserved reports whether a topic or filter has a meaning of its own.
@@ -36,7 +36,7 @@ const (
 )
 
 // sendDirect sends a message to a client or user. r is nil only with QoS 0.
-func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *packet.Properties) *wire.Error {
+func (c *conn) sendDirect(r *receipt, to string, m *mqttmsg.Message, props *packet.Properties) *wire.Error {
 	f := &wire.Frame{Type: wire.TypeSend, To: to, ID: c.nextID(), Payload: m.Payload}
 	if err := wire.ToClient.ValidateTo(to); err != nil {
 		c.refusePublish(r, m.Topic, wire.Errorf(wire.BadRequest, "%v", err))
@@ -51,7 +51,7 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 		f.Re, f.ReInstance, f.Fault = asked.Counter, asked.Instance, faultOf(props.User)
 		props.CorrelationData = nil
 	}
-	rest := message.Message{QoS: m.QoS, Expires: m.Expires, Properties: props.Forwarded()}
+	rest := mqttmsg.Message{QoS: m.QoS, Expires: m.Expires, Properties: props.Forwarded()}
 	if m.QoS > 0 && f.Re == 0 { // the store has no place for Re, and such an answer is for somebody who waits
 		f.Keep = 1
 		c.nameDevice(&rest, to)
@@ -91,7 +91,7 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 
 // nameDevice puts the device into the properties of a stored message, because the store knows only users.
 // The user's other SDK clients get the message too, but only if the sender may reach them all.
-func (c *conn) nameDevice(rest *message.Message, to string) {
+func (c *conn) nameDevice(rest *mqttmsg.Message, to string) {
 	switch user := (wire.ClientID{ID: to}).User(); {
 	case !c.node.MayReachAll(user):
 		rest.Confine(to)
@@ -129,8 +129,8 @@ func (c *conn) keyFor(r *receipt, topic string) (uint64, *wire.Error) {
 	}
 	var key uint64
 	done := make(chan *wire.Error, 1)
-	q := c.publicationOf(r, &message.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})
-	c.server.Store().Publish(&c.in.publisher, q, func(result stored.Published, why *wire.Error) {
+	q := c.publicationOf(r, &mqttmsg.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})
+	c.server.Store().Publish(&c.in.publisher, q, func(result persist.Published, why *wire.Error) {
 		key = result.At
 		done <- why
 	})
@@ -153,7 +153,7 @@ func faultOf(list []packet.UserProperty) uint32 {
 
 // matchDirect returns the delivery of a message to this client, or nil if no subscription takes it.
 // An answer to the request re goes to that request's response topic.
-func (c *conn) matchDirect(m *message.Message, re wire.MessageID, fault uint32) *delivery {
+func (c *conn) matchDirect(m *mqttmsg.Message, re wire.MessageID, fault uint32) *delivery {
 	own := c.host.Client()
 	c.mu.Lock()
 	asked := c.requestLocked(re, m.From)
@@ -175,7 +175,7 @@ func (c *conn) matchDirect(m *message.Message, re wire.MessageID, fault uint32) 
 
 // asDirect returns a copy of m on a topic, which names its sender and tells how to answer it. asked
 // is the request that m answers, or nil.
-func (c *conn) asDirect(m *message.Message, topic string, asked *request, fault uint32) *message.Message {
+func (c *conn) asDirect(m *mqttmsg.Message, topic string, asked *request, fault uint32) *mqttmsg.Message {
 	direct := *m
 	direct.Topic = topic
 	if c.version != packet.V5 {

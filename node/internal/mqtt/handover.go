@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/mqtt/persist"
 )
 
 // backlog has the shared messages of a connection that has ended. The other members get a few at a
@@ -102,6 +102,6 @@ func (p passed) Ended(_ uint64, o wire.Outcome) {
 	}
 	m := *p.d.current()
 	m.At = 0
-	q := stored.Publication{Tenant: c.host.Client().Tenant, Message: &m, Only: o.Missed.IDs}
-	store.Publish(new(stored.Publisher), q, func(_ stored.Published, why *wire.Error) { p.b.settle(p.d, why != nil) })
+	q := persist.Publication{Tenant: c.host.Client().Tenant, Message: &m, Only: o.Missed.IDs}
+	store.Publish(new(persist.Publisher), q, func(_ persist.Published, why *wire.Error) { p.b.settle(p.d, why != nil) })
 }

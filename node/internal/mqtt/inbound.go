@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // Limits of what a client has published and has no answer for. Beyond them it is not read.
@@ -28,7 +28,7 @@ type inbound struct {
 	// Owned by the goroutine of the hooks while deciding is not 0, and otherwise by the read goroutine.
 	forward   wire.Forward
 	props     []byte
-	publisher stored.Publisher
+	publisher persist.Publisher
 
 	changed chan struct{} // wakes the read goroutine; capacity 1
 	passed  chan struct{} // likewise for awaitTurn

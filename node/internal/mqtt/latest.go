@@ -4,8 +4,8 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"imroute/node/internal/routing/message"
-	"imroute/node/recent"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/base/recent"
 )
 
 // Retained messages of one topic come from several nodes, so one may arrive after its successor in the store.
@@ -38,18 +38,18 @@ func (l *latest) key(tenant, topic string) uint64 {
 }
 
 // isValue reports whether the store has made a message the value of its topic.
-func isValue(m *message.Message) bool { return m.Retain && m.At != 0 }
+func isValue(m *mqttmsg.Message) bool { return m.Retain && m.At != 0 }
 
 // outdated notes a message that comes live. It reports whether the same client has replaced it already, with a
 // later connection or its will. The client has no acknowledgement then, and has given it up or repeated it.
 // A repeat with QoS 2 keeps its position, so such a message is never outdated. What the store publishes again
 // is outdated by any later value. It outdates nothing, because its connection may be well.
-func (l *latest) outdated(tenant string, m *message.Message) bool {
+func (l *latest) outdated(tenant string, m *mqttmsg.Message) bool {
 	if !isValue(m) {
 		return false
 	}
 	key, from := l.key(tenant, m.Topic), maphash.String(l.seed, m.From)
-	again := m.Counter&message.Again != 0
+	again := m.Counter&mqttmsg.Again != 0
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, _ := l.topics.Get(key)
@@ -78,7 +78,7 @@ const (
 )
 
 // note notes a value that a persistent session gets from the store.
-func (l *latest) note(tenant string, m *message.Message, from source) {
+func (l *latest) note(tenant string, m *mqttmsg.Message, from source) {
 	key := l.key(tenant, m.Topic)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +94,7 @@ func (l *latest) note(tenant string, m *message.Message, from source) {
 }
 
 // successor returns the position of a later value that may have passed m on the way to a client, or 0.
-func (l *latest) successor(tenant string, m *message.Message, from source) (later uint64) {
+func (l *latest) successor(tenant string, m *mqttmsg.Message, from source) (later uint64) {
 	key := l.key(tenant, m.Topic)
 	l.mu.Lock()
 	defer l.mu.Unlock()

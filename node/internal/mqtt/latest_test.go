@@ -3,13 +3,13 @@ package mqtt
 import (
 	"testing"
 
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 func TestLateValues(t *testing.T) {
 	l := newLatest()
-	value := func(from string, sender, at uint64, qos uint8) *message.Message {
-		return &message.Message{Topic: "t", From: from, Sender: sender, At: at, QoS: qos, Retain: true, Payload: []byte("x")}
+	value := func(from string, sender, at uint64, qos uint8) *mqttmsg.Message {
+		return &mqttmsg.Message{Topic: "t", From: from, Sender: sender, At: at, QoS: qos, Retain: true, Payload: []byte("x")}
 	}
 	if l.outdated("", value("lamp", 2, 10, 1)) {
 		t.Fatal("the first value is outdated")
@@ -19,15 +19,15 @@ func TestLateValues(t *testing.T) {
 	if later := l.successor("", value("lamp", 2, 8, 1), onlyLive); later != 0 {
 		t.Errorf("a value of the same connection may have been passed by that at %d", later)
 	}
-	again := func(m *message.Message) *message.Message {
-		m.Counter = message.Again
+	again := func(m *mqttmsg.Message) *mqttmsg.Message {
+		m.Counter = mqttmsg.Again
 		return m
 	}
 	l.outdated("mended", again(value("lamp", 4, 10, 1)))
 	for _, c := range []struct {
 		what      string
 		tenant    string
-		m         *message.Message
+		m         *mqttmsg.Message
 		source    source
 		outdated  bool
 		successor uint64
@@ -51,8 +51,8 @@ func TestLateValues(t *testing.T) {
 
 // A queue can have one message twice. A read for the first copy may miss a value that is written between them.
 func TestCorrectionBelongsToOneCopyOfAValue(t *testing.T) {
-	value := func(at uint64) *message.Message {
-		return &message.Message{Topic: "t", Retain: true, At: at, Payload: []byte("x")}
+	value := func(at uint64) *mqttmsg.Message {
+		return &mqttmsg.Message{Topic: "t", Retain: true, At: at, Payload: []byte("x")}
 	}
 	c := &conn{host: &meter{}, server: &server{latest: newLatest()}}
 	s := &stale{reading: true}

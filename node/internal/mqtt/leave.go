@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // This file asks the policy about messages that have waited: when they come from the session's queue,
@@ -15,7 +15,7 @@ import (
 
 // Withholds reports whether this login must not get a message of the queue. An earlier one may have
 // subscribed with another token, or with the consent of the join hook.
-func (r *receiver) Withholds(m *message.Message) bool {
+func (r *receiver) Withholds(m *mqttmsg.Message) bool {
 	c := (*conn)(r)
 	if strings.HasPrefix(m.Topic, directPrefix) {
 		return false

@@ -3,9 +3,8 @@ package mqtt
 import (
 	"crypto/tls"
 
-	"imroute/node/internal/front"
-	"imroute/node/internal/front/transports"
 	"imroute/node/internal/mqtt/listener"
+	"imroute/node/internal/transport"
 )
 
 // subprotocols are names that older WebSocket clients offer instead of "mqtt".
@@ -24,15 +23,17 @@ type Listener struct {
 }
 
 // front returns the gateway's front for a listener.
-func (s *server) front(l *Listener) *front.Front {
-	f := &front.Front{
-		Name: transports.MQTT, Title: "MQTT", Addr: l.Addr, Network: l.Network, Listener: l.Name,
+func (s *server) front(l *Listener) *transport.Front {
+	f := &transport.Front{
+		Name: transport.MQTT, Title: "MQTT", Addr: l.Addr, Network: l.Network, Listener: l.Name,
 		TLS: l.TLS, Plain: l.Addr != "" && l.TLS == nil,
-		Speak: func(stream front.ByteStream, host front.Host) front.Protocol { return s.newConn(l, stream, host) },
+		Speak: func(stream transport.ByteStream, host transport.Host) transport.Protocol {
+			return s.newConn(l, stream, host)
+		},
 	}
 	if l.WebSocket {
-		f.Name, f.Title, f.AnyOrigin = transports.MQTTWebSocket, "MQTT over WebSocket", l.AnyOrigin
-		f.Path, f.Subprotocol, f.Aliases = transports.MQTTPath, "mqtt", subprotocols
+		f.Name, f.Title, f.AnyOrigin = transport.MQTTWebSocket, "MQTT over WebSocket", l.AnyOrigin
+		f.Path, f.Subprotocol, f.Aliases = transport.MQTTPath, "mqtt", subprotocols
 	}
 	return f
 }

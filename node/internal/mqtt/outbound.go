@@ -7,16 +7,16 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/base/walltime"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/transport"
 )
 
 // firstLiveID is the lowest packet id that a persistent session gives to a live message. Lower ones
 // belong to the store, because they must be the same after a reconnect.
-const firstLiveID = stored.MaxPacketID + 1
+const firstLiveID = persist.MaxPacketID + 1
 
 // maxAliased is the length of the longest topic that gets an alias.
 const maxAliased = 512
@@ -49,8 +49,8 @@ type flight struct {
 // delivery is a message for one client. It implements front.Letter.
 type delivery struct {
 	c        *conn
-	m        *message.Message
-	how      message.Match
+	m        *mqttmsg.Message
+	how      mqttmsg.Match
 	share    *subscription // set if another member may get the message instead
 	corrects uint64        // not 0: the number of an outdated message of the topic, see correct.go
 	storedID uint16        // the packet id of a message from the store
@@ -60,8 +60,8 @@ type delivery struct {
 	void     bool          // a later retained message has replaced it, or it was removed; guarded by conn.mu
 	clearance
 
-	edited  atomic.Pointer[message.Message] // replaces m, whose size still counts in the queues
-	written *message.Message                // which of the two Append has taken; owned by the writer
+	edited  atomic.Pointer[mqttmsg.Message] // replaces m, whose size still counts in the queues
+	written *mqttmsg.Message                // which of the two Append has taken; owned by the writer
 }
 
 // publishOverhead bounds the bytes of a PUBLISH beside topic, payload and forwarded properties.
@@ -134,13 +134,13 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 	return append(buf, m.Payload[len(d.Tail()):]...), wire.None
 }
 
-var _ front.Addressed = (*delivery)(nil)
+var _ transport.Addressed = (*delivery)(nil)
 
 // Target implements front.Addressed.
 func (d *delivery) Target() string { return d.m.Topic }
 
 func (d *delivery) Tail() []byte {
-	if m := cmp.Or(d.written, d.m); len(m.Payload) > front.LargestCopy {
+	if m := cmp.Or(d.written, d.m); len(m.Payload) > transport.LargestCopy {
 		return m.Payload
 	}
 	return nil

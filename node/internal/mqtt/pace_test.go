@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/sys"
+	"imroute/node/internal/telemetry/refusal"
+	"imroute/node/internal/transport"
 )
 
 // meter is a host that counts what a connection charges.
 type meter struct {
-	front.Host
+	transport.Host
 	packets, bytes int
 }
 

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // state is the payload of a message on a presence topic.
@@ -44,7 +44,7 @@ func (c *conn) unwatch(id string) {
 // the latest state later.
 func (c *conn) onPresence(f *wire.Frame) bool {
 	payload, _ := json.Marshal(state{Client: f.Client, Online: f.Online != 0, Node: f.Node, Since: f.Since}) // cannot fail
-	m := &message.Message{Topic: presencePrefix + f.Client, From: f.Client, Payload: payload}
+	m := &mqttmsg.Message{Topic: presencePrefix + f.Client, From: f.Client, Payload: payload}
 	c.mu.Lock()
 	topic, how := c.subs.firstMatch([]string{m.Topic}, m)
 	c.mu.Unlock()

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/base/work"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
-	"imroute/node/route"
-	"imroute/node/work"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/routing"
 )
 
 // maxAliases limits the topic aliases of each direction.
@@ -46,7 +46,7 @@ func (c *conn) onPublish() *wire.Error {
 			return why
 		}
 	}
-	m := message.Message{Topic: topic, From: c.host.Client().ID, QoS: p.QoS, Retain: p.Retain, Payload: p.Payload}
+	m := mqttmsg.Message{Topic: topic, From: c.host.Client().ID, QoS: p.QoS, Retain: p.Retain, Payload: p.Payload}
 	var r *receipt // nil for most messages with QoS 0
 	if p.QoS > 0 || p.Retain {
 		if r = c.newReceipt(answers[p.QoS], p.PacketID, len(c.body)); r == nil {
@@ -95,7 +95,7 @@ func (c *conn) topicOf(p *packet.Publish) (string, *wire.Error) {
 
 // publish sends a message to a topic. m shares the read buffer. r is nil only if m cannot concern
 // the store.
-func (c *conn) publish(r *receipt, m *message.Message, asked *request) (why *wire.Error) {
+func (c *conn) publish(r *receipt, m *mqttmsg.Message, asked *request) (why *wire.Error) {
 	switch {
 	case isReserved(m.Topic):
 		why = wire.Errorf(wire.Forbidden, "clients cannot publish to %.64q", m.Topic)
@@ -109,7 +109,7 @@ func (c *conn) publish(r *receipt, m *message.Message, asked *request) (why *wir
 
 // publishAfterHook lets the read goroutine go on while the back end decides. Each such message has a
 // receipt, so that they are limited like all others that are open.
-func (c *conn) publishAfterHook(r *receipt, m message.Message, asked *request) *wire.Error {
+func (c *conn) publishAfterHook(r *receipt, m mqttmsg.Message, asked *request) *wire.Error {
 	if r == nil {
 		if r = c.newReceipt(0, 0, len(c.body)); r == nil {
 			return errEnded
@@ -129,7 +129,7 @@ func (c *conn) publishAfterHook(r *receipt, m message.Message, asked *request) *
 }
 
 // publishUnless sends a message, or refuses it with why.
-func (c *conn) publishUnless(why *wire.Error, r *receipt, m *message.Message, asked *request) *wire.Error {
+func (c *conn) publishUnless(why *wire.Error, r *receipt, m *mqttmsg.Message, asked *request) *wire.Error {
 	switch {
 	case c.in.halted(r):
 		r.drop()
@@ -160,7 +160,7 @@ func (r *receipt) drop() {
 
 // senderFor returns who gets the outcome of a live message. One with QoS 0 has none, so its receipt
 // is done.
-func (c *conn) senderFor(r *receipt, m *message.Message) route.Sender {
+func (c *conn) senderFor(r *receipt, m *mqttmsg.Message) routing.Sender {
 	if m.QoS > 0 {
 		return r
 	}
@@ -171,10 +171,10 @@ func (c *conn) senderFor(r *receipt, m *message.Message) route.Sender {
 }
 
 // concernsStore takes a copy, so that other messages stay on the stack.
-func (c *conn) concernsStore(m message.Message) bool { return c.server.Store().Concerns(&m) }
+func (c *conn) concernsStore(m mqttmsg.Message) bool { return c.server.Store().Concerns(&m) }
 
 // address fills in the message for the router.
-func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked *request) {
+func (c *conn) address(f *wire.Forward, m *mqttmsg.Message, props []byte, asked *request) {
 	*f = wire.Forward{To: m.Topic, Counter: m.Counter, Ack: wire.AckMode(m.QoS), Props: props, Payload: m.Payload}
 	if f.Counter == 0 { // no hook has seen an id
 		f.Counter = c.nextID()
@@ -187,7 +187,7 @@ func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked 
 // publication is a message on its way through the store and then to the connected subscribers.
 type publication struct {
 	*receipt
-	message *message.Message
+	message *mqttmsg.Message
 	asked   *request
 	leave   func() // see admit
 	at      uint64 // the position in the store
@@ -202,7 +202,7 @@ type publication struct {
 
 // publishThroughStore stores a message for persistent sessions, or as the retained one. It is
 // published live afterwards, so that nobody gets a message that the store then refuses.
-func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request) {
+func (c *conn) publishThroughStore(r *receipt, m mqttmsg.Message, asked *request) {
 	if why := c.node.MayPublish(m.Topic); why != nil {
 		r.fail(why)
 		return
@@ -227,8 +227,8 @@ func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request
 
 // publicationOf returns the request to store m. By the packet id, a persistent session recognises a
 // message with QoS 2 that is repeated after a reconnect.
-func (c *conn) publicationOf(r *receipt, m *message.Message) stored.Publication {
-	return stored.Publication{
+func (c *conn) publicationOf(r *receipt, m *mqttmsg.Message) persist.Publication {
+	return persist.Publication{
 		Tenant: c.host.Client().Tenant, Message: m, Session: c.session, PacketID: r.id,
 		Epoch: c.host.Epoch(), Halts: c.version == packet.V311 && m.QoS > 0,
 	}
@@ -252,12 +252,12 @@ func (in *inbound) addDeciding(n int) {
 }
 
 // stored publishes the message live.
-func (p *publication) stored(result stored.Published, why *wire.Error) {
+func (p *publication) stored(result persist.Published, why *wire.Error) {
 	c := p.c
 	defer c.in.addStoring(-1)
 	defer p.leave()
 	if why != nil {
-		if !stored.IsRefusal(why) {
+		if !persist.IsRefusal(why) {
 			p.doubt()
 		}
 		p.storeFailed(why)
@@ -284,7 +284,7 @@ func (p *publication) stored(result stored.Published, why *wire.Error) {
 		}
 		c.node.PublishStored(p, &f, nil, nil)
 	case len(p.pins) > 0:
-		c.node.PublishStored(p, &f, p.liveShares, &route.Pinned{At: p.at, Pins: p.pins})
+		c.node.PublishStored(p, &f, p.liveShares, &routing.Pinned{At: p.at, Pins: p.pins})
 	default:
 		c.node.PublishStored(p, &f, p.liveShares, nil)
 	}
@@ -316,14 +316,14 @@ func (p *publication) repeatToShares() {
 			p.abort(why)
 			return
 		}
-		p.c.node.PublishStored(p, f, nil, &route.Pinned{At: p.at, Pins: pins, Repeat: true})
+		p.c.node.PublishStored(p, f, nil, &routing.Pinned{At: p.at, Pins: pins, Repeat: true})
 	})
 }
 
 // storeFailed is fail for an error of the store. After one in doubt the store takes no more messages
 // of this connection, so it must end whatever the QoS.
 func (r *receipt) storeFailed(why *wire.Error) {
-	if stored.IsRefusal(why) {
+	if persist.IsRefusal(why) {
 		r.fail(why)
 		return
 	}
@@ -367,8 +367,8 @@ func (p *publication) conclude(delivered bool) {
 
 // storeFor leaves the message to the persistent members of shares whose other members have just gone.
 func (p *publication) storeFor(shares []string, delivered bool) {
-	q := stored.Publication{Tenant: p.c.host.Client().Tenant, Message: p.message, Only: shares}
-	p.c.server.Store().Publish(new(stored.Publisher), q, func(result stored.Published, why *wire.Error) {
+	q := persist.Publication{Tenant: p.c.host.Client().Tenant, Message: p.message, Only: shares}
+	p.c.server.Store().Publish(new(persist.Publisher), q, func(result persist.Published, why *wire.Error) {
 		if why != nil {
 			p.abort(why)
 			return

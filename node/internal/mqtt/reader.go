@@ -8,8 +8,8 @@ import (
 	"io"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/transport"
 )
 
 const (
@@ -153,7 +153,7 @@ func (r *reader) begin() (err error) {
 	r.release()
 	from := r.from
 	if r.only == packet.CONNECT { // the first bytes of the connection
-		from = front.Expect(front.SpeaksMQTT, from)
+		from = transport.Expect(transport.SpeaksMQTT, from)
 	}
 	if lazy, ok := from.(wire.LazyReader); ok {
 		r.buf, r.end, err = lazy.ReadLazily(readBuffer)

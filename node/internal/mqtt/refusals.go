@@ -2,8 +2,8 @@ package mqtt
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // report tells operators of a refusal. target is a topic or a filter.

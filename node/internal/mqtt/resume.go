@@ -5,9 +5,9 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // A returning client needs its id, its stored session, and the rows of its subscriptions. The node previews the
@@ -21,7 +21,7 @@ func (c *conn) previewSession() {
 }
 
 // openSession opens what the store has of the client, and resumes its subscriptions.
-func (c *conn) openSession(ctx context.Context, options stored.Options) *wire.Error {
+func (c *conn) openSession(ctx context.Context, options persist.Options) *wire.Error {
 	preview := c.preview
 	c.preview = nil
 	if !c.node.MetAnother() { // that one may have opened the session since
@@ -49,7 +49,7 @@ func (c *conn) openSession(ctx context.Context, options stored.Options) *wire.Er
 
 // prepare asks for the permissions and rows of subscriptions that the session probably has. It returns the
 // attempts by their filters.
-func (c *conn) prepare(expected []message.Subscription) map[string]*attempt {
+func (c *conn) prepare(expected []mqttmsg.Subscription) map[string]*attempt {
 	var attempts []*attempt
 	byFilter := make(map[string]*attempt, len(expected))
 	for _, s := range expected {
@@ -66,7 +66,7 @@ func (c *conn) prepare(expected []message.Subscription) map[string]*attempt {
 
 // resubscribe resumes the subscriptions of a persistent session. Those that this login may not have
 // end, and those without room are postponed. If one fails for another reason, so does the login.
-func (c *conn) resubscribe(ctx context.Context, list []message.Subscription, ahead map[string]*attempt) *wire.Error {
+func (c *conn) resubscribe(ctx context.Context, list []mqttmsg.Subscription, ahead map[string]*attempt) *wire.Error {
 	var attempts, unprepared []*attempt
 	for _, s := range list {
 		a := ahead[s.Text()]
@@ -82,7 +82,7 @@ func (c *conn) resubscribe(ctx context.Context, list []message.Subscription, ahe
 		c.undoJoinAhead(a)
 	}
 	c.permitAll(unprepared)
-	var forbidden []message.Subscription
+	var forbidden []mqttmsg.Subscription
 	for _, a := range attempts {
 		switch {
 		case a.why == nil:

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/mqtt/persist"
 )
 
 // A subscription is live before its retained messages are read, so it misses none. The first read
@@ -32,7 +32,7 @@ type scanner struct {
 	outdated bool
 	// grown says that scans were added since then. What came live before a subscription does not count for it.
 	grown bool
-	ahead map[*scan]stored.Page // first pages that came with the last read
+	ahead map[*scan]persist.Page // first pages that came with the last read
 }
 
 // notReadYet is subscription.retainedAt of a new subscription before its first read, which will cover
@@ -68,7 +68,7 @@ func (c *conn) placeLocked(s *scan, at uint64) {
 }
 
 // noteLiveLocked notes a message with the retain flag that the client gets live.
-func (s *scanner) noteLiveLocked(m *message.Message) {
+func (s *scanner) noteLiveLocked(m *mqttmsg.Message) {
 	if s.live != nil && len(s.live) < maxLive {
 		s.live[strings.Clone(m.Topic)] = max(s.live[m.Topic], m.At)
 	}
@@ -79,7 +79,7 @@ func (s *scanner) noteLiveLocked(m *message.Message) {
 
 // noteQueued is noteLiveLocked for a message from the session's queue. It matters only to a scan that
 // stands in for that queue.
-func (c *conn) noteQueued(m *message.Message) {
+func (c *conn) noteQueued(m *mqttmsg.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.scanner == nil || len(c.scanner.scans) == 0 {
@@ -97,7 +97,7 @@ func (c *conn) sendRetained(attempts []*attempt) *wire.Error {
 		return nil
 	}
 	if busy { // the subscriptions need their position now
-		if _, why := c.readRetained(scans[0], nil); why != nil && why != stored.ErrOutage {
+		if _, why := c.readRetained(scans[0], nil); why != nil && why != persist.ErrOutage {
 			return why
 		}
 	}
@@ -106,7 +106,7 @@ func (c *conn) sendRetained(attempts []*attempt) *wire.Error {
 	}
 	for next := scans[0]; next != nil; next = c.nextScan() {
 		done, why := c.advance(next)
-		if why != nil && why != stored.ErrOutage {
+		if why != nil && why != persist.ErrOutage {
 			return why
 		}
 		if !done {
@@ -180,7 +180,7 @@ func (c *conn) serveScans(s *scan) {
 	for s != nil && c.host.CloseCode() == wire.None {
 		done, why := c.advance(s)
 		switch {
-		case why == stored.ErrOutage: // live messages go on meanwhile
+		case why == persist.ErrOutage: // live messages go on meanwhile
 			c.server.Store().AwaitStore(c.host.Fenced())
 		case why != nil:
 			c.host.Close(why.Code, why.Text)
@@ -243,7 +243,7 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 		return nil
 	}
 	for _, m := range page.Messages {
-		var asked message.Match // by which the store has queued the message or not
+		var asked mqttmsg.Match // by which the store has queued the message or not
 		if !c.mayReceive(m.Topic) || !asked.Add(&s.sub.Subscription, m, own) {
 			continue
 		}

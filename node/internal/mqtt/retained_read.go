@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/mqtt/persist"
 )
 
 // Limits of the other filters in one read of retained messages.
@@ -14,7 +14,7 @@ const (
 )
 
 // nextPage returns the next page of the first scan, from the last read or from a new one.
-func (c *conn) nextPage(s *scan) (stored.Page, *wire.Error) {
+func (c *conn) nextPage(s *scan) (persist.Page, *wire.Error) {
 	c.mu.Lock()
 	page, found := c.scanner.ahead[s]
 	if found {
@@ -28,7 +28,7 @@ func (c *conn) nextPage(s *scan) (stored.Page, *wire.Error) {
 	page, why := c.readRetained(s, others)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.scanner.ahead = make(map[*scan]stored.Page, len(page.Others))
+	c.scanner.ahead = make(map[*scan]persist.Page, len(page.Others))
 	for i, first := range page.Others {
 		c.scanner.ahead[others[i]] = first
 		if !others[i].placed {
@@ -59,7 +59,7 @@ func (s *scanner) beginReadLocked() (others []*scan) {
 }
 
 // readRetained reads the next page of a scan. The first read gives it and its peers their position.
-func (c *conn) readRetained(s *scan, others []*scan) (page stored.Page, why *wire.Error) {
+func (c *conn) readRetained(s *scan, others []*scan) (page persist.Page, why *wire.Error) {
 	var unplaced []*scan
 	if !s.placed {
 		unplaced, s.peers = append([]*scan{s}, s.peers...), nil
@@ -78,7 +78,7 @@ func (c *conn) readRetained(s *scan, others []*scan) (page stored.Page, why *wir
 		page, err = c.server.Store().RetainedAhead(ctx, c.host.Client(), s.sub.Filter, s.next, filters)
 		return err
 	})
-	if why != nil && why != stored.ErrOutage {
+	if why != nil && why != persist.ErrOutage {
 		return page, wire.Errorf(why.Code, "the retained messages cannot be read: %s", why.Text)
 	}
 	c.mu.Lock()

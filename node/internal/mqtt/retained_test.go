@@ -3,7 +3,7 @@ package mqtt
 import (
 	"testing"
 
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // unfenced is a node whose rules never change.
@@ -11,7 +11,7 @@ type unfenced struct{ Node }
 
 func (unfenced) Fences() uint32 { return 0 }
 
-func (unfenced) Admits(*message.Message) bool { return true }
+func (unfenced) Admits(*mqttmsg.Message) bool { return true }
 
 // The live copy of a message can arrive after the read that has seen its successor.
 func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
@@ -27,10 +27,10 @@ func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 		{late: true, at: readAt + 1, live: true},
 	} {
 		c := &conn{host: &meter{}, node: unfenced{}}
-		sub := &subscription{Subscription: message.Subscription{Filter: "state", QoS: 1}}
+		sub := &subscription{Subscription: mqttmsg.Subscription{Filter: "state", QoS: 1}}
 		c.subs.put(sub)
 		c.placeLocked(&scan{sub: sub, late: row.late}, readAt)
-		d, _, _ := c.match(&message.Message{Topic: "state", QoS: 1, Retain: true, At: row.at, Payload: []byte("on")})
+		d, _, _ := c.match(&mqttmsg.Message{Topic: "state", QoS: 1, Retain: true, At: row.at, Payload: []byte("on")})
 		if live := d != nil; live != row.live {
 			t.Errorf("%+v: delivered live: %v", row, live)
 		}
@@ -40,8 +40,8 @@ func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 // A value up to the horizon may have a successor that the connection has had, or that never comes.
 func TestWhichValuesAreChecked(t *testing.T) {
 	const readAt = 10
-	value := func(at uint64) *message.Message {
-		return &message.Message{Topic: "state", Retain: true, At: at, Payload: []byte("on")}
+	value := func(at uint64) *mqttmsg.Message {
+		return &mqttmsg.Message{Topic: "state", Retain: true, At: at, Payload: []byte("on")}
 	}
 	c := &conn{}
 	h := &c.out.horizon

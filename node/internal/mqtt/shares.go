@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front"
+	"imroute/node/internal/transport"
 )
 
 // The publisher of a shared message has its answer once one member has queued it. If that member's
@@ -17,26 +17,26 @@ const maxOwed = 2 << 20
 
 // acceptForShare takes a message of a shared subscription. After a refusal the router tries another
 // member. The publisher does not wait for this client.
-func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (front.Parcel, wire.Code) {
+func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (transport.Parcel, wire.Code) {
 	c.mu.Lock()
 	sub := c.subs.share(f.Share)
 	c.mu.Unlock()
 	if sub == nil || !c.mayReceive(d.m.Topic) {
-		return front.Parcel{}, wire.NotOwner
+		return transport.Parcel{}, wire.NotOwner
 	}
 	d.how.Add(&sub.Subscription, d.m, "")
 	if d.how.QoS > 0 {
 		d.share = sub
 	}
-	parcel := front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}
+	parcel := transport.Parcel{Letter: d, Size: d.size(), Confirm: transport.WhenQueued}
 	switch {
 	case f.Again == 0: // another member may have room
 	case d.how.QoS == 0 && len(f.Props) > 0: // a slow reader loses it
-		return front.Parcel{}, wire.NotOwner
+		return transport.Parcel{}, wire.NotOwner
 	case f.Counter == unattended:
-		parcel.Room = front.Wide
+		parcel.Room = transport.Wide
 	default:
-		parcel.Room = front.Ample
+		parcel.Room = transport.Ample
 	}
 	return parcel, wire.None
 }
@@ -64,7 +64,7 @@ func (c *conn) settleLocked(d *delivery) {
 }
 
 // passOn gives other members the shared messages that this client has not finished with.
-func (c *conn) passOn(unwritten []front.Letter) {
+func (c *conn) passOn(unwritten []transport.Letter) {
 	var left []*delivery
 	c.mu.Lock()
 	for _, id := range slices.Sorted(maps.Keys(c.out.flights)) {

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/telemetry/refusal"
 )
 
 // Subscriptions pass each step together: permissions, store, routing table, retained messages.
@@ -102,7 +102,7 @@ func (c *conn) newAttempt(asked packet.Subscription, id uint32) *attempt {
 	if c.bridge { // or its messages would circle, and lose their retain flag
 		asked.NoLocal, asked.RetainAsPublished = share == "", true
 	}
-	return &attempt{asked: asked, sub: &subscription{Subscription: message.Subscription{
+	return &attempt{asked: asked, sub: &subscription{Subscription: mqttmsg.Subscription{
 		Filter: text, Share: share, QoS: asked.QoS, NoLocal: asked.NoLocal, RetainAsPublished: asked.RetainAsPublished, ID: id,
 	}}}
 }
@@ -172,9 +172,9 @@ func firstFatal(attempts []*attempt) *wire.Error {
 // store adds the permitted subscriptions to the persistent session. It leaves them in subscriptions.storing.
 func (c *conn) store(round []*attempt) {
 	permitted := slices.DeleteFunc(slices.Clone(round), func(a *attempt) bool { return a.why != nil })
-	subs, filters := make([]*stored.Subscribing, len(permitted)), make([]string, len(permitted))
+	subs, filters := make([]*persist.Subscribing, len(permitted)), make([]string, len(permitted))
 	for i, a := range permitted {
-		subs[i] = &stored.Subscribing{Subscription: a.sub.Subscription, Retained: a.retained}
+		subs[i] = &persist.Subscribing{Subscription: a.sub.Subscription, Retained: a.retained}
 		filters[i] = a.sub.Filter
 	}
 	c.setStoring(filters)
@@ -293,7 +293,7 @@ func (c *conn) begin(a *attempt) {
 func (c *conn) settle(ctx context.Context, attempts []*attempt) *wire.Error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	var refused []message.Subscription
+	var refused []mqttmsg.Subscription
 	for _, a := range attempts {
 		if a.answer == nil {
 			continue

@@ -1,8 +1,8 @@
 package mqtt
 
 import (
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 )
 
 // Limits of one session's subscriptions.
@@ -13,7 +13,7 @@ const (
 
 // subscription is one subscription of a connection. Subscribing again makes a new one.
 type subscription struct {
-	message.Subscription // fixed
+	mqttmsg.Subscription // fixed
 
 	// unqueued is the position up to which a persistent session's queue lacks the retained messages,
 	// because they were too many. They come as for a clean session. Fixed once the session has it.
@@ -35,7 +35,7 @@ type subscription struct {
 
 // leavesToScan reports whether the subscription drops a live message, because its scan brings this value or a
 // later one.
-func (s *subscription) leavesToScan(m *message.Message) bool {
+func (s *subscription) leavesToScan(m *mqttmsg.Message) bool {
 	promised := s.continues && m.QoS > 0
 	needed := s.needsDeletions && len(m.Payload) == 0
 	return isValue(m) && m.At <= s.retainedAt && !promised && !needed
@@ -109,8 +109,8 @@ func (s *subscriptions) remove(text string) *subscription {
 
 // firstMatch returns the first of some topics on which the client would get m, and how. The topic is
 // empty if there is none.
-func (s *subscriptions) firstMatch(topics []string, m *message.Message) (string, message.Match) {
-	var how message.Match
+func (s *subscriptions) firstMatch(topics []string, m *mqttmsg.Message) (string, mqttmsg.Match) {
+	var how mqttmsg.Match
 	for _, topic := range topics {
 		found := false
 		for _, sub := range s.plain.Matching(topic) {

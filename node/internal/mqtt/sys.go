@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/filter"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/sys"
-	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
 )
 
 // A connection makes the node's $SYS topics itself, so they pass neither the router nor the store. Its
@@ -48,8 +48,8 @@ func (c *conn) reportSys(sub *subscription, retained bool) {
 	}
 }
 
-func sysMessage(v sys.Value) *message.Message {
-	return &message.Message{Topic: v.Topic, Payload: []byte(v.Payload), Retain: true}
+func sysMessage(v sys.Value) *mqttmsg.Message {
+	return &mqttmsg.Message{Topic: v.Topic, Payload: []byte(v.Payload), Retain: true}
 }
 
 // postSys leaves a value for which the queue has no room to the next update.

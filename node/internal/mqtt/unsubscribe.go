@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
 )
 
 // answerUnsubscribes carries out UNSUBSCRIBE packets, and answers them in their order.
 func (c *conn) answerUnsubscribes(run []change) *wire.Error {
-	var ended []message.Subscription
+	var ended []mqttmsg.Subscription
 	answers := make([]packet.Unsuback, len(run))
 	for n, next := range run {
 		p := next.unsubscribe
@@ -52,7 +52,7 @@ func (c *conn) unsubscribe(text string) *subscription {
 }
 
 // forget takes subscriptions out of the persistent session, if there is one.
-func (c *conn) forget(subs []message.Subscription) *wire.Error {
+func (c *conn) forget(subs []mqttmsg.Subscription) *wire.Error {
 	if !c.persistent {
 		return nil
 	}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/transport"
 )
 
 // A client of MQTT 3.1.1 cannot say how many messages it takes at once. Too many fill the socket of a slow
@@ -159,7 +159,7 @@ func (w *window) widenIfSilent(underWay bool) {
 	}
 }
 
-var _ front.Windowed = (*conn)(nil)
+var _ transport.Windowed = (*conn)(nil)
 
 // FixedWindow implements front.Windowed.
 func (c *conn) FixedWindow() bool { return c.version == packet.V5 || c.server.Window > 0 }

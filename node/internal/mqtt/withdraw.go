@@ -6,21 +6,21 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/history/removed"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/message"
+	"imroute/node/internal/routing/purge"
 )
 
 // This file keeps texts that were recalled, deleted or edited from the client.
 
 var (
-	_ removed.Withdrawer = (*conn)(nil)
-	_ removed.Withdrawer = (*delivery)(nil)
+	_ purge.Withdrawer = (*conn)(nil)
+	_ purge.Withdrawer = (*delivery)(nil)
 )
 
 // Withdraw looks at the messages that are no letters: retained ones that wait for room, and those that
 // are kept for other members of a share.
-func (c *conn) Withdraw(gone *removed.Set) {
+func (c *conn) Withdraw(gone *purge.Set) {
 	own := c.host.Client()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -37,19 +37,19 @@ func (c *conn) Withdraw(gone *removed.Set) {
 	}
 }
 
-func (d *delivery) Withdraw(gone *removed.Set) {
+func (d *delivery) Withdraw(gone *purge.Set) {
 	d.c.mu.Lock()
 	defer d.c.mu.Unlock()
 	d.withdrawLocked(d.c.host.Client(), gone)
 }
 
-func (d *delivery) withdrawLocked(own wire.ClientID, gone *removed.Set) {
+func (d *delivery) withdrawLocked(own wire.ClientID, gone *purge.Set) {
 	d.void = d.void || d.update(own, gone) && !strings.HasPrefix(d.m.Topic, presencePrefix)
 }
 
 // update gives d the text of an edit, and reports whether the message is gone instead.
-func (d *delivery) update(own wire.ClientID, gone *removed.Set) (isGone bool) {
-	current := removed.Current(gone, own, d.m)
+func (d *delivery) update(own wire.ClientID, gone *purge.Set) (isGone bool) {
+	current := purge.Current(gone, own, d.m)
 	if current != nil && current != d.m {
 		d.edited.Store(current)
 	}
@@ -57,7 +57,7 @@ func (d *delivery) update(own wire.ClientID, gone *removed.Set) (isGone bool) {
 }
 
 // current returns the message with its latest text.
-func (d *delivery) current() *message.Message { return cmp.Or(d.edited.Load(), d.m) }
+func (d *delivery) current() *mqttmsg.Message { return cmp.Or(d.edited.Load(), d.m) }
 
 // appendVoidLocked stands in for a message that the client does not get. An earlier connection may have
 // got one with QoS 2. The client then holds its packet id until a PUBREL comes.
@@ -65,13 +65,13 @@ func (d *delivery) appendVoidLocked(dst []byte) ([]byte, wire.Code) {
 	if !d.dup || d.how.QoS != 2 {
 		return dst, wire.Gone
 	}
-	d.m = &message.Message{} // so that no Tail follows
+	d.m = &mqttmsg.Message{} // so that no Tail follows
 	d.c.out.put(d.storedID, flight{awaits: packet.PUBCOMP})
 	return d.c.encode(dst, &packet.Ack{Kind: packet.PUBREL, PacketID: d.storedID}), wire.None
 }
 
 // Withdraw drops the messages that no other member has been offered yet.
-func (b *backlog) Withdraw(gone *removed.Set) {
+func (b *backlog) Withdraw(gone *purge.Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.left = slices.DeleteFunc(b.left, func(d *delivery) bool {

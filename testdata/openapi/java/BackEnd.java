@@ -25,7 +25,7 @@ import org.openapitools.client.model.StoredMessage;
 
 /**
  * A back end that uses the client which OpenAPI Generator makes from openapi.yaml.
- * node/internal/e2e/openapitest generates it, compiles this program, and describes what it must do.
+ * node/internal/test/e2e/openapitest generates it, compiles this program, and describes what it must do.
  */
 final class BackEnd {
   private static final ConversationKind USER = ConversationKind.USER;

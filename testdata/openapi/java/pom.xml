@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Only downloads: "make tools-openapi" puts OpenAPI Generator into target, and the libraries of its
-     client into target/dependency. node/internal/e2e/openapitest generates and compiles. -->
+     client into target/dependency. node/internal/test/e2e/openapitest generates and compiles. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example</groupId>

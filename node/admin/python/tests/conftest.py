@@ -1,4 +1,4 @@
-"""Each test has its own tenant in the cluster that node/internal/e2e/pythontest starts.
+"""Each test has its own tenant in the cluster that node/internal/test/e2e/pythontest starts.
 
 IMROUTE_NODES has the admin addresses, and IMROUTE_KEY a key with the scope admin.
 """

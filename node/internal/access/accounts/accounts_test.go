@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/passwd"
-	"imroute/testdata/seed"
+	"imroute/testdata/kit/seed"
 )
 
 func TestIDs(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/front/gate"
+	"imroute/node/internal/transport/overload"
 	"imroute/node/passwd"
 )
 
@@ -70,7 +70,7 @@ func (u *user) check(ctx context.Context, password string, slots chan struct{}) 
 	compare := func() { u.failed = !u.hash.Matches(password) }
 	if u.failed { // a fleet with a wrong password never stops, and must not hold the gate
 		compare()
-	} else if !gate.Compute(ctx, compare) {
+	} else if !overload.Compute(ctx, compare) {
 		return errBusy
 	}
 	if u.failed {

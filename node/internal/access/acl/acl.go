@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/base/filter"
 )
 
 // Access is a set of rights. A rule without any denies both.

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"imroute/node/internal/base/settled"
+	"imroute/node/internal/base/reload"
 	"imroute/node/textfile"
 )
 
@@ -43,7 +43,9 @@ type Lists struct {
 
 // Loader returns a function that replaces the lists by those of a file, and tells the holders of revoked
 // certificates. After an error the former lists stay.
-func (l *Lists) Loader(file string) func() error { return settled.Loader(file, read, parse, l.set) }
+func (l *Lists) Loader(file string) func() error {
+	return reload.SettledLoader(file, read, parse, l.set)
+}
 
 // derStart is the tag of the ASN.1 sequence with which a list in DER begins.
 const derStart = "\x30"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 const (

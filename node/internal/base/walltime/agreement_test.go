@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 // boot starts the voters anew with these clocks, and lets them compare.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 const hour = int64(time.Hour / time.Millisecond)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"imroute/node/reload"
+	"imroute/node/internal/base/reload"
 	"imroute/node/textfile"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/node/internal/access/revocation"
-	"imroute/node/reload"
+	"imroute/node/internal/base/reload"
 	"imroute/node/textfile"
 )
 

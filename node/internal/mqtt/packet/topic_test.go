@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"imroute/node/internal/base/filter"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/routing/filter"
 )
 
 var matches = []struct {

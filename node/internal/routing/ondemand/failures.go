@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 	"imroute/raftfsm"
 )
 

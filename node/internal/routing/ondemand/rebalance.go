@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 )
 

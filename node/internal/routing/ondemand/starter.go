@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/recent"
-	"imroute/node/work"
+	"imroute/node/internal/base/recent"
+	"imroute/node/internal/base/work"
 	"imroute/raftfsm"
 )
 

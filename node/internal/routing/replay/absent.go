@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/work"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
 	"imroute/raftfsm"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/routing/everywhere"
+	"imroute/node/internal/base/allnodes"
+	"imroute/node/internal/base/clock"
 )
 
 // Sessions that return together share their calls. One batch of each step is on its way to a source at a time, and
@@ -131,7 +131,7 @@ func (sv *Service) flush(ctx context.Context, to wire.NodeID) bool {
 	ask := func(ctx context.Context, node wire.NodeID) error {
 		return sv.cfg.Ask(ctx, node, wire.CallFlush, FlushRequest{to}, &struct{}{})
 	}
-	return sv.cfg.AwaitJoins(ctx) == nil && len(everywhere.Await(ctx, sv.cfg.Table, ask)) == 0
+	return sv.cfg.AwaitJoins(ctx) == nil && len(allnodes.Await(ctx, sv.cfg.Table, ask)) == 0
 }
 
 var errBadReply = errors.New("the reply does not fit its request")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 // A message to many may not reach the sessions of a node: its lane is full, it times out there, or the node refuses it.

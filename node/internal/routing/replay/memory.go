@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/base/fair"
-	"imroute/node/internal/history/removed"
-	"imroute/node/own"
-	"imroute/node/work"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/quota"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/purge"
 )
 
 const (
@@ -112,7 +112,7 @@ func (m *memory) ringOf(tenant string) *ring {
 const numbered = 1 << 32
 
 // number returns the number of a message. Only the first list that asks takes a lock.
-func (m *memory) number(r *ring, c *own.Cast) uint32 {
+func (m *memory) number(r *ring, c *ownership.Cast) uint32 {
 	if c.Number.Load() == 0 {
 		c.Number.Store(numbered | uint64(m.add(r, c.Content(), c.Deadline)))
 	}
@@ -240,7 +240,7 @@ func (m *memory) bytes() int {
 }
 
 // withdraw forgets the messages that are gone, and gives edited ones their new text.
-func (m *memory) withdraw(gone *removed.Set) {
+func (m *memory) withdraw(gone *purge.Set) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var decoded wire.Frame
@@ -270,7 +270,7 @@ func (m *memory) withdraw(gone *removed.Set) {
 
 // resizeList reports whether a list may change its size by these bytes.
 func (m *memory) resizeList(r *ring, bytes int) bool {
-	limit := fair.Limit(m.limit / 3) // with its reserve, that is half
+	limit := quota.Limit(m.limit / 3) // with its reserve, that is half
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if bytes > 0 && !(limit.Fits(m.listBytes, r.listBytes, bytes) && m.canMakeRoomLocked(bytes)) {

@@ -4,15 +4,15 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/fair"
-	"imroute/node/own"
+	"imroute/node/internal/base/quota"
+	"imroute/node/internal/routing/ownership"
 )
 
 // pinned is a message in the form that sessions queue. All sessions that replay it at the same time share it, so it
 // takes its memory once, and a holder's slots can get it in one bundle. It counts towards the memory's limit until the
 // last of them has written it, even if its entry is evicted meanwhile.
 type pinned struct {
-	cast     *own.Cast
+	cast     *ownership.Cast
 	bytes    int
 	sessions int // guarded by memory.mu
 }
@@ -22,7 +22,7 @@ const pinnedCost = 1280
 
 // replayed has the messages that a session replays. The zero value has none.
 type replayed struct {
-	messages []*own.Cast
+	messages []*ownership.Cast
 	gap      bool              // others may be missing
 	heard    map[string]uint64 // see Sync.Heard
 
@@ -58,7 +58,7 @@ func (m *replayed) free() {
 
 // pin returns nil and true for a message that was withdrawn.
 func (m *memory) pin(r *ring, number uint32) (p *pinned, ok bool) {
-	limit := fair.Limit(m.limit / 3 * 2) // with its reserve, that is all
+	limit := quota.Limit(m.limit / 3 * 2) // with its reserve, that is all
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	e := r.atLocked(number)
@@ -77,7 +77,7 @@ func (m *memory) pin(r *ring, number uint32) (p *pinned, ok bool) {
 	if !limit.Fits(m.pinnedBytes, r.pinnedBytes, bytes) || !m.canMakeRoomLocked(bytes) {
 		return nil, false
 	}
-	p = &pinned{cast: own.CastOf(&f), bytes: bytes, sessions: 1}
+	p = &pinned{cast: ownership.CastOf(&f), bytes: bytes, sessions: 1}
 	p.cast.Deadline = e.deadline
 	p.cast.Number.Store(numbered | uint64(number))
 	m.setFrameLocked(r, e, nil)

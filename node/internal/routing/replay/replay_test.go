@@ -12,19 +12,19 @@ import (
 	"pgregory.net/rapid"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/node/internal/history/removed"
-	"imroute/node/own"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/purge"
 )
 
-func cast(counter uint64, size int) *own.Cast {
-	return own.NewCast(&wire.Forward{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, Counter: counter, Payload: make([]byte, size)}, 0, nil)
+func cast(counter uint64, size int) *ownership.Cast {
+	return ownership.NewCast(&wire.Forward{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, Counter: counter, Payload: make([]byte, size)}, 0, nil)
 }
 
-func storedCast(group string, seq uint64) *own.Cast {
+func storedCast(group string, seq uint64) *ownership.Cast {
 	f := *cast(seq, 10).Frame.Frame()
 	f.To, f.Seq, f.At = group, seq, seq
-	return &own.Cast{Frame: wire.NewShared(&f)}
+	return &ownership.Cast{Frame: wire.NewShared(&f)}
 }
 
 func newService(limit int) *Service {
@@ -99,7 +99,7 @@ func TestListWithStoredMessages(t *testing.T) {
 			if stored {
 				f.Seq, f.At = f.ID, f.ID
 			}
-			c := &own.Cast{Frame: wire.NewShared(&f)}
+			c := &ownership.Cast{Frame: wire.NewShared(&f)}
 			l.Add(c)
 			all = append(all, uint32(c.Number.Load()))
 			if i < read && !stored {
@@ -229,7 +229,7 @@ func TestNoMoreRepeatsThanAnSDKRecognises(t *testing.T) {
 	sv := newService(64 << 20)
 	l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
 	for at := uint64(1); at <= 3*maxRepeats; at++ {
-		l.Add(&own.Cast{Frame: wire.NewShared(&wire.Frame{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, ID: at, Seq: at, At: at})})
+		l.Add(&ownership.Cast{Frame: wire.NewShared(&wire.Frame{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, ID: at, Seq: at, At: at})})
 		if at == maxRepeats+10 {
 			l.Heard(0)
 		}
@@ -308,9 +308,9 @@ func TestSweepDecodesOnlyWhatItMayConcern(t *testing.T) {
 			m.number(m.ringOf(tenant), storedCast("room", seq))
 		}
 	}
-	gone := removed.SetOf(
-		removed.Notice{Tenant: "a", With: "room", Group: true, Seq: 2, Earlier: true},
-		removed.Notice{Tenant: "a", With: "room", Group: true, Seq: 4},
+	gone := purge.SetOf(
+		purge.Notice{Tenant: "a", With: "room", Group: true, Seq: 2, Earlier: true},
+		purge.Notice{Tenant: "a", With: "room", Group: true, Seq: 4},
 	)
 	m.withdraw(gone)
 	for tenant, r := range m.rings {
@@ -368,7 +368,7 @@ func TestReplaysStayWithinTheLimit(t *testing.T) {
 			if rapid.Bool().Draw(t, "free") {
 				rapid.SampledFrom(replays).Draw(t, "replay").free()
 			}
-			queued, bytes := map[*own.Cast]bool{}, m.messageBytes
+			queued, bytes := map[*ownership.Cast]bool{}, m.messageBytes
 			for _, r := range replays {
 				for _, c := range r.messages {
 					if !queued[c] {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
-	"imroute/node/own"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/ownership"
 )
 
 const (
@@ -207,7 +207,7 @@ func (c *Client) pin(m *replayed, list answer) {
 
 // Forbids reports whether the session may not get a missed message now. It requires that the session is in the message's
 // group, so every check of the new join counts. The session must not be locked.
-func (c *Client) Forbids(cast *own.Cast) bool {
+func (c *Client) Forbids(cast *ownership.Cast) bool {
 	f := cast.Content()
 	if f.Kind == wire.ToGroup {
 		return !c.member.Has(c.group(f.To))
@@ -219,7 +219,7 @@ func (c *Client) Forbids(cast *own.Cast) bool {
 func (c *Client) release(q Queue, m *replayed) (taken bool) {
 	m.messages = slices.DeleteFunc(m.messages, c.Forbids)
 	c.sv.cfg.Stats.Messages.Add(uint64(len(m.messages)))
-	var stored []*own.Cast
+	var stored []*ownership.Cast
 	if c.syncing() != nil {
 		m.messages, stored = splitStored(m.messages)
 	}
@@ -233,7 +233,7 @@ func (c *Client) release(q Queue, m *replayed) (taken bool) {
 	return taken
 }
 
-func splitStored(all []*own.Cast) (live, stored []*own.Cast) {
+func splitStored(all []*ownership.Cast) (live, stored []*ownership.Cast) {
 	for _, c := range all {
 		if c.Content().At == 0 {
 			live = append(live, c)

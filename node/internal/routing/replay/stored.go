@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"imroute/node/clock"
+	"imroute/node/internal/base/clock"
 )
 
 // This file has what is special about stored messages: see DESIGN.md.

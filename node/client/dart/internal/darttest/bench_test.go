@@ -50,7 +50,7 @@ func BenchmarkFirstSync(b *testing.B) {
 	var inDart, inJS []float64
 	for b.Loop() {
 		inDart = append(inDart, measure(program))
-		inJS = append(inJS, measure(jsCommand(root+"/node/web/testdata/first_sync.mjs")...))
+		inJS = append(inJS, measure(jsCommand(root+"/node/internal/test/e2e/webtest/testdata/first_sync.mjs")...))
 	}
 	median := func(times []float64) float64 { return slices.Sorted(slices.Values(times))[len(times)/2] }
 	b.ReportMetric(median(inDart), "dart-ms")

@@ -16,8 +16,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/coder/websocket"
 
-	"imroute/node/internal/testkit/scenario"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/kit/scenario"
+	"imroute/testdata/kit/wait"
 )
 
 // bridgeCommand is the argument that makes the test's binary the driver of the scenarios.

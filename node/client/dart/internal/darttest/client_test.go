@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/testkit/scenario"
+	"imroute/node/internal/test/kit/scenario"
 )
 
 const guide = root + "/docs/build/flutter.md"

@@ -5,8 +5,8 @@ package darttest
 import (
 	"testing"
 
-	"imroute/node/internal/testkit/release"
-	"imroute/node/internal/testkit/scenario"
+	"imroute/node/internal/test/kit/release"
+	"imroute/node/internal/test/kit/scenario"
 )
 
 // The last release's driver is a program that uses nearly all of the SDK.

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/tier"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 const (
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	_ = os.Setenv("DASH__SUPPRESS_ANALYTICS", "true") // the name is valid
-	os.Exit(nodetest.Main(m))
+	os.Exit(faults.Main(m))
 }
 
 func needs(t testing.TB, programs ...string) {
@@ -97,11 +97,11 @@ func jsCommand(module string, args ...string) []string {
 	return append([]string{"node", "--no-warnings", "--experimental-websocket", "--experimental-detect-module", module}, args...)
 }
 
-func url(n *nodetest.Node) string { return "ws://" + n.ClientWS + "/v1/ws" }
+func url(n *faults.Node) string { return "ws://" + n.ClientWS + "/v1/ws" }
 
-func startNode(t testing.TB) *nodetest.Node {
+func startNode(t testing.TB) *faults.Node {
 	t.Helper()
-	return nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: nodetest.PatientTimings()}).Nodes[0]
+	return faults.Start(t, faults.Options{Nodes: 1, Timings: faults.PatientTimings()}).Nodes[0]
 }
 
 // process is a program that reads and writes lines. It ends with the test.

@@ -15,8 +15,8 @@ import (
 	"github.com/coder/websocket/wsjson"
 	mqtt "github.com/eclipse/paho.mqtt.golang"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/wait"
 )
 
 type object = map[string]any
@@ -100,17 +100,17 @@ func startMembers(t *testing.T) []*member {
 	target := root + "/node/client/jvm/client/target"
 	classPath := target + "/classes:" + target + "/test-classes:" + strings.TrimSpace(read(t, target+"/classpath"))
 	goDriver := filepath.Join(t.TempDir(), "godriver")
-	run(t, ".", "go", "build", "-o", goDriver, "imroute/node/internal/testkit/scenario/godriver")
+	run(t, ".", "go", "build", "-o", goDriver, "imroute/node/internal/test/kit/scenario/godriver")
 	return []*member{
 		{name: "dart", process: start(t, "dart", compile(t, "kernel", "test/driver_vm.dart"))},
 		{name: "java", process: start(t, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "imroute.driver.Driver")},
-		{name: "js", process: start(t, jsCommand(root+"/node/web/testdata/driver.mjs")...)},
+		{name: "js", process: start(t, jsCommand(root+"/node/internal/test/e2e/webtest/testdata/driver.mjs")...)},
 		{name: "go", process: start(t, goDriver)},
 	}
 }
 
 // awaitAddresses returns once a node names both others to its clients.
-func awaitAddresses(t *testing.T, n *nodetest.Node) {
+func awaitAddresses(t *testing.T, n *faults.Node) {
 	t.Helper()
 	wait.For(t, "the addresses", func() error {
 		conn, _, err := websocket.Dial(t.Context(), url(n), &websocket.DialOptions{Subprotocols: []string{"imroute.v1.json"}})
@@ -136,7 +136,7 @@ type device struct {
 	received sync.Map // the payloads
 }
 
-func connectDevice(t *testing.T, nodes []*nodetest.Node) *device {
+func connectDevice(t *testing.T, nodes []*faults.Node) *device {
 	t.Helper()
 	d := &device{}
 	options := mqtt.NewClientOptions().SetClientID("device").SetProtocolVersion(4).SetCleanSession(false).SetAutoReconnect(false)
@@ -167,9 +167,9 @@ func (d *device) do(call func() mqtt.Token) error {
 func TestFiveClientsInOneRoom(t *testing.T) {
 	needs(t, "node", "make", "flock", "mvn", "javac")
 	members := startMembers(t)
-	timings := nodetest.CalmTimings()
-	timings.Idle = nodetest.DefaultTimings().Idle // only the kill may end a connection
-	cluster := nodetest.Start(t, nodetest.Options{Timings: timings, MQTT: true})
+	timings := faults.CalmTimings()
+	timings.Idle = faults.DefaultTimings().Idle // only the kill may end a connection
+	cluster := faults.Start(t, faults.Options{Timings: timings, MQTT: true})
 	doomed := cluster.Nodes[0]
 	awaitAddresses(t, doomed)
 	device := connectDevice(t, cluster.Nodes)

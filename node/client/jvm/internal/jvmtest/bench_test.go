@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/nodetest"
+	"imroute/node/internal/test/faults"
 )
 
 // BenchmarkAcknowledged compares one JVM, which speaks JSON, with the Go SDK in both forms of WebSocket.
 // Senders and recipients are at different nodes, and each message has 128 bytes. Run it with -benchtime 1x.
 func BenchmarkAcknowledged(b *testing.B) {
 	needsBuild(b)
-	cluster := nodetest.Start(b, nodetest.Options{Timings: nodetest.PatientTimings(), Args: []string{"--journal="}})
+	cluster := faults.Start(b, faults.Options{Timings: faults.PatientTimings(), Args: []string{"--journal="}})
 	from, to := url(cluster.Nodes[0])+"/v1/ws", url(cluster.Nodes[1])+"/v1/ws"
 	for _, c := range []struct{ mode, pairs, window string }{{"holder", "100", "1"}, {"clients", "100", "1"}, {"clients", "1", "100"}} {
 		b.Run(fmt.Sprintf("%s/pairs=%s/window=%s", c.mode, c.pairs, c.window), func(b *testing.B) {
@@ -41,7 +41,7 @@ func rateInGo(b *testing.B, args ...string) float64 {
 	var result struct {
 		Rate float64 `json:"rate_per_s"`
 	}
-	command := []string{nodetest.Binary(b), "bench", "send", "--transport", "ws", "--ack", "client", "--output", "json"}
+	command := []string{faults.Binary(b), "bench", "send", "--transport", "ws", "--ack", "client", "--output", "json"}
 	out := run(b, ".", append(command, args...)...)
 	if err := json.Unmarshal([]byte(out[max(0, strings.Index(out, "{")):]), &result); err != nil || result.Rate == 0 {
 		b.Fatalf("%v: %s", err, out)

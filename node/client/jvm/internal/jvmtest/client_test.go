@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"imroute/node/admin"
-	"imroute/node/internal/testkit/scenario"
-	"imroute/node/nodetest"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/node/internal/test/kit/scenario"
+	"imroute/testdata/kit/wait"
 )
 
 func TestScenarios(t *testing.T) {
@@ -32,7 +32,7 @@ func TestJUnitAgainstANode(t *testing.T) {
 	needsBuild(t)
 	for module, flags := range map[string][]string{"client": nil, "spring": nil, "example": {"--client-sub-is-user"}} {
 		t.Run(module, func(t *testing.T) {
-			cluster, keyFile := startCluster(t, 1, nodetest.PatientTimings(), flags...)
+			cluster, keyFile := startCluster(t, 1, faults.PatientTimings(), flags...)
 			if module == "client" { // its users join groups with plain tokens
 				wait.For(t, "open groups", func() error {
 					return cluster.Nodes[0].Admin().SetGroupDefault(t.Context(), admin.EveryTenant, admin.AccessOpen)

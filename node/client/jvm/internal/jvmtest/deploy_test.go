@@ -20,11 +20,11 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/identity"
-	"imroute/node/internal/testkit/proxytest"
-	"imroute/node/internal/testkit/release"
-	"imroute/node/nodetest"
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/node/internal/test/kit/proxytest"
+	"imroute/node/internal/test/kit/release"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 const (
@@ -232,7 +232,7 @@ func TestRollingDeploy(t *testing.T) {
 	proxytest.Need(t, "nginx")
 	names := []string{"old1", "old2", "old3", "new1", "new2", "new3", "new4"}
 	certs, trust := writeCertificate(t)
-	cluster, keyFile := startCluster(t, 3, nodetest.PatientTimings(), "--client-cert", certs+"/cert.pem", "--client-key", certs+"/key.pem")
+	cluster, keyFile := startCluster(t, 3, faults.PatientTimings(), "--client-cert", certs+"/cert.pem", "--client-key", certs+"/key.pem")
 	released, front := releasedClassPath(t), ports.Free(t)
 	addrs, upstream := map[string]string{}, ""
 	for _, name := range names {

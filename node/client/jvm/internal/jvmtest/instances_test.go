@@ -20,9 +20,9 @@ import (
 
 	"github.com/coder/websocket"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/ports"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/wait"
 )
 
 // instance is one process of the example.
@@ -33,12 +33,12 @@ type instance struct {
 	exited chan struct{}
 }
 
-func startInstance(t *testing.T, jar, keyFile string, nodes ...*nodetest.Node) *instance {
+func startInstance(t *testing.T, jar, keyFile string, nodes ...*faults.Node) *instance {
 	t.Helper()
 	return startApp(t, java("-Xmx1g", "-jar", jar), keyFile, nodes...)
 }
 
-func startApp(t testing.TB, command []string, keyFile string, nodes ...*nodetest.Node) *instance {
+func startApp(t testing.TB, command []string, keyFile string, nodes ...*faults.Node) *instance {
 	t.Helper()
 	var urls []string
 	for _, n := range nodes {
@@ -217,7 +217,7 @@ func TestThreeInstances(t *testing.T) {
 		users = 3 * 2000
 	}
 	began := time.Now()
-	timings := nodetest.DefaultTimings()
+	timings := faults.DefaultTimings()
 	timings.Quiet = time.Minute
 	cluster, keyFile := startCluster(t, 3, timings)
 	jar, nodes := jvm+"/example/target/chat.jar", cluster.Nodes

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/nodetest"
+	"imroute/node/internal/test/faults"
 )
 
 // outside copies a project of testdata out of the checkout, and points it to the repository.
@@ -35,7 +35,7 @@ func TestOutsideWithMavenAndSpringBoot4(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, dir, "mvn", "-B", "-q", "package")
-	cluster, keyFile := startCluster(t, 1, nodetest.PatientTimings())
+	cluster, keyFile := startCluster(t, 1, faults.PatientTimings())
 	app := startInstance(t, dir+"/target/chat.jar", keyFile, cluster.Nodes...)
 	app.awaitHealth(t)
 	app.await(t, "/login?clientId=1002", "1002 is logged in")
@@ -91,7 +91,7 @@ func TestOutsideWithGradleAndOkHttp5(t *testing.T) {
 	if _, err := exec.LookPath("gradle"); err != nil {
 		t.Skip("gradle is not installed: make tools-gradle")
 	}
-	cluster := nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: nodetest.PatientTimings()})
+	cluster := faults.Start(t, faults.Options{Nodes: 1, Timings: faults.PatientTimings()})
 	out := run(t, dir, "gradle", "--no-daemon", "-q", "run", "--args="+url(cluster.Nodes[0]))
 	if !strings.Contains(out, "ann got hello") {
 		t.Errorf("the program prints %s", out)

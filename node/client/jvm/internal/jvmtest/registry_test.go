@@ -14,8 +14,8 @@ import (
 
 	"github.com/coder/websocket"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/ports"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/ports"
 )
 
 // countingWriter counts the bytes that an instance sends to its node.
@@ -64,7 +64,7 @@ func relay(b *testing.B, to string, sent io.Writer) string {
 func BenchmarkStompRegistry(b *testing.B) {
 	needsBuild(b)
 	const visits, warmUp, rounds, idle = 300, 10, 5, 20 * time.Second
-	cluster, keyFile := startCluster(b, 1, nodetest.PatientTimings())
+	cluster, keyFile := startCluster(b, 1, faults.PatientTimings())
 	var sent countingWriter
 	var apps []*instance
 	node := cluster.Nodes[0].ClientWS

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/testkit/release"
-	"imroute/node/internal/testkit/scenario"
+	"imroute/node/internal/test/kit/release"
+	"imroute/node/internal/test/kit/scenario"
 )
 
 // The last release's driver is a program that uses nearly all of the SDK. It is compiled against

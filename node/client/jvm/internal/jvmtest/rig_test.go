@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/tier"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/tier"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 	root = jvm + "/../../.."
 )
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
 
 // build does nothing after "make lint", which is how CI needs only one run of Maven.
 var build = sync.OnceValues(func() ([]byte, error) {
@@ -97,13 +97,13 @@ func java(args ...string) []string {
 }
 
 // startCluster starts nodes that require tokens, and returns the file of their keys too.
-func startCluster(t testing.TB, nodes int, timings nodetest.Timings, flags ...string) (*nodetest.Cluster, string) {
+func startCluster(t testing.TB, nodes int, timings faults.Timings, flags ...string) (*faults.Cluster, string) {
 	t.Helper()
 	keyFile := filepath.Join(t.TempDir(), "keys.json")
 	secret := base64.StdEncoding.EncodeToString([]byte("the secret of the tests of the JVM"))
 	write(t, keyFile, fmt.Sprintf(`[{"kid":"main","alg":"HS256","key":%q}]`, secret))
 	args := append([]string{"--dev=false", "--client-keys", keyFile}, flags...)
-	return nodetest.Start(t, nodetest.Options{Nodes: nodes, Timings: timings, Args: args}), keyFile
+	return faults.Start(t, faults.Options{Nodes: nodes, Timings: timings, Args: args}), keyFile
 }
 
-func url(n *nodetest.Node) string { return "ws://" + n.ClientWS }
+func url(n *faults.Node) string { return "ws://" + n.ClientWS }

@@ -19,12 +19,12 @@ import (
 
 	"github.com/coder/websocket"
 
-	"imroute/node/nodetest"
-	"imroute/testdata/wait"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/wait"
 )
 
 // startStomp starts StompApp, without imroute if there are no nodes.
-func startStomp(t testing.TB, java []string, keyFile string, nodes ...*nodetest.Node) *instance {
+func startStomp(t testing.TB, java []string, keyFile string, nodes ...*faults.Node) *instance {
 	t.Helper()
 	property := "--imroute.stomp.enabled=true"
 	if len(nodes) == 0 {
@@ -41,7 +41,7 @@ func (i *instance) awaitMeter(t testing.TB, name string, value int) {
 
 func TestStomp(t *testing.T) {
 	needsBuild(t)
-	if _, err := os.Stat(root + "/testdata/jslint/node_modules/@stomp/stompjs"); err != nil {
+	if _, err := os.Stat(root + "/testdata/tools/jslint/node_modules/@stomp/stompjs"); err != nil {
 		t.Skip("stompjs is not installed: see make tools")
 	}
 	alone := startStomp(t, java(), "")
@@ -49,7 +49,7 @@ func TestStomp(t *testing.T) {
 	want := run(t, ".", "node", "testdata/stomp.mjs", "frames", alone.addr, alone.addr, alone.addr)
 	alone.stop(t, syscall.SIGKILL)
 
-	timings := nodetest.DefaultTimings()
+	timings := faults.DefaultTimings()
 	timings.Quiet = time.Minute
 	cluster, keyFile := startCluster(t, 3, timings)
 	var apps []*instance
@@ -104,7 +104,7 @@ func streamStomp(t *testing.T, apps []*instance) (check func(when string)) {
 func BenchmarkStompTopic(b *testing.B) {
 	needsBuild(b)
 	const sessions, messages, warmUp, rounds = 2000, 25, 4, 7
-	cluster, keyFile := startCluster(b, 1, nodetest.PatientTimings())
+	cluster, keyFile := startCluster(b, 1, faults.PatientTimings())
 	alone := startStomp(b, []string{"java"}, "")
 	shared := startStomp(b, []string{"java"}, keyFile, cluster.Nodes...)
 	other := startStomp(b, java(), keyFile, cluster.Nodes...)

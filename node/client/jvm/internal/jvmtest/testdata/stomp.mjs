@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const require = createRequire(new URL("../../../../../../testdata/jslint/", import.meta.url));
+const require = createRequire(new URL("../../../../../../testdata/tools/jslint/", import.meta.url));
 /** @type {typeof import("@stomp/stompjs")} */
 const { Client } = require("@stomp/stompjs");
 const SockJS = require("sockjs-client");

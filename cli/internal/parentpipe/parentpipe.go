@@ -1,5 +1,0 @@
-// Package parentpipe has what "imctl dev" and the nodes that it starts with --parent-pipe agree on.
-package parentpipe
-
-// ExitAddressInUse is the exit code of such a node if another process has one of its addresses.
-const ExitAddressInUse = 98

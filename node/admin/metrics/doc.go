@@ -1,6 +1,0 @@
-// Package metrics is not for users. It makes a node's values readable for Prometheus.
-//
-// The parts of the node count for themselves. Their values are read only when Prometheus asks, so
-// nothing is counted twice and the hot path has no extra cost. The package is separate so that
-// programs with only the API's client do not link Prometheus.
-package metrics

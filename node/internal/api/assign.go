@@ -1,0 +1,91 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"imroute/node/admin"
+	"imroute/node/internal/api/assign"
+	"imroute/node/internal/base/clock"
+	transports "imroute/node/internal/transport"
+	"imroute/raftfsm"
+)
+
+// Takers returns the nodes that take clients by a transport, as far as this node knows. Such a node
+// is up and not draining in the table, reports that it takes clients, and has a lease.
+//
+// A node has a lease if the leader received its renewal less than a lease ago. A node without a
+// leader names only itself, and no node after its own lease.
+func (o *Ops) Takers(transport string) (nodes []assign.Node) {
+	at := clock.Now()
+	heard := o.heard.Load()
+	for _, node := range o.Table.Nodes() {
+		addr := transports.AddrOf(node.Addrs, transport)
+		if node.State != raftfsm.Up || addr == "" {
+			continue
+		}
+		load, known := heard.loads[node.ID]
+		known = known && load.Incarnation == node.Incarnation
+		age := time.Duration(load.AgeMS)*time.Millisecond + at - heard.at
+		taker := assign.Node{ID: node.ID, Name: node.Name, Addr: addr, Clients: int(load.Clients), At: at - age}
+		if node.ID == o.Self {
+			if o.Owner.Life() == nil || o.leaseLeft() <= 0 || !o.TakesClients() {
+				continue
+			}
+			// The figure from the leader is as old as those of the other nodes. A newer figure
+			// would count clients twice that were sent here meanwhile.
+			if !known {
+				taker.Clients, taker.At = o.Gateway.Count(), at
+			}
+		} else if !known || load.Closed || age >= o.Timings.Lease-o.Timings.Margin {
+			continue
+		}
+		nodes = append(nodes, taker)
+	}
+	return nodes
+}
+
+// Unreported tells whether the leader's current report lacks another node that is up. A new leader
+// knows only the nodes that have renewed their leases with it.
+func (o *Ops) Unreported() bool {
+	loads := o.heard.Load().loads
+	lacks := func(node raftfsm.Node) bool {
+		load := loads[node.ID]
+		stale := time.Duration(load.AgeMS)*time.Millisecond >= o.Timings.Lease-o.Timings.Margin // from an earlier term
+		return node.ID != o.Self && node.State == raftfsm.Up && (load.Incarnation != node.Incarnation || stale)
+	}
+	return o.leaseLeft() > 0 && slices.ContainsFunc(o.Table.Nodes(), lacks)
+}
+
+func (o *Ops) Assign(_ context.Context, q AssignQuery) (admin.Assignment, error) {
+	if err := o.caughtUp(); err != nil {
+		return admin.Assignment{}, err
+	}
+	to, ok := o.Picker.Pick(q.Client, clock.Now(), o.Takers(q.Transport))
+	if !ok {
+		return admin.Assignment{}, admin.Errorf(admin.StatusUnavailable,
+			"no node takes clients by %s: every node is down, draining, full or without a lease", q.Transport).
+			WithHint("try again in a moment; `imctl cluster health` says what is wrong")
+	}
+	return admin.Assignment{
+		Client: q.Client.ID, Tenant: q.Client.Tenant, Node: to.Name, Transport: q.Transport, Addr: to.Addr, URL: o.clientURL(q.Transport, to.Addr),
+		Policy: o.Picker.Policy().String(), Clients: uint32(to.Clients),
+	}, nil
+}
+
+func (o *Ops) ownClientURLs() (urls []string) {
+	self, _ := o.Table.Node(o.Self)
+	for _, transport := range []string{transports.WS, transports.TCP, transports.MQTT} {
+		if addr := transports.AddrOf(self.Addrs, transport); addr != "" {
+			urls = append(urls, o.clientURL(transport, addr))
+		}
+	}
+	return urls
+}
+
+// clientURL returns how a client reaches a node that advertises addr. Nodes do not publish whether
+// their ports use TLS, so this node assumes that all are set up as it is.
+func (o *Ops) clientURL(transport, addr string) string {
+	return transports.URL(transport, addr, o.ClientTLS || slices.Contains(o.ProxyTLS, transport))
+}

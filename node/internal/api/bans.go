@@ -1,0 +1,76 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/clock"
+	"imroute/raftfsm"
+)
+
+func (o ordered) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
+	b := raftfsm.Ban{Client: client, Reason: reason}
+	if ttl > 0 {
+		now := o.now()
+		b.EndsUnix = now.Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
+		b.BeganUnix = now.Unix()
+	}
+	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.call.Stamp()})
+	if err != nil {
+		return admin.Ban{}, err
+	}
+	deadline := clock.Now() + answerWait
+	// The node that sends kept events must know. One that does not answer delays the call no
+	// longer than its sessions do.
+	wait, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	_ = o.Everywhere(wait, r.Index)
+	out := BanOf(b)
+	for {
+		out.Connected = nil
+		for _, d := range o.Table.Devices(client, nil) {
+			if _, banned := o.Table.Ban(d.Client); banned {
+				out.Connected = append(out.Connected, d.Client.ID)
+			}
+		}
+		if out.Connected == nil || clock.Now() > deadline || !clock.Sleep(ctx, 10*time.Millisecond) {
+			return out, nil
+		}
+	}
+}
+
+func (o ordered) Unban(ctx context.Context, client wire.ClientID) error {
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return err
+	}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.call.Stamp()}
+	switch b, ok := o.Table.Ban(client); {
+	case !ok:
+		if cmd.Stamp.Number != 0 { // the caller may have given up on a ban that is still on its way
+			if r, err := o.propose(ctx, cmd); err != nil || r.Superseded != 0 {
+				return err
+			}
+		}
+		return admin.Errorf(admin.StatusNotFound, "%s is not banned", client).WithHint("`imctl route bans` shows who is")
+	case b.Client != client:
+		return admin.Errorf(admin.StatusConflict, "%s is banned as a device of %s", client, b.Client).
+			WithHint("lift the ban of the user: `imctl route unban %s`", admin.ShellWord(b.Client.ID))
+	}
+	_, err := o.propose(ctx, cmd)
+	return err
+}
+
+func (o *Ops) Bans(ctx context.Context, tenant *string) ([]admin.Ban, error) {
+	if err := o.fresh(ctx, "who is banned"); err != nil {
+		return nil, err
+	}
+	var out []admin.Ban
+	for _, b := range o.Table.Bans() {
+		if tenant == nil || b.Client.Tenant == *tenant {
+			out = append(out, BanOf(b))
+		}
+	}
+	return out, nil
+}

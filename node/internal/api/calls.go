@@ -1,0 +1,137 @@
+package api
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/raftfsm"
+)
+
+// Calls between nodes on behalf of operators. Answers that operators see have the types of package
+// admin.
+
+// nothing is a request or an answer without content.
+type nothing struct{}
+
+type stopCall struct {
+	Force bool `cbor:"1,keyasint,omitempty"`
+	// Insist is Force for a node that can be spared at the moment.
+	Insist bool `cbor:"2,keyasint,omitempty"`
+}
+
+type transferCall struct {
+	To wire.NodeID `cbor:"1,keyasint,omitempty"` // 0: any voter
+}
+
+type viewCall struct {
+	Client wire.ClientID `cbor:"1,keyasint"`
+}
+
+type keyCall struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+type rebalanceCall struct {
+	// clients a second; 0: the node only reports its progress
+	Rate   uint32 `cbor:"1,keyasint,omitempty"`
+	Target uint32 `cbor:"2,keyasint,omitempty"` // clients that the node keeps
+}
+
+type hashCall struct {
+	Index uint64 `cbor:"1,keyasint"`
+}
+
+type hashReply struct {
+	Hash uint64 `cbor:"1,keyasint"`
+}
+
+type countCall struct {
+	Topics []wire.Topic `cbor:"1,keyasint"`
+}
+
+// countReply has one element for each topic asked about.
+type countReply struct {
+	Members []uint32 `cbor:"1,keyasint"`
+	Open    []uint32 `cbor:"2,keyasint"` // open requests of services
+}
+
+type membersCall struct {
+	Group wire.Topic `cbor:"1,keyasint"`
+	After string     `cbor:"2,keyasint,omitempty"` // the page begins after this id
+	Limit int        `cbor:"3,keyasint"`
+}
+
+type membersReply struct {
+	Count   uint32   `cbor:"1,keyasint"` // of all members here
+	Clients []string `cbor:"2,keyasint"` // in order
+}
+
+type closeCall struct {
+	Group  wire.Topic `cbor:"1,keyasint"`
+	Reason string     `cbor:"2,keyasint,omitempty"`
+}
+
+type closeReply struct {
+	Count uint32 `cbor:"1,keyasint"`
+}
+
+// Register makes this node answer the calls that other nodes make for operators.
+func (o *Ops) Register() {
+	o.Mesh.Handle(wire.CallDetail, wire.Answer(o.detail))
+	o.Mesh.Handle(wire.CallReplication, wire.Answer(o.replication))
+	o.Mesh.Handle(wire.CallLeave, wire.Answer(o.leaveHere))
+	o.Mesh.Handle(wire.CallRestart, wire.Answer(o.restartHere))
+	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probeAll))
+	o.Mesh.Handle(wire.CallTransfer, wire.Answer(o.transfer))
+	o.Mesh.Handle(wire.CallHash, wire.Answer(o.hash))
+	o.Mesh.Handle(wire.CallView, wire.Answer(o.view))
+	o.Mesh.Handle(wire.CallCheck, wire.Answer(o.checkHere))
+	o.Mesh.Handle(wire.CallKeyRevoked, wire.Answer(o.keyRevoked))
+	o.Mesh.Handle(wire.CallRebalance, wire.Answer(o.rebalanceHere))
+	o.Mesh.Handle(wire.CallTopicCounts, wire.Answer(o.topicCounts))
+	o.Mesh.Handle(wire.CallGroupMembers, wire.Answer(o.membersHere))
+	o.Mesh.Handle(wire.CallCloseGroup, wire.Answer(o.closeHere))
+	o.Mesh.Handle(wire.CallTrace, wire.Answer(o.traceHere))
+	o.Mesh.Handle(wire.CallApplied, wire.Answer(o.applied))
+	o.Mesh.Handle(wire.CallRecent, wire.Answer(o.recentHere))
+}
+
+// answerWait is the time limit for answers of other nodes.
+const answerWait = 2 * time.Second
+
+// askAll is askSlowly for questions that a node answers at once.
+func askAll[R any](ctx context.Context, o *Ops, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	return askSlowly[R](ctx, o, nodes, kind, q)
+}
+
+// askSlowly asks nodes at the same time and returns their answers in the same order. The answer is
+// zero where errs has an error.
+func askSlowly[R any](ctx context.Context, o *Ops, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
+	replies, errs = make([]R, len(nodes)), make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		wg.Go(func() {
+			var r R
+			if errs[i] = o.ask(ctx, node.ID, kind, q, &r); errs[i] == nil {
+				replies[i] = r
+			}
+		})
+	}
+	wg.Wait()
+	return replies, errs
+}
+
+// failures lists the nodes that did not answer.
+func failures(nodes []raftfsm.Node, errs []error) (out []admin.NodeError) {
+	for i, err := range errs {
+		if err != nil {
+			out = append(out, admin.NodeError{Node: nodes[i].Name, Error: err.Error()})
+		}
+	}
+	return out
+}

@@ -1,0 +1,74 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/auth"
+	"imroute/raftfsm"
+)
+
+// kicksAtOnce bounds the sessions of one user that are closed at the same time.
+const kicksAtOnce = 32
+
+// Kick closes the session of a device, or those of all devices of a user.
+func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error) {
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return admin.KickResult{}, err
+	}
+	var routes []raftfsm.Route
+	for _, d := range o.Table.Devices(wire.ClientID{Tenant: client.Tenant, ID: client.User()}, nil) {
+		if client.ID == client.User() || d.Client == client {
+			routes = append(routes, d.Route)
+		}
+	}
+	if len(routes) == 0 {
+		return admin.KickResult{}, admin.Errorf(admin.StatusNotFound, "%s is not connected anywhere", client)
+	}
+	var all errgroup.Group
+	all.SetLimit(kicksAtOnce)
+	named := routes[0]
+	for _, r := range routes {
+		if r.Client == client || named.Client != client && r.Epoch > named.Epoch {
+			named = r
+		}
+		all.Go(func() error { return o.Owner.Kick(ctx, r, reason) })
+	}
+	if err := all.Wait(); err != nil {
+		return admin.KickResult{}, err
+	}
+	return admin.KickResult{
+		Client: client.ID, Tenant: client.Tenant, Node: o.Table.NameOf(named.Node), Epoch: named.Epoch, Count: uint32(len(routes)),
+	}, nil
+}
+
+func (o *Ops) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
+	t := &o.LoginTokens
+	switch {
+	case t.Off:
+		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster signs no login tokens").
+			WithHint("leave the token out")
+	case t.Own:
+		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster checks login tokens with its operator's own keys").
+			WithHint("get the token from your own issuer, whose keys --client-keys or --client-jwks names")
+	}
+	keys, err := auth.ParseKeys([]byte(o.Secrets.Secrets().ClientKeys))
+	if err != nil {
+		return admin.ClientToken{}, err
+	}
+	token, err := auth.Sign(keys[0], auth.Token{
+		Client: client, Issued: t.Issued, Lists: g, Begins: o.now(), TTL: ttl,
+	})
+	if err != nil {
+		return admin.ClientToken{}, admin.Errorf(admin.StatusBadRequest, "%v", err)
+	}
+	expires := o.now().Add(ttl).UTC().Truncate(time.Second)
+	if err := o.recordToken(ctx, expires); err != nil {
+		return admin.ClientToken{}, err
+	}
+	return admin.ClientToken{Client: client.ID, Tenant: client.Tenant, Token: token, Expires: expires}, nil
+}

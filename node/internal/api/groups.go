@@ -1,0 +1,218 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/access"
+	"imroute/node/internal/store"
+	"imroute/raftfsm"
+)
+
+// accessFlags has the flag for each value of access. admin.AccessDefault has none.
+var accessFlags = map[string]raftfsm.GroupFlags{admin.AccessOpen: raftfsm.GroupOpen, admin.AccessMembers: raftfsm.GroupPrivate}
+
+func accessOf(private bool) string {
+	if private {
+		return admin.AccessMembers
+	}
+	return admin.AccessOpen
+}
+
+// Group returns who has access to a group, and who may write there.
+func (o *Ops) Group(ctx context.Context, group wire.Topic) (admin.GroupSettings, error) {
+	if err := o.fresh(ctx, "who has access to "+group.Name); err != nil {
+		return admin.GroupSettings{}, err
+	}
+	return o.groupSettings(group), nil
+}
+
+func (o *Ops) groupSettings(group wire.Topic) admin.GroupSettings {
+	rules := o.Table.GroupRules()
+	own := rules.Flags(group.Tenant, group.Name, "")
+	mode := o.Access.Rules().ModeOf(group.Tenant, group.Name)
+	out := admin.GroupSettings{
+		Group: group.Name, Tenant: group.Tenant, Access: accessOf(mode != access.Open), Grants: mode == access.Granted,
+		Inherited: own&raftfsm.GroupAccess == 0, Announcements: own&raftfsm.GroupAnnouncements != 0,
+	}
+	for r := range rules.In(group.Tenant, group.Name) {
+		if r.Flags&raftfsm.GroupMuted != 0 {
+			out.Muted = append(out.Muted, r.User)
+		}
+		if r.Flags&raftfsm.GroupWriter != 0 {
+			out.Writers = append(out.Writers, r.User)
+		}
+	}
+	return out
+}
+
+func (o ordered) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
+	rule := raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name}
+	if change.Announcements != nil {
+		rule = withFlag(rule, raftfsm.GroupAnnouncements, *change.Announcements)
+	}
+	err := o.setGroupRule(ctx, withAccess(rule, change.Access))
+	return o.groupSettings(group), err
+}
+
+func (o ordered) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
+	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
+}
+
+func (o ordered) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
+	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
+}
+
+// GroupDefaults returns the access to groups that have no setting of their own.
+func (o *Ops) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
+	if err := o.fresh(ctx, "whether groups are private"); err != nil {
+		return admin.GroupDefaults{}, err
+	}
+	rules := o.Table.GroupRules()
+	mode := o.Access.Rules().ModeOf(raftfsm.AllTenants, "")
+	out := admin.GroupDefaults{Access: accessOf(mode != access.Open), Grants: mode == access.Granted}
+	for r := range rules.All() {
+		if r.Group == "" && r.Tenant != raftfsm.AllTenants {
+			out.Tenants = append(out.Tenants, admin.GroupDefault{Tenant: &r.Tenant, Access: accessOf(r.Flags&raftfsm.GroupPrivate != 0)})
+		}
+	}
+	return out, nil
+}
+
+func (o ordered) SetGroupDefault(ctx context.Context, tenant, value string) error {
+	return o.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
+}
+
+func userRule(group wire.Topic, user string) raftfsm.GroupRule {
+	return raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name, User: user}
+}
+
+func withFlag(r raftfsm.GroupRule, flag raftfsm.GroupFlags, set bool) raftfsm.GroupRule {
+	if set {
+		r.Flags |= flag
+	} else {
+		r.Clear |= flag
+	}
+	return r
+}
+
+// withAccess adds a change of access, unless that is empty.
+func withAccess(r raftfsm.GroupRule, value string) raftfsm.GroupRule {
+	if value != "" {
+		r.Flags |= accessFlags[value]
+		r.Clear |= raftfsm.GroupAccess
+	}
+	return r
+}
+
+func (o ordered) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
+	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: o.call.Stamp()}
+	if _, err := o.propose(ctx, cmd); err != nil {
+		return err
+	}
+	defer o.Keeper.AwaitRecord(ctx) // after the fence, which must not wait for the database
+	if rule.Clear&raftfsm.GroupAccess == 0 {
+		return o.fence(ctx, nil)
+	}
+	return o.fence(ctx, &access.Scope{Tenant: rule.Tenant, Group: rule.Group})
+}
+
+func (o *Ops) proposeGroupRules(ctx context.Context, rules ...raftfsm.GroupRule) error {
+	for part := range raftfsm.SplitGroupRules(slices.Values(rules)) {
+		if _, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: part}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fence returns nil once no node acts on what was valid before a change.
+func (o *Ops) fence(ctx context.Context, scope *access.Scope) error {
+	return unfenced(o.Access.Fence(ctx, scope))
+}
+
+const repeatHint = "repeat the call; `imctl cluster health` says what is missing"
+
+func unfenced(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &admin.Error{
+		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err,
+		Text: "the change is stored, but may not hold on all nodes yet: " + err.Error(),
+		Hint: repeatHint,
+	}
+}
+
+// removeMember stores the end of a persistent membership, and then takes the user's sessions out of
+// the group on all nodes. That goes on if the caller gives up.
+func (o ordered) removeMember(ctx context.Context, group wire.Topic, leave store.Op) error {
+	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
+		answer, err := DoOnce(ctx, o.Keeper, o.call, leave)
+		if err != nil {
+			return err
+		}
+		if answer.Code != wire.Left { // with OK, the user has joined again since
+			return refusalOf(answer)
+		}
+		return o.fenceRemoval(ctx, group, leave.From)
+	})
+	if done {
+		return err
+	}
+	return &admin.Error{
+		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err, Hint: repeatHint,
+		Text: "the removal may not hold on all nodes yet: a node or the store has not answered",
+	}
+}
+
+// fenceRemoval follows the end of a persistent membership.
+func (o *Ops) fenceRemoval(ctx context.Context, group wire.Topic, user string) error {
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return unfenced(err)
+	}
+	if o.Table.GroupRules().Flags(group.Tenant, group.Name, user)&raftfsm.GroupWriter != 0 {
+		if err := o.proposeGroupRules(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, false)); err != nil {
+			return unfenced(err)
+		}
+	}
+	return o.fence(ctx, &access.Scope{Tenant: group.Tenant, Group: group.Name, User: user})
+}
+
+// forgetInGroups is part of ForgetUser. It removes the user's name from the rules, and fences the groups
+// that the user has left.
+func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, erases []store.Op) error {
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return err
+	}
+	var named []raftfsm.GroupRule
+	for r := range o.Table.GroupRules().All() {
+		if r.Tenant == user.Tenant && r.User == user.ID {
+			r.Flags, r.Clear = 0, r.Flags
+			named = append(named, r)
+		}
+	}
+	if err := o.proposeGroupRules(ctx, named...); err != nil {
+		return err
+	}
+	for _, op := range erases {
+		if err := o.Access.Fence(ctx, &access.Scope{Tenant: user.Tenant, Group: op.To.Name, User: user.ID}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fenceRestore follows a restore, which has replaced the members of all groups.
+func (o *Ops) fenceRestore(ctx context.Context) error {
+	if o.Table.GroupRules().Len() == 0 && !o.Access.Rules().PrivateByDefault() {
+		return nil
+	}
+	if err := o.Access.Fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants}); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private groups may still have sessions of users who are not members in it: %v", err).
+			WithHint("run the command again, with --replace")
+	}
+	return nil
+}

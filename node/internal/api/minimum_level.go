@@ -1,0 +1,142 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/clock"
+	"imroute/raftfsm"
+)
+
+// A node serves only at raftfsm.MinFeatureLevel or above. Until its table has that level, it begins no
+// incarnation, does not start its store, and refuses the API's calls except those that report its state. So no
+// other part checks the level before it uses something that this level includes.
+//
+// A node that opens older data raises the level itself. The leader refuses that while a node is up that does not
+// know the level, including the incarnation that this node had before its restart.
+
+// minimumLevel is the state of a node that waits for raftfsm.MinFeatureLevel.
+type minimumLevel struct {
+	obstacle atomic.Pointer[admin.Error] // of the last attempt to raise the level; nil before the first
+
+	// Owned by the caller of ReachMinimumLevel.
+	began     time.Duration // by clock.Now; 0 before the first attempt
+	rehearsed bool
+	logged    string
+}
+
+// The pauses after a failed attempt. A rehearsal locks tables that other nodes may still use.
+const (
+	raisePause     = 100 * time.Millisecond
+	rehearsalPause = 2 * time.Second
+)
+
+func (o *Ops) belowMinimumLevel() bool { return o.Table.FeatureLevel() < raftfsm.MinFeatureLevel }
+
+// ReachMinimumLevel raises the cluster's feature level if it is too low for this program. If that is not possible
+// yet, it returns the cause after a pause. The table must be current, and calls must not overlap.
+func (o *Ops) ReachMinimumLevel(ctx context.Context) error {
+	if !o.belowMinimumLevel() {
+		return nil
+	}
+	m, from := &o.minimum, o.Table.FeatureLevel()
+	if m.began == 0 {
+		m.began = clock.Now()
+		o.Log.Info("the data is from an earlier release; raising the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
+	}
+	obstacle := o.raiseToMinimum(ctx)
+	if obstacle == nil {
+		o.Log.Info("raised the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
+		return nil
+	}
+	m.obstacle.Store(obstacle)
+	pause := raisePause
+	if !m.rehearsed {
+		pause = rehearsalPause
+	}
+	// Nodes that were stopped for the upgrade count as up until their leases have ended.
+	lasts := !m.rehearsed || clock.Now()-m.began > 2*o.Timings.Lease
+	if lasts && obstacle.Text != m.logged && ctx.Err() == nil {
+		m.logged = obstacle.Text
+		o.Log.Warn(obstacle.Text, "hint", obstacle.Hint)
+	}
+	clock.Sleep(ctx, pause)
+	return obstacle
+}
+
+// raiseToMinimum cannot be undone, so it first checks that the store can follow.
+func (o *Ops) raiseToMinimum(ctx context.Context) *admin.Error {
+	ctx, cancel := context.WithTimeout(ctx, raiseWait)
+	defer cancel()
+	if !o.minimum.rehearsed {
+		if err := o.Keeper.RehearseUpgrade(ctx); err != nil {
+			return o.levelTooLow("the stored conversations cannot be migrated: " + err.Error()).
+				WithHint("nothing was changed: remove the cause, and the node continues by itself")
+		}
+		o.minimum.rehearsed = true
+	}
+	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: raftfsm.MinFeatureLevel, Inherited: o.Member.Inherited()}
+	r, err := o.Quorum.Propose(ctx, raise)
+	if err == nil && r.Code != wire.OK {
+		err = &wire.Error{Code: r.Code, Text: r.Text}
+	}
+	if err == nil {
+		err = o.Table.WaitApplied(ctx, r.Index)
+	}
+	if err == nil {
+		return nil
+	}
+	// A leader that does not know the level cannot read the command, and answers BadRequest.
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && (refusal.Code == wire.Refused || refusal.Code == wire.BadRequest) {
+		if running := o.runningVersions(); len(running) > 0 {
+			return o.levelTooLow("not all of these nodes support it: " + strings.Join(running, ", ")).
+				WithHint("start those of a release before 0.8.0 with release 0.8.0 or with this version")
+		}
+	}
+	return o.levelTooLow("the leader has not raised it: " + err.Error()).WithHint("the node tries again by itself")
+}
+
+func (o *Ops) levelTooLow(cause string) *admin.Error {
+	return admin.Errorf(admin.StatusUnavailable, "this node waits for feature level %d, because the cluster has level %d and %s",
+		raftfsm.MinFeatureLevel, o.Table.FeatureLevel(), cause)
+}
+
+// runningVersions names the other nodes that count as up, each with its version.
+func (o *Ops) runningVersions() (running []string) {
+	for _, node := range o.Table.Nodes() {
+		if node.ID != o.Self && node.State != raftfsm.Down {
+			running = append(running, fmt.Sprintf("%s (%s)", node.Name, node.Version))
+		}
+	}
+	return running
+}
+
+// levelObstacle returns why this node still waits for the level, or nil.
+func (o *Ops) levelObstacle() *admin.Error {
+	if !o.belowMinimumLevel() {
+		return nil
+	}
+	return o.minimum.obstacle.Load()
+}
+
+// CheckLevel implements server.Backend. The table of a starting node begins at level 1, so a low level may only
+// mean that the node has not caught up.
+func (o *Ops) CheckLevel(ctx context.Context) error {
+	if !o.belowMinimumLevel() {
+		return nil
+	}
+	if err := o.fresh(ctx, "the state of the cluster, which this node has not loaded yet"); err != nil {
+		return cmp.Or(o.caughtUp(), err)
+	}
+	if !o.belowMinimumLevel() {
+		return nil
+	}
+	return cmp.Or(o.levelObstacle(), o.levelTooLow("is being upgraded").WithHint("try again in a moment"))
+}

@@ -1,0 +1,394 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"imroute/mesh"
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/clock"
+	"imroute/raftfsm"
+	"imroute/raftfsm/raftgroup"
+)
+
+// poll is the time between two checks of a change that takes effect elsewhere.
+const poll = 50 * time.Millisecond
+
+func (o *Ops) Ready() admin.Readiness {
+	return heldUp(o.canServe(), o.rollout.await)
+}
+
+// canServe is the readiness of this node by itself.
+func (o *Ops) canServe() admin.Readiness {
+	why := []string{}
+	if err := o.gone(); err != nil {
+		why = append(why, err.Error())
+	}
+	if _, ok := o.Store.Leader(); !ok && o.electing() {
+		why = append(why, "electing: no leader is known at the moment")
+	} else if !ok {
+		why = append(why, "no quorum: no leader is known")
+	}
+	switch obstacle := o.levelObstacle(); {
+	case obstacle != nil:
+		why = append(why, "upgrading: "+obstacle.Text+": "+obstacle.Hint)
+	case o.Owner.Life() == nil:
+		why = append(why, "not caught up: this node has not come up in the cluster yet")
+	case o.leaseLeft() <= 0:
+		why = append(why, "no lease: this node may not deliver at the moment")
+	}
+	if o.Restoring != nil && o.Restoring() {
+		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
+	}
+	if superseded := o.Member.Superseded(); superseded != "" {
+		why = append(why, superseded)
+	}
+	if o.Member.Draining() {
+		why = append(why, "draining")
+	}
+	if o.Keeper.Filling() {
+		why = append(why, "conversations: this node does not have all of them yet; no other node should be replaced meanwhile")
+	}
+	if free, err := o.FreeDisk(); err != nil {
+		why = append(why, "disk: "+err.Error())
+	} else if free < o.MinFreeDisk {
+		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there",
+			free>>20, o.MinFreeDisk>>20))
+	}
+	return admin.Readiness{Ready: len(why) == 0, Reasons: why}
+}
+
+func (o *Ops) Version() admin.VersionInfo {
+	v := o.Build
+	v.Node = o.Name
+	return v
+}
+
+func (o *Ops) Nodes(context.Context) ([]admin.Node, error) {
+	if err := o.caughtUp(); err != nil {
+		return nil, err
+	}
+	voters := o.voters()
+	leader, _ := o.Store.Leader()
+	out := []admin.Node{}
+	for _, node := range o.Table.Nodes() {
+		out = append(out, o.describe(node, slices.Contains(voters, node.ID), leader))
+	}
+	return out, nil
+}
+
+// voters are the voters of the latest Raft configuration that this node has.
+func (o *Ops) voters() []wire.NodeID {
+	voters, _ := o.Store.Voters()
+	return voters
+}
+
+func (o *Ops) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.Node {
+	d := admin.Node{
+		Name: node.Name, ID: node.ID, Role: admin.RoleNonVoter, State: o.state(node),
+		Incarnation: node.Incarnation, Voter: voter, Leader: node.ID == leader,
+		Version: node.Version, Addrs: node.Addrs, Zone: node.Zone,
+	}
+	switch {
+	case d.Leader:
+		d.Role = admin.RoleLeader
+	case voter:
+		d.Role = admin.RoleVoter
+	}
+	if node.ID == o.Self {
+		d.Clients, d.AppliedIndex = uint32(o.Gateway.Count()), o.Table.Applied()
+	} else if loads := o.heard.Load().loads; node.State != raftfsm.Down {
+		d.Clients, d.AppliedIndex = uint32(loads[node.ID].Clients), loads[node.ID].Applied
+	}
+	return d
+}
+
+// state returns the API's name for the state of a node. Without a leader nobody declares nodes
+// down, so the table may call a dead node up. This node then says which nodes it cannot reach.
+func (o *Ops) state(node raftfsm.Node) string {
+	_, led := o.Store.Leader()
+	switch {
+	case node.State != raftfsm.Down && !led && node.ID != o.Self && !o.Mesh.Connected(node.ID):
+		return admin.StateUnreachable
+	case node.State != raftfsm.Down && node.Role == raftfsm.RoleRemoved:
+		return admin.StateRemoving
+	}
+	return node.State.String()
+}
+
+// again describes a node after a change.
+func (o *Ops) again(node raftfsm.Node) admin.Node {
+	leader, _ := o.Store.Leader()
+	if fresh, ok := o.Table.Node(node.ID); ok {
+		node = fresh
+	}
+	return o.describe(node, slices.Contains(o.voters(), node.ID), leader)
+}
+
+func (o *Ops) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error) {
+	node, err := o.find(ref)
+	if err != nil {
+		return admin.Node{}, err
+	}
+	_, err = o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: cancel})
+	return o.again(node), err
+}
+
+// Forced returns the commands that also act on a node which cannot be spared.
+func (o *Ops) Forced() NodeCommands { return forced{o} }
+
+type forced struct{ o *Ops }
+
+func (f forced) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.leave(ctx, ref, true)
+}
+
+func (f forced) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.restart(ctx, ref, true)
+}
+
+func (f forced) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.setRole(ctx, ref, raftfsm.RoleNonVoter, true)
+}
+
+func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.leave(ctx, ref, false)
+}
+
+func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	node, err := o.find(ref)
+	if err != nil {
+		return admin.Node{}, err
+	}
+	if !slices.ContainsFunc(o.upNodes(), func(v raftfsm.Node) bool { return v.ID != node.ID }) {
+		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last node that is up: there is no cluster left to leave", node.Name).
+			WithHint("stop its process instead. Keep its data folder, which may have the last copy of the data")
+	}
+	// Without a quorum the node would keep the request, and leave long after the operator was told
+	// "no".
+	if _, err := o.Quorum.Prove(ctx); err != nil {
+		return admin.Node{}, err
+	}
+	q := stopCall{Insist: force}
+	switch {
+	case force: // a node that can be spared hands its copy over as usual
+		q.Force = o.awaitSpare(ctx, node, o.election()) != nil
+	case node.State != raftfsm.Down && node.Role != raftfsm.RoleNonVoter: // a repeated call may find it without a vote
+		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+			return admin.Node{}, refusal
+		}
+	}
+	if err := o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{}); err != nil {
+		if node.State == raftfsm.Down {
+			return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot leave by itself", node.Name).
+				WithHint("`imctl node remove %s` removes a dead node", node.Name)
+		}
+		return admin.Node{}, err
+	}
+	return o.again(node), nil
+}
+
+func (o *Ops) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+	if q.Force || q.Insist {
+		return &nothing{}, o.Member.ForceLeave(from)
+	}
+	return &nothing{}, o.Member.Leave(from)
+}
+
+func (o *Ops) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.restart(ctx, ref, false)
+}
+
+func (o *Ops) restart(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	node, err := o.find(ref)
+	if err != nil {
+		return admin.Node{}, err
+	}
+	err = o.ask(ctx, node.ID, wire.CallRestart, stopCall{Force: force}, &nothing{})
+	return o.again(node), err
+}
+
+// restartHere first reads what the next start needs, because the last check may be hours old.
+func (o *Ops) restartHere(ctx context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+	if !q.Force {
+		if damage := o.Member.CheckFolder(ctx); damage != "" {
+			return nil, wire.Errorf(wire.Refused, "%s", damage)
+		}
+		if err := cmp.Or(ctx.Err(), o.CheckFiles()); err != nil {
+			return nil, wire.Errorf(wire.Refused, "it may not start again: %v", err)
+		}
+	}
+	o.Member.Restart(from)
+	return &nothing{}, nil
+}
+
+func (o *Ops) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.setRole(ctx, ref, raftfsm.RoleVoter, false)
+}
+
+func (o *Ops) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.setRole(ctx, ref, raftfsm.RoleNonVoter, false)
+}
+
+// setRole records the wanted role. The leader then changes the Raft configuration.
+func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role, force bool) (admin.Node, error) {
+	node, err := o.find(ref)
+	if err != nil {
+		return admin.Node{}, err
+	}
+	if role == raftfsm.RoleVoter && node.State == raftfsm.Down {
+		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot become a voter", node.Name).WithHint("start it first")
+	}
+	if role == raftfsm.RoleNonVoter && o.isLastVoter(node.ID) {
+		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last voter", node.Name).WithHint(promoteFirst)
+	}
+	if role == raftfsm.RoleNonVoter && !force && slices.Contains(o.voters(), node.ID) {
+		if _, err := o.Quorum.Prove(ctx); err != nil {
+			return admin.Node{}, err
+		}
+		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+			return admin.Node{}, refusal
+		}
+	}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: role}
+	if _, err := o.propose(ctx, cmd); err != nil {
+		return admin.Node{}, err
+	}
+	for slices.Contains(o.voters(), node.ID) != (role == raftfsm.RoleVoter) {
+		if !clock.Sleep(ctx, poll) {
+			return admin.Node{}, admin.Errorf(admin.StatusTimeout, "%s was asked to change its role and has not changed yet", node.Name).
+				WithHint("`imctl node list` shows when it has")
+		}
+	}
+	return o.again(node), nil
+}
+
+const promoteFirst = "promote another node first: imctl node promote NAME"
+
+func (o *Ops) isLastVoter(id wire.NodeID) bool {
+	return slices.Equal(o.voters(), []wire.NodeID{id})
+}
+
+// RemoveNode records the removal. The leader then no longer renews the node's lease, and removes
+// the node after the end of that lease. This happens even if this call has ended.
+func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
+	// The table must be up to date before it decides whether a node is down.
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return err
+	}
+	node, err := o.find(ref)
+	if admin.IsNotFound(err) {
+		return o.revokeFormer(ctx, ref, err)
+	} else if err != nil {
+		return err
+	}
+	if node.State != raftfsm.Down && !force {
+		return admin.Errorf(admin.StatusConflict, "%s is %s", node.Name, node.State).
+			WithHint("use `imctl node leave %s`; if the node hangs or cannot be reached, wait until it is down or use --force", node.Name)
+	}
+	if o.isLastVoter(node.ID) {
+		return admin.Errorf(admin.StatusConflict, "%s is the last voter: without it the cluster has no quorum", node.Name).WithHint(promoteFirst)
+	}
+	if !force {
+		if refusal := o.awaitSpare(ctx, node, o.election()); refusal != nil {
+			return refusal.WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; "+
+				"`imctl raft recover --help` says how to go on", node.Name)
+		}
+	}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: raftfsm.RoleRemoved}
+	if _, err := o.propose(ctx, cmd); err != nil {
+		return err
+	}
+	for !o.isRemoved(ctx, node.ID) {
+		if !clock.Sleep(ctx, poll) {
+			return admin.Errorf(admin.StatusTimeout, "%s is being removed; it is gone once its lease has run out", node.Name).
+				WithHint("`imctl node list` shows when it is")
+		}
+	}
+	return nil
+}
+
+// isRemoved asks the other nodes whether this node itself was removed. They have disconnected a
+// removed node, so its own table may never show the removal.
+func (o *Ops) isRemoved(ctx context.Context, id wire.NodeID) bool {
+	return o.Table.Removed(id) || id == o.Self && (o.gone() != nil || o.Member.IsRemoved(ctx))
+}
+
+// upNodes are the members that are not down, by name.
+func (o *Ops) upNodes() []raftfsm.Node {
+	return slices.DeleteFunc(o.Table.Nodes(), func(v raftfsm.Node) bool { return v.State == raftfsm.Down })
+}
+
+// Node asks the node itself. A node that does not answer in time is no error.
+func (o *Ops) Node(ctx context.Context, ref string) (admin.NodeDetail, error) {
+	node, err := o.find(ref)
+	if err != nil {
+		return admin.NodeDetail{}, err
+	}
+	d := admin.NodeDetail{Node: o.again(node)}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	var inside admin.Detail
+	if err := o.ask(ctx, node.ID, wire.CallDetail, nothing{}, &inside); err == nil {
+		d.Reachable, d.Detail, d.Clients = true, &inside, inside.Clients
+	}
+	return d, nil
+}
+
+// RaftState returns the API's name for a state of Raft.
+func RaftState(st raftgroup.Stats) string {
+	if st.State == "Failed" {
+		return "shutdown"
+	}
+	return strings.ToLower(st.State)
+}
+
+// detail returns the internal state of this node.
+func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, error) {
+	st, gw := o.Store.Stats(), o.Gateway.Stats()
+	var mem runtime.MemStats
+	runtime.ReadMemStats(&mem)
+	free, _ := o.FreeDisk()
+	d := &admin.Detail{
+		RaftState: RaftState(st), Term: st.Term,
+		CommitIndex: st.CommitIndex, LastLogIndex: st.LastLog, SnapshotIndex: st.SnapshotIndex,
+		LeaseLeftMS:   int32(max(o.leaseLeft().Milliseconds(), -1<<31)),
+		UptimeSeconds: uint32(time.Since(o.born).Seconds()), ClockMS: uint64(time.Now().UnixMilli()),
+		StoreBytes: uint64(st.StoreBytes), FsyncP99US: uint32(st.Fsync.Quantile(.99).Microseconds()), FreeDiskBytes: free,
+		Routes: uint32(o.Table.Stats().Routes), Clients: uint32(o.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
+		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
+	}
+	d.UnsetFlags, d.Dev, d.ClientURLs = o.UnsetFlags, o.Dev, o.ownClientURLs()
+	if o.LastBackup != nil {
+		d.LastBackup = o.LastBackup()
+	}
+	d.Slots, d.Holders = o.holders()
+	if o.Hints != nil {
+		d.Hints = o.Hints()
+	}
+	if o.Webhooks != nil {
+		d.Webhooks = o.Webhooks()
+	}
+	links := map[wire.NodeID]mesh.PeerInfo{}
+	for _, p := range o.Mesh.Peers() {
+		links[p.ID] = p
+	}
+	for _, node := range o.Table.Nodes() {
+		switch l := links[node.ID]; {
+		case node.ID == o.Self:
+			d.Boot = uint64(node.Boot)
+		case o.Mesh.Connected(node.ID):
+			d.PeersUp = append(d.PeersUp, node.Name)
+			d.Links = append(d.Links, admin.Link{To: node.Name, RTTUS: uint32(l.RTT.Microseconds()), Sent: l.Sent, Lost: l.Lost})
+		default:
+			d.PeersDown = append(d.PeersDown, node.Name)
+		}
+	}
+	return d, nil
+}

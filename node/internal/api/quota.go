@@ -1,0 +1,61 @@
+package api
+
+import (
+	"cmp"
+	"context"
+
+	"imroute/node/admin"
+	"imroute/node/internal/store"
+)
+
+// StoreQuotas lists what each tenant has stored, and may store.
+func (o *Ops) StoreQuotas(ctx context.Context) (admin.StoreQuotas, error) {
+	out := admin.StoreQuotas{Tenants: []admin.TenantUsage{}}
+	if err := o.fresh(ctx, "what the quotas are"); err != nil {
+		return out, err
+	}
+	r, err := o.askHistory(ctx, store.UsageQuery{})
+	var usual int64
+	for _, u := range r.Usage {
+		if u.Tenant == store.EveryTenant {
+			usual = u.Quota
+		}
+	}
+	out.MaxBytes = maxBytes(usual)
+	for _, u := range r.Usage {
+		if u.Tenant != store.EveryTenant {
+			out.Tenants = append(out.Tenants, admin.TenantUsage{
+				Tenant: u.Tenant, Bytes: uint64(u.Bytes), Messages: uint64(u.Messages), MaxBytes: maxBytes(cmp.Or(u.Quota, usual)), Own: u.Quota != 0,
+			})
+		}
+	}
+	return out, err
+}
+
+// maxBytes is a quota as the API has it: 0 means no limit.
+func maxBytes(quota int64) uint64 {
+	if quota == store.Unlimited {
+		return 0
+	}
+	return uint64(quota)
+}
+
+// SetStoreQuota sets the quota of a tenant, or of admin.EveryTenant. 0 means no limit.
+func (o *Ops) SetStoreQuota(ctx context.Context, tenant string, maxBytes uint64) error {
+	return o.setQuota(ctx, tenant, min(cmp.Or(maxBytes, store.Unlimited), store.Unlimited))
+}
+
+// RemoveStoreQuota removes the quota of a tenant, or of admin.EveryTenant.
+func (o *Ops) RemoveStoreQuota(ctx context.Context, tenant string) error {
+	return o.setQuota(ctx, tenant, 0)
+}
+
+// setQuota may have to wait until the nodes have made the store.
+func (o *Ops) setQuota(ctx context.Context, tenant string, quota uint64) error {
+	if err := o.fresh(ctx, "what the quotas are"); err != nil {
+		return err
+	}
+	upgrade := store.Op{Kind: store.Upgrade} // the writer may not have noticed the level yet
+	_, err := o.Keeper.DoAll(ctx, 3*historyWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
+	return err
+}

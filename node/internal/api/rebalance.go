@@ -1,0 +1,254 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/api/assign"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/cluster"
+	"imroute/node/internal/gateway"
+	transports "imroute/node/internal/transport"
+	"imroute/raftfsm"
+)
+
+const (
+	moveTick = 100 * time.Millisecond // between two steps
+	// a rebalance ends if no other node takes a client for this long
+	movePatience = 10 * time.Second
+
+	endRebalance = math.MaxUint32 // as the target of a call
+)
+
+// rebalance is the progress of this node in moving clients away.
+//
+// The target is fixed at the start, from figures of that moment. Later figures do not yet count
+// clients that are about to arrive. A target that followed them would move too many clients.
+type rebalance struct {
+	wake chan struct{} // capacity 1
+
+	mu     sync.Mutex
+	rate   uint32 // guarded by mu: clients a second
+	target int    // guarded by mu: clients that this node keeps; 0: no rebalance was started
+	moved  int    // guarded by mu: since the last start
+	moving bool   // guarded by mu
+	ended  bool   // guarded by mu: no further client is asked to move
+}
+
+// Rebalance computes each node's share and starts moving clients. Rate 0 only reports.
+func (o *Ops) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, error) {
+	check := o.caughtUp
+	if rate > 0 { // without a quorum, the operator learns this at once
+		check = func() error { return o.Quorum.Refresh(ctx) }
+	}
+	if err := check(); err != nil {
+		return admin.Rebalance{}, err
+	}
+	nodes := o.upNodes()
+	out := o.askRebalance(ctx, nodes, rebalanceCall{})
+	if rate == 0 {
+		return out, nil
+	}
+	takers := o.anyTakers()
+	var share []assign.Node
+	target := uint32(0)
+	for i, one := range out.Nodes {
+		takes := slices.ContainsFunc(takers, func(v assign.Node) bool { return v.ID == nodes[i].ID })
+		if takes && one.Error == "" {
+			share = append(share, assign.Node{Clients: int(one.Clients)})
+		}
+		if one.Moving { // clients on their way count at no node, or at two
+			target = max(target, one.Target)
+		}
+	}
+	if len(share) == 0 {
+		return out, admin.Errorf(admin.StatusUnavailable, "no node takes clients").
+			WithHint("`imctl cluster health` says what is wrong")
+	}
+	if target == 0 {
+		target = uint32(assign.Share(share))
+	}
+	return o.askRebalance(ctx, nodes, rebalanceCall{Rate: rate, Target: target}), nil
+}
+
+// anyTakers returns the Takers of all transports, each once and ordered by id.
+func (o *Ops) anyTakers() (nodes []assign.Node) {
+	for _, transport := range transports.Names {
+		nodes = append(nodes, o.Takers(transport)...)
+	}
+	slices.SortFunc(nodes, func(a, b assign.Node) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.CompactFunc(nodes, func(a, b assign.Node) bool { return a.ID == b.ID })
+}
+
+func (o *Ops) askRebalance(ctx context.Context, nodes []raftfsm.Node, q rebalanceCall) admin.Rebalance {
+	states, errs := askAll[admin.RebalanceNode](ctx, o, nodes, wire.CallRebalance, q)
+	out := admin.Rebalance{Nodes: states}
+	for i, err := range errs {
+		if err != nil {
+			states[i] = admin.RebalanceNode{Name: nodes[i].Name, Error: err.Error()}
+		}
+		out.Moving = out.Moving || states[i].Moving
+	}
+	return out
+}
+
+// rebalanceHere starts moving clients away from this node, or only reports the progress.
+func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) (*admin.RebalanceNode, error) {
+	r := &o.rebalance
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	count := o.Gateway.Count()
+	if q.Target == endRebalance {
+		r.ended = r.moving
+	} else if q.Rate > 0 && !o.Member.Draining() {
+		r.ended = false
+		r.target, r.rate = max(int(q.Target), 1), q.Rate
+		if !r.moving {
+			r.moved = 0
+		}
+		if !r.moving && count > r.target {
+			r.moving = true
+			o.Log.Info("rebalancing: clients are asked to move", "clients", count, "target", r.target, "rate", r.rate)
+			work.Wake(r.wake)
+		}
+	}
+	return &admin.RebalanceNode{
+		Name: o.Name, Clients: uint32(count), Target: uint32(r.target), Moved: uint32(r.moved), Moving: r.moving,
+	}, nil
+}
+
+// Run moves clients away from this node during each rebalance, and keeps the figures of the last
+// hour, until ctx ends.
+func (o *Ops) Run(ctx context.Context) {
+	defer o.probes.calls.Wait() // they may outlast their look-ups by a moment
+	defer o.margins.surveys.Wait()
+	var background work.Group
+	defer background.Wait()
+	background.Go(func() { o.keepRecent(ctx) })
+	background.Go(func() { o.watchRollout(ctx) })
+	background.Go(func() { o.followMembers(ctx) })
+	for {
+		select {
+		case <-o.rebalance.wake:
+		case <-ctx.Done():
+			return
+		}
+		o.moveClients(ctx)
+	}
+}
+
+// mover is one run of moveClients.
+type mover struct {
+	o      *Ops
+	target int
+	asked  map[*gateway.Session]bool // asked to move, and still here
+	sent   []sentTo                  // oldest first
+}
+
+// sentTo is a client that was sent to a node whose figure may not count the client yet.
+type sentTo struct {
+	node  wire.NodeID
+	until time.Duration
+}
+
+// moveClients asks sessions to move until no more than the target are left. The gateway closes a
+// session that is still here after member.DrainGrace.
+//
+// A session stays in asked for as long as the gateway may count it. Otherwise it would look like one
+// that has yet to be asked, and another client would move in its place.
+func (o *Ops) moveClients(ctx context.Context) {
+	r := &o.rebalance
+	m := &mover{o: o, asked: map[*gateway.Session]bool{}}
+	credit, lastMove := 0.0, clock.Now()
+	for {
+		for s := range m.asked {
+			if !o.Gateway.Has(s) {
+				delete(m.asked, s)
+			}
+		}
+		r.mu.Lock()
+		m.target = r.target
+		excess := o.Gateway.Count() - len(m.asked) - r.target
+		if r.ended {
+			excess = 0
+		}
+		stuck := excess > 0 && len(m.asked) == 0 && clock.Now()-lastMove > movePatience
+		if o.Member.Draining() || excess <= 0 && len(m.asked) == 0 || stuck {
+			r.moving = false
+			if stuck {
+				o.Log.Warn("rebalancing ended: the other nodes take no more clients", "clients", o.Gateway.Count(), "target", r.target)
+			} else {
+				o.Log.Info("rebalanced", "clients", o.Gateway.Count(), "moved", r.moved)
+			}
+			r.mu.Unlock()
+			return
+		}
+		credit = min(credit+float64(r.rate)*moveTick.Seconds(), max(float64(r.rate), 1))
+		r.mu.Unlock()
+		if some := min(excess, int(credit)); some > 0 {
+			if told := m.ask(some); told > 0 {
+				credit -= float64(told)
+				lastMove = clock.Now()
+				r.mu.Lock()
+				r.moved += told
+				r.mu.Unlock()
+			}
+		}
+		if !clock.Sleep(ctx, moveTick) {
+			return
+		}
+	}
+}
+
+// ask asks some sessions to move, each to the node with the fewest clients. The message also names
+// the other nodes, as alternatives. No session is sent to a node that has its share.
+func (m *mover) ask(some int) (told int) {
+	extra := map[wire.NodeID]int{}
+	m.sent = slices.DeleteFunc(m.sent, func(v sentTo) bool { return clock.Now() >= v.until })
+	for _, v := range m.sent {
+		extra[v.node]++
+	}
+	places := map[string][]assign.Node{}
+	for _, transport := range transports.Names {
+		nodes := m.o.Takers(transport)
+		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.o.Self }); len(nodes) > 0 {
+			places[transport] = nodes
+		}
+	}
+	// A node's figure includes a client two renewals after the login. The login itself takes some
+	// time, too.
+	settled := clock.Now() + 2*m.o.Timings.Renew + time.Second
+	m.o.Gateway.Sessions(func(s *gateway.Session) bool {
+		if _, holder := s.Slots(); holder || m.asked[s] { // a holder would take all its slots along
+			return true
+		}
+		nodes := places[s.Transport()]
+		if len(nodes) == 0 {
+			return len(places) > 0
+		}
+		slices.SortFunc(nodes, func(a, b assign.Node) int { return cmp.Compare(a.Clients+extra[a.ID], b.Clients+extra[b.ID]) })
+		// every node with this transport has its share
+		if nodes[0].Clients+extra[nodes[0].ID] >= m.target {
+			delete(places, s.Transport())
+			return len(places) > 0
+		}
+		var addrs []string
+		for _, v := range nodes {
+			addrs = append(addrs, v.Addr)
+		}
+		s.GoawayTo(wire.Draining, cluster.DrainGrace, addrs)
+		m.asked[s] = true
+		extra[nodes[0].ID]++
+		m.sent = append(m.sent, sentTo{nodes[0].ID, settled})
+		told++
+		return told < some
+	})
+	return told
+}

@@ -1,0 +1,358 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/access"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/leader"
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/mqttstate"
+	"imroute/raftfsm"
+)
+
+// Restore brings a backup into this cluster. Its private groups are closed before its conversations take effect.
+// Their writer checks them completely, and takes all or none. The rest of the table follows.
+func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error {
+	return o.RestoreAfter(ctx, backup, replace, func() error { return nil })
+}
+
+// RestoreAfter is Restore. It calls begin after the checks of the cluster, and before the first change.
+func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
+	h, err := readHead(backup)
+	if err != nil {
+		return err
+	}
+	err = o.restore(ctx, h, backup, replace, begin)
+	if info := h.info(); err == nil && o.Restored != nil {
+		o.Restored(info.Cluster, info.Made)
+	}
+	return err
+}
+
+// restore reads the rest of a backup after its head.
+func (o *Ops) restore(ctx context.Context, h *backupHead, backup io.Reader, replace bool, begin func() error) error {
+	saved := access.NewSavedRules(h.GroupRules)
+	if err := o.mayRestore(ctx, h, saved, replace); err != nil {
+		return err
+	}
+	unset, err := o.unsetModes(ctx, h)
+	if err != nil {
+		return err
+	}
+	if err := begin(); err != nil {
+		return err
+	}
+	if h.lacksMessages() {
+		o.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
+	}
+	if h.Conversations > 0 {
+		var unclosed error // the writer would only report an incomplete backup
+		held := holdEnd(backup, h.Conversations, func() error { unclosed = o.closeGroups(ctx, saved, unset); return unclosed })
+		if err := o.restoreConversations(ctx, held, h.Conversations); err != nil {
+			return cmp.Or(unclosed, err)
+		}
+	}
+	if replace && h.Cluster == o.Table.ClusterID() { // this cluster still has its keys and bans
+		if err := o.closeGroups(ctx, saved, unset); err != nil {
+			return err
+		}
+		return o.fenceRestore(ctx)
+	}
+	// The caller may go now. Half a restored table would help nobody.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreWait)
+	defer cancel()
+	up := o.upNodes()
+	if err := o.restoreTable(ctx, h, saved, unset); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
+			WithHint("run the command again, with --replace")
+	}
+	if err := o.closeNewerGroups(ctx, h); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private rooms that are newer than it may be open: %v", err).
+			WithHint("run the command again, with --replace")
+	}
+	o.awaitReturn(ctx, up)
+	return o.fenceRestore(ctx)
+}
+
+// unsetModes returns what the groups without a setting count as when a backup's rules are merged into the table's.
+// The table has a say only if the messages that it protects outlast the restore, which they do in a database, and
+// if that database has recorded its rules.
+func (o *Ops) unsetModes(ctx context.Context, h *backupHead) (access.Unset, error) {
+	rules := o.Access.Rules()
+	unset := access.Unset{Saved: rules.UnsetAt(h.FeatureLevel)}
+	opens := slices.ContainsFunc(h.GroupRules, func(r raftfsm.GroupRule) bool { return r.Flags&raftfsm.GroupOpen != 0 })
+	if !opens || !o.Keeper.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
+		return unset, nil
+	}
+	if _, err := o.storeLife(ctx, historyWait); err != nil { // a new cluster may have no writer yet
+		return unset, err
+	}
+	changes, _, err := o.storeHas(ctx)
+	if changes {
+		unset.Table = rules.UnsetAt(o.Table.FeatureLevel())
+	}
+	return unset, err
+}
+
+// namesPerLine is how many groups one line of the log names.
+const namesPerLine = 100
+
+// closeNewerGroups makes the groups private whose access nobody knows. They are in the database and newer than a
+// backup whose cluster may have recorded no rules there. It follows restoreTable.
+func (o *Ops) closeNewerGroups(ctx context.Context, h *backupHead) error {
+	if !h.info().ClosesNewerRooms() || !o.Keeper.InDatabase() || h.Cluster == o.Table.ClusterID() {
+		return nil
+	}
+	groups, err := o.Keeper.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
+	if err != nil {
+		return err
+	}
+	table := o.Table.GroupRules()
+	var closed []raftfsm.GroupRule
+	for _, g := range groups {
+		known := table.Flags(g.Tenant, g.Name, "")&raftfsm.GroupAccess != 0
+		if !known && !table.Private(g.Tenant, g.Name) {
+			closed = append(closed, raftfsm.GroupRule{Tenant: g.Tenant, Group: g.Name, Flags: raftfsm.GroupPrivate})
+		}
+	}
+	for part := range slices.Chunk(closed, namesPerLine) { // first, because a repetition does not name them again
+		var names []string
+		for _, r := range part {
+			names = append(names, r.Tenant+":"+r.Group)
+		}
+		o.Log.Warn("making rooms private that are newer than the backup, because their access is unknown", "names", names,
+			"hint", "open those that were open: imctl group set GROUP --tenant TENANT --access open")
+	}
+	return o.proposeGroupRules(ctx, closed...)
+}
+
+// closeGroups returns once the groups that are private in a backup are private on all nodes.
+func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules, unset access.Unset) error {
+	if err := o.fresh(ctx, "which groups are private"); err != nil {
+		return err
+	}
+	changes := saved.AccessChanges(o.Table.GroupRules(), unset)
+	if len(changes) > 0 {
+		o.Log.Warn("taking access settings of groups from the backup, which may make groups private",
+			"hint", "`imctl group default` and `imctl group show` say what applies now")
+	}
+	if err := o.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
+		return err
+	}
+	return o.fence(ctx, nil)
+}
+
+// restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
+// install a large backup, so the writer loses its leadership although the backup takes effect.
+func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
+	before, err := o.storeLife(ctx, historyWait)
+	if err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
+	}
+	if o.Stored != nil {
+		defer o.Stored.AnnounceRestore() // also if the outcome is unknown
+	}
+	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
+		return nil
+	}
+	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
+		return err // nothing was changed
+	}
+	if now, err := o.storeLife(ctx, restoreWait); err == nil && now > before {
+		return nil
+	}
+	return &admin.Error{
+		Code: wire.Unknown, Hint: "run the command again, with --replace",
+		Text: "the conversations may be restored, but keys and bans are not: " + err.Error(),
+	}
+}
+
+// storeLife waits until a majority follows a writer, and returns a number that each restore raises.
+func (o *Ops) storeLife(ctx context.Context, wait time.Duration) (store.At, error) {
+	if _, err := o.Keeper.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
+		return 0, err
+	}
+	r, err := o.askHistory(ctx, store.RulesQuery{})
+	if r.Life != 0 {
+		return r.Life, err
+	}
+	// A store without lives has generations. Its next message would reach that of the table.
+	return store.At(max(wire.Epoch(r.At).Generation(), o.Table.Generation())), err
+}
+
+// restoreWait limits how long settings, keys and bans take.
+const restoreWait = 2 * time.Minute
+
+func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedRules, replace bool) error {
+	if err := o.fresh(ctx, "whether this cluster is empty"); err != nil {
+		return err
+	}
+	if needs, level := h.FeatureLevel, o.Table.FeatureLevel(); level < needs {
+		return admin.Errorf(admin.StatusConflict, "this cluster cannot restore backups of feature level %d yet: it has agreed on %d", needs, level).
+			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
+	}
+	if replace {
+		return nil
+	}
+	var has []string
+	if len(o.Table.APIKeys()) > 0 {
+		has = append(has, "API keys")
+	}
+	if len(o.Table.Bans()) > 0 {
+		has = append(has, "bans")
+	}
+	if o.Table.HasBlocks() {
+		has = append(has, "blocks")
+	}
+	if own, err := o.hasOwnRules(ctx, h, saved); err != nil {
+		return err
+	} else if own {
+		has = append(has, "rules for groups")
+	}
+	if h.Conversations > 0 {
+		changes, sessions, err := o.storeHas(ctx)
+		if err != nil {
+			return err
+		}
+		if changes {
+			has = append(has, "stored conversations")
+		}
+		if sessions {
+			has = append(has, "stored sessions or retained messages")
+		}
+	}
+	if len(has) == 0 {
+		return nil
+	}
+	return admin.Errorf(admin.StatusConflict, "this cluster is not empty: it has %s", strings.Join(has, " and ")).
+		WithHint("restore into a new cluster, whose nodes start with empty data folders. " +
+			"To replace what this one has, or to repeat an interrupted restore, add --replace")
+}
+
+// hasOwnRules reports whether somebody has set rules for groups in this cluster. It leaves out those that came
+// with the database, and those of an attempt to restore this backup that failed after closeGroups.
+func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.SavedRules) (bool, error) {
+	resumes := h.Conversations > 0 && h.Cluster != o.Table.ClusterID()
+	for r := range o.Table.GroupRules().All() {
+		if name := (raftfsm.GroupRule{Tenant: r.Tenant, Group: r.Group}); !resumes || r.Flags != saved[name]&raftfsm.GroupAccess {
+			inherited, err := o.Keeper.InheritsRules(ctx)
+			return !inherited, err
+		}
+	}
+	return false, nil
+}
+
+// storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
+// answer.
+func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
+	if o.Keeper.InDatabase() {
+		r, err := o.askHistory(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
+		var st mqttstate.Stats
+		if err == nil && o.Stored != nil {
+			st, err = o.Stored.Stats(ctx)
+		}
+		if err != nil {
+			return false, false, err
+		}
+		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
+	}
+	for _, c := range o.Keeper.Nodes(ctx) {
+		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
+	}
+	return changes, sessions, nil
+}
+
+// restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be
+// repeated.
+func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules, unset access.Unset) error {
+	// First, so that private groups are open for as short a time as possible. A database has writers that are newer
+	// than the backup's.
+	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules(), unset, o.Keeper.InDatabase())...); err != nil {
+		return err
+	}
+	o.Keeper.AwaitRecord(ctx) // a new generation merges the record into the table
+	if h.Cluster != o.Table.ClusterID() {
+		if err := o.newGeneration(ctx, h); err != nil {
+			return err
+		}
+	}
+	s := h.Settings
+	commands := []*raftfsm.Command{{Kind: raftfsm.KindSetSettings, Inherited: s.Inherited, Settings: raftfsm.SettingsChange{
+		Duplicate: &s.Duplicate, Voters: &s.Voters, OnePerClass: &s.OnePerClass, LoginKeys: h.LoginKeys[:min(len(h.LoginKeys), raftfsm.MaxNodes)],
+	}}}
+	// A backup without these settings leaves those of the founding in force. This cluster's lease may be longer.
+	if s.RemoveAfter != 0 && leader.CheckRemoveAfter(s.RemoveAfter, o.Timings.Lease) == nil {
+		commands[0].Settings.RemoveAfter = &s.RemoveAfter
+	}
+	if s.AutoRebalance {
+		commands[0].Settings.AutoRebalance = &s.AutoRebalance
+	}
+	commands = append(commands, raftfsm.FormerKeyCommands(h.FormerKeys)...)
+	for _, k := range h.APIKeys {
+		commands = append(commands, newKeyCommand(k))
+	}
+	for _, b := range h.Bans {
+		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
+	}
+	for part := range raftfsm.SplitBlockLists(h.Blocks) {
+		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBlock, Blocks: part})
+	}
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(64)
+	for _, c := range commands {
+		g.Go(func() error { _, err := o.propose(gctx, c); return err })
+	}
+	return g.Wait()
+}
+
+// returnWait limits how long a restore waits for the nodes.
+const returnWait = 5 * time.Second
+
+// awaitReturn waits until nodes have begun their next incarnation after a new generation, and this one has its
+// lease. Until then they refuse logins.
+func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
+	isDown := func(n raftfsm.Node) bool {
+		now, member := o.Table.Node(n.ID)
+		return member && now.State == raftfsm.Down
+	}
+	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || o.Owner.Life() == nil || o.leaseLeft() <= 0; {
+		if clock.Now() > end || !clock.Sleep(ctx, poll) {
+			return
+		}
+	}
+}
+
+// newGeneration makes epochs and message numbers higher than all that the lost cluster gave out,
+// also after the backup. Programs and devices remember them.
+func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
+	written, err := o.Keeper.DatabaseGeneration(ctx)
+	if err != nil {
+		return err
+	}
+	want := int(h.Generation) + raftfsm.RestoredGeneration
+	if written > o.Table.Generation() { // by a cluster that was restored before
+		want = max(want, int(written)+1)
+	}
+	if next := uint16(min(want, math.MaxUint16)); next > o.Table.Generation() {
+		if _, err := o.propose(ctx, o.Table.Recovery(next, o.now())); err != nil {
+			return err
+		}
+	}
+	if h.Conversations == 0 && !o.Keeper.InDatabase() {
+		return nil
+	}
+	_, err = o.Keeper.DoAll(ctx, restoreWait, store.Renewal{Recoveries: o.Table.Generation()}.Op())
+	return err
+}

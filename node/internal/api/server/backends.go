@@ -1,0 +1,255 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/auth"
+	"imroute/node/internal/api"
+)
+
+// Handlers for back ends: messages, presence, groups, kicks, login tokens.
+
+// maxReason limits the text for a client, in bytes. The reason travels in a frame's header.
+const maxReason = 1024
+
+func checkReason(reason string) error {
+	if len(reason) > maxReason {
+		return badRequest("field %q has %d bytes: at most %d", "reason", len(reason), maxReason)
+	}
+	return nil
+}
+
+func kick(r *request, q *admin.KickRequest) (any, error) {
+	r.note("reason", q.Reason)
+	id, err := r.client(r.in)
+	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
+		return nil, err
+	}
+	res, err := r.s.cfg.Backend.Kick(r.ctx, id, q.Reason)
+	if err == nil {
+		r.note("node", res.Node, "epoch", uint64(res.Epoch))
+	}
+	return res, err
+}
+
+func ban(r *request, q *admin.BanRequest) (any, error) {
+	r.note("reason", q.Reason, "ttl_seconds", q.TTLSeconds)
+	id, err := r.client(r.in)
+	if err != nil {
+		return nil, err
+	}
+	return r.calls().Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
+}
+
+func unban(r *request) (any, error) {
+	r.note("tenant", r.in)
+	id, err := r.client(r.in)
+	if err != nil {
+		return nil, err
+	}
+	return done{}, r.calls().Unban(r.ctx, id)
+}
+
+func listBans(r *request) (any, error) {
+	tenant := r.optionalTenant()
+	if r.who.key != nil && r.who.key.OneTenant {
+		tenant = &r.in
+	}
+	return r.s.cfg.Backend.Bans(r.ctx, tenant)
+}
+
+// page reads the parameters of a page of groups, members or services.
+func (r *request) page() (q admin.GroupQuery, err error) {
+	q.Tenant, q.Cursor = r.in, r.q.Get("cursor")
+	if q.Limit, err = r.limit(); err == nil && len(q.Cursor) > wire.MaxTopicName {
+		err = badRequest("parameter %q has %d bytes: at most %d", "cursor", len(q.Cursor), wire.MaxTopicName)
+	}
+	return q, cmp.Or(err, checkTenant(q.Tenant))
+}
+
+// group is the group in the path.
+func (r *request) group(tenant string) (wire.Topic, error) {
+	t := wire.Topic{Tenant: tenant, Kind: wire.TopicGroup, Name: r.params["group"]}
+	if err := t.Validate(); err != nil {
+		return t, badRequest("group: %v", err)
+	}
+	return t, nil
+}
+
+func groupMembers(r *request) (any, error) {
+	q, err := r.page()
+	t, errGroup := r.group(q.Tenant)
+	lasting, errLasting := r.flag("lasting")
+	if err := cmp.Or(err, errGroup, errLasting); err != nil {
+		return nil, err
+	}
+	q.Lasting = lasting
+	return r.s.cfg.Backend.GroupMembers(r.ctx, t, q)
+}
+
+func closeGroup(r *request, q *admin.GroupCloseRequest) (any, error) {
+	r.note("reason", q.Reason)
+	t, err := r.group(r.in)
+	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
+		return nil, err
+	}
+	res, err := r.s.cfg.Backend.CloseGroup(r.ctx, t, q.Reason)
+	if err == nil {
+		r.note("members", res.Count)
+	}
+	return res, err
+}
+
+func presenceOne(r *request) (any, error) {
+	id, err := r.client(r.in)
+	if err != nil {
+		return nil, err
+	}
+	all, err := r.s.cfg.Backend.Presence(r.ctx, []wire.ClientID{id})
+	if err != nil {
+		return nil, err
+	}
+	r.s.cfg.Backend.AddLastSeen(r.ctx, all)
+	return all[0], nil
+}
+
+func presenceMany(r *request, q *admin.PresenceRequest) (any, error) {
+	ids, err := clientIDs("clients", r.in, q.Clients, admin.MaxPresence)
+	if err != nil {
+		return nil, err
+	}
+	all, err := r.s.cfg.Backend.Presence(r.ctx, ids)
+	r.s.cfg.Backend.AddLastSeen(r.ctx, all)
+	return admin.PresenceList{Clients: all}, err
+}
+
+func clientToken(r *request, q *admin.ClientTokenRequest) (any, error) {
+	r.note("client", q.Client)
+	if q.Client == "" {
+		return nil, badRequest(`field "client" is missing`).WithHint("name the client that is to log in with the token")
+	}
+	id, err := clientID(`field "client"`, r.in, q.Client)
+	d, errTTL := ttl(q.TTLSeconds)
+	if err := cmp.Or(err, errTTL); err != nil {
+		return nil, err
+	}
+	r.note("ttl_seconds", d.Seconds())
+	if q.Send != nil {
+		r.note("send", strings.Join(*q.Send, " "))
+	}
+	if q.Join != nil {
+		r.note("join", strings.Join(*q.Join, " "))
+	}
+	if q.Watch != nil {
+		r.note("watch", strings.Join(*q.Watch, " "))
+	}
+	return r.s.cfg.Backend.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
+}
+
+// sendGrace is how long a send may take beyond the message's own time-out.
+const sendGrace = 2 * time.Second
+
+func sendMessage(r *request, q *admin.SendRequest) (any, error) {
+	r.note("from", q.From, "to", q.To)
+	if q.Kind != "" {
+		r.note("kind", q.Kind)
+	}
+	m, err := checkMessage(r, q)
+	if err != nil {
+		return nil, err
+	}
+	terms, err := termsOf(q, m.Refs)
+	if err != nil {
+		return nil, err
+	}
+	r.note("id", m.ID.String(), "bytes", len(m.Payload))
+	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
+	defer cancel()
+	if !m.Keep {
+		terms = nil
+	}
+	res, err := r.calls().SendMessage(ctx, m, q.Open, terms)
+	if err != nil {
+		return nil, err
+	}
+	r.note("outcome", res.Result)
+	switch {
+	case q.Key != "":
+		res.ID = cmp.Or(res.SeenID, res.ID)
+	case q.ID == "":
+		res = res.WithSeenID()
+	case repeatsSeenID(q.ID, &m):
+		res.ID = q.ID
+	}
+	return res, nil
+}
+
+// sendWorkers is the number of recipients of one call that are served at the same time.
+const sendWorkers = 32
+
+func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
+	ids, err := clientIDs("to", r.in, q.To, admin.MaxRecipients)
+	if err != nil {
+		return nil, err
+	}
+	m, err := checkMessage(r, &admin.SendRequest{
+		From: q.From, To: ids[0].ID, Payload: q.Payload, PayloadB64: q.PayloadB64,
+		Ack: q.Ack, TimeoutMS: q.TimeoutMS, ID: q.ID,
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.note("from", q.From, "recipients", len(ids), "id", m.ID.String(), "bytes", len(m.Payload))
+	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
+	defer cancel()
+	out := admin.SendManyResult{ID: m.ID.String(), Results: make([]admin.SendResult, len(ids))}
+	until := time.Now().Add(m.Timeout)
+	var wg sync.WaitGroup
+	free := make(chan struct{}, sendWorkers)
+	for i, id := range ids {
+		free <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-free }()
+			out.Results[i] = r.sendOne(ctx, m, id, until)
+		})
+	}
+	wg.Wait()
+	for _, one := range out.Results {
+		if one.Code == wire.Delivered {
+			out.Delivered++
+		}
+	}
+	switch {
+	case q.ID == "":
+		out = out.WithSeenID()
+	case repeatsSeenID(q.ID, &m):
+		out.ID = q.ID
+		for i := range out.Results {
+			out.Results[i].ID = q.ID
+		}
+	}
+	r.note("delivered", out.Delivered)
+	return out, nil
+}
+
+// sendOne sends m to one of several recipients. An error becomes a result. The other recipients may
+// have the message, and the caller needs to know which.
+func (r *request) sendOne(ctx context.Context, m api.Message, to wire.ClientID, until time.Time) admin.SendResult {
+	code := wire.Timeout // no time was left for this recipient
+	if m.Timeout = time.Until(until); m.Timeout > 0 {
+		m.To = to
+		m.Payload = append([]byte(nil), m.Payload...) // the backend keeps it
+		res, err := r.calls().SendMessage(ctx, m, false, nil)
+		if err == nil {
+			return res
+		}
+		code = asError(err).Code
+	}
+	return admin.SendResult{Result: code.String(), Code: code, ID: m.ID.String()}
+}

@@ -1,0 +1,116 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"imroute/node/admin"
+	"imroute/node/internal/api"
+)
+
+// Config configures a Server. Fields are required unless their comment says otherwise.
+type Config struct {
+	// Bind is the address to listen at, host:port. Port 0 takes a free one, see Server.Addr. A host
+	// that is not loopback requires TLS.
+	Bind string
+	// Listen opens the listener at Bind; network is "tcp".
+	Listen func(network, addr string) (net.Listener, error)
+	// Throttle precedes each call but the health checks, and waits while the node is overloaded. accept is
+	// false, since no connection waits. Nil: no call waits.
+	Throttle func(accept bool)
+	// ReadyForRollout answers GET /readyz?rollout. Nil: Backend.Ready does.
+	ReadyForRollout func() admin.Readiness
+	// Superseded returns why the node has stopped serving, or "". Operators can then still read. It may be nil.
+	Superseded func() string
+	// TLS makes the server speak https only. Nil: http.
+	TLS *tls.Config
+	// TokenCheck reports whether a bearer token is one of the operators'. It must not block. It is
+	// required outside of development mode.
+	TokenCheck func(token string) bool
+	// KeyCheck returns what an API key may do, or false for an unknown or invalid key. It must not
+	// block and must compare in constant time. Nil: there are no API keys.
+	KeyCheck func(key string) (api.Key, bool)
+	// KeyCatchUp is called after KeyCheck or TokenCheck has refused a secret. When it returns, both
+	// know the newest ones, unless there is an error. ctx ends after KeyWait.
+	//
+	// Anybody can send keys, so KeyCatchUp has to limit how often it does any work. Required with
+	// TokenCheck.
+	KeyCatchUp func(ctx context.Context, key string) error
+	// Confirm is called before KeyCheck or TokenCheck. It returns an error if they might accept this
+	// secret although it was revoked. ctx ends within KeyWait. It may be nil.
+	Confirm func(ctx context.Context, secret string) error
+	// DevMode accepts every program on this machine without a token. Requests that a web page could
+	// have caused are refused. Bind must be loopback.
+	DevMode bool
+	Cluster string // id of the node's cluster
+	Backend Backend
+	Metrics http.Handler // serves /metrics
+	Console http.Handler // serves the console's files, which anybody may read
+	Logger  *slog.Logger
+	Audit   *slog.Logger // gets who changed what, and who was refused. Nil: Logger
+	// MaxPayload is the largest payload of a message in bytes. It also bounds the size of a body.
+	MaxPayload int
+	// AcknowledgeLoss ends the report that the store has lost messages. Nil: there are no such reports.
+	AcknowledgeLoss func(context.Context) error
+	// Forced answers the calls of NodeCommands that have the parameter force. Nil: Backend does.
+	Forced api.NodeCommands
+}
+
+// KeyWait is how long a call waits for Config.Confirm and Config.KeyCatchUp.
+const KeyWait = time.Second
+
+// config is a Config with the limits of the server. Tests change the limits.
+type config struct {
+	Config
+	CallTimeout   time.Duration // of a Backend's call, except sends and the watch
+	HeaderTimeout time.Duration // of reading a request's head and, anew, its body
+	IdleTimeout   time.Duration // of an unused connection
+	WriteTimeout  time.Duration // of one write to a slow reader
+	RoomWait      time.Duration // for the memory of a large body or a page
+	Heartbeat     time.Duration // longest silence of a watch; far below admin.MaxSilence
+	MaxConns      int           // open connections; a new one takes the place of an idle one
+	MaxCalls      int           // in-flight calls of operators, and as many of others; more are refused
+	MaxWatches    int           // open watches; more are refused
+}
+
+func withLimits(cfg Config) config {
+	return config{
+		Config: cfg, CallTimeout: 30 * time.Second, HeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute,
+		RoomWait: 10 * time.Second, WriteTimeout: 10 * time.Second,
+		Heartbeat: admin.MaxSilence / 4, MaxConns: 1024, MaxCalls: 256, MaxWatches: 64,
+	}
+}
+
+func (c *Config) validate() error {
+	if _, port, err := net.SplitHostPort(c.Bind); err != nil || port == "" {
+		return fmt.Errorf("admin: Bind %q: want host:port, say 127.0.0.1:7903", c.Bind)
+	}
+	if !c.DevMode && (c.TokenCheck == nil || c.KeyCatchUp == nil) {
+		return errors.New("admin: TokenCheck or KeyCatchUp is missing")
+	}
+	if t := c.TLS; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
+		return errors.New("admin: TLS has no certificate")
+	}
+	return nil
+}
+
+// checkReach refuses an address that other machines can reach, unless the API is protected.
+func (c *Config) checkReach(a *net.TCPAddr) error {
+	switch {
+	case a.IP.IsLoopback():
+		return nil
+	case c.DevMode:
+		return fmt.Errorf("admin: development mode has no token, so the API listens on loopback only, not at %s: "+
+			"use --admin 127.0.0.1:%d, or leave --dev out and set --admin-cert and --admin-key (or --admin-node-cert)", c.Bind, a.Port)
+	case c.TLS == nil:
+		return fmt.Errorf("admin: no listener at %s without TLS, because others could read the tokens: "+
+			"set --admin-cert and --admin-key (or --admin-node-cert), or use --admin 127.0.0.1:%d", c.Bind, a.Port)
+	}
+	return nil
+}

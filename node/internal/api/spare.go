@@ -1,0 +1,339 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/nostore"
+	"imroute/node/internal/routing/leader"
+	"imroute/node/internal/store/coordinator"
+	"imroute/raftfsm"
+)
+
+// This file decides whether the cluster can do without a node. Health, readiness, the operator's commands,
+// both planners of membership, a node that leaves and one that gives up its copy ask here.
+//
+// A cluster has several needs, such as a majority of sound copies. The margin of a need is how many more sound
+// members it has than it requires. A node can be spared if no margin is negative without it, and the smallest
+// margin is the number of nodes that may fail. For example, three copies of which one is damaged have a margin
+// of 0. Without a sound one it is -1, also if that node leaves, because two copies require both.
+
+// loss is what the cluster would lose of a node.
+type loss int
+
+const (
+	stops      loss = iota // everything, until the node starts again
+	leaves                 // everything, permanently
+	losesVote              // its vote in the routing table
+	losesCopy              // its vote in the store
+	closesCopy             // its copy, until that has caught up or is replaced
+)
+
+// need is something that a majority of its members must provide, or with anyOne a single member.
+type need struct {
+	what    string
+	members []wire.NodeID
+	anyOne  bool
+	fault   func(wire.NodeID) string // why a member that runs does not provide it, or ""
+}
+
+// needs returns those that a loss affects.
+func (s *survey) needs(l loss) (all []need) {
+	if l != losesCopy {
+		all = append(all, need{what: "majority of the voters", members: s.voters, fault: s.tableLag})
+	}
+	if l != losesVote && s.onNodes {
+		all = append(all, s.soundCopies(l))
+	}
+	if l == losesVote || l == losesCopy {
+		return all
+	}
+	if !s.onNodes && len(s.copies) > 0 {
+		all = append(all, need{what: "voter that can use the database", members: s.voters, anyOne: true, fault: s.storeFault})
+	}
+	return append(all,
+		need{what: "majority of voters that can start again", members: s.voters, fault: s.startFault},
+		need{what: "voter with the key of the CA", members: s.voters, anyOne: true, fault: s.keyFault})
+}
+
+func (s *survey) soundCopies(l loss) need {
+	fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
+	return need{what: "majority of sound copies of the store", members: s.holders(), fault: fault}
+}
+
+// margin returns that of a need without the lost nodes. faults explains each other
+// member that is up and does not count.
+func (s *survey) margin(n need, l loss, lost ...wire.NodeID) (margin int, faults []string) {
+	var sound []wire.NodeID
+	for _, id := range n.members {
+		if slices.Contains(lost, id) || !s.isUp(id) {
+			continue
+		}
+		if why := cmp.Or(s.nodeFault(id, sound), n.fault(id)); why != "" {
+			faults = append(faults, fmt.Sprintf("node %s could not take over: %s", s.name(id), why))
+		} else {
+			sound = append(sound, id)
+		}
+	}
+	switch {
+	case n.anyOne:
+		return len(sound) - 1, faults
+	case l == stops, l == closesCopy:
+		return len(sound) - (len(n.members)/2 + 1), faults
+	}
+	return len(sound) - ((len(n.members)-1)/2 + 1), faults
+}
+
+// mayFail returns how many nodes may fail at once, whichever they are.
+func (s *survey) mayFail() uint32 {
+	if s.lacksWriter() {
+		return 0
+	}
+	least := len(s.voters)
+	for _, n := range s.needs(stops) {
+		margin, _ := s.margin(n, stops)
+		least = min(least, margin)
+	}
+	return uint32(max(least, 0))
+}
+
+// survives tells whether the cluster goes on without all of these nodes at once.
+func (s *survey) survives(lost []wire.NodeID) bool {
+	return !s.lacksWriter() && !slices.ContainsFunc(s.needs(stops), func(n need) bool {
+		margin, _ := s.margin(n, stops, lost...)
+		return margin < 0
+	})
+}
+
+// needed returns why the cluster cannot do without a node, or "". faults is as in margin.
+func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
+	if l != losesVote && s.lacksWriter() && (slices.Contains(s.holders(), id) || !s.isUp(id)) {
+		return "no node writes to the stored conversations, so it may have the only complete copy", nil
+	}
+	if !s.isUp(id) {
+		if l == losesCopy && !s.commitsWithout(id) {
+			return "the other copies of the store lack a majority", nil
+		}
+		return "", nil
+	}
+	if own := cmp.Or(s.answers[id].Disk, s.answers[id].Damage); l == stops && own != "" {
+		return own, nil
+	}
+	for _, n := range s.needs(l) {
+		switch {
+		case !slices.Contains(n.members, id), n.anyOne && n.fault(id) != "": // it contributes nothing
+			continue
+		case len(n.members) == 1 && l != stops: // the last member goes only after it has a successor
+			continue
+		}
+		if margin, faults := s.margin(n, l, id); margin < 0 {
+			return strings.Join(slices.Concat([]string{"without it, there is no " + n.what}, faults, s.down(n)), "; "), faults
+		}
+	}
+	return "", nil
+}
+
+// commitsWithout tells whether the store's other voters could commit the demotion of a node. Raft counts only them
+// from the moment it is proposed, so without their majority even the node's return would not help. That there is a
+// writer proves nothing: it steps down only a while after it has lost its majority.
+//
+// A damaged copy counts while it is open, because it can be replaced only after the group has shrunk.
+func (s *survey) commitsWithout(id wire.NodeID) bool {
+	others, open := 0, 0
+	for voter := range s.store {
+		if voter == id {
+			continue
+		}
+		others++
+		if c := s.copyOf(voter); c.Err == nil && c.Copy && c.Transfer.ShortBy == 0 && s.answers[voter].Disk == "" {
+			open++
+		}
+	}
+	return open > others/2
+}
+
+// down names the members of a need that are down.
+func (s *survey) down(n need) (all []string) {
+	for _, id := range n.members {
+		if !s.isUp(id) {
+			all = append(all, "node "+s.name(id)+" is down")
+		}
+	}
+	return all
+}
+
+// NeededAsVoter tells whether a node must keep its vote in the routing table. It asks the nodes, which may take
+// two seconds.
+func (o *Ops) NeededAsVoter(ctx context.Context, id wire.NodeID) bool {
+	why, _ := o.survey(ctx).needed(id, losesVote)
+	return why != ""
+}
+
+// NeededAsCopy is NeededAsVoter for the node's vote in the store.
+func (o *Ops) NeededAsCopy(ctx context.Context, id wire.NodeID) bool {
+	why, _ := o.survey(ctx).needed(id, losesCopy)
+	return why != ""
+}
+
+// SoundVoters returns the voters that are up and could take over, also with the store once there is one. It asks
+// the nodes.
+func (o *Ops) SoundVoters(ctx context.Context) (sound []wire.NodeID) {
+	s := o.survey(ctx)
+	if s.lacksWriter() {
+		return nil
+	}
+	for _, id := range s.voters {
+		why := cmp.Or(s.nodeFault(id, sound), s.tableLag(id), s.startFault(id))
+		if s.onNodes {
+			why = cmp.Or(why, s.copyFault(id, stops))
+		} else if len(s.copies) > 0 {
+			why = cmp.Or(why, s.storeFault(id))
+		}
+		if s.isUp(id) && why == "" {
+			sound = append(sound, id)
+		}
+	}
+	return sound
+}
+
+// SoundSpares returns the non-voters whose copies of the store could take over at once. It asks the nodes.
+func (o *Ops) SoundSpares(ctx context.Context) (sound []wire.NodeID) {
+	s := o.survey(ctx)
+	for _, n := range s.up {
+		if s.isSpare(s.copyOf(n.ID)) && s.spareFault(n.ID) == "" {
+			sound = append(sound, n.ID)
+		}
+	}
+	return sound
+}
+
+// Removable tells whether the cluster can permanently do without a non-voter that is down. It asks the nodes.
+func (o *Ops) Removable(ctx context.Context, id wire.NodeID) bool {
+	s := o.survey(ctx)
+	why, _ := s.needed(id, leaves)
+	return why == "" && !slices.Contains(s.holders(), id)
+}
+
+// KeepsVote returns why this node, which stops, waits in vain to lose its vote, or "". The last voters also wait for
+// the nodes that leave beside them, and for the store to follow, because both need their majority.
+func (o *Ops) KeepsVote(ctx context.Context) string {
+	if o.leaseLeft() <= 0 {
+		return "it has no contact with a majority of the voters"
+	}
+	voters, settings := o.voters(), o.Table.Settings()
+	if !slices.Contains(voters, o.Self) || len(voters) > leader.MinVoters {
+		return ""
+	}
+	possible := len(voters)
+	for _, n := range o.upNodes() {
+		switch {
+		case slices.Contains(voters, n.ID):
+		case n.Stopping:
+			return ""
+		case n.Role == raftfsm.RoleAuto && !nostore.Unfit(n, settings) && settings.Voters >= leader.MinVoters:
+			possible++
+		}
+	}
+	if possible > leader.MinVoters || len(o.survey(ctx).holders()) > len(voters) {
+		return ""
+	}
+	return fmt.Sprintf("the cluster has only %d voter(s) and too few nodes to take over, and nothing automatic goes below %d", len(voters), leader.MinVoters)
+}
+
+// AtRisk describes what the cluster is left with if this node, which stops, never starts again. It is empty if the
+// node has no vote in the routing table or the store.
+func (o *Ops) AtRisk(ctx context.Context) string { return o.survey(ctx).atRisk(o.Self) }
+
+func (s *survey) atRisk(self wire.NodeID) string {
+	if !slices.Contains(s.voters, self) && !(s.onNodes && s.votesInStore(self)) {
+		return ""
+	}
+	others := func(n need) int {
+		margin, _ := s.margin(n, stops, self)
+		return margin + len(n.members)/2 + 1
+	}
+	risk := fmt.Sprintf("without it, %d of %d voters are left", others(need{members: s.voters, fault: s.tableLag}), len(s.voters))
+	if s.onNodes {
+		risk += fmt.Sprintf(", and the number of complete copies of the stored messages is %d", others(s.soundCopies(stops)))
+	}
+	switch {
+	case s.survives([]wire.NodeID{self}):
+		return risk + ". The cluster survives fewer failures until another node has taken its place"
+	case s.onNodes:
+		return risk + ". The cluster may stop working, and stored messages may be lost with this disk"
+	}
+	return risk + ". The cluster may stop working until this node returns"
+}
+
+// CopiesSuffice tells whether the store continues with only these copies. The caller has asked the nodes, so that
+// it can have them check their files first.
+func (o *Ops) CopiesSuffice(copies []coordinator.Copy) bool { return o.newSurvey().suffice(copies) }
+
+func (s *survey) suffice(copies []coordinator.Copy) bool {
+	s.copies, s.up = copies, nil
+	for _, c := range copies { // a copy counts even before its node has come up in the table
+		s.up, s.answers[c.Node.ID] = append(s.up, c.Node), replication{}
+	}
+	margin, _ := s.margin(s.soundCopies(closesCopy), closesCopy)
+	return margin >= 0 && len(s.able) > 0 // a node that closes knows no voters
+}
+
+// MustStay tells whether this node, which leaves, must still wait until the writer has taken its vote in the store.
+// With force it waits only for a handover that the store depends on and that nothing obstructs, as from a sole voter
+// to its successor.
+func (o *Ops) MustStay(ctx context.Context) bool {
+	s := o.survey(ctx)
+	if votes := s.votesInStore(o.Self); !votes || !o.Member.LeavesByForce() {
+		return votes
+	}
+	if margin, _ := s.margin(s.soundCopies(stops), stops, o.Self); margin >= 0 {
+		return false
+	}
+	wait := o.election()
+	if len(s.store) == 1 { // the only copy outlasts a restart of its successor
+		wait = spareWait
+	}
+	refusal := o.awaitSpare(ctx, raftfsm.Node{ID: o.Self, Name: o.Name}, wait)
+	if refusal != nil && ctx.Err() == nil {
+		o.Log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may have the last copy of the store")
+	}
+	return refusal == nil || ctx.Err() != nil
+}
+
+// votesInStore tells whether the store's majority may still count on a node. The writer knows that, whereas a copy
+// that is closed or far behind never learns that it has lost its vote.
+func (s *survey) votesInStore(id wire.NodeID) bool {
+	if _, listed := s.store[id]; s.store != nil {
+		return listed || s.changing
+	}
+	c := s.copyOf(id)
+	return c.Err != nil || c.Votes || c.Changing || c.Opening || !c.Copy && slices.Contains(s.founders, id)
+}
+
+// spareWait is how long a command waits until a node can be spared.
+const spareWait = 20 * time.Second
+
+// awaitSpare returns a refusal unless the cluster can permanently do without a node within a time. It leaves a
+// third of the caller's time for the answer.
+func (o *Ops) awaitSpare(ctx context.Context, node raftfsm.Node, wait time.Duration) *admin.Error {
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*2/3)
+	}
+	for end := clock.Now() + wait; ; {
+		why, _ := o.survey(ctx).needed(node.ID, leaves)
+		if why == "" {
+			return nil
+		}
+		if clock.Now() >= end || !clock.Sleep(ctx, 4*poll) {
+			return admin.Errorf(admin.StatusConflict, "%s cannot be spared: %s", node.Name, why).
+				WithHint("fix what `imctl cluster health` lists, or promote another node. --force skips this check, and may stop the store")
+		}
+	}
+}

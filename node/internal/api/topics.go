@@ -1,0 +1,181 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/routing"
+	"imroute/raftfsm"
+)
+
+// The table knows which nodes have members of a group or instances of a service. Only those nodes
+// know the members themselves, so each node is asked.
+
+// topicPage reads one page of the topics of a kind. It calls row for each topic, with the nodes
+// that have members and with the sums of their counts.
+func (o *Ops) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.TopicKind,
+	row func(t wire.Topic, nodes []string, members, open uint32),
+) (next string, failed []admin.NodeError, err error) {
+	if err := o.fresh(ctx, "which "+kind.String()+"s there are"); err != nil {
+		return "", nil, err
+	}
+	table := o.Table.Grab()
+	topics := table.Topics(q.Tenant, kind, q.Cursor, q.Limit+1)
+	if kind == wire.TopicFilter { // the name of a share begins with that of its filter
+		topics = append(topics, table.Topics(q.Tenant, wire.TopicShare, q.Cursor, q.Limit+1)...)
+		slices.SortFunc(topics, func(a, b raftfsm.TopicInfo) int { return strings.Compare(a.Topic.Name, b.Topic.Name) })
+	}
+	if len(topics) > q.Limit {
+		topics = topics[:q.Limit]
+		next = topics[q.Limit-1].Topic.Name
+	}
+	var call countCall
+	var holders []raftfsm.Holder
+	for _, t := range topics {
+		call.Topics = append(call.Topics, t.Topic)
+		holders = append(holders, t.Holders...)
+	}
+	nodes := o.nodesOf(holders)
+	replies, errs := askAll[countReply](ctx, o, nodes, wire.CallTopicCounts, call)
+	for i, t := range topics {
+		var names []string
+		for _, node := range o.nodesOf(t.Holders) {
+			names = append(names, node.Name)
+		}
+		members, open := uint32(0), uint32(0)
+		for _, r := range replies {
+			if i < min(len(r.Members), len(r.Open)) {
+				members, open = members+r.Members[i], open+r.Open[i]
+			}
+		}
+		row(t.Topic, names, members, open)
+	}
+	return next, failures(nodes, errs), nil
+}
+
+// nodesOf are the nodes among holders, each once, by name.
+func (o *Ops) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
+	for _, h := range holders {
+		node, ok := o.Table.Node(h.Node)
+		if !ok {
+			node = raftfsm.Node{ID: h.Node, Name: h.Node.String()}
+		}
+		out = append(out, node)
+	}
+	slices.SortFunc(out, func(x, y raftfsm.Node) int { return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.ID, y.ID)) })
+	return slices.CompactFunc(out, func(x, y raftfsm.Node) bool { return x.ID == y.ID })
+}
+
+// members are the members that a group or service has here.
+func (o *Ops) members(t wire.Topic) []*routing.Member {
+	if here := o.Topics(); here != nil {
+		return slices.DeleteFunc(slices.Clone(here.Members(t)), (*routing.Member).Absent)
+	}
+	return nil
+}
+
+func (o *Ops) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*countReply, error) {
+	out := &countReply{}
+	for _, t := range q.Topics {
+		members, open := o.members(t), 0
+		for _, m := range members {
+			if instance := m.Instance(t); instance != nil {
+				open += instance.Open()
+			}
+		}
+		out.Members, out.Open = append(out.Members, uint32(len(members))), append(out.Open, uint32(open))
+	}
+	return out, nil
+}
+
+func (o *Ops) Groups(ctx context.Context, q admin.GroupQuery) (page admin.GroupPage, err error) {
+	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicGroup, func(t wire.Topic, nodes []string, members, _ uint32) {
+		page.Groups = append(page.Groups, admin.GroupRow{Group: t.Name, Tenant: t.Tenant, Nodes: nodes, Members: members})
+	})
+	return page, err
+}
+
+func (o *Ops) Services(ctx context.Context, q admin.GroupQuery) (page admin.ServicePage, err error) {
+	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicService, func(t wire.Topic, nodes []string, members, open uint32) {
+		page.Services = append(page.Services, admin.ServiceRow{
+			Service: t.Name, Tenant: t.Tenant, Nodes: nodes, Instances: members, Open: open,
+		})
+	})
+	return page, err
+}
+
+// holdersOf returns the nodes with members of a group. It includes every join that was acknowledged
+// before the call.
+func (o *Ops) holdersOf(ctx context.Context, t wire.Topic) ([]raftfsm.Node, error) {
+	if err := o.fresh(ctx, "who is in "+t.Name); err != nil {
+		return nil, err
+	}
+	return o.nodesOf(o.Table.Holders(t, nil)), nil
+}
+
+func (o *Ops) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
+	if q.Lasting {
+		return o.lastingMembers(ctx, t, q)
+	}
+	out := admin.GroupMembers{Group: t.Name, Tenant: t.Tenant}
+	nodes, err := o.holdersOf(ctx, t)
+	if err != nil {
+		return out, err
+	}
+	call := membersCall{Group: t, After: q.Cursor, Limit: q.Limit + 1}
+	replies, errs := askAll[membersReply](ctx, o, nodes, wire.CallGroupMembers, call)
+	out.Errors = failures(nodes, errs)
+	for i, r := range replies {
+		out.Count += r.Count
+		for _, id := range r.Clients {
+			out.Members = append(out.Members, admin.GroupMember{Client: id, Node: nodes[i].Name})
+		}
+	}
+	slices.SortFunc(out.Members, func(x, y admin.GroupMember) int {
+		return cmp.Or(strings.Compare(x.Client, y.Client), strings.Compare(x.Node, y.Node))
+	})
+	if len(out.Members) > q.Limit {
+		out.Members = out.Members[:q.Limit]
+		out.Next = out.Members[q.Limit-1].Client
+	}
+	return out, nil
+}
+
+func (o *Ops) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*membersReply, error) {
+	members := o.members(q.Group)
+	var ids []string
+	for _, m := range members {
+		if id := m.Client().ID; id > q.After {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	ids = ids[:min(len(ids), max(q.Limit, 0), admin.MaxPage+1)]
+	return &membersReply{Count: uint32(len(members)), Clients: ids}, nil
+}
+
+func (o *Ops) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admin.GroupClosed, error) {
+	out := admin.GroupClosed{Group: t.Name, Tenant: t.Tenant}
+	nodes, err := o.holdersOf(ctx, t)
+	if err != nil {
+		return out, err
+	}
+	replies, errs := askAll[closeReply](ctx, o, nodes, wire.CallCloseGroup, closeCall{Group: t, Reason: reason})
+	out.Errors = failures(nodes, errs)
+	for _, r := range replies {
+		out.Count += r.Count
+	}
+	return out, nil
+}
+
+func (o *Ops) closeHere(_ context.Context, _ wire.NodeID, q *closeCall) (*closeReply, error) {
+	here := o.Topics()
+	if here == nil {
+		return &closeReply{}, nil
+	}
+	return &closeReply{Count: uint32(here.Clear(q.Group, wire.GroupClosed, q.Reason))}, nil
+}

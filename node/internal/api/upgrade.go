@@ -1,0 +1,94 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/access"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/leader"
+	"imroute/raftfsm"
+)
+
+// levels compares the feature levels that the leader reported last.
+func (o *Ops) levels() leader.Levels {
+	loads := o.heard.Load().loads
+	return leader.CompareLevels(o.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
+		if node.ID == o.Self {
+			return o.Build.FeatureLevel, true
+		}
+		v, ok := loads[node.ID]
+		return v.Features, ok && v.Incarnation == node.Incarnation
+	})
+}
+
+// RaiseFeatureLevel agrees on the highest level that all nodes know, and returns when the stored
+// conversations have the format of that level. groups is the choice that prepareGroups needs, or empty.
+func (o *Ops) RaiseFeatureLevel(ctx context.Context, groups string) (admin.UpgradeResult, error) {
+	out, err := o.raise(ctx, groups)
+	if err != nil {
+		return out, err
+	}
+	err = o.Keeper.AwaitUpgrade(ctx)
+	switch {
+	case err == nil:
+		return out, nil
+	case ctx.Err() != nil:
+		return out, admin.Errorf(admin.StatusTimeout, "the feature level is %d, and the stored conversations are not migrated yet", out.Level).
+			WithHint("the migration continues: repeat this to wait for its end")
+	}
+	return out, admin.Errorf(admin.StatusConflict, "the feature level is %d, but the stored conversations are not migrated: %v", out.Level, err).
+		WithHint("the cluster migrates them as soon as it can: repeat this to wait for that")
+}
+
+// raiseWait bounds everything but the migration.
+const raiseWait = 25 * time.Second
+
+// raise cannot be undone, so it first checks that the store can follow.
+func (o *Ops) raise(ctx context.Context, groups string) (admin.UpgradeResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, raiseWait)
+	defer cancel()
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return admin.UpgradeResult{}, err
+	}
+	levels := o.levels()
+	for len(levels.Silent) > 0 { // a new leader hears from every node within a renewal
+		if !clock.Sleep(ctx, poll) {
+			return admin.UpgradeResult{}, admin.Errorf(admin.StatusUnavailable,
+				"the feature level of %s is not known", strings.Join(levels.Silent, ", ")).
+				WithHint("`imctl node list` shows whether it is up")
+		}
+		levels = o.levels()
+	}
+	const hint = "upgrade these nodes, then repeat this"
+	now := o.Table.FeatureLevel()
+	out := admin.UpgradeResult{From: now, Level: max(now, levels.Possible), HeldBackBy: levels.HeldBack}
+	if levels.Possible <= now {
+		if len(levels.HeldBack) > 0 {
+			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d: %s supports no higher level", now, strings.Join(levels.HeldBack, ", ")).
+				WithHint(hint)
+		}
+		return out, nil
+	}
+	if err := o.Keeper.CheckUpgrade(ctx); err != nil {
+		out.Level = now
+		return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d, because the stored conversations cannot be migrated: %v", now, err).
+			WithHint("nothing was changed: remove the cause, then repeat this")
+	}
+	if err := o.prepareGroups(ctx, levels.Possible, groups); err != nil {
+		out.Level = now
+		return out, err
+	}
+	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: levels.Possible})
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
+		return out, admin.Errorf(admin.StatusConflict, "%s", e.Text).WithHint(hint)
+	}
+	if err != nil {
+		return out, err
+	}
+	return out, o.fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants})
+}

@@ -1,2 +1,0 @@
-// Package clustertest covers how MQTT works with the SDK, back ends, private groups and the calls of operators.
-package clustertest

@@ -1,2 +1,0 @@
-// Package fronttest covers what imroute adds to MQTT: logins, permissions, direct messages, presence and limits.
-package fronttest

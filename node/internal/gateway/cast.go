@@ -1,0 +1,34 @@
+package gateway
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ownership"
+)
+
+// DeliverCast puts c into the session's queue, by reference. Codes and receipts are those of
+// Deliver, with one exception. After messages without ack, a repeat looks like a message that was
+// overtaken: it is dropped, or answered Unknown if it asks for an ack.
+func (s *Session) DeliverCast(c *ownership.Cast) wire.Code {
+	if len(c.Frame.Frame().Payload) > s.g.cfg.MaxPayload {
+		s.g.st.drop(DropTooLarge, 1)
+		return wire.TooLarge
+	}
+	return s.proto.deliverCast(c, c.Cork())
+}
+
+// expiryOfCast is expiryOf for a cast.
+func (s *Session) expiryOfCast(c *ownership.Cast) time.Duration {
+	if c.Deadline.IsZero() {
+		return 0
+	}
+	return c.Deadline.Sub(s.g.start)
+}
+
+// describe gives an offer what operators see of a frame, if that is a message.
+func (s *Session) describe(o *offer, f *wire.Frame) {
+	if f.Type == wire.TypeDeliver {
+		o.from, o.payload, o.trace = f.From, len(f.Payload), s.stepOf(f)
+	}
+}

@@ -1,0 +1,76 @@
+package gateway
+
+import (
+	"net"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/transport"
+)
+
+// conn is a client's connection as a session uses it: frames in, encoded frames out. The read
+// goroutine may replace Codec when it has read the first frame; nothing is encoded before that.
+// For a front with a protocol, socket.speak sets Codec.
+type conn struct {
+	transport.Transport
+	transport.Codec
+	front *transport.Front
+}
+
+// fronts lists the ways in which clients connect.
+func (c *Config) fronts() []*transport.Front {
+	return append([]*transport.Front{
+		{Name: transport.TCP, Title: "TCP", OverStream: transport.NewBinary, Addr: c.TCP},
+		{
+			Name: transport.WS, Title: "WebSocket", OverWebSocket: transport.NewWebSocketCodec, Path: transport.PathWS,
+			Subprotocol: Subprotocol, Preferred: transport.BinarySubprotocol,
+		},
+	}, c.Fronts...)
+}
+
+func streamConn(f *transport.Front, raw net.Conn, e transport.Encryption) conn {
+	stream := e.Stream(raw)
+	if f.Speak != nil {
+		return conn{stream, nil, f}
+	}
+	return conn{stream, f.OverStream(stream), f}
+}
+
+func webSocketConn(f *transport.Front, ws *transport.WebSocket) conn {
+	if f.Speak != nil {
+		return conn{ws.Bytes(), nil, f}
+	}
+	return conn{ws, f.OverWebSocket(ws), f}
+}
+
+// readLogin reads the first frame, which also settles the codec.
+func (c *conn) readLogin(f *wire.Frame) (err error) {
+	c.Codec, err = c.Login(f)
+	return err
+}
+
+// write writes a chunk, which may be nil. After an error, the first `touched` frames may have left in
+// part or whole, and nothing of the others ever will.
+func (c *conn) write(frames *chunk) (touched int, err error) {
+	if frames == nil || len(frames.items) == 0 {
+		return 0, nil
+	}
+	n, err := c.Write(frames.buf, frames)
+	if err == nil {
+		return len(frames.items), nil
+	}
+	start := 0
+	for _, it := range frames.items {
+		if start >= n {
+			break
+		}
+		touched++
+		start = it.end
+	}
+	return touched, err
+}
+
+// close closes the connection at once, and frees its memory.
+func (c *conn) close() {
+	c.Close()
+	c.Release()
+}

@@ -1,0 +1,126 @@
+package handler
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/cluster"
+	"imroute/node/internal/gateway"
+)
+
+func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
+	account := accountOf(s)
+	if why := c.Accounts.Enter(s, account); why != nil {
+		c.Registrations.Add(why.Code)
+		return 0, why
+	}
+	// The back end may take a while. So conditions that must hold at the registration are checked
+	// afterwards.
+	grants, err := c.Permit(ctx, s)
+	if err != nil {
+		c.Registrations.Add(codeOf(err))
+		return 0, err
+	}
+	if grants != nil {
+		s.Restrict(grants)
+	}
+	l := c.Life()
+	if l == nil || !c.Lease.Holds(clock.Now()) {
+		return 0, &wire.Error{Code: wire.NoQuorum, Text: "this node has no lease at the moment and may not take clients"}
+	}
+	if c.Member.Leaving() { // from here on, Leaving closes the present sessions for the last time
+		return 0, &wire.Error{Code: wire.Draining, Text: "this node leaves the cluster"}
+	}
+	a := &state{account: account, life: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
+	a.replay = l.Replay.NewClient(a.member, s, f.Resume != 0, s.HandsOver())
+	s.UseReplay(a.replay)
+	s.CheckReplayWith(a.replay.Forbids)
+	s.Attachment = a
+	c.Keeper.Opened(s)
+	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
+		a.replay.UseSync(c.Keeper.Expect(s, lastingGroups{a.member, c, s}))
+	}
+	if len(f.Groups) > 0 {
+		l.Gather() // until the registration
+	}
+	if err := c.joinAtLogin(ctx, s, a, f.Groups); err != nil {
+		c.Registrations.Add(codeOf(err))
+		return 0, err
+	}
+	epoch, met, err := l.HoldContended(ctx, s, f.IfFree != 0, waiting)
+	a.metAnother = met
+	c.Registrations.Add(codeOf(err))
+	if err == nil {
+		c.Backends.Connected(s.Client(), s.Epoch())
+		a.counted = true
+		c.Seen.Count(s.Client(), 1)
+	}
+	if err == nil && c.Member.Draining() {
+		// the session was admitted before the drain began, so it gets the same notice as the others
+		s.Goaway(wire.Draining, cluster.DrainGrace)
+	}
+	return epoch, err
+}
+
+// joinAtLogin makes a session a member of the groups that its login named. The caller registers the
+// session next. The cluster then has agreed to the memberships before it answers the registration.
+// A join can fail before or after the welcome, and the client is told either way. An error
+// means that the members of a private group cannot be read, so the client has to try again.
+func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state, groups []string) error {
+	var late []chan struct{} // of joins that may be answered only after the registration
+	for _, g := range groups {
+		answered := make(chan struct{})
+		tell := func(why *wire.Error) {
+			// After Left, the client has left by itself, or whoever removed it tells it.
+			if why != nil && why.Code != wire.Left && !a.member.Lasting(groupOf(s, g)) {
+				s.Left(g, why.Code, why.Text)
+			}
+			close(answered)
+		}
+		why := c.Policy.Join(ctx, s, g, func(bool) {
+			if !a.member.Join(groupOf(s, g), tell) {
+				late = append(late, answered)
+			}
+		})
+		switch {
+		case why == nil:
+		case why.Code == wire.Unavailable:
+			return &wire.Error{Code: wire.Busy, Text: why.Text}
+		default:
+			tell(why)
+		}
+	}
+	for _, answered := range late {
+		select {
+		case <-answered:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (c *Clients) Closed(s *gateway.Session) {
+	c.Accounts.Leave(accountOf(s))
+	if a := stateOf(s); a.loggedIn() {
+		c.Keeper.Closed(s)
+		a.replay.Closed()
+		if a.counted {
+			c.Seen.Count(s.Client(), -1)
+		}
+		if a.watcher != nil {
+			a.watcher.End()
+		}
+		a.life.Release(s)
+		c.Backends.Disconnected(s.Client(), s.Epoch(), s.CloseCode())
+	}
+}
+
+// codeOf is the code an error carries.
+func codeOf(err error) wire.Code {
+	if err == nil {
+		return wire.OK
+	}
+	return wire.ErrorOf(err, wire.Internal).Code
+}

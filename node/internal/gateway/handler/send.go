@@ -1,0 +1,136 @@
+package handler
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/access"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/gateway"
+	"imroute/node/internal/routing"
+)
+
+// DefaultTimeout applies to a message whose sender sets no time-out.
+const DefaultTimeout = 5 * time.Second
+
+func (c *Clients) Send(s *gateway.Session, f *wire.Frame) {
+	a := stateOf(s)
+	if a.m == nil {
+		a.m = new(wire.Forward)
+	}
+	// Only the session's read goroutine uses a.m. The router keeps no reference to it.
+	*a.m = wire.Forward{
+		Tenant: s.Client().Tenant, To: f.To, From: s.Client().ID, Instance: a.sender, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Kind: f.Kind,
+		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace, Props: f.Props, Open: f.Open != 0,
+	}
+	if f.Request|f.Once != 0 {
+		a.m.Terms = &wire.Terms{Once: f.Once != 0, Request: f.Request != 0}
+	}
+	c.send(s, a, f)
+	*a.m = wire.Forward{} // frees the memory that it shared with f
+}
+
+// send sends a.m, which is the message in f.
+func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
+	now := clock.Now()
+	left, in := wire.TimeLeft(f.TimeoutMS, int64(now/time.Millisecond))
+	if !in { // it waited in the network, or in this node while that stood still
+		c.Router.Refuse(s, a.m, wire.Errorf(wire.Timeout, "the message arrived after its time-out"))
+		return
+	}
+	timeout := min(time.Duration(left)*time.Millisecond, routing.MaxTimeout)
+	if timeout == 0 {
+		timeout = DefaultTimeout
+	}
+	deadline := now + timeout
+	if !c.owns(a, now) {
+		if timeout = c.awaitLease(s, a, timeout); timeout <= 0 {
+			c.Router.Refuse(s, a.m, ErrNoLease)
+			return
+		}
+	}
+	m := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs, Streamed: f.Open != 0}
+	if f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient {
+		m.Answer = a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
+	}
+	check := groupCheck{s: s, a: a, group: f.To}
+	why := c.Policy.MaySend(c.ctx, s, m, check.joined)
+	if why == nil && check.waited {
+		why = c.afterWait(&check, deadline)
+	}
+	if why != nil {
+		c.Router.Refuse(s, a.m, why)
+		return
+	}
+	if f.Keep != 0 {
+		a.m.Terms = wire.TermsOf(f)
+		id := storedID(s, a.sender, f)
+		c.Keeper.Send(c.Router.FollowStored(s, a.m, id), a.m, id, f.Refs, timeout)
+		return
+	}
+	var from routing.Sender = s
+	switch {
+	case f.Kind == wire.ToGroup && !a.member.Has(groupOf(s, f.To)):
+		from = outsider{s}
+	case f.Kind == wire.ToService:
+		a.m.Instance = s.ID().Instance // see wire.CastSender
+	}
+	c.Router.Send(from, &a.order, a.m, timeout)
+}
+
+// groupCheck tells the policy whether a sender is in a group. If it is not, the policy may wait for
+// the store.
+type groupCheck struct {
+	s     *gateway.Session
+	a     *state
+	group string
+
+	waited bool
+	closed wire.Code // the session's close code before the wait
+}
+
+func (g *groupCheck) joined() bool {
+	if g.a.member.Has(groupOf(g.s, g.group)) {
+		return true
+	}
+	g.waited, g.closed = true, g.s.CloseCode()
+	return false
+}
+
+// notJoined stands for groupCheck.joined if a sender is in no group.
+func notJoined() bool { return false }
+
+// afterWait returns why a message may no longer leave after the policy has waited, or nil. deadline
+// is that of the message, by clock.Now.
+func (c *Clients) afterWait(g *groupCheck, deadline time.Duration) *wire.Error {
+	switch now := clock.Now(); {
+	case now >= deadline:
+		return wire.Errorf(wire.Unavailable, "the access to group %q could not be checked within the time-out", g.group)
+	case !c.owns(g.a, now):
+		return ErrNoLease
+	case g.s.CloseCode() != g.closed:
+		return wire.Errorf(wire.Unavailable, "the session has ended")
+	}
+	return nil
+}
+
+// storedID returns the id of a message with keep. sender is the instance in the session's messages.
+func storedID(s *gateway.Session, sender uint64, f *wire.Frame) wire.MessageID {
+	if key := f.Instance; key != 0 && key != s.ID().Instance && key != sender {
+		owner := s.Client()
+		if f.Exclusive != 0 { // the devices of a user compete for it
+			owner.ID = owner.User()
+		}
+		return wire.MessageID{Instance: wire.Sender(owner, key), Counter: 1}
+	}
+	return wire.MessageID{Instance: sender, Counter: f.ID}
+}
+
+// outsider is a sender that is no member of the group. It learns how many members were not reached,
+// but not their names.
+type outsider struct{ *gateway.Session }
+
+func (o outsider) Ended(counter uint64, out wire.Outcome) {
+	out.Missed.IDs = nil
+	o.Session.Ended(counter, out)
+}

@@ -1,0 +1,308 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	nodeclock "imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/transport/handover"
+)
+
+// handoverState is the node's side of an orderly move: see node/hold/DESIGN.md. Its zero value refuses nothing.
+type handoverState struct {
+	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
+
+	// The other fields are guarded by Session.mu.
+	timeout time.Duration // that the holder needs to finish
+	refusal wire.Code     // for new messages while the id opens; None: they are accepted
+
+	// Set by seal.
+	finished chan struct{} // closed when done is set, or when the session resumes; nil: it is not sealed
+	deadline time.Duration // on the clock of Gateway.now
+	expected bool          // a successor is likely
+	done     bool
+	// required makes the id move even if the taker gives up. It is the first seal that is not for a takeover, or
+	// notes that the holder has missed a message which nobody repeats.
+	required *sealing
+
+	resumesAt time.Duration // until then, messages to the id wait although the move was called off
+}
+
+// sealing has the arguments of seal.
+type sealing struct {
+	code     wire.Code
+	limit    time.Duration
+	expected bool
+}
+
+// closeGrace is how long a sealed session outlasts its work. In that time a takeover replaces its route, so
+// that the id is never offline.
+const closeGrace = 2 * time.Second
+
+// defaultFinishTimeout is for a holder that names no time to finish.
+const defaultFinishTimeout = 5 * time.Second
+
+// resumeDelay lets a taker that tries again at once find the holder with no more work than it had before.
+const resumeDelay = time.Second
+
+// handoverTerms has the values in which the handovers of Go programs and of fenced slots differ.
+type handoverTerms struct {
+	deadlineField func(left time.Duration) uint32
+	endsItself    bool // the holder closes an id that has failed or was released; otherwise the node does
+}
+
+var (
+	programHandover = &handoverTerms{endsItself: true, deadlineField: func(left time.Duration) uint32 {
+		return wire.Deadline(uint32(left.Milliseconds()), nodeclock.Now().Milliseconds())
+	}}
+	// A fenced slot gets the time itself, so that its holder need not follow the node's clock.
+	fencedHandover = &handoverTerms{deadlineField: func(left time.Duration) uint32 { return uint32(max(left.Milliseconds(), 1)) }}
+)
+
+// newHandover ignores an offer if terms is nil.
+func newHandover(login *wire.Frame, terms *handoverTerms) (h handoverState) {
+	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
+		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
+		if login.Handover == handover.Paused {
+			h.refusal = wire.NotReady
+		}
+	}
+	return h
+}
+
+func finishTimeout(f *wire.Frame, otherwise time.Duration) time.Duration {
+	return min(cmp.Or(time.Duration(f.TimeoutMS)*time.Millisecond, otherwise), handover.MaxTimeout)
+}
+
+// HandsOver reports whether the session belongs to a program that finishes its work before its id moves. Such
+// a session takes answers with AckOwner at any time and in any order, because its handlers wait for them.
+func (s *Session) HandsOver() bool { return s.handover.terms != nil }
+
+// HandOver lets such a program finish before a takeover. It returns when the program has, when its time is
+// up, or when ctx ends. The caller must still close the session and wait for its fence.
+func (s *Session) HandOver(ctx context.Context) {
+	for s.HandsOver() && s.seal(wire.Replaced, handover.MaxTimeout, false) {
+		s.mu.Lock()
+		finished, left := s.handover.finished, s.handover.deadline-s.g.now()
+		done := s.handover.done
+		s.mu.Unlock()
+		if done {
+			return
+		}
+		if finished == nil { // it has resumed, because another taker has given up
+			continue
+		}
+		select {
+		case <-finished:
+			continue
+		case <-s.fenced:
+		case <-time.After(left):
+		case <-ctx.Done():
+		}
+		return
+	}
+}
+
+// LoginWait returns how long the client still waits for its welcome. That is at least a millisecond, and an hour
+// if the client has named no limit.
+func (s *Session) LoginWait() time.Duration {
+	if s.loginEnd == 0 {
+		return handover.NoLimit
+	}
+	return min(max(s.loginEnd-s.g.now(), time.Millisecond), handover.NoLimit)
+}
+
+// Wanted tells a program how long a taker waits for its id. With 0, the taker has given up, and the program may
+// call off its move.
+func (s *Session) Wanted(wait time.Duration) {
+	if !s.HandsOver() || wait > handover.MaxTimeout {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: s.handover.terms.deadlineField(wait)}
+	if wait == 0 {
+		f = wire.Frame{Type: wire.TypePong, Handover: handover.Withdrawn}
+	}
+	if !s.closing && s.phase == open && (wait != 0 || s.handover.required == nil) {
+		s.sendStepLocked(&f)
+	}
+}
+
+// sendStepLocked queues a step after the last accepted message, so that the program reads the steps in order.
+func (s *Session) sendStepLocked(f *wire.Frame) {
+	_ = s.dlv.add(s.conn.Codec, f) // fails only for a type without a name
+	s.out.wakeLocked()
+}
+
+const (
+	streamsPoll   = 100 * time.Millisecond
+	minFinishTime = time.Second // what open streams leave of a drain's time
+)
+
+// sealAfterStreams seals the session when its streams have ended, or shortly before a deadline on the clock of
+// Gateway.now. It does not wait.
+func (s *Session) sealAfterStreams(code wire.Code, deadline time.Duration) {
+	left := deadline - s.g.now()
+	if streaming := s.g.cfg.Streaming; left > minFinishTime && streaming != nil && streaming(s.client) {
+		time.AfterFunc(streamsPoll, func() { s.sealAfterStreams(code, deadline) })
+		return
+	}
+	s.seal(code, max(left, minFinishTime), true)
+}
+
+// seal refuses further messages, and tells the program after the last accepted one. The session ends with
+// code. Only the first call counts. seal returns false if the session is not open.
+func (s *Session) seal(code wire.Code, limit time.Duration, expected bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sealLocked(sealing{code, limit, expected})
+}
+
+func (s *Session) sealLocked(how sealing) bool {
+	h := &s.handover
+	if s.closing || s.phase != open {
+		return false
+	}
+	if how.code != wire.Replaced && h.required == nil {
+		h.required = &how
+	}
+	if h.finished != nil {
+		return true
+	}
+	s.endHoldLocked(nil)
+	limit := min(how.limit, h.timeout)
+	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
+	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
+	s.rearmLocked()
+	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: s.handover.terms.deadlineField(limit)})
+	return true
+}
+
+// resume opens a sealed session again, whose program has called off its move. If a drain or a release has come
+// in the meantime, their move begins instead.
+func (s *Session) resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := &s.handover
+	if h.finished == nil || h.done {
+		return
+	}
+	close(h.finished)
+	h.finished, h.resumesAt, s.goawayAt = nil, s.g.now()+resumeDelay, 0
+	s.rearmLocked()
+	if h.required != nil {
+		s.sealLocked(*h.required)
+	}
+}
+
+// handoverRefusalLocked returns why a session that is paused or sealed does not take a message, or None.
+func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
+	h := &s.handover
+	refusal := h.refusal
+	if h.finished != nil || h.resumesAt != 0 && o.epoch != 0 && s.g.now() < h.resumesAt {
+		refusal = wire.NotOwner
+	}
+	if refusal == wire.None || o.answer || o.stored {
+		return wire.None
+	}
+	state, _, _ := s.dedupe.look(o.id.Instance, o.id.Counter)
+	switch {
+	case state == repeated, state == forgotten && o.repeats == inOrder:
+		return wire.None // it gets its first result, and must not reach the successor too
+	case o.id.Instance == wire.Sender(s.client, s.id.Instance) && h.finished == nil && h.refusal == wire.None:
+		return wire.None // the holder has resumed
+	case o.id.Instance == wire.Sender(s.client, s.id.Instance):
+		return wire.Unavailable // the holder would wait for itself
+	}
+	h.expected = h.expected || o.epoch != 0                     // somebody is calling this very id
+	if h.finished != nil && o.epoch == 0 && h.required == nil { // such as a message to a group: only Lost tells of the gap
+		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
+	}
+	return refusal
+}
+
+// handoverStep takes a step from the program. An error ends the session.
+func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
+	switch f.Handover {
+	case handover.Ready:
+		s.unpause(wire.None, f)
+	case handover.Failed:
+		s.unpause(wire.Unavailable, f)
+	case handover.Release, handover.Move:
+		s.mu.Lock()
+		s.handover.timeout = finishTimeout(f, s.handover.timeout)
+		s.mu.Unlock()
+		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
+	case handover.Stuck:
+		if s.g.cfg.Stuck != nil {
+			s.g.cfg.Stuck(s.client)
+		}
+	case handover.Resumed:
+		s.resume()
+	case handover.Finished:
+		return s.handedOver()
+	}
+	return nil
+}
+
+// unpause takes the step Ready or Failed, and answers the start that a fenced slot has logged in for.
+func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
+	sl := s.slot()
+	if sl != nil && refusal != wire.None && sl.leaveToOthers(step.Text) {
+		s.Close(refusal, "")
+		return
+	}
+	s.mu.Lock()
+	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
+	if refusal != wire.None && !s.handover.terms.endsItself {
+		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
+		s.rearmLocked()
+	}
+	s.mu.Unlock()
+	switch {
+	case sl == nil:
+	case refusal == wire.None:
+		sl.opened(ondemand.Reply{Code: wire.OK, Epoch: s.Epoch()})
+	default:
+		sl.opened(ondemand.NotOpened(step.Text))
+	}
+}
+
+// handedOver ends a session whose program has finished, unless a takeover or the program is about to.
+func (s *Session) handedOver() *wire.Error {
+	s.mu.Lock()
+	h := &s.handover
+	if h.finished == nil || h.done {
+		s.mu.Unlock()
+		return nil
+	}
+	h.done = true
+	close(h.finished)
+	s.goawayAt = s.g.now() + closeGrace
+	s.rearmLocked()
+	code, expected := s.goawayCode, h.expected
+	s.mu.Unlock()
+	if code == wire.Replaced {
+		return nil
+	}
+	if expected && s.g.cfg.Moving != nil {
+		s.g.cfg.Moving(s.client)
+	}
+	if code == wire.Bye && h.terms.endsItself {
+		return nil
+	}
+	return &wire.Error{Code: code}
+}
+
+func (g *Gateway) hasHandovers() bool {
+	for s := range g.Sessions {
+		if s.HandsOver() {
+			return true
+		}
+	}
+	return false
+}

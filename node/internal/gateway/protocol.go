@@ -1,0 +1,251 @@
+package gateway
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/transport"
+	"imroute/node/internal/transport/overload"
+)
+
+// spoken is the protocol and the output of a session whose front has a front.Protocol in place of a codec. It writes
+// like a socket, but its messages wait as letters: see letters.go.
+type spoken struct {
+	*socket
+	transport.Protocol
+	handling atomic.Bool // the read goroutine is busy, so the client cannot be heard
+	resting  bool        // owned by the read goroutine
+	begun    bool        // likewise: it has read past the login
+
+	// Guarded by Session.mu.
+	letters  []letter
+	held     bool // the first letter waits for Resume
+	answered bool // Reply has queued the answer to the login
+
+	unwritten []transport.Letter // fixed once the session is fenced
+}
+
+// speak gives a new session the protocol of its front.
+func (o *socket) speak() {
+	s, p := o.s, &spoken{socket: o}
+	s.out, s.proto = p, p
+	p.Protocol = s.conn.front.Speak(s.conn.Transport.(transport.ByteStream), host{s, p})
+	p.handling.Store(true) // until the client is welcome
+	s.conn.Codec = protocolCodec{protocol: p.Protocol}
+}
+
+func (p *spoken) foreign() transport.Protocol { return p.Protocol }
+func (p *spoken) welcome(epoch wire.Epoch)    { p.s.openWith(epoch, func() {}) } // start answers the login
+func (p *spoken) end()                        { p.End(p.unwritten) }
+func (p *spoken) control(f *wire.Frame) bool  { return p.Notice(f) }
+func (p *spoken) presence(f *wire.Frame) bool { return p.Notice(f) }
+
+func (p *spoken) claimed(*wire.Frame) wire.ClientID {
+	if p.s.client.ID != "" {
+		return p.s.client
+	}
+	return p.Claimed(p.s.namedBy)
+}
+
+// protocolCodec lets the steps that all sessions share use a protocol: the login and the last words.
+type protocolCodec struct {
+	transport.Codec // nil: frames and messages do not pass the codec
+	protocol        transport.Protocol
+}
+
+func (c protocolCodec) Login(f *wire.Frame) (transport.Codec, error) {
+	f.Type = wire.TypeLogin
+	return c, c.protocol.Login()
+}
+
+func (c protocolCodec) Limit(maxPayload int, room *wire.Room) { c.protocol.Limit(maxPayload, room) }
+func (c protocolCodec) Release()                              { c.protocol.Release() }
+func (c protocolCodec) Size(f *wire.Frame) int                { return wire.FrameSize(f) }
+
+func (c protocolCodec) Append(dst []byte, kick *wire.Frame) ([]byte, error) {
+	out := c.protocol.AppendKick(dst, kick)
+	if len(out) == len(dst) {
+		return dst, wire.ErrMalformed // the protocol just closes
+	}
+	return out, nil
+}
+
+func (p *spoken) recognise(*wire.Frame) *wire.Error {
+	s := p.s
+	ctx, done := s.untilClosed()
+	defer done()
+	if why := s.g.awaitAccepting(ctx, startWait); why != nil {
+		return why
+	}
+	s.id = wire.SessionID{Instance: max(rand.Uint64(), 1), Attempt: 1}
+	id, why := p.Identify(s.g.gate.Context(ctx))
+	s.client = id.Client // also for the log, if the login is refused
+	if why != nil {
+		return why
+	}
+	s.grants.Store(id.Grants.For(s.client))
+	if !id.Expires.IsZero() {
+		s.mu.Lock()
+		s.expireLocked(id.Expires)
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// Forgetful reports whether the client's protocol cannot tell the node that two logins come from
+// the same program. The limit on takeovers does not apply to such a client, which may just
+// reconnect.
+func (s *Session) Forgetful() bool { return s.Protocol() != nil }
+
+// OwnTopics returns the subscriptions that the session's protocol serves without the node's router.
+func (s *Session) OwnTopics() []string {
+	if p := s.Protocol(); p != nil {
+		return p.OwnTopics()
+	}
+	return nil
+}
+
+// Protocol returns the protocol of a client that does not speak in frames, and otherwise nil.
+func (s *Session) Protocol() transport.Protocol { return s.proto.foreign() }
+
+// start lets the protocol welcome a client that is registered.
+func (p *spoken) start(ctx context.Context) *wire.Error {
+	defer p.listen()
+	p.s.g.gate.Pass(overload.Continuing) // a whole batch is registered at once
+	return p.Start(ctx)
+}
+
+// listen starts to count the client's silence.
+func (p *spoken) listen() {
+	p.s.hear()
+	p.handling.Store(false)
+}
+
+// read passes on to a new goroutine when the client rests, because the runtime does not shrink a stack to its
+// first size again.
+func (p *spoken) read() {
+	if why := p.serve(); why != nil {
+		p.s.end(why)
+		return
+	}
+	go p.read()
+}
+
+// serve handles packets, and returns why the session ends, or nil after Host.Rest.
+func (p *spoken) serve() *wire.Error {
+	s := p.s
+	err := p.Await()
+	if !p.begun {
+		p.begun = true
+		var why *wire.Error
+		if err != nil {
+			why = readEnd(err)
+		}
+		s.awaitRegistration(why)
+	}
+	for ; err == nil; err = p.Await() {
+		p.handling.Store(true)
+		if s.crowded.Load() {
+			s.awaitRoom()
+		}
+		if s.muted.Load() {
+			return &wire.Error{Code: s.CloseCode()}
+		}
+		if why := p.Handle(); why != nil {
+			return why
+		}
+		p.listen()
+		if p.resting {
+			p.resting = false
+			return nil
+		}
+	}
+	return readEnd(err)
+}
+
+// never is later than any deadline, and far from an overflow.
+const never = 100 * 365 * 24 * time.Hour
+
+// idleLimitLocked goes by the time that the client has chosen. That may be too short to see it read: its kernel
+// takes a backlog in large steps, and still holds the last one when the backlog is gone. So a client that was last
+// seen reading gets at least as long as a write does.
+func (p *spoken) idleLimitLocked() idleLimit {
+	idle := p.Idle()
+	if idle <= 0 {
+		idle = never
+	}
+	silence := idle
+	if p.backlog.movedIn == p.s.heardTick() {
+		silence = max(idle, p.s.g.cfg.writeTimeout)
+	}
+	limit := p.limitOf(idle, silence)
+	if p.handling.Load() {
+		limit.at = p.s.g.now() + idle + tick
+	}
+	return limit
+}
+
+func (p *spoken) deadlineLocked() time.Duration {
+	limit := p.idleLimitLocked()
+	return min(p.nextLookLocked(limit), p.s.g.now()+limit.idle+tick) // a byte that arrives can end the longer silence of a reader
+}
+
+func (p *spoken) checkLineLocked(now time.Duration) (wire.Code, string) {
+	if p.s.phase != open { // the protocol may not know its idle time yet
+		return wire.None, ""
+	}
+	p.lookLocked()
+	return p.checkSilenceLocked(now, p.idleLimitLocked())
+}
+
+// host implements front.Host.
+type host struct {
+	*Session
+	spoken *spoken
+}
+
+func (h host) Holder() any { return h.Session }
+func (h host) Verify(token string) (auth.Identity, *wire.Error) {
+	if h.believed(token) {
+		return auth.Identity{}, nil
+	}
+	return h.verify(token, "")
+}
+func (h host) Acked(id wire.MessageID) { h.onAck(id) }
+func (h host) Send(f *wire.Frame)      { h.g.cfg.Backend.Send(h.Session, f) }
+
+func (h host) Rest() { h.spoken.resting = true }
+
+func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
+
+func (h host) Pace() {
+	h.throttle()
+	h.pace()
+}
+
+func (h host) Charge(size int) {
+	h.throttle()
+	h.g.st.MessagesIn.Add(1)
+	h.paceBytes(size)
+}
+
+func (h host) Reply(packet []byte) {
+	s := h.Session
+	s.mu.Lock()
+	full := s.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
+	// A session may close during its login. The protocol's last words assume that the login was answered.
+	if (!s.closing || !h.spoken.answered) && !full {
+		h.spoken.answered = true
+		c := s.ctl.room(len(packet))
+		s.ctl.added(c, append(c.buf, packet...), item{})
+		s.crowdedLocked()
+	}
+	s.out.unlockAndWrite(answers)
+	if full {
+		s.Close(wire.SlowReader, "answers were not read in time")
+	}
+}

@@ -1,0 +1,122 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/telemetry/refusal"
+	"imroute/node/internal/telemetry/trace"
+)
+
+// This file reports refusals and the ends of sessions to operators: see package refusal.
+
+// Refusals returns where the gateway records what it refuses.
+func (g *Gateway) Refusals() refusal.Recorder { return g.refusals }
+
+// HidesRefusal reports whether the client's protocol cannot tell it that a message was refused.
+func (s *Session) HidesRefusal(ack wire.AckMode) bool {
+	p := s.Protocol()
+	return p != nil && p.HidesRefusal(ack)
+}
+
+// noteClaim names a client that is refused before the node knows who it is. Operators look for it under
+// the id and the tenant in its login, which is f, or in its token.
+func (s *Session) noteClaim(f *wire.Frame) {
+	if claimed := s.proto.claimed(f); claimed != s.client && claimed.Validate() == nil {
+		s.client = claimed
+	}
+}
+
+// claimedBy returns whom a login names, in its fields or in its token, which may not be valid.
+func (s *Session) claimedBy(login *wire.Frame) wire.ClientID {
+	named := s.namedBy(login.Token)
+	return wire.ClientID{Tenant: cmp.Or(login.Tenant, named.Tenant), ID: cmp.Or(login.Client, named.ID)}
+}
+
+// namedBy returns whom a token names, even if it is not valid. One that the node ignores names nobody.
+func (s *Session) namedBy(token string) wire.ClientID {
+	if token == "" || s.believed(token) {
+		return wire.ClientID{}
+	}
+	return s.g.cfg.Auth.Claimed(token)
+}
+
+// noteEnd reports a refused login, or the end of a session that was open.
+func (s *Session) noteEnd() {
+	s.mu.Lock()
+	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase
+	s.mu.Unlock()
+	e := refusal.Of(s, refusal.Session, "", why)
+	e.Holder, _ = s.Holder()
+	e.Lasted = s.g.cfg.clock.Now().Sub(s.since)
+	switch {
+	case was == open:
+		s.g.st.Closes.Add(why.Code)
+		s.g.st.sessions.Add(-1)
+	case was == carrying:
+		return // each slot reports its own end
+	case s.client.ID == "" && why.Code == wire.ConnectionLost:
+		return // a probe or a scan: no client named itself
+	default:
+		e.What = refusal.Login
+		s.g.st.Logins.Add(why.Code)
+	}
+	s.g.refusals.Report(e)
+}
+
+// noteResult reports the result of a frame if it is a refusal. A protocol reports its own, because it
+// knows what the frame stood for.
+func (s *Session) noteResult(what refusal.What, o *wire.Outcome) {
+	if !refusal.Is(o.Code) || s.Protocol() != nil {
+		return
+	}
+	e := refusal.Of(s, what, "", &wire.Error{Code: o.Code, Text: o.Text})
+	e.Traced = what == refusal.Message // by the router
+	s.g.refusals.Report(e)
+}
+
+// noteRemoval reports that the client is not, or no longer, in a group or service that it has asked for.
+func (s *Session) noteRemoval(from string, code wire.Code, text string) {
+	s.g.refusals.Report(refusal.Of(s, refusal.Subscription, from, &wire.Error{Code: code, Text: text}))
+}
+
+// refuse answers a frame that the node never sees, and reports that.
+func (s *Session) refuse(f *wire.Frame, result wire.Frame) {
+	what := refusal.Request
+	if f.Type == wire.TypeSend {
+		what = refusal.Message
+	}
+	s.g.refusals.Report(refusal.Of(s, what, f.To, &wire.Error{Code: result.Code, Text: result.Text}))
+	result.Type, result.ID, result.Text = wire.TypeResult, f.ID, clip(result.Text)
+	s.answer(result)
+}
+
+// refuseConnection reports a connection to the HTTP port that becomes no session.
+func (g *Gateway) refuseConnection(remote string, code wire.Code, text string) {
+	g.refusals.Report(refusal.Event{What: refusal.Connection, Remote: remote, Code: code, Text: text})
+}
+
+// noteLogin records a login that has succeeded.
+func (s *Session) noteLogin(epoch wire.Epoch) {
+	s.g.st.Logins.Add(wire.OK)
+	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
+		step := trace.Step{Event: admin.TraceLogin, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: epoch, Text: s.RemoteAddr()}
+		step.Holder, _ = s.Holder()
+		steps.Add(step)
+	}
+	s.note("login", "ok", true)
+}
+
+// note logs what usually happens to a session. That is a detail: thousands of clients may come and go.
+func (s *Session) note(event string, more ...any) {
+	if !s.g.log.Enabled(context.Background(), slog.LevelDebug) {
+		return
+	}
+	s.g.log.Debug("session "+event, append([]any{
+		"client", s.client.String(), "session", s.id.String(), "epoch", uint64(s.Epoch()),
+		"remote", s.RemoteAddr(), "transport", s.Transport(),
+	}, more...)...)
+}

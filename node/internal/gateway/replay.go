@@ -1,0 +1,442 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/replay"
+	"imroute/node/internal/transport"
+)
+
+// This file has the queue's part in package replay. It concerns only the items that have a cast.
+//
+// With resume, the client counts these frames, and the count is an index into the list. So each enters the list when it
+// enters the queue, and none expires there. If one is dropped nevertheless, the ticket is void.
+
+// replayState is guarded by Session.mu.
+type replayState struct {
+	link     replay.Link                // fixed before the session opens
+	forbids  func(*ownership.Cast) bool // likewise; may be nil
+	holding  bool
+	held     []item   // admitted, and counted in the cost of Session.dlv
+	removals removals // during the hold
+	inWrite  inWrite
+	list     *replay.List // nil: there is none
+
+	position uint64 // of the last stored message in the replay, until a later one has come
+
+	timed      bool // answerHeld has its timer
+	overdue    bool // that has fired, so no sender waits for the hold any more
+	overflowed bool // a message was dropped during the hold
+
+	// The replay's bytes count in package replay, once for all sessions, and not towards the limits of this queue.
+	backlog int           // those bytes, as far as they are not written
+	written chan struct{} // see ReplayWritten; nil: nobody waits
+}
+
+// noReplay is the replay.Link of a session that is connected with no other one.
+type noReplay struct{}
+
+func (noReplay) Resumes() bool            { return false }
+func (noReplay) Opened(replay.Queue) bool { return false }
+func (noReplay) NewList() *replay.List    { return nil }
+func (noReplay) CountGap()                {}
+
+// heldResultWait is how long senders wait for a session that holds their messages back. Most holds are far shorter, but
+// one lasts for seconds if the client's line falls silent during its return.
+const heldResultWait = time.Second
+
+// gapDelay lets the messages that a full queue drops in a row share one report.
+const gapDelay = 500 * time.Millisecond
+
+// UseReplay connects the session with its client's former and next ones. Only Backend.Login may call it, before it opens
+// the session. It has no effect on a session of another protocol.
+func (s *Session) UseReplay(link replay.Link) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if link != nil && s.Protocol() == nil {
+		s.replay.link = link
+	}
+}
+
+// CheckReplayWith names the check that a missed message must pass again if it has waited for a bundle. forbids is called
+// without the session's lock. Only Backend.Login may call CheckReplayWith, before it opens the session.
+func (s *Session) CheckReplayWith(forbids func(*ownership.Cast) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.replay.forbids = forbids
+}
+
+// beginHoldLocked precedes the welcome.
+func (s *Session) beginHoldLocked(welcome *wire.Frame) {
+	r := &s.replay
+	if r.holding = r.link.Opened((*replayQueue)(s)); r.holding && r.link.Resumes() {
+		welcome.Resume = 1
+	}
+}
+
+// addSharedLocked queues an admitted frame, or holds it back. It appends the receipts to be given.
+func (s *Session) addSharedLocked(it item, notes []note) []note {
+	r := &s.replay
+	if it.cast == nil || !r.holding {
+		s.queueSharedLocked(it)
+		return notes
+	}
+	r.held = append(r.held, it)
+	s.dlv.cost += it.size + itemCost
+	switch {
+	case it.p == nil:
+	case r.overdue:
+		return s.answerHeldLocked(it.p, notes)
+	case !r.timed:
+		r.timed = true
+		s.g.cfg.clock.AfterFunc(heldResultWait, (*replayQueue)(s).answerHeld)
+	}
+	return notes
+}
+
+func (s *Session) queueSharedLocked(it item) {
+	if list := s.replay.list; list != nil && it.cast != nil && list.Queued(it.cast) {
+		it.expires = 0
+	}
+	s.dlv.addShared(it)
+}
+
+// answerHeldLocked tells a sender that the client has missed its message, as if it were still absent. The message stays.
+func (s *Session) answerHeldLocked(p *awaited, notes []note) []note {
+	if p.trace != nil {
+		s.traceAbsent(new(*p.trace), true)
+		p.trace = nil
+	}
+	return s.resolveLocked(p, wire.Unavailable, notes)
+}
+
+// hasReplayed reports whether the replay has brought a stored message before this node's own line, which may lag.
+func (r *replayState) hasReplayed(f *wire.Frame) bool {
+	if f.At > r.position {
+		r.position = 0
+	}
+	return f.Kind == wire.ToGroup && f.At <= r.position
+}
+
+// canReorderLocked reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
+// session has written no message to many, and endHoldLocked restores each sender's order.
+func (s *Session) canReorderLocked(o *offer) bool {
+	r := &s.replay
+	return o.cast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes() && s.dedupe.hasEarlier(o.id)
+}
+
+// castRefusedLocked returns the result for the sender of a message that was not admitted with this code.
+func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
+	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.wasOvertakenLocked(o) {
+		s.voidTicketLocked()
+	}
+	if code != wire.NotOwner || s.epoch == 0 {
+		return code
+	}
+	list := s.listLocked()
+	if list != nil {
+		list.Add(o.cast)
+	}
+	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
+		s.traceAbsent(o.trace, list != nil)
+		return wire.Unavailable // it counts as missed
+	}
+	if list != nil || s.code.Class() == wire.Final && s.code != wire.Superseded {
+		return wire.Gone // the list is no recipient any more, or the client will not return
+	}
+	return code
+}
+
+// wasOvertakenLocked reports whether a message without ack was dropped as a repeat although the client lacks it. The
+// session remembers only the last id of such messages, and a later one can come first if their sender moves.
+func (s *Session) wasOvertakenLocked(o *offer) bool {
+	r := &s.replay
+	switch {
+	case o.repeats != withoutResult || !r.link.Resumes():
+		return false
+	case r.holding:
+		return !slices.ContainsFunc(r.held, func(it item) bool { return idOf(it.cast) == o.id })
+	}
+	return r.list != nil && !r.list.Has(o.cast)
+}
+
+// ListStored adds a change to the replay list of a session that uses sync, if it has one. The caller queues the change.
+func (s *Session) ListStored(c *ownership.Cast) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if list := s.listLocked(); list != nil {
+		list.Add(c)
+	}
+}
+
+// ReportLoss gives a client with resume a gap, now or at its return.
+func (s *Session) ReportLoss() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.voidTicketLocked()
+}
+
+// listLocked returns the session's list, or nil. One that was asked to move gets its list when it first needs it.
+func (s *Session) listLocked() *replay.List {
+	r := &s.replay
+	if r.list == nil && !s.closing && !r.link.Resumes() && s.movesLocked() {
+		r.list = r.link.NewList()
+	}
+	return r.list
+}
+
+// movesLocked reports whether a drain, a rebalance or a handover takes the session's id elsewhere.
+func (s *Session) movesLocked() bool {
+	switch {
+	case s.phase != open || s.carrier != nil: // a holder's next connection has another id
+		return false
+	case s.HandsOver():
+		how := s.handover.required // nil in a takeover
+		return s.handover.finished != nil && (how == nil || how.code == wire.Replaced || how.expected)
+	}
+	return s.role.movesWith.askedToGo.Load()
+}
+
+// closeListLocked precedes the end of the session. What was held back is then unwritten like any other message.
+func (s *Session) closeListLocked(code wire.Code) {
+	s.endHoldLocked(nil)
+	if list := s.listLocked(); list != nil {
+		list.Heard(s.g.now() - time.Duration(s.role.connection.heard.Load()))
+		if !list.Close(s.epoch, code) {
+			s.replay.list = nil
+		}
+	}
+}
+
+// keepUnwrittenLocked adds the messages of a chunk to the list of a session that moves. After a failed write the client
+// may have some of them, and its SDK drops those.
+func (s *Session) keepUnwrittenLocked(c *chunk) {
+	if list := s.listLocked(); list != nil {
+		for _, it := range c.items {
+			if cast := s.replay.inWrite.current(it.cast); cast != nil {
+				list.Unwritten(cast)
+			}
+		}
+	}
+}
+
+// voidTicketLocked follows when a message that a replay concerns was dropped.
+func (s *Session) voidTicketLocked() {
+	switch r := &s.replay; {
+	case r.holding:
+		r.overflowed = true
+	case r.list != nil && r.list.Void():
+		s.g.cfg.clock.AfterFunc(gapDelay, (*replayQueue)(s).ReportGap)
+	}
+}
+
+func (s *Session) queueTicketLocked(gap bool) {
+	f := wire.Frame{Type: wire.TypeResume, Ticket: s.replay.list.NewTicket()}
+	if gap {
+		f.Gap = 1
+		s.replay.link.CountGap()
+		s.traceSession(admin.TraceMissed, "live messages to many may be missing")
+	}
+	_ = s.dlv.addTo(s.out.chunkFor(&s.dlv, s.conn.Size(&f)), s.conn.Codec, &f) // fails only for a type without a name
+	s.out.wakeLocked()
+}
+
+// replayQueue implements replay.Queue.
+type replayQueue Session
+
+func (q *replayQueue) answerHeld() {
+	var notes []note
+	q.mu.Lock()
+	q.replay.overdue = true
+	for _, it := range q.replay.held {
+		if it.p != nil {
+			notes = (*Session)(q).answerHeldLocked(it.p, notes)
+		}
+	}
+	q.mu.Unlock()
+	tell(notes)
+}
+
+func (q *replayQueue) Paused() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.handover.refusal != wire.None
+}
+
+func (q *replayQueue) ReportGap() {
+	s := (*Session)(q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closing:
+	case s.dlv.cost > ampleTimes*s.g.cfg.queueMost: // reports must not pile up either
+		s.g.cfg.clock.AfterFunc(gapDelay, q.ReportGap)
+	default:
+		s.queueTicketLocked(true)
+	}
+}
+
+// DropReplay takes what is left of the missed messages out of the queue, and reports a gap. It spares a session without
+// resume, which could not learn of the loss, and may be as slow as it likes (G12).
+func (s *Session) DropReplay() {
+	dropped := false
+	s.mu.Lock()
+	resumes := s.replay.link.Resumes()
+	for _, c := range s.dlv.chunks {
+		for i := range c.items {
+			if it := &c.items[i]; it.replayed && resumes {
+				it.expires, c.expires, dropped = expiredAlready, expiredAlready, true
+			}
+		}
+	}
+	if dropped {
+		s.voidTicketLocked()
+	}
+	s.mu.Unlock()
+	if dropped {
+		s.expireParked(s.g.now())
+	}
+}
+
+func (q *replayQueue) Release(missed []*ownership.Cast, gap bool) (taken bool) {
+	return q.out.release(missed, gap)
+}
+
+// release ends the hold at once.
+func (s *Session) release(missed []*ownership.Cast, gap bool) (taken bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.releaseLocked(missed, gap)
+}
+
+func (s *Session) releaseLocked(missed []*ownership.Cast, gap bool) (taken bool) {
+	r := &s.replay
+	if !r.holding {
+		return false
+	}
+	items, complete := s.admitMissedLocked(missed)
+	if len(items) > 0 {
+		s.traceSession(admin.TraceReplayed, fmt.Sprintf("messages from its former session: %d", len(items)))
+	}
+	if r.link.Resumes() {
+		r.list = r.link.NewList()
+		s.queueTicketLocked(gap || !complete || r.overflowed)
+	}
+	s.endHoldLocked(items)
+	s.out.wakeTogetherLocked(nil)
+	return true
+}
+
+// bytesIn returns the part of the backlog that a chunk has.
+func (r *replayState) bytesIn(c *chunk) (bytes int) {
+	for i := 0; r.backlog > 0 && i < len(c.items); i++ {
+		if c.items[i].replayed {
+			bytes += c.items[i].size
+		}
+	}
+	return bytes
+}
+
+// shrink notes that at most these bytes of the replay are left in the queue.
+func (r *replayState) shrink(left int) {
+	if r.backlog = max(0, min(r.backlog, left)); r.backlog == 0 && r.written != nil {
+		close(r.written)
+		r.written = nil
+	}
+}
+
+// ReplayWritten returns a channel that is closed once the messages of the client's former session have left the queue.
+func (s *Session) ReplayWritten() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.replay.written == nil {
+		s.replay.written = make(chan struct{})
+	}
+	written := s.replay.written
+	s.replay.shrink(s.replay.backlog)
+	return written
+}
+
+// admitMissedLocked counts the missed messages like held ones. It leaves out those that are held too, because the held
+// copy gives its sender a receipt.
+func (s *Session) admitMissedLocked(missed []*ownership.Cast) (items []item, complete bool) {
+	if len(missed) == 0 || s.handover.refusal != wire.None {
+		return nil, true
+	}
+	known := map[wire.MessageID]bool{}
+	for _, it := range s.replay.held {
+		known[idOf(it.cast)] = true
+	}
+	complete = !s.replay.removals.overflowed
+	for _, c := range missed {
+		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[idOf(c)] {
+			continue
+		}
+		id, f := idOf(c), c.Frame.Frame()
+		known[id] = true
+		o := offer{id: id, cast: c, shared: c.Frame, room: transport.Ample, expires: s.expiryOfCast(c)} // without its size
+		if len(f.Payload) > s.g.cfg.MaxPayload || !s.hasRoomLocked(&o) {
+			s.g.st.drop(DropQueueFull, 1)
+			complete = false
+			continue
+		}
+		if state, sender, _ := s.dedupe.look(id.Instance, id.Counter); state == fresh && f.Seq == 0 { // a slow lane may still bring it
+			o.repeats, o.sender = withoutResult, sender
+		}
+		s.describe(&o, f)
+		it := s.acceptLocked(&o)
+		it.size, it.replayed = s.conn.SharedSize(c.Frame, s.epoch), true
+		s.dlv.cost += it.size + itemCost
+		s.replay.backlog += it.size
+		s.replay.position = max(s.replay.position, f.At)
+		items = append(items, it)
+	}
+	return items, complete
+}
+
+// endHoldLocked queues the missed and the held messages, if the session holds any back.
+func (s *Session) endHoldLocked(missed []item) {
+	r := &s.replay
+	if !r.holding {
+		return
+	}
+	items := append(missed, r.held...)
+	r.holding, r.held, r.removals = false, nil, removals{}
+	sortBySender(items)
+	for _, it := range items {
+		s.dlv.cost -= it.size + itemCost
+		s.queueSharedLocked(it)
+	}
+}
+
+// sortBySender restores the order of each sender's messages within the places that they have. The former node and this
+// one have got them over different lanes, so either may have been ahead.
+func sortBySender(items []item) {
+	bySender := map[uint64][]item{}
+	for _, it := range items {
+		sender := idOf(it.cast).Instance
+		bySender[sender] = append(bySender[sender], it)
+	}
+	for _, sent := range bySender {
+		slices.SortFunc(sent, func(a, b item) int { return cmp.Compare(idOf(a.cast).Counter, idOf(b.cast).Counter) })
+	}
+	for i, it := range items {
+		sender := idOf(it.cast).Instance
+		items[i], bySender[sender] = bySender[sender][0], bySender[sender][1:]
+	}
+}
+
+// idOf counts all stored messages as those of one sender, because SDKs drop one whose position is not above the last.
+func idOf(c *ownership.Cast) wire.MessageID {
+	f := c.Frame.Frame()
+	if f.Seq != 0 {
+		return wire.MessageID{Counter: f.At}
+	}
+	return wire.MessageID{Instance: f.Instance, Counter: f.ID}
+}

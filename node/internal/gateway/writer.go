@@ -1,0 +1,207 @@
+package gateway
+
+import (
+	"errors"
+	"net"
+	"os"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/transport"
+)
+
+// This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, reports its
+// messages after the write, and in the end fences the session.
+
+// hasAnswersLocked reports whether the writer has work that does not depend on the session's own messages.
+func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
+
+func (s *Session) deliverableLocked() bool {
+	return s.phase == open && !s.parked && !s.deaf && s.deferredEnd == nil && s.out.hasMessagesLocked()
+}
+
+// takeAnswers begins the write of a chunk of control frames. It returns nil if there is none, or if more
+// than `most` bytes wait.
+func (s *Session) takeAnswers(most int) *chunk {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing || s.ctl.empty() || s.ctl.cost > most {
+		return nil
+	}
+	c := s.ctl.take()
+	s.sending = answers
+	s.out.beginWriteLocked(c, 0)
+	return c
+}
+
+// answered ends the write of a chunk of control frames.
+func (s *Session) answered(c *chunk, touched int, err error) {
+	s.mu.Lock()
+	s.sending = nothing
+	s.ctl.cost -= c.cost()
+	if err != nil && touched == 0 {
+		s.keepAnswersLocked(c, len(c.items))
+	}
+	s.crowdedLocked()
+	s.mu.Unlock()
+	c.release()
+}
+
+// keepAnswersLocked saves the first n frames of a chunk for lastWords, after a write that failed before
+// its first byte. Otherwise the client would get later answers without these.
+func (s *Session) keepAnswersLocked(c *chunk, n int) {
+	if n == 0 || s.deaf {
+		return
+	}
+	kept := &chunk{buf: slices.Clone(c.buf[:c.items[n-1].end]), items: slices.Clone(c.items[:n])}
+	s.ctl.chunks = slices.Insert(s.ctl.chunks, 0, kept)
+	s.ctl.cost += kept.cost()
+}
+
+// takeMessages begins the write of a chunk of deliver frames, if the lease holds. It returns nil if there is none,
+// or if more than `most` bytes wait.
+func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
+	checked := s.g.cfg.Journal.Now()
+	left := s.g.cfg.Backend.LeaseLeft()
+	if left <= 0 {
+		return nil, false
+	}
+	s.mu.Lock()
+	var notes []note
+	if !s.closing && s.ctl.cost+s.dlv.cost <= most {
+		c, notes = s.out.takeLocked()
+	}
+	if c == nil {
+		s.mu.Unlock()
+		return nil, true
+	}
+	for i := range c.items {
+		if p := c.items[i].p; p != nil {
+			p.taken = true
+			if p.confirm == transport.WhenRead {
+				s.unconfirmed.push(p)
+			}
+		}
+	}
+	epoch := s.epoch
+	s.sending = messages
+	s.replay.inWrite.add(c)
+	s.out.beginWriteLocked(c, left) // under the lock, so that it cannot undo the interrupt of Close
+	s.mu.Unlock()
+	tell(notes)
+
+	s.out.encode(c, epoch)
+	s.journalWrite(c, checked)
+	return c, true
+}
+
+// written reports the messages of a chunk after the attempt to write it. The first `touched`
+// messages may have left in part or whole.
+func (s *Session) written(c *chunk, touched int, err error) {
+	owner := wire.Unknown
+	checked := s.g.cfg.Journal.Now()
+	if err == nil && s.g.cfg.Backend.LeaseLeft() > 0 {
+		owner = wire.Delivered
+		s.journalTold(c, checked)
+	}
+	var one [1]note // on the stack, for a lone message
+	notes := one[:0]
+	s.mu.Lock()
+	for i, it := range c.items {
+		s.traceWritten(&it, err)
+		switch {
+		case it.p == nil:
+		case err != nil && i >= touched:
+			notes = s.resolveLocked(it.p, wire.NotOwner, notes)
+		case it.p.confirm == transport.WhenRead: // its receipt or the end of the session decides
+		case err != nil || it.p.confirm == transport.WhenWritten: // a broken connection brings no acknowledgement
+			notes = s.resolveLocked(it.p, owner, notes)
+		}
+	}
+	if err != nil {
+		s.keepUnwrittenLocked(c)
+	}
+	if err != nil && touched == 0 {
+		s.keepAnswersLocked(c, c.answers)
+	}
+	s.sending = nothing
+	s.replay.inWrite = inWrite{}
+	s.dlv.cost -= c.cost()
+	s.replay.shrink(s.replay.backlog - s.replay.bytesIn(c))
+	s.giveBackLocked()
+	s.mu.Unlock()
+	if err != nil {
+		s.g.st.drop(DropClosed, len(c.items)-touched)
+	}
+	c.release()
+	tell(notes)
+}
+
+// park holds deliver frames back until the lease holds again: see Gateway.Wake. It returns false
+// when this writer has ended.
+func (s *Session) park() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing {
+		return true
+	}
+	s.parked = true
+	s.g.parked.Store(true) // last, so that the next tick finds the session
+	s.writing = s.hasAnswersLocked()
+	return s.writing
+}
+
+// unpark writes the deliver frames that park held back.
+func (s *Session) unpark() {
+	s.mu.Lock()
+	s.parked = false
+	s.out.wakeLocked()
+	s.mu.Unlock()
+}
+
+func (s *Session) writeFailed(err error) {
+	switch {
+	case err == nil, s.turnDeaf(err):
+	case errors.Is(err, os.ErrDeadlineExceeded) && s.g.cfg.Backend.LeaseLeft() <= 0:
+		s.Close(wire.LeaseLost, "the lease ended during a write")
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		s.Close(wire.SlowReader, "nothing was read for too long") // unless Close interrupted
+	default:
+		s.Close(wire.ConnectionLost, err.Error())
+	}
+}
+
+// finish is the last act of the last writer. It reports what was not written, and marks the
+// session as fenced.
+func (s *Session) finish() {
+	var notes []note
+	dropped := 0
+	s.mu.Lock()
+	for _, c := range s.dlv.chunks {
+		dropped += len(c.items)
+		s.keepUnwrittenLocked(c)
+		for _, it := range c.items {
+			if it.p != nil {
+				notes = s.resolveLocked(it.p, wire.NotOwner, notes)
+			}
+			s.traceWritten(&it, net.ErrClosed)
+		}
+		c.release()
+	}
+	notes = s.out.dropLocked(notes)
+	for _, p := range s.unacked { // the others were written
+		notes = s.resolveLocked(p, wire.Unknown, notes)
+	}
+	notes = s.abandonUnconfirmedLocked(notes)
+	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
+	list := s.listLocked()
+	s.giveBackLocked()
+	s.mu.Unlock()
+	s.g.st.drop(DropClosed, dropped)
+	tell(notes)
+	s.out.beforeFence()
+	if list != nil {
+		list.AwaitAnnouncement()
+	}
+	close(s.fenced)
+}

@@ -1,3 +1,0 @@
-// Package homes chooses between the stores. No other package of a node imports them, so a program that
-// is built with the tag imroute_nostore links neither.
-package homes

@@ -1,0 +1,82 @@
+package ownership
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/clock"
+)
+
+// handOverStep limits one wait for a holder that is finishing. It is shorter than revokeTry, so a request that
+// ends before its answer shows that the taker has given up or is out of reach.
+const handOverStep = revokeTry / 2
+
+// takerWaits returns how long the client of a login still waits, or 0 if nobody can say.
+func (o *Owner) takerWaits(taker Holder) time.Duration {
+	if taker == nil || o.cfg.TakerWaits == nil {
+		return 0
+	}
+	return o.cfg.TakerWaits(taker)
+}
+
+// handOver lets the holder of an id finish its work, unless its epoch is above upTo. That only delays a
+// takeover, whose steps all follow.
+//
+// wait is the taker's time. handOver then returns after one step, and the taker calls it again until the holder
+// has finished. If ctx ends, the taker has given up. A wait of 0 means that no client waits, so the holder gets all of ctx.
+func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
+	cfg := &l.o.cfg
+	h, epoch := l.seats.open(id)
+	if h == nil || epoch > upTo || cfg.HandOver == nil {
+		return true, nil
+	}
+	if wait == 0 || cfg.Wanted == nil {
+		cfg.HandOver(ctx, h)
+		return true, context.Cause(ctx)
+	}
+	cfg.Wanted(h, wait)
+	step, cancel := context.WithTimeout(ctx, handOverStep)
+	defer cancel()
+	cfg.HandOver(step, h)
+	if ctx.Err() != nil {
+		cfg.Wanted(h, 0)
+	}
+	return step.Err() == nil, context.Cause(ctx)
+}
+
+// handOverHere is handOver for a taker at the holder's own node.
+func (l *Life) handOverHere(ctx context.Context, taker Holder) error {
+	for {
+		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, l.o.takerWaits(taker))
+		if finished || err != nil {
+			return err
+		}
+	}
+}
+
+// withdraw tells the holder's node that a taker has given up, in case no call was open whose end could show that.
+// Many takers can give up at once, and a node serves a limited number of calls, so withdraw repeats a refused one.
+func (o *Owner) withdraw(ctx context.Context, q wire.RevokeRequest, at wire.NodeID) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), handOverStep)
+	defer cancel()
+	q.GivenUp = true
+	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 50 * time.Millisecond, Jitter: backoff.Around}
+	for attempt := 0; ; attempt++ {
+		err := o.cfg.Quorum.Ask(ctx, at, wire.CallRevoke, q, &wire.RevokeReply{})
+		refusal, refused := errors.AsType[*wire.Error](err)
+		if !refused || refusal.Code != wire.Overloaded || !clock.Sleep(ctx, pauses.Pause(attempt)) {
+			return // after an error, the id moves without a taker
+		}
+	}
+}
+
+// withdrawn is the other end of withdraw.
+func (l *Life) withdrawn(id wire.ClientID, upTo wire.Epoch) {
+	if h, epoch := l.seats.open(id); h != nil && epoch <= upTo && l.o.cfg.Wanted != nil {
+		l.o.cfg.Wanted(h, 0)
+	}
+}

@@ -1,0 +1,141 @@
+package ownership
+
+import (
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Holder owns an id on this node. It is a session of the gateway, also for an id that a Go program
+// holds.
+//
+// Life.Hold registers a holder, and Life.Release reports its end. In between the node opens the
+// holder, delivers messages to it, and closes it when another holder takes the id over. All methods
+// may be called from several goroutines and must not block. Only the channel of Fenced is waited
+// for.
+type Holder interface {
+	// Client returns the id that is held. It never changes.
+	Client() wire.ClientID
+	// ID returns the login: the client program and the number of its attempt. It never changes.
+	ID() wire.SessionID
+	// Age returns how long the holder has owned the id.
+	Age() time.Duration
+	// Describe adds what operators see of the holder.
+	Describe(*wire.ProbeReply)
+	// Abandoned reports whether the client has closed its connection.
+	Abandoned() bool
+	// Forgetful reports whether the holder looks like another program after each reconnect.
+	Forgetful() bool
+	// InBackground reports whether the client's application is out of its user's sight.
+	InBackground() bool
+	// HandsOver reports whether the holder finishes its work before its id moves.
+	HandsOver() bool
+
+	// Open tells the holder that it owns the id under epoch. It has no effect after Close.
+	Open(epoch wire.Epoch)
+	// Close ends the holder. Only the first call counts.
+	Close(code wire.Code, text string)
+	// CloseCode returns the code of Close, or wire.None.
+	CloseCode() wire.Code
+	// Fenced returns a channel that is closed once the holder has ended and no byte of a message
+	// can leave it any more. The next owner of the id waits for that.
+	Fenced() <-chan struct{}
+
+	// Deliver gives the holder a message. The message is valid only during the call. wire.None
+	// means accepted: if m.Ack asks for an outcome, receipt then gets it once. Any other code is
+	// final.
+	//
+	// The holder refuses a message for another epoch with wire.NotOwner. With a cork, its output
+	// may wait for cork.Release.
+	Deliver(m *wire.Forward, receipt Receipt, cork *Cork) wire.Code
+	// DeliverCast is Deliver for a message that many holders share.
+	DeliverCast(c *Cast) wire.Code
+}
+
+// Receipt gets the outcomes of accepted messages.
+type Receipt interface {
+	// Receipt is called once for each accepted message that asks for an outcome, from any
+	// goroutine. The caller holds no lock. Receipt must not block. by is the client that got or
+	// missed the message.
+	Receipt(by wire.ClientID, ref uint64, code wire.Code)
+}
+
+// Cork delays the output of several holders, so that messages that arrive together leave together.
+// One goroutine may use it. The zero value is ready.
+type Cork struct{ holders []interface{ Uncork() } }
+
+// Add makes a holder wait for Release. Release calls the holder's Uncork.
+func (c *Cork) Add(h interface{ Uncork() }) { c.holders = append(c.holders, h) }
+
+// uncorkedAtOnce is the number of holders after which other goroutines may run.
+const uncorkedAtOnce = 64
+
+// Release lets all holders write. It must be called before the goroutine waits for another event, and
+// without a lock: a holder may write on this goroutine, and give receipts.
+func (c *Cork) Release() {
+	for i, h := range c.holders {
+		h.Uncork()
+		c.holders[i] = nil
+		if (i+1)%uncorkedAtOnce == 0 {
+			runtime.Gosched() // otherwise thousands of writers would wait, each with its stack
+		}
+	}
+	c.holders = c.holders[:0]
+}
+
+// Cast is one message to many holders. They share its bytes, which never change.
+type Cast struct {
+	Frame    *wire.Shared
+	Notice   *wire.Frame // in place of Frame, for a change of a stored conversation that is no message; holders get none
+	Ack      wire.AckMode
+	Receipt  Receipt     // called for each holder that accepts; unused if Ack is wire.AckNone
+	Ref      uint64      // for Receipt
+	Deadline time.Time   // when the sender stops waiting; zero: never
+	Via      wire.NodeID // the node that sent it here, for traces; 0: this one, or unknown
+
+	Number atomic.Uint64 // belongs to the replay lists; 0: none has the message
+}
+
+// Corking is the Receipt of a cast whose holders may delay their output until a cork is released.
+type Corking interface {
+	Cork() *Cork // may return nil
+}
+
+// Cork returns the cork for which holders may delay their output, or nil.
+func (c *Cast) Cork() *Cork {
+	if r, ok := c.Receipt.(Corking); ok {
+		return r.Cork()
+	}
+	return nil
+}
+
+// Content returns the frame or the notice, which the caller must not change.
+func (c *Cast) Content() *wire.Frame {
+	if c.Notice != nil {
+		return c.Notice
+	}
+	return c.Frame.Frame()
+}
+
+// CastOf copies a frame for which nobody awaits a receipt.
+func CastOf(f *wire.Frame) *Cast {
+	if f.Type != wire.TypeDeliver {
+		return &Cast{Notice: f.Clone()}
+	}
+	return &Cast{Frame: wire.NewShared(f)}
+}
+
+// NewCast copies m with its payload.
+func NewCast(m *wire.Forward, ref uint64, receipt Receipt) *Cast {
+	f := wire.Frame{
+		From: m.From, To: m.To, Kind: m.Kind, Instance: m.Instance, ID: m.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace,
+		Props: m.Props,
+	}
+	c := &Cast{Frame: wire.NewShared(&f), Ack: m.Ack, Receipt: receipt, Ref: ref}
+	if m.LeftMS > 0 {
+		c.Deadline = time.Now().Add(time.Duration(m.LeftMS) * time.Millisecond)
+	}
+	return c
+}

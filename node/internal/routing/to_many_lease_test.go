@@ -1,0 +1,65 @@
+package routing
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ownership"
+)
+
+// slowMember leaves the receipts to the test.
+type slowMember struct {
+	Session
+	casts chan *ownership.Cast
+}
+
+func (s *slowMember) DeliverCast(c *ownership.Cast) wire.Code {
+	s.casts <- c
+	return wire.None
+}
+
+func TestMessageToManyIsConfirmedOnlyUnderTheLease(t *testing.T) {
+	type state struct{ noLease, nextIncarnation bool }
+	for name, test := range map[string]struct {
+		atReceipt, later state
+		want             wire.Code
+	}{
+		"the lease returns":         {state{noLease: true}, state{}, wire.Delivered},
+		"the lease stays away":      {state{noLease: true}, state{noLease: true}, wire.Unknown},
+		"the incarnation ends":      {state{noLease: true}, state{nextIncarnation: true}, wire.Unknown},
+		"the incarnation has ended": {state{nextIncarnation: true}, state{nextIncarnation: true}, wire.Unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newPublishRig(t)
+			var life atomic.Pointer[Life]
+			life.Store(g.life)
+			g.Life = life.Load
+			enter := func(s state) {
+				if s.nextIncarnation {
+					life.Store(newLife(g))
+				}
+				g.set(func() { g.noLease = s.noLease })
+			}
+			bob := &slowMember{casts: make(chan *ownership.Cast, 1)}
+			g.life.NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
+			timeout := patience
+			if test.later.noLease {
+				timeout = 5 * time.Second // the test waits for its end
+			}
+			g.Send(g.sender, nil, &wire.Forward{Kind: wire.ToGroup, To: "lobby", From: "ann", Instance: 1, Counter: 1, Ack: wire.AckOwner}, timeout)
+			cast := <-bob.casts
+			if err := g.AwaitFanout(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			enter(test.atReceipt)
+			cast.Receipt.Receipt(wire.ClientID{ID: "bob"}, cast.Ref, wire.Delivered)
+			if test.atReceipt.noLease && len(g.sender) > 0 {
+				t.Fatalf("the result without a lease: %v", (<-g.sender).Code)
+			}
+			enter(test.later)
+			g.wants(test.want, 1)
+		})
+	}
+}

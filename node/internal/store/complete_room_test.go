@@ -1,0 +1,37 @@
+package store
+
+import (
+	"bytes"
+	"testing"
+
+	"imroute/mesh/wire"
+)
+
+// roomChangedAt is a store whose only note is the state of a room.
+type roomChangedAt struct {
+	Answerer
+	at At
+}
+
+func (s roomChangedAt) Notes(q NotesQuery) (Reply, error) {
+	r := Reply{Notes: make([][]Note, len(q.Ranges))}
+	for i, in := range q.Ranges {
+		if bytes.Equal(in.Keys.From, Under(roomKey).From) {
+			r.Notes[i] = []Note{{Key: roomKey, Value: RoomState{AllHistory: true}.encode(), At: s.at}}
+		}
+	}
+	return r, nil
+}
+
+func TestListedRoomIsNoNewerThanItsHead(t *testing.T) {
+	const listed = 47
+	for changed, want := range map[At]At{40: 40, 48: listed} {
+		r := Reply{At: listed, Heads: []Head{{To: AddressOf(wire.ToGroup, "team")}}}
+		if err := complete(roomChangedAt{at: changed}, ListQuery{User: "ann"}, &r); err != nil {
+			t.Fatal(err)
+		}
+		if room := r.Heads[0].Room; room.At != want || !room.AllHistory {
+			t.Errorf("after a change at %d: %+v", changed, room)
+		}
+	}
+}

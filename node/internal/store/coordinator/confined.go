@@ -1,0 +1,21 @@
+package coordinator
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/store"
+)
+
+// forOtherDevice reports whether c is a message to the user of s whose sender may reach only another device.
+func forOtherDevice(s Session, c *store.Change) bool {
+	if !c.HasProps || c.Kind != store.Send || c.To.Kind != wire.ToClient {
+		return false
+	}
+	own := s.Client()
+	if own.User() != c.To.Name || own.ID == c.From {
+		return false
+	}
+	props, _ := c.Content()
+	device := mqttmsg.ConfinedTo(props)
+	return device != "" && device != own.ID
+}

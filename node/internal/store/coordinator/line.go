@@ -1,0 +1,177 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/writerconn"
+	"imroute/raftfsm/raftgroup"
+)
+
+// This file joins the Keeper to both ends of the line.
+
+func (k *Keeper) newLine() *writerconn.Client {
+	return writerconn.NewClient(k.ctx, writerconn.ClientConfig{
+		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
+		Local: k.writer.lines, Receiver: &receiver{k: k},
+		Leader: k.leaderOfCopy, Voters: k.storeVoters,
+		Full: k.home.Full, Cause: k.cause,
+	})
+}
+
+func (k *Keeper) leaderOfCopy() wire.NodeID {
+	if k.home.Storage() != nil {
+		if id, ok := k.home.Election().Leader(); ok {
+			return id
+		}
+	}
+	return 0
+}
+
+// callHistory is the line.Call for conversations.
+func (k *Keeper) callHistory(ctx context.Context, to wire.NodeID, query, reply any) error {
+	return k.cfg.Quorum.Ask(ctx, to, wire.CallHistory, query, reply)
+}
+
+// Opened makes the writer send this node the messages for a session. Call it before the session
+// is registered, and Closed after its end.
+func (k *Keeper) Opened(s Session) {
+	k.devices.count(s.Client(), 1)
+	k.line.Want(writerconn.InboxOf(s.Client()))
+}
+
+// Occupied notes that a topic has got its first member on this node, or has lost its last one. It
+// does not block.
+func (k *Keeper) Occupied(t wire.Topic, occupied bool) {
+	wanted := writerconn.MessagesOf(t)
+	if t.Kind == wire.TopicFilter {
+		wanted = writerconn.GroupsOf(t.Tenant)
+	}
+	switch {
+	case t.Kind != wire.TopicGroup && t.Kind != wire.TopicFilter:
+	case occupied:
+		k.line.Want(wanted)
+	default:
+		k.line.Unwant(wanted)
+	}
+}
+
+// positionAt returns a position before every change that was stored after m.
+func (k *Keeper) positionAt(m writerconn.Moment) store.At {
+	return k.line.PositionAt(m, func(when time.Duration) (store.At, error) {
+		ctx, cancel := context.WithTimeout(k.ctx, proofWait)
+		defer cancel()
+		var r store.Reply
+		err := k.reads.AskNow(ctx, &askRequest{When: when}, &r)
+		return r.At, err
+	})
+}
+
+// FollowsStore reports whether this node gets the messages that are stored from now on. That is false between its start and its
+// first connection to the writer.
+func (k *Keeper) FollowsStore() bool { return k.followsStore.Load() || !k.home.Exists() }
+
+var changePauses = backoff.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
+
+// AwaitChanges returns nil when the sessions here have got the changes up to a position. 0 stands for the last change
+// that any node answered before the call.
+func (k *Keeper) AwaitChanges(ctx context.Context, position uint64) error {
+	if !k.home.Exists() {
+		return nil
+	}
+	if position == 0 {
+		err := k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) {
+			found := k.prover.prove(ctx)
+			position = uint64(found.last)
+			return k.home.Mismatch() != nil, found.err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if k.flushed.Load() < position {
+		k.line.AskForPosition()
+	}
+	for n := 0; k.flushed.Load() < position; n++ {
+		if !clock.Sleep(ctx, changePauses.Pause(n)) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// receiver implements line.Receiver.
+type receiver struct {
+	k       *Keeper
+	current live
+}
+
+func (r *receiver) Position() store.At { return store.At(r.k.position.Load()) }
+func (r *receiver) Skip(at store.At)   { r.k.position.Store(uint64(at)) }
+
+func (r *receiver) Begin(at store.At) {
+	if r.Position() != at && r.k.cfg.Skipped != nil {
+		r.k.cfg.Skipped()
+	}
+	r.k.begins(at)
+	r.k.followsStore.Store(true)
+}
+
+func (r *receiver) Flush() {
+	r.k.gathered.flush()
+	r.k.flushed.Store(r.k.position.Load())
+}
+
+func (r *receiver) Dispatch(c *store.Change) {
+	r.current = live{Change: *c}
+	r.k.dispatch(&r.current)
+}
+
+// Lead implements line.Writer, as do the following methods.
+func (w *writer) Lead() *writerconn.Term {
+	c := w.k.home.Storage()
+	if c == nil {
+		return nil
+	}
+	term, err := w.lead(c)
+	if err != nil {
+		return nil
+	}
+	return &writerconn.Term{
+		Number: term, Store: c,
+		Distance: func(from, to store.At) uint64 { return distance(c, from, to) },
+		Wait:     func(ctx context.Context) error { return w.awaitEnd(ctx, term) },
+	}
+}
+
+func (w *writer) Guess() wire.NodeID { return w.k.line.Guess() }
+func (w *writer) Cause() string      { return w.k.cause() }
+func (w *writer) CutOff() error      { return w.k.cutOff() }
+
+func (w *writer) Add(from context.Context, op store.Op, done func(store.Answer, error)) error {
+	return w.add(written{op, done, from})
+}
+
+func (w *writer) Rejection(err error) (cause string, rejected bool) {
+	f := store.FailureOf(err)
+	if f == nil || !f.Refused {
+		return "", false
+	}
+	return f.Cause, true
+}
+
+// awaitEnd returns when this node no longer writes in a term. If it leads again, it may have lost some
+// of a line's ops in between.
+func (w *writer) awaitEnd(ctx context.Context, term uint64) error {
+	for l := (raftgroup.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
+		var err error
+		if l, err = w.k.home.Election().WaitLeadership(ctx, l); err != nil {
+			return err
+		}
+	}
+	return store.ErrNotWriter
+}

@@ -1,0 +1,193 @@
+package embedded
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/store"
+)
+
+// The keys of a state are hashes, and a history.Loader needs names. Most of them stand in changes. Once
+// retention has deleted those, other rows still have a conversation's address, and its hash tells the tenant.
+//
+// What a dump finds out may not fit into memory, so it adds these rows to its copy of the state.
+const (
+	scratchShelf   = 0xf0 // hash → history.Shelf
+	scratchAddress = 0xf1 // conversation → history.Shelf, whose tenant is a guess
+	scratchPlace   = 0xf2 // at → place
+)
+
+// findNames writes a scratchShelf for each conversation, and for each user whose name the state has.
+func (d *dump) findNames() error {
+	for _, step := range []struct {
+		prefix []byte
+		visit  func(k, v []byte) error
+	}{
+		{[]byte{rowChange}, d.learnFromChange},
+		{[]byte{rowUsage}, d.learnFromUsage},
+		{noteKey(hash{}, nil), d.learnFromStoreNote},
+		{[]byte{rowMembership}, d.addressFromMembership},
+		{[]byte{rowSpan}, d.addressFromSpan},
+		{[]byte{rowWritten}, d.addressFromWritten},
+		{[]byte{scratchAddress}, d.findTenant},
+		{[]byte{rowMembership}, d.learnFromMembership},
+	} {
+		if err := d.each(step.prefix, step.visit); err != nil {
+			return err
+		}
+	}
+	return d.name(hash{}, store.Shelf{})
+}
+
+// shelf returns the user or conversation that has a hash, or else a placeholder.
+func (d *dump) shelf(h hash) (shelf store.Shelf, named bool, err error) {
+	if shelf, named = d.shelves.Get(h); named {
+		return shelf, true, nil
+	}
+	if named, err = d.readScratch(scratchShelf, h, &shelf); !named || err != nil {
+		return store.PlaceholderUser(h), false, err
+	}
+	d.shelves.Put(h, shelf)
+	return shelf, true, nil
+}
+
+func (d *dump) name(h hash, shelf store.Shelf) error {
+	if _, named := d.shelves.Get(h); named {
+		return nil
+	}
+	d.shelves.Put(h, shelf)
+	return d.writeScratch(scratchShelf, h, shelf)
+}
+
+func (d *dump) readScratch(kind byte, h hash, shelf *store.Shelf) (found bool, err error) {
+	v, err := d.s.get(key(kind, []hash{h}))
+	if v == nil || err != nil {
+		return false, err
+	}
+	return true, wire.Unmarshal(v, shelf)
+}
+
+func (d *dump) writeScratch(kind byte, h hash, shelf store.Shelf) error {
+	v, _ := wire.Marshal(shelf) // every field has a form in CBOR
+	return d.s.db.Set(key(kind, []hash{h}), v, pebble.NoSync)
+}
+
+func (d *dump) learn(shelf store.Shelf) error {
+	d.tenants[shelf.Tenant] = true
+	return d.name(store.KeyOfShelf(shelf, conversation, hashOfUser), shelf)
+}
+
+func (d *dump) learnFromChange(_, v []byte) error {
+	var c store.Change
+	if err := store.DecodeChange(&c, v); err != nil {
+		return err
+	}
+	conv := store.ShelfOf(&c.Op)
+	return errors.Join(d.learn(conv), d.learn(store.Shelf{Tenant: conv.Tenant, User: conv.User}))
+}
+
+func (d *dump) learnFromUsage(k, _ []byte) error {
+	d.tenants[string(k[1:])] = true
+	return nil
+}
+
+func (d *dump) learnFromStoreNote(k, _ []byte) error {
+	if room, listed := store.ListedRoom(k[1+len(hash{}):]); listed {
+		return d.learn(room)
+	}
+	return nil
+}
+
+func (d *dump) learnFromMembership(k, v []byte) error {
+	conv, m, err := d.memberOf(k, v)
+	if m == nil || err != nil || !d.tenants[conv.Tenant] {
+		return err
+	}
+	return d.learn(store.Shelf{Tenant: conv.Tenant, User: conv.User})
+}
+
+// memberOf reads a membership, and returns the conversation as that member sees it. m is nil if the user
+// has left.
+func (d *dump) memberOf(k, v []byte) (conv store.Shelf, m *store.Membership, err error) {
+	if m, err = decodeMembership(v); err != nil || m.To.Kind&leftBit != 0 {
+		return conv, nil, err
+	}
+	if conv, _, err = d.shelf(hash(k[17:])); err != nil {
+		return conv, nil, err
+	}
+	switch {
+	case m.To.Kind == wire.ToGroup:
+		var user []byte
+		user, err = d.s.get(key(rowMember, []hash{hash(k[17:]), hash(k[1:])}))
+		conv.User = string(user)
+	case m.To != conv.With:
+		conv.User, conv.With = conv.With.Name, m.To
+	}
+	return conv, m, err
+}
+
+func (d *dump) addressFromMembership(k, v []byte) error {
+	m, err := decodeMembership(v)
+	if err != nil {
+		return err
+	}
+	m.To.Kind &^= leftBit
+	return d.noteAddress(k, m.To)
+}
+
+func (d *dump) addressFromSpan(k, v []byte) error {
+	span, err := decodeSpan(k, v)
+	if err != nil {
+		return err
+	}
+	return d.noteAddress(k, store.AddressOf(wire.ToGroup, span.Group))
+}
+
+func (d *dump) addressFromWritten(k, v []byte) error {
+	return d.noteAddress(k, store.AddressOf(wire.ToGroup, string(v)))
+}
+
+// noteAddress takes a key that has a user and a conversation, and the address at which that user sees it.
+// Each user of a direct conversation supplies the name of the other.
+func (d *dump) noteAddress(k []byte, with store.Address) error {
+	conv := hash(k[17:])
+	if _, named, err := d.shelf(conv); named || err != nil {
+		return err
+	}
+	shelf := store.Shelf{With: with}
+	if _, err := d.readScratch(scratchAddress, conv, &shelf); err != nil {
+		return err
+	}
+	if with.Kind != wire.ToGroup {
+		shelf.User = with.Name
+	}
+	user, named, err := d.shelf(hash(k[1:]))
+	if named {
+		shelf.Tenant = user.Tenant
+	}
+	return errors.Join(err, d.writeScratch(scratchAddress, conv, shelf))
+}
+
+func (d *dump) findTenant(k, v []byte) error {
+	var shelf store.Shelf
+	if err := wire.Unmarshal(v, &shelf); err != nil {
+		return err
+	}
+	conv := hash(k[1:])
+	shelf.Tenant = d.tenantOf(conv, shelf)
+	return d.name(conv, shelf)
+}
+
+func (d *dump) tenantOf(conv hash, guess store.Shelf) string {
+	if conversation(guess.Tenant, guess.User, guess.With) == conv {
+		return guess.Tenant
+	}
+	for tenant := range d.tenants {
+		if conversation(tenant, guess.User, guess.With) == conv {
+			return tenant
+		}
+	}
+	return store.Placeholder(conv)
+}

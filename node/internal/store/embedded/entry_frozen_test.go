@@ -1,0 +1,77 @@
+package embedded
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/store"
+)
+
+// opsOfFormat7 has each kind and each field that the format has added to the log.
+func opsOfFormat7(t *testing.T) []store.Op {
+	step, err := wire.Marshal(trimStep{
+		Tenant: "t", Conversation: hash{1, 2}, Before: 3, MarksBefore: 4, Recalls: []indexRow{{Place: 5, At: 6}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stamp := wire.Stamp{Caller: 7, Number: 8}
+	ops := []store.Op{
+		{Kind: store.Send, Sender: 1, ID: 1, Streamed: true, Exclusive: true, MostOpen: 2, StoppableBy: "*", Data: "{}"},
+		{Kind: store.Append, Seq: 1, Payload: []byte("a"), Author: 3, Strict: true},
+		{Kind: store.End, Seq: 1, Failed: true},
+		{Kind: store.Edit, Seq: 1, Payload: []byte("b"), IfVersion: 4},
+		{Kind: store.SetData, Seq: 1, Payload: []byte("1")},
+		{Kind: store.Claim, Seq: 1, Author: 5},
+		{Kind: store.Stop, Seq: 1, ID: 1, Author: 5, Screened: true},
+		{Kind: store.Stall, Seq: 1},
+		{Kind: store.SetCursor},
+		{Kind: store.MarkDeletion, ID: store.DeletionFinished, Stamp: stamp},
+		{Kind: store.Stay, Stamp: stamp},
+	}
+	for i := range ops {
+		ops[i].Tenant, ops[i].From, ops[i].To = "t", "ann", store.AddressOf(wire.ToGroup, "room")
+	}
+	return append(ops, store.Op{Kind: store.Index}, store.Op{Kind: store.Trim, Payload: step})
+}
+
+// TestFrozenEntry covers what only the log has, and no row.
+func TestFrozenEntry(t *testing.T) {
+	entry, err := os.ReadFile("../../../../testdata/formats/7/log/store-entry")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at, ops, err := decodeOps(nil, entry)
+	if err != nil || at.UnixMilli() != 1000 {
+		t.Fatalf("the time is %v: %v", at, err)
+	}
+	if diff := cmp.Diff(opsOfFormat7(t), ops, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	for i := range 256 {
+		kind := store.Kind(i)
+		logged := store.TraitsOf(kind).Format == store.Format7 && kind != store.Reappend
+		if logged && !slices.ContainsFunc(ops, func(o store.Op) bool { return o.Kind == kind }) {
+			t.Errorf("the sample lacks kind %d", kind)
+		}
+	}
+}
+
+func TestFrozenPrune(t *testing.T) {
+	entry, err := os.ReadFile("../../../../testdata/formats/8/log/store-entry")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ops, err := decodeOps(nil, entry)
+	if err != nil || entry[0] != store.Format8 {
+		t.Fatalf("the format is %d: %v", entry[0], err)
+	}
+	if diff := cmp.Diff([]store.Op{store.Pruning{Leave: 4711}.Op()}, ops, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

@@ -1,0 +1,39 @@
+package embedded
+
+import (
+	"context"
+
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/mqttstate"
+)
+
+// member completes a Group to a history.Storage.
+type member struct{ *Group }
+
+// The leader of the group is its writer, and Raft refuses any other.
+
+func (*member) Claim(context.Context, uint64) error { return nil }
+func (*member) Fenced() bool                        { return false }
+
+// Upgrade appends one entry to the log. So nothing can be in its way.
+func (m *member) Upgrade() error {
+	if !m.NeedsUpgrade() {
+		return nil
+	}
+	return store.AppendAndWait(m, store.Op{Kind: store.Upgrade})
+}
+
+func (*member) CheckUpgrade(context.Context) error { return nil }
+func (*member) Rehearse(context.Context) error     { return nil }
+func (*member) Obstacle() *store.Failure           { return nil }
+func (*member) Unmigrated() bool                   { return false }
+
+// hasSessions reports whether the ledger of a copy has anything.
+func (m *member) hasSessions() bool {
+	var st mqttstate.Stats
+	err := m.ReadLedger(context.Background(), func(l *mqttstate.Ledger, _ mqttstate.Rows) (err error) {
+		st, err = l.Stats()
+		return err
+	})
+	return err == nil && st.Sessions+int(st.Retained) > 0
+}

@@ -1,0 +1,247 @@
+package store
+
+import "imroute/mesh/wire"
+
+// Kind says what an Op does. The numbers are stored, so they are append-only. Their order means
+// nothing: what is true of a kind stands in the table below.
+type Kind uint8
+
+const (
+	Send   Kind = 1 // a message: Sender, ID, Payload, [Refs]
+	Recall Kind = 2 // the payload of message Seq goes
+	Read   Kind = 3 // the user has read everything up to message Seq
+	Join   Kind = 4 // the user becomes a member of the group, until Leave
+	Leave  Kind = 5
+	Forget Kind = 6 // the messages up to Seq are deleted; a change from format 3 on
+
+	Expire  Kind = 7  // see Expiry
+	Pushed  Kind = 8  // see PushMark
+	Rule    Kind = 9  // see RuleSetting
+	Renew   Kind = 10 // see Renewal
+	Check   Kind = 11 // members keep their state as it is now, to compare checksums
+	Upgrade Kind = 12 // the rows take format 3
+	Begin   Kind = 13 // see Renewal
+	// Erase deletes the user From. A direct conversation loses its messages up to Seq and its marks,
+	// and leaves all lists. In a group, which the user must have left, the user's name goes from
+	// marks and recalled messages.
+	Erase   Kind = 14
+	Quota   Kind = 15 // see QuotaSetting
+	Retire  Kind = 16 // see Retirement
+	Command Kind = 17 // for the ledger of sessions, see CommandOf
+	Facts   Kind = 18 // for the ledger too, see FactsOp
+
+	// Revisions of message Seq, see state.go.
+	Edit    Kind = 19 // Payload replaces its own
+	React   Kind = 20 // see reactions.go
+	Unreact Kind = 21
+	Append  Kind = 22 // see stream.go
+	End     Kind = 23
+	Abandon Kind = 24 // an End because the author has fallen silent
+	Retract Kind = 35 // takes the reaction of a deleted user out of a group
+
+	// See room.go.
+	SetRoom    Kind = 25 // see RoomSetting
+	Reveal     Kind = 26 // the member From may read the earlier messages, if the room allows it
+	DeleteRoom Kind = 27
+
+	SetCursor    Kind = 55 // see cursor.go
+	MarkDeletion Kind = 56 // see deletion_stamps.go
+	Stay         Kind = 57 // a Join that makes nobody a member, and only leaves its stamp
+
+	Prefer  Kind = 30 // a user's preferences for a conversation, see preferences.go
+	Sight   Kind = 31 // when a user was last seen, see seen.go
+	Unsight Kind = 32
+
+	// More revisions.
+	SetData  Kind = 40 // see data.go
+	Claim    Kind = 41 // see authors.go; its change begins the text again
+	Reappend Kind = 42 // the change of an Append after that
+	Stop     Kind = 43 // an End at whatever length the text has
+	Stall    Kind = 44 // the author has fallen silent, so a Claim wins
+
+	// Steps of large jobs, see steps.go.
+	Index Kind = 50 // the store indexes more of what it had before Format7
+	Trim  Kind = 51 // a part of a deletion, which Payload describes in the terms of the store
+	Prune Kind = 52 // see Pruning
+)
+
+// kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
+// everywhere. docs/develop/contributing.md says how to add one.
+var kinds = [256]Traits{
+	Send: {
+		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,
+		check: checkTerms, need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
+		Audience: Recipients, tell: tellMessage, InFeed: "message", describe: describeMessage,
+	},
+	Recall: {
+		Maker: Author, Frame: wire.TypeRecall, In: AnyConversation, Format: Format2,
+		need: drafting.needMessage, rule: drafting.recall, write: Rows.AddRecall,
+		Audience: Holders, Removes: OneMessage, tell: tellRecall, InFeed: "recall",
+	},
+	Read: {
+		Maker: Member, Frame: wire.TypeMark, In: AnyConversation, Blocks: EitherBlock, Format: Format2,
+		need: drafting.needMembers, rule: drafting.read, write: Rows.AddMark,
+		Audience: Parties, tell: tellMark, InFeed: "read",
+	},
+	Join: {
+		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Room: NeedsRoom,
+		build: buildMembership, explain: whyNoJoin, targets: only("membership"),
+		need: drafting.needJoin, rule: drafting.join, write: Rows.AddJoin,
+		Audience: Parties, tell: tellJoin, InFeed: "join",
+	},
+	Leave: {
+		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
+		build: buildMembership, targets: only("membership"),
+		need: drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
+		Audience: Parties, tell: tellLeave, InFeed: "leave",
+	},
+	Forget: {
+		Maker: Operator, In: AnyConversation, Format: Format2, Bulk: true,
+		need: needOnlyTop, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
+		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete", describe: describeForget,
+	},
+	Erase: {
+		Maker: Operator, In: AnyConversation, Format: Format3, Bulk: true,
+		need: drafting.needMembers, rule: drafting.erase, write: Rows.AddErase,
+		Audience: Parties, Removes: EarlierMessages, tell: tellErase, InFeed: "erase",
+	},
+
+	Edit: {
+		Maker: Author, Frame: wire.TypeEdit, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildEdit, explain: WhyNot, targets: only("text"),
+		need: drafting.needEdit, rule: drafting.edit, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, Removes: FormerText, tell: tellEdit, InFeed: "edit", describe: describeContent,
+	},
+	React: {
+		Maker: Reader, Frame: wire.TypeReact, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildReaction, explain: WhyNot, targets: reactionTargets,
+		check: checkReaction, need: drafting.needReaction, rule: drafting.react, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellReact, InFeed: "react", describe: describeReaction,
+	},
+	Unreact: {
+		Maker: Reader, Frame: wire.TypeUnreact, In: AnyConversation, Format: Format6,
+		build: buildReaction, explain: WhyNot, targets: reactionTargets,
+		check: checkReaction, need: drafting.needReaction, rule: drafting.unreact, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellUnreact, InFeed: "unreact", describe: describeReaction,
+	},
+	Append: { // the feed has only the end
+		Maker: Author, Frame: wire.TypeAppend, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildPiece, explain: WhyNot,
+		check: checkPiece, need: drafting.needState, rule: drafting.append, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellAppend,
+	},
+	End: { // a full store takes it, so that the message is not marked as incomplete
+		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6,
+		explain: WhyNot, targets: endTargets, omit: omitData,
+		check: checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+	},
+	Abandon: {
+		Maker: Node, In: AnyConversation, Format: Format6,
+		need: drafting.needEnd, rule: drafting.abandon, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+	},
+	Retract: { // its change is an Unreact
+		Maker: Operator, In: OnlyGroups, Format: Format6, check: checkReaction, need: drafting.needReaction, rule: drafting.retract,
+	},
+	SetData: {
+		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Room: NeedsRoom,
+		build: buildData, explain: WhyNot, targets: only(targetData),
+		check: checkData, need: drafting.needData, rule: drafting.setData, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellData, InFeed: "data", describe: describeData,
+	},
+	Claim: { // a full store takes it, because it mostly answers a repeat
+		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7,
+		need: drafting.needClaim, rule: drafting.claim, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellRestart, InFeed: "restart", describe: describeMessage,
+	},
+	Reappend: { // no op has this kind. Its format keeps it from clients that would add it to the former text
+		Maker: Node, In: AnyConversation, Format: Format7, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellAppend,
+	},
+	Stop: { // the rule checks its maker
+		Maker: AnyUser, Frame: wire.TypeStop, In: AnyConversation, Format: Format7, explain: WhyNot,
+		need: drafting.needEnd, rule: drafting.stop, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+	},
+	Stall: { // only back ends hear of it
+		Maker: Node, In: AnyConversation, Format: Format7,
+		need: drafting.needListed, rule: drafting.stall, write: Rows.AddMark,
+		InFeed: "stalled", describe: describeStall,
+	},
+
+	SetRoom: {
+		Maker: Operator, In: OnlyGroups, Format: Format6, Room: NeedsRoom,
+		targets: roomTargets, omit: omitRoomSetting,
+		check: checkRoom, need: drafting.needRoom, rule: drafting.setRoom, write: Rows.AddMark,
+		Audience: Readers, tell: tellRoom, InFeed: "room", describe: describeRoom,
+	},
+	DeleteRoom: {
+		Maker: Operator, In: OnlyGroups, Format: Format6,
+		need: drafting.needRoom, rule: drafting.deleteRoom, write: Rows.AddMark,
+		Audience: Readers, tell: tellRoom, InFeed: "room_deleted", describe: describeRoomDeletion,
+	},
+	Reveal: { // a SetRoom follows as its change
+		Maker: Operator, In: OnlyGroups, Format: Format6, need: drafting.needJoin, rule: drafting.reveal,
+	},
+
+	Prefer: {
+		Maker: Member, Frame: wire.TypePrefer, In: AnyConversation, Format: Format6, Room: NeedsRoom,
+		build: buildPrefer, explain: whyNoPreference, targets: preferenceTargets, omit: omitPreference,
+		check: checkPreference, need: drafting.needPreferences, rule: drafting.prefer, write: Rows.AddMark,
+		Audience: OwnDevices, tell: tellPrefer, InFeed: "prefer", describe: describePreferences,
+	},
+	// These two write only notes. Their conversation is that of the user with themself.
+	Sight:   {Maker: Node, In: AnyConversation, Format: Format6, Room: NeedsRoom, need: drafting.needLastSeen, rule: drafting.sight},
+	Unsight: {Maker: Operator, In: AnyConversation, Format: Format6, need: drafting.needLastSeen, rule: drafting.unsight},
+	SetCursor: { // likewise
+		Maker: Operator, In: AnyConversation, Format: Format7, Room: NeedsRoom,
+		check: checkCursor, need: drafting.needCursor, rule: drafting.setCursor,
+	},
+	// These two write only stamps.
+	MarkDeletion: {
+		Maker: Operator, In: AnyConversation, Format: Format7, need: drafting.needDeletion, rule: drafting.deletion,
+	},
+	Stay: {
+		Maker: Member, In: OnlyGroups, Format: Format7, targets: only("membership"),
+		need: drafting.needMembers, rule: drafting.stay,
+	},
+
+	// The following ops are no changes: they get no number, and nobody hears of them.
+	Rule:    {Maker: Operator, Format: Format2, maintain: setRule},
+	Quota:   {Maker: Operator, Format: Format3, maintain: setQuota},
+	Check:   {Maker: Operator, Format: Format2, maintain: check},
+	Expire:  {Maker: Node, Format: Format2, Bulk: true, maintain: expire},
+	Pushed:  {Maker: Node, Format: Format2, maintain: notePushed},
+	Renew:   {Maker: Node, Format: Format2, maintain: renew},
+	Begin:   {Maker: Node, Format: Format3, maintain: renew},
+	Retire:  {Maker: Node, Format: Format3, maintain: retire},
+	Index:   {Maker: Node, Format: Format7, maintain: index},
+	Trim:    {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
+	Prune:   {Maker: Node, Format: Format8, maintain: prune},
+	Upgrade: {Maker: Node, Format: Format3},                      // its format is all that it does
+	Command: {Maker: Node, Format: Format4, Room: LedgerDecides}, // see Draft.ApplyLedger
+	Facts:   {Maker: Node, Format: Format5},                      // likewise
+}
+
+// TraitsOf returns the entry of a kind, which must not be changed. That of an unknown kind is zero.
+func TraitsOf(k Kind) *Traits { return &kinds[k] }
+
+// Known reports whether the table has a kind.
+func Known(k Kind) bool { return kinds[k].Maker != 0 }
+
+// KindOfFrame returns the kind of op that a client's frame asks for. Send has a path of its own.
+func KindOfFrame(t wire.Type) (kind Kind, isOp bool) {
+	kind, isOp = kindsByFrame[t]
+	return kind, isOp
+}
+
+var kindsByFrame = func() map[wire.Type]Kind {
+	byFrame := map[wire.Type]Kind{}
+	for kind := range kinds {
+		if frame := kinds[kind].Frame; frame != 0 {
+			byFrame[frame] = Kind(kind)
+		}
+	}
+	return byFrame
+}()

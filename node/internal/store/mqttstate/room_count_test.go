@@ -1,0 +1,21 @@
+package mqttstate
+
+import (
+	"testing"
+
+	"imroute/mesh/wire"
+)
+
+// TestLimitOfAUsersSubscriptions counts without rows, because a million would take a minute.
+func TestLimitOfAUsersSubscriptions(t *testing.T) {
+	s := &session{record: record{ID: "greedy/1"}}
+	b := &batch{Ledger: New(), facts: &facts{}}
+	b.countUser(s.client(), 1, MaxUserSubscriptions-1)
+	if !b.hasRoomForSubscription(s, "a", true) {
+		t.Error("the last subscription is refused")
+	}
+	b.countUser(wire.ClientID{ID: "greedy/2"}, 1, 1)
+	if !b.hasRoomForSubscription(s, "a", false) || b.hasRoomForSubscription(s, "a", true) || b.reached != UserSubscriptionsLimit {
+		t.Errorf("only a new subscription must be refused: %v", b.reached)
+	}
+}

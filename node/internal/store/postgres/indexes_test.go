@@ -1,0 +1,69 @@
+//go:build ci || long
+
+package postgres
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"testing"
+
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/storetest"
+	"imroute/testdata/kit/pgrig"
+	"imroute/testdata/kit/seed"
+)
+
+func TestIndexes(t *testing.T) {
+	server := pgrig.Start(t)
+	opened, err := Open(t.Context(), server.URL("imroute"), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer opened.Close()
+	s := &storage{Store: opened}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	desk := func(user string, conversations int) *storetest.Desk {
+		return &storetest.Desk{
+			T: t, User: user, Conversations: conversations,
+			Ask: func(q store.Query) (store.Reply, error) { return s.Store.Ask(t.Context(), q, 0) },
+			Apply: func(ops ...store.Op) {
+				s.patience = writeWait
+				must(store.AppendAndWait(s, ops...))
+			},
+		}
+	}
+	costs := func(what string, most int, work func()) {
+		t.Helper()
+		before := rowsRead(t, server, opened)
+		work()
+		rows := rowsRead(t, server, opened) - before
+		if t.Logf("%s: %d rows", what, rows); rows > most {
+			t.Errorf("%s reads more than %d rows", what, most)
+		}
+	}
+	churned, upgraded, later, importer := desk("churned", 130), desk("upgraded", 1000), desk("later", 1001), desk("importer", 1)
+	churned.Apply(store.Op{Kind: store.Upgrade})
+	churned.Receive()
+	upgraded.Receive()
+	importer.Import(2000)
+	churned.ChurnIndex(rand.New(rand.NewPCG(seed.Of(t), 1)))
+	must(s.BuildIndexes(t.Context()))
+	server.Exec("update pg_index set indisvalid = false where indexrelid = 'imroute.change_unread'::regclass")
+	must(s.BuildIndexes(t.Context())) // as after an interruption
+	costs("writing a list", 30*later.Conversations, later.Receive)
+	for range 2 {
+		costs("the first pages after an upgrade", 800, upgraded.FirstPages)
+		costs("the first pages", 800, later.FirstPages)
+		costs("a push after an import", 100, func() {
+			if unread := importer.Unread(); unread != 3 {
+				t.Errorf("%d unread messages", unread)
+			}
+		})
+		server.Exec("analyze")
+	}
+}

@@ -1,0 +1,328 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/store"
+)
+
+// A database belongs to one cluster at a time. The writer records that cluster, and each of its nodes keeps a
+// heartbeat there, also without a quorum. Both are notes on the shelf "owner", which no op can name:
+//
+//	empty key  → record
+//	node id    → a value that changes with each heartbeat; deleted when the node stops
+//
+// Another cluster takes the database only if no heartbeat is left, or if it has itself watched them stand still.
+// It compares no clocks, so an outage of the database does not make a living owner look gone. It also needs the
+// owner's name and secret, or must come from a restore or a recovery: see mayPassTo.
+//
+// None of this decides what is stored: the term in the row of progress fences each former writer, and only rises.
+
+const (
+	beatEvery = 2 * time.Second
+	// goneAfter is how long heartbeats must stand still. One that was seen to change gets goneAfterSeen, which
+	// covers a restart of all the owner's machines.
+	goneAfter     = 15 * time.Second
+	goneAfterSeen = 2 * time.Minute
+	// maxBlind is the longest time between two readings that count as uninterrupted watching.
+	maxBlind = 3 * beatEvery
+)
+
+const (
+	fencedText = "another cluster has written to this database. Give each cluster its own database. " +
+		"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
+	occupiedText = "another cluster holds this database. Give each cluster its own database. " +
+		"If the other cluster is gone, this one takes over by itself within about two minutes"
+)
+
+// record says which cluster owns the database.
+type record struct {
+	store.Owner
+	// Shift is added to the owner's Raft terms, so that they exceed those of the cluster before it.
+	Shift uint64 `json:",omitempty"`
+}
+
+// ownership is what the database says about its owner.
+type ownership struct {
+	term     uint64 // of the last writer
+	hasNotes bool   // otherwise the tables are too old for the rest
+	record   record // zero: there is none
+	beats    string // all heartbeats
+}
+
+func (o *ownership) isOf(c store.Owner) bool {
+	return o.record.Cluster == c.Cluster && o.record.Recovery == c.Recovery
+}
+
+const (
+	selectOwner = `select (select value from imroute.note where conversation = 'owner' and key = ''),
+		(select coalesce(string_agg(value, '' order by key), '') from imroute.note where conversation = 'owner' and key > '')`
+	putOwnerNote = `insert into imroute.note (conversation, key, value, size, at, place) values ('owner', $1, $2, 0, 0, 0)
+		on conflict (conversation, key) do update set value = excluded.value`
+	deleteOtherBeats = "delete from imroute.note where conversation = 'owner' and key > '' and key <> all($1::bytea[])"
+	deleteBeat       = "delete from imroute.note where conversation = 'owner' and key = $1"
+)
+
+// querier is a pool or one of its connections.
+type querier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+func readOwnership(ctx context.Context, db querier) (o ownership, _ error) {
+	if err := db.QueryRow(ctx, "select term, version >= $1"+progressRow, version5).Scan(&o.term, &o.hasNotes); err != nil || !o.hasNotes {
+		return o, err
+	}
+	var recorded, beats []byte
+	if err := db.QueryRow(ctx, selectOwner).Scan(&recorded, &beats); err != nil {
+		return o, err
+	}
+	if o.beats = string(beats); json.Unmarshal(recorded, &o.record) != nil {
+		o.record = record{}
+	}
+	return o, nil
+}
+
+// ownerWatch finds out whether another cluster's nodes still run. Its methods are safe for concurrent use.
+type ownerWatch struct {
+	mu      sync.Mutex
+	beats   string
+	read    time.Duration // when beats was last read
+	since   time.Duration // it has been the same since then, without a gap in the readings
+	timeout time.Duration // 0: no heartbeat was seen
+}
+
+// isGone notes heartbeats that were just read, and reports whether their cluster is gone.
+func (w *ownerWatch) isGone(beats string, now time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case beats != w.beats && w.timeout == 0:
+		w.since, w.timeout = now, goneAfter
+	case beats != w.beats:
+		w.since, w.timeout = now, goneAfterSeen
+	case now-w.read > maxBlind:
+		w.since = now
+	}
+	w.beats, w.read = beats, now
+	return now-w.since >= w.timeout
+}
+
+func (w *ownerWatch) reset() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.beats, w.timeout = "", 0
+}
+
+// errOccupied means that a cluster may have the database once its owner is gone.
+var errOccupied = fmt.Errorf("%w: another cluster holds the database", store.ErrNotWriter)
+
+// succeed returns the record with which a cluster may write, whose own term is epoch. former is the record that its
+// node wrote last, and gone is the answer of ownerWatch.
+func (o *ownership) succeed(c store.Owner, epoch wire.Epoch, former record, gone bool) (record, error) {
+	next, earlier := record{Owner: c}, o.record
+	switch {
+	case o.isOf(c):
+		next.Shift = earlier.Shift
+		return next, nil
+	case earlier.Cluster == 0: // a restore deletes the record
+		next.Shift = former.Shift
+	case !o.mayPassTo(c, epoch):
+		return next, store.ErrNotWriter
+	case uint64(epoch) <= o.term:
+		next.Shift = o.term + 1 - epoch.Counter()
+	}
+	if !gone {
+		return next, errOccupied
+	}
+	return next, nil
+}
+
+// mayPassTo reports whether a cluster may have the database once its owner is gone.
+func (o *ownership) mayPassTo(c store.Owner, epoch wire.Epoch) bool {
+	switch owner := o.record; {
+	case o.term == 0: // the operator has handed it over
+		return true
+	case c.Cluster == owner.Cluster:
+		return c.Recovery > owner.Recovery
+	case owner.Secret != "": // a restore raises the generation
+		return c.Secret == owner.Secret || epoch.Generation() > wire.Epoch(o.term).Generation()
+	default:
+		return uint64(epoch)+owner.Shift >= o.term
+	}
+}
+
+// term returns the term in the database for one of the cluster's own.
+func (r record) term(epoch wire.Epoch) uint64 { return max(uint64(epoch), r.Shift+epoch.Counter()) }
+
+// take makes this node the writer, and its cluster the owner.
+func (s *storage) take(ctx context.Context, epoch wire.Epoch) error {
+	me := s.home.Owner()
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	// This reading locks nothing, so that a cluster which is refused does not disturb the owner.
+	var found ownership
+	err := s.writeLocked(ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		if found, err = readOwnership(ctx, conn); err == nil {
+			_, err = conn.Exec(ctx, "rollback")
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	next, err := found.succeed(me, epoch, s.recorded, s.watchOwner(&found, me))
+	if err != nil {
+		return err
+	}
+	err = s.leadLocked(ctx, next.term(epoch), func(ctx context.Context, conn *pgxpool.Conn) error {
+		switch now, err := readOwnership(ctx, conn); {
+		case err != nil || !now.hasNotes:
+			return err
+		case now.isOf(me) && now.record.Shift == next.Shift:
+		case now.record != found.record || now.beats != found.beats:
+			return errOccupied
+		}
+		return s.writeRecord(ctx, conn, next)
+	})
+	if err != nil {
+		return err
+	}
+	if s.recorded = next; found.record.Cluster != 0 && !found.isOf(me) {
+		s.log.Info("took over the database from a cluster that is gone")
+	}
+	return nil
+}
+
+// watchOwner reports whether no other cluster holds the database.
+func (s *storage) watchOwner(found *ownership, me store.Owner) (free bool) {
+	if found.isOf(me) {
+		s.others.reset()
+		return true
+	}
+	return s.others.isGone(found.beats, clock.Now())
+}
+
+// writeRecord also writes a heartbeat, so that the owner never seems to have stopped. The row of progress is locked.
+func (s *storage) writeRecord(ctx context.Context, conn *pgxpool.Conn, r record) error {
+	value, _ := json.Marshal(r) // numbers and text cannot fail to encode
+	q := &pgx.Batch{}
+	q.Queue(putOwnerNote, []byte{}, value)
+	s.addBeat(q)
+	return conn.SendBatch(ctx, q).Close()
+}
+
+func beatKey(id wire.NodeID) []byte { return []byte(id.String()) }
+
+func (s *storage) addBeat(q *pgx.Batch) {
+	s.beating.Store(true)
+	q.Queue(putOwnerNote, beatKey(s.home.Self), []byte(rand.Text()))
+}
+
+// keepOwnership writes this node's heartbeat, or watches those of another cluster, until ctx ends. A superseded
+// cluster ends its heartbeats, because the cluster that goes on may be waiting for the database.
+func (s *storage) keepOwnership(ctx context.Context) {
+	defer s.endHeartbeat()
+	for !s.home.Superseded() {
+		if err := s.tendOwnership(ctx); err != nil && ctx.Err() == nil && s.Trouble() == nil {
+			s.home.Seldom.Write(slog.LevelDebug, "heartbeat", "cannot write the heartbeat to the database", "err", s.explain(err))
+		}
+		pause := beatEvery
+		if !s.beating.Load() && s.home.Routing.IsLeader() && !s.Fenced() { // new tables are about to get their notes
+			pause /= 10
+		}
+		if !clock.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+func (s *storage) tendOwnership(ctx context.Context) error {
+	me := s.home.Owner()
+	if me.Cluster == 0 { // the table is still empty
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, silence)
+	defer cancel()
+	found, err := readOwnership(limited, s.pool)
+	if err != nil || !found.hasNotes {
+		return err
+	}
+	s.watchOwner(&found, me)
+	writes := s.home.Routing.IsLeader() && !s.Fenced()
+	switch {
+	case writes && found.record.Owner != me:
+		return s.renewRecord(ctx, me)
+	case !found.isOf(me):
+		return nil
+	}
+	q := quickWrite()
+	s.addBeat(q)
+	if writes && s.home.Started() {
+		members := [][]byte{beatKey(s.home.Self)}
+		for _, n := range s.home.Table.Nodes() {
+			members = append(members, beatKey(n.ID))
+		}
+		q.Queue(deleteOtherBeats, members)
+	}
+	q.Queue("commit")
+	return s.pool.SendBatch(limited, q).Close()
+}
+
+// quickWrite begins a transaction whose commit waits for no disk and no standby.
+func quickWrite() *pgx.Batch {
+	q := &pgx.Batch{}
+	q.Queue("begin isolation level read committed read write")
+	q.Queue("select set_config('synchronous_commit', 'off', true), set_config('lock_timeout', '1000', true)")
+	return q
+}
+
+// renewRecord writes the record after a migration, a restore or a change of the secret. If it finds that of another
+// cluster, this node has to Claim again.
+func (s *storage) renewRecord(ctx context.Context, me store.Owner) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.recorded.Cluster == 0 { // this node has not written yet
+		return nil
+	}
+	return s.writeLocked(ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) error {
+		if _, err := conn.Exec(ctx, "select from imroute.progress for update"); err != nil {
+			return err
+		}
+		switch found, err := readOwnership(ctx, conn); {
+		case err != nil:
+			return err
+		case found.term > s.term, found.record.Cluster != 0 && !found.isOf(me):
+			s.fenced.Store(true)
+		case found.hasNotes:
+			if err := s.writeRecord(ctx, conn, record{me, s.recorded.Shift}); err != nil {
+				return err
+			}
+		}
+		_, err := conn.Exec(ctx, "commit")
+		return err
+	})
+}
+
+// endHeartbeat lets the next cluster begin at once, if all nodes of this one have stopped in order.
+func (s *storage) endHeartbeat() {
+	if !s.beating.Load() || s.Trouble() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	q := quickWrite()
+	q.Queue(deleteBeat, beatKey(s.home.Self))
+	q.Queue("commit")
+	_ = s.pool.SendBatch(ctx, q).Close() // otherwise the next cluster waits for goneAfter
+}

@@ -1,0 +1,79 @@
+package store
+
+import (
+	"cmp"
+	"math"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/access"
+	"imroute/node/internal/store/mqttstate"
+)
+
+// Usage is what a tenant has stored, and how much it may store. It exists from format 3 on.
+type Usage struct {
+	Tenant string `cbor:"1,keyasint,omitempty"` // or EveryTenant, which has only a Quota
+	// Bytes counts each payload and MessageBytes for each message, until they are deleted.
+	Bytes    int64 `cbor:"2,keyasint,omitempty"`
+	Messages int64 `cbor:"3,keyasint,omitempty"`
+	Quota    int64 `cbor:"4,keyasint,omitempty"` // in bytes; 0: that of EveryTenant applies
+}
+
+const (
+	// EveryTenant names the quota of each tenant that has none of its own. No tenant has this name.
+	EveryTenant = "*"
+	// Unlimited is the quota of a tenant that may store any amount.
+	Unlimited = math.MaxInt64
+	// MessageBytes is what a message counts beside its payload, so that empty ones are not free.
+	MessageBytes = 100
+)
+
+// Full returns the answer to an op that has reached a limit.
+func Full(reached mqttstate.Limit) Answer { return Answer{Code: wire.Full, At: At(reached)} }
+
+// overQuota returns the answer to an op that does not fit the quota of its tenant.
+func (d *Draft[K]) overQuota(tenant string) Answer {
+	return Full(mqttstate.QuotaOf(cmp.Or(d.usage[tenant].Quota, d.usage[EveryTenant].Quota)))
+}
+
+// LimitOf explains an answer with wire.Full.
+func LimitOf(a Answer) string { return mqttstate.Limit(a.At).String() }
+
+// Tenants returns the rows of Usage that the ops concern. The store passes them to Limit.
+func (d *Draft[K]) Tenants() []string {
+	names, seen := []string{EveryTenant}, map[string]bool{}
+	for i := range d.ops {
+		o := &d.ops[i]
+		if (kinds[o.Kind].Room != NeedsNoRoom || o.Kind == End || o.Kind == Claim) && !seen[o.Tenant] {
+			names, seen[o.Tenant] = append(names, o.Tenant), true
+		}
+	}
+	return names
+}
+
+// Limit makes the Draft refuse what would exceed a quota. rows are those that Tenants named, if
+// they exist. Deletions and new quotas count from the next Draft on.
+func (d *Draft[K]) Limit(rows []Usage) {
+	d.usage = map[string]Usage{}
+	for _, u := range rows {
+		d.usage[u.Tenant] = u
+	}
+}
+
+// take counts bytes against the quota of a tenant. It returns false if they do not fit.
+func (d *Draft[K]) take(tenant string, bytes int) bool {
+	if !d.fits(tenant, bytes) {
+		return false
+	}
+	if d.usage != nil {
+		u := d.usage[tenant]
+		u.Bytes += int64(bytes)
+		d.usage[tenant] = u
+	}
+	return true
+}
+
+func (d *Draft[K]) fits(tenant string, bytes int) bool {
+	u := d.usage[tenant]
+	quota := access.Quota{Own: u.Quota, Default: d.usage[EveryTenant].Quota}
+	return quota.MayStore(u.Bytes, int64(bytes))
+}

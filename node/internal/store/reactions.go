@@ -1,0 +1,207 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"imroute/mesh/wire"
+)
+
+// The Payload of a reaction's op is its key. The ID of its change is the number of users who have set
+// that key then, so a device needs only the last change of each key.
+
+// MaxReacted bounds State.Reacted, because one transaction deletes all notes of a message. It is also the
+// Seq of the refusal.
+const MaxReacted = 1 << 16
+
+// reactionKey returns the key of the note that says whether a user has set a key. which is noteSet or
+// noteUnset.
+func reactionKey(seq Seq, which byte, key, user string) []byte {
+	return append(append(append(messageKey(seq, which), key...), 0), user...)
+}
+
+func (o *Op) reaction(which byte) []byte {
+	return reactionKey(o.Seq, which, string(o.Payload), UserOf(o.From))
+}
+
+// reactorOf is the reverse of reactionKey. ok is false for the other notes of messages.
+func reactorOf(noteKey []byte) (r Reactor, ok bool) {
+	const head = 1 + 8 + 1
+	if len(noteKey) <= head || noteKey[head-1] != noteSet && noteKey[head-1] != noteUnset {
+		return r, false
+	}
+	key, user, ok := bytes.Cut(noteKey[head:], []byte{0})
+	return Reactor{Seq(binary.BigEndian.Uint64(noteKey[1:])), string(key), string(user)}, ok
+}
+
+// Reactor is a user who has reacted to a message.
+type Reactor struct {
+	Seq       Seq
+	Key, User string
+}
+
+func checkReaction(o *Op) error { return wire.CheckReactionKey(string(o.Payload)) }
+
+func (d *Draft[K]) needReaction(o *Op) {
+	d.needState(o)
+	d.needNote(d.conv, o.reaction(noteSet))
+	d.needNote(d.conv, o.reaction(noteUnset))
+}
+
+func findKey(s *State, key []byte) (i int, found bool) {
+	return slices.BinarySearchFunc(s.Reactions, string(key), func(r wire.Reaction, key string) int { return cmp.Compare(r.Key, key) })
+}
+
+// tally adds to the count of a key, and returns that count.
+func tally(s *State, key []byte, more int) uint64 {
+	i, found := findKey(s, key)
+	if !found {
+		s.Reactions = slices.Insert(s.Reactions, i, wire.Reaction{Key: string(key)})
+	}
+	count := int(s.Reactions[i].Count) + more
+	if s.Reactions[i].Count = uint32(count); count == 0 {
+		s.Reactions = slices.Delete(s.Reactions, i, i+1)
+	}
+	return uint64(count)
+}
+
+func (d *Draft[K]) react(o *Op) Answer {
+	message, s := d.revisable(o), d.state(o.Seq)
+	_, known := findKey(&s, o.Payload)
+	unset := d.note(d.conv, o.reaction(noteUnset))
+	switch {
+	case message == nil:
+		return Answer{Code: wire.Gone}
+	case d.note(d.conv, o.reaction(noteSet)) != nil, overtaken(o, unset):
+		return Answer{Code: wire.OK, Seq: o.Seq}
+	case blocked(o, message):
+		return Answer{Code: wire.Forbidden}
+	case len(s.Reactions) == wire.MaxReactionKeys && !known:
+		return Answer{Code: wire.Refused}
+	case unset == nil && s.Reacted >= MaxReacted:
+		return Answer{Code: wire.Refused, Seq: MaxReacted}
+	case !d.take(o.Tenant, MessageBytes):
+		return d.overQuota(o.Tenant)
+	}
+	if unset == nil {
+		s.Reacted++
+	}
+	d.dropNote(d.conv, o.reaction(noteUnset))
+	return d.countReaction(*o, message, &s, 1, Note{Key: o.reaction(noteSet), Size: MessageBytes})
+}
+
+// unreact leaves a note, which owns its change. That counts as the reaction did, or a user could fill the
+// store with ever new keys.
+func (d *Draft[K]) unreact(o *Op) Answer {
+	message, s := d.revisable(o), d.state(o.Seq)
+	switch {
+	case message == nil:
+		return Answer{Code: wire.Gone}
+	case d.note(d.conv, o.reaction(noteSet)) == nil, overtaken(o, d.note(d.conv, o.reaction(noteSet))):
+		return Answer{Code: wire.OK, Seq: o.Seq}
+	}
+	d.dropNote(d.conv, o.reaction(noteSet))
+	return d.countReaction(*o, message, &s, -1, Note{Key: o.reaction(noteUnset), Size: MessageBytes})
+}
+
+// retract deletes what is known of a reaction. Devices learn the count from an Unreact by Nobody.
+func (d *Draft[K]) retract(o *Op) Answer {
+	message, s := d.revisable(o), d.state(o.Seq)
+	set, unset := d.note(d.conv, o.reaction(noteSet)) != nil, d.note(d.conv, o.reaction(noteUnset)) != nil
+	d.dropNote(d.conv, o.reaction(noteSet))
+	d.dropNote(d.conv, o.reaction(noteUnset))
+	if message == nil || !set && !unset {
+		return Answer{Code: wire.OK}
+	}
+	change, more := *o, 0
+	if change.Kind, change.From = Unreact, Nobody; set {
+		more = -1
+	}
+	return d.countReaction(change, message, &s, more, Note{Key: change.reaction(noteUnset)})
+}
+
+func (d *Draft[K]) countReaction(o Op, message *Change, s *State, more int, owner Note) Answer {
+	owner.Value = takeOrigin(&o)
+	o.ID = tally(s, o.Payload, more)
+	c := d.revise(o, message, s, owner)
+	d.putState(o.Seq, s)
+	return Answer{wire.OK, o.Seq, c.At}
+}
+
+// ReactionOf returns the key of a React or Unreact, and its count after that change.
+func ReactionOf(c *Change) (key string, count uint32) { return string(c.Payload), uint32(c.ID) }
+
+func tellReact(f *wire.Frame, c *Change) {
+	tellRevision(f, c, wire.TypeReact)
+	f.Key, f.Count = ReactionOf(c)
+}
+
+func tellUnreact(f *wire.Frame, c *Change) {
+	tellRevision(f, c, wire.TypeUnreact)
+	f.Key, f.Count = ReactionOf(c)
+}
+
+// Asking answers a query with a reply that is current.
+type Asking func(Query) (Reply, error)
+
+// ReactorsQuery asks who has reacted to message Seq, in the order of keys and then of users. It is made
+// of other queries.
+type ReactorsQuery struct {
+	Shelf Shelf // its User must be able to read the message
+	Seq   Seq
+	Key   string  // empty: all keys
+	After Reactor // the last one of the page before, or zero
+	Limit int
+}
+
+// Ask returns the page. found is false if the user has no such message.
+func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
+	in := q.Shelf
+	r, err := ask(PageQuery{Tenant: in.Tenant, User: in.User, With: in.With, Forward: true, After: q.Seq - 1, Limit: 1})
+	if err != nil || len(r.Changes) == 0 || r.Changes[0].Seq != q.Seq {
+		return nil, false, err
+	}
+	if r.Changes[0].State == nil { // it has no reactions
+		return nil, true, nil
+	}
+	keys := Under(messageKey(q.Seq, noteSet))
+	if q.Key != "" {
+		keys = Under(reactionKey(q.Seq, noteSet, q.Key, ""))
+	}
+	if next := Only(reactionKey(q.Seq, noteSet, q.After.Key, q.After.User)).To; bytes.Compare(next, keys.From) > 0 {
+		keys.From = next
+	}
+	if r, err = ask(NotesQuery{Ranges: []NoteRange{{Shelf: in, Keys: keys, Most: max(bounded(q.Limit), 1)}}}); err != nil {
+		return nil, false, err
+	}
+	for _, n := range r.Notes[0] {
+		reactor, _ := reactorOf(n.Key)
+		page = append(page, reactor)
+	}
+	return page, true, nil
+}
+
+// Retractions returns the ops that delete the reactions of in.User in a group. No index leads to them,
+// so it looks at some notes after from, which is nil at first. next is nil after the last one.
+func Retractions(ask Asking, in Shelf, from []byte) (ops []Op, next []byte, err error) {
+	keys := Under([]byte{noteMessages})
+	if from != nil {
+		keys.From = from
+	}
+	r, err := ask(NotesQuery{Ranges: []NoteRange{{Shelf: in, Keys: keys, Most: MaxPage}}, OnlyKeys: true})
+	if err != nil || len(r.Notes) == 0 {
+		return nil, nil, err
+	}
+	notes := r.Notes[0]
+	for _, n := range notes {
+		if reactor, is := reactorOf(n.Key); is && reactor.User == in.User {
+			ops = append(ops, Op{Kind: Retract, Tenant: in.Tenant, From: in.User, To: in.With, Seq: reactor.Seq, Payload: []byte(reactor.Key)})
+		}
+	}
+	if len(notes) == MaxPage {
+		next = Only(notes[MaxPage-1].Key).To
+	}
+	return ops, next, nil
+}

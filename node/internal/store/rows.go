@@ -1,0 +1,30 @@
+package store
+
+// Rows is how a store writes the changes of a Draft. Each method gets Draft.Fresh[i] and i, and
+// writes what that kind needs beyond the change itself and the Draft's rows.
+type Rows interface {
+	AddMessage(c *Change, i int) error
+	AddRecall(c *Change, i int) error
+	// AddMark writes nothing more, so it serves every change that no index has.
+	AddMark(c *Change, i int) error
+	AddJoin(c *Change, i int) error
+	AddLeave(c *Change, i int) error
+	AddForget(c *Change, i int) error
+	AddErase(c *Change, i int) error
+	// AddRevision lists a change in its conversation, as AddRecall does.
+	AddRevision(c *Change, i int) error
+}
+
+// WriteChanges calls the method of rows for each change of Draft.Fresh, in their order.
+func WriteChanges(rows Rows, fresh []Change) error {
+	for i := range fresh {
+		c := &fresh[i]
+		if c.Kind == 0 {
+			continue
+		}
+		if err := kinds[c.Kind].write(rows, c, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}

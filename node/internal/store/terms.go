@@ -1,0 +1,57 @@
+package store
+
+import (
+	"encoding/binary"
+
+	"imroute/mesh/wire"
+)
+
+// terms are the fields of an Op that came with Format7. They are in the log and travel between nodes, but
+// no row has them: a rule keeps in notes what must last.
+type terms struct {
+	Data        string `cbor:"1,keyasint,omitempty"`
+	Author      uint64 `cbor:"2,keyasint,omitempty"`
+	Exclusive   bool   `cbor:"3,keyasint,omitempty"`
+	StoppableBy string `cbor:"4,keyasint,omitempty"`
+	MostOpen    uint32 `cbor:"5,keyasint,omitempty"`
+	Strict      bool   `cbor:"6,keyasint,omitempty"`
+	Failed      bool   `cbor:"7,keyasint,omitempty"`
+	Screened    bool   `cbor:"8,keyasint,omitempty"`
+
+	Stamp     wire.Stamp `cbor:"10,keyasint,omitzero"`
+	IfVersion At         `cbor:"11,keyasint,omitempty"`
+}
+
+func termsOf(o *Op) terms {
+	return terms{
+		Stamp: o.Stamp, IfVersion: o.IfVersion,
+		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
+		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
+	}
+}
+
+func setTerms(o *Op, t terms) {
+	o.Stamp, o.IfVersion = t.Stamp, t.IfVersion
+	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
+	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
+}
+
+func hasTerms(o *Op) bool { return termsOf(o) != terms{} }
+
+// appendBlock appends a State or terms: two bytes of length, and CBOR.
+func appendBlock[T State | terms](b []byte, v *T) []byte {
+	block, _ := wire.Marshal(v) // every field has a form in CBOR
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(block))), block...)
+}
+
+// readBlock is the reverse of appendBlock.
+func readBlock[T State | terms](b []byte) (v *T, rest []byte, _ error) {
+	if len(b) < 2 {
+		return nil, nil, ErrDamaged
+	}
+	end := 2 + int(binary.BigEndian.Uint16(b))
+	if v = new(T); len(b) < end || wire.Unmarshal(b[2:end], v) != nil {
+		return nil, nil, ErrDamaged
+	}
+	return v, b[end:], nil
+}

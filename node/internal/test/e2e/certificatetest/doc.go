@@ -1,0 +1,2 @@
+// Package certificatetest tests how nodes announce certificates that expire.
+package certificatetest

@@ -1,0 +1,94 @@
+//go:build long
+
+package chattest
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/mqtttest"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/wait"
+)
+
+func TestEditReaches(t *testing.T) {
+	inEachStore(t, 2, testcluster.WithMQTT, stories{
+		"what waits for MQTT clients": editReachesMQTTQueues,
+		"a new device that has moved": editReachesMovedDevice,
+	})
+}
+
+func editReachesMQTTQueues(w *world) {
+	w.tenant = ""
+	bot, witnesses := w.device("bot"), []*device{w.device("witness/a"), w.device("witness/b")} // one at each node
+	long := strings.Repeat("long", 50_000)
+	var checks []func()
+	for i, filter := range []string{"%s/a", "%s/+", "$u/%s"} {
+		for j, expiry := range []uint32{0, 3600} {
+			id := fmt.Sprint("m", i, j)
+			with, topic := "#"+id+"/a", id+"/a"
+			if filter[0] == '$' {
+				with, topic = id, "$u/"+id
+			}
+			hello := packet.Connect{Version: packet.V5, ClientID: id, CleanStart: true}
+			hello.ReceiveMaximum, hello.SessionExpiry = 1, expiry
+			c := mqtttest.Connect(w.t, w.Nodes[(i+j)%2].Addrs().MQTT, hello)
+			c.Subscribe(fmt.Sprintf(filter, id), 1)
+			bot.say(with, "unacknowledged")
+			first := c.Receive()
+			grows, stays, shrinks := bot.say(with, "secret"), bot.say(with, "secret"), bot.say(with, long)
+			w.check(bot.edit(with, grows, long))
+			w.check(bot.edit(with, stays, "public"))
+			w.check(bot.edit(with, shrinks, "short"))
+			checks = append(checks, func() {
+				c.Acknowledge(first)
+				for _, text := range []string{long, "public", "short"} {
+					c.Take(topic, text)
+				}
+			})
+		}
+	}
+	bot.say("witness", "after the edits")
+	for _, d := range witnesses {
+		d.shows("after the edits")
+	}
+	wait.For(w.t, "all nodes to sweep their queues", func() error {
+		_, err := w.Admin.ForgetUser(w.ctx(), w.id("nobody"))
+		return err
+	})
+	for _, check := range checks {
+		check()
+	}
+}
+
+// The device syncs without a position, while its former session may deliver the former texts. It would
+// drop the second copies.
+func editReachesMovedDevice(w *world) {
+	ann := w.device("ann")
+	w.check(ann.edit("bob", ann.say("bob", "helo"), "hello"))
+	w.check(ann.Recall(w.ctx(), address("bob"), ann.say("bob", "oops")))
+	conn, err := net.Dial("tcp", w.Nodes[0].Addrs().ClientTCP)
+	w.check(err)
+	defer conn.Close()
+	w.check(conn.SetDeadline(time.Now().Add(wait.Patience)))
+	frames := wire.NewFrameReader(conn, 0)
+	var changes []wire.Type
+	for _, f := range []wire.Frame{
+		{Type: wire.TypeLogin, Version: wire.ProtocolVersion, Tenant: w.tenant, Client: "bob", Instance: 1, Attempt: 2, Keep: 1},
+		{Type: wire.TypeSync, ID: 1, Revision: wire.ChatRevision},
+	} {
+		_, err := conn.Write(wire.AppendFrame(nil, &f))
+		w.check(err)
+		for f.Type != wire.TypeWelcome && f.Type != wire.TypeResult {
+			if w.check(frames.Next(&f)); f.Type.ChangesStore() {
+				changes = append(changes, f.Type)
+			}
+		}
+	}
+	w.same("the changes in the sync", changes, "[edit recall]")
+}

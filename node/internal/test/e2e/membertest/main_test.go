@@ -1,0 +1,12 @@
+package membertest
+
+import (
+	"testing"
+
+	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/wait"
+)
+
+const patience = wait.Patience
+
+func TestMain(m *testing.M) { testcluster.Main(m) }

@@ -1,0 +1,41 @@
+package storetest
+
+import (
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/client"
+	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/tier"
+)
+
+// minStoreMax is the least that Config.StoreMax accepts.
+const minStoreMax = 64 << 20
+
+// TestRepeatInFullStore: full means "not stored", also for a caller who repeats a message itself.
+func TestRepeatInFullStore(t *testing.T) {
+	tier.Long(t, "fills a store")
+	c := testcluster.Parallel(t)
+	n := c.Found("n1", func(cfg *node.Config) { cfg.StoreMax = minStoreMax })
+	alice, bob, text := c.Dial("alice", n), client.ToClient("bob"), make([]byte, 1<<20)
+	first := alice.Stores(bob, "one", client.KeepOnce("order-1"))
+	for code := wire.Stored; code != wire.Full; {
+		_, _ = rand.Read(text) // never fails
+		r, err := alice.SendTo(c.Ctx, bob, text, client.Keep(), client.WithTimeout(patience))
+		if code = r.Code; code != wire.Stored && code != wire.Full {
+			t.Fatal(err)
+		}
+		if code == wire.Full && !strings.Contains(r.Text, "--store-max") {
+			t.Errorf("full does not name its limit: %q", r.Text)
+		}
+	}
+	if hints := n.Parts().Hints(); len(hints) != 1 || !strings.Contains(hints[0], "bytes of the store at node n1") {
+		t.Errorf("hints: %q", hints)
+	}
+	if again := alice.Stores(bob, "one", client.KeepOnce("order-1")); again.At != first.At {
+		t.Errorf("the repeat is stored at %d, and the message at %d", again.At, first.At)
+	}
+}

@@ -1,0 +1,153 @@
+// @ts-check
+// Holders at a real node, for holder_test.go. Each line of the input names a story and its arguments.
+
+import assert from "node:assert/strict";
+import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
+import { Client, faults } from "../../../../../web/imroute.js";
+import { Holder, signer } from "../../../../../web/holder/index.js";
+import { PATIENCE, until } from "./until.mjs";
+
+const addrs = [process.argv[2]];
+const IDS = 2_100; // more than log in at a time
+
+/** @type {Holder} */
+let holder;
+
+const quiet = { warn() {}, error() {} };
+
+function newGate() {
+  let open = () => {};
+  const opened = new Promise((resolve) => (open = () => resolve(undefined)));
+  return { open, opened };
+}
+
+async function newCaller() {
+  const caller = new Client({ client: "caller", addrs, timeout: 60_000 });
+  await caller.connect();
+  return caller;
+}
+
+/** @param {import("../../../../../web/holder/index.js").TokenSource} tokenSource */
+async function holdOne(tokenSource) {
+  const signing = new Holder({ addrs, tokenSource });
+  await signing.connect();
+  await signing.hold("bob/phone").ready;
+  await signing.close();
+}
+
+/** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
+const stories = {
+  signs: (key, kid) => holdOne(signer({ key, kid })),
+  signsWithFile: (keyFile, kid) => holdOne(signer({ keyFile, kid: kid || undefined })),
+
+  async holdsMany(key) {
+    holder = new Holder({ addrs, tokenSource: signer({ key }), timeout: PATIENCE });
+    const ids = Array.from({ length: IDS }, (_, i) => holder.hold(`user${i}`, { onMessage: (m) => m.reply(`user${i}`), holdTimeout: PATIENCE }));
+    await Promise.all(ids.map((id) => id.ready));
+  },
+
+  async reachesAll() {
+    const caller = holder.hold("caller", { holdTimeout: PATIENCE });
+    const reach = async (/** @type {string} */ id) => assert.equal((await until(() => caller.request(id, ""))).text, id);
+    for (let first = 0; first < IDS; first += 100) await Promise.all(Array.from({ length: 100 }, (_, i) => reach(`user${first + i}`)));
+    await caller.close();
+    assert.equal(holder.size, IDS);
+  },
+
+  /** The messages exceed the slot's credit and its backlog, and fit into the node's queue. */
+  async catchesUp() {
+    /** @type {string[]} */
+    const got = [];
+    let wake = () => {};
+    const awake = new Promise((resolve) => (wake = () => resolve(undefined)));
+    const [slow, ann] = [holder.hold("slow", { onMessage: (m) => awake.then(() => got.push(m.text)) }), holder.hold("ann")];
+    await slow.ready;
+    const texts = Array.from({ length: 300 }, (_, i) => String(i).padEnd(500, "."));
+    const sent = Promise.all(texts.map((text) => ann.send("slow", text, { ack: "client" })));
+    assert.equal((await ann.request("user0", "")).text, "user0");
+    wake();
+    await sent;
+    const large = "x".repeat(300_000); // a client of its own would get it in parts
+    await ann.send("slow", large, { ack: "client" });
+    assert.deepEqual(got, [...texts, large]);
+  },
+
+  async renews(key) {
+    const sign = signer({ key });
+    const bob = holder.hold("bob");
+    await bob.ready;
+    await assert.rejects(bob.renew(sign("eve")));
+    await bob.renew(signer({ key, claims: { send: ["client:user0"] } })("bob"));
+    await bob.request("user0", "");
+    await assert.rejects(bob.request("user1", ""), { reason: "forbidden" });
+  },
+
+  async declares() {
+    holder = new Holder({ addrs, fenced: true });
+    await holder.declare("room-*", { open: () => ({ onMessage: (m) => m.reply("JavaScript") }) });
+  },
+
+  /** The Go instance can open every room, and has some already. */
+  async failsToOpen() {
+    const broken = new Holder({ addrs, fenced: true, log: quiet });
+    await broken.declare("room-*", { open: () => Promise.reject(new Error("no database")) });
+    const caller = await newCaller();
+    for (let i = 0; broken.kinds["room-*"].failedStarts === 0; i++) assert.equal((await caller.request(`room-new-${i}`, "")).text, "Go");
+    await Promise.all([caller.close(), broken.close()]);
+  },
+
+  async containsFaults() {
+    const rooms = new Holder({ addrs, fenced: true, log: quiet });
+    /** @type {string[]} */
+    const begun = [];
+    let gate = newGate();
+    await rooms.declare("cell-*", {
+      open: () => ({
+        async onMessage(m, { deadline }) {
+          begun.push(m.text);
+          if (m.text.startsWith("slow")) await gate.opened;
+          if (m.text.endsWith("poison")) throw new Error("a bug");
+          m.reply(String(deadline < Infinity));
+        },
+      }),
+    });
+    const caller = await newCaller();
+    const hasWaiting = (/** @type {number} */ n) => until(() => assert.equal(rooms.kinds["cell-*"].waiting, n));
+
+    const poisoned = assert.rejects(caller.request("cell-1", "slow poison"), { code: faults.internal });
+    const dropped = assert.rejects(caller.request("cell-1", "dropped"), { reason: "unavailable" });
+    await hasWaiting(1);
+    gate.open();
+    await Promise.all([poisoned, dropped]);
+    await assert.rejects(caller.send("cell-2", "poison", { ack: "client" }), { reason: "unknown" });
+
+    gate = newGate();
+    await caller.send("cell-3", "slow");
+    const timeout = 500;
+    await assert.rejects(caller.request("cell-3", "expired", { timeout }));
+    await caller.send("cell-3", "message");
+    await until(() => assert.ok(rooms.kinds["cell-*"].waiting > 0));
+    await pause(timeout + 250); // the most that the request can have left
+    gate.open();
+    assert.equal((await caller.request("cell-3", "request")).text, "true");
+    assert.deepEqual(begun, ["slow poison", "poison", "slow", "message", "request"]);
+    const { starts, failures, handled } = rooms.kinds["cell-*"];
+    assert.deepEqual({ starts, failures, handled }, { starts: 3, failures: 2, handled: 5 });
+
+    gate = newGate();
+    const orphaned = assert.rejects(caller.request("cell-3", "slow"), { reason: "unknown" });
+    await until(() => assert.equal(begun.length, 6));
+    assert.deepEqual(await rooms.close({ timeout: 1 }), { unfinished: ["cell-3"] });
+    await orphaned;
+    await caller.close();
+  },
+
+  closes: () => holder.close(),
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, ...args] = JSON.parse(line);
+  console.log(JSON.stringify(await stories[name](...args).then(() => "", (err) => String(err?.stack ?? err))));
+}
+process.exit();

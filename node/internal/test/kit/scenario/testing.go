@@ -1,0 +1,97 @@
+package scenario
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"imroute/testdata/kit/tier"
+)
+
+// Test runs all scenarios that a driver offers, given its command. It builds imctl, unless the
+// variable IMCTL names one.
+func Test(t *testing.T, driver ...string) {
+	t.Helper()
+	test(t, Config{Driver: driver})
+}
+
+// TestWithout checks that each scenario fails once the driver's client lacks its rule.
+func TestWithout(t *testing.T, driver ...string) {
+	t.Helper()
+	tier.Long(t, "runs each scenario without its rule")
+	test(t, Config{Driver: driver, Without: true})
+}
+
+// TestSeeds runs generated scenarios. The seeds are fixed, and include each kind of rare fault.
+func TestSeeds(t *testing.T, driver ...string) {
+	t.Helper()
+	tier.Long(t, "runs generated scenarios")
+	cfg := Config{Driver: driver, Shrink: time.Minute}
+	for seed := range uint64(rareEvery) {
+		cfg.Seeds = append(cfg.Seeds, seed)
+	}
+	test(t, cfg)
+}
+
+// withdrawn lists the scenarios of the last release whose rule has an upgrade step in docs/changelog.md.
+var withdrawn = []string{"core/login-refused.txt", "core/old-epoch.txt", "core/resume-old-node.txt"}
+
+// TestReleased is Test with the scenarios of a release, whose files are in the temporary folder source.
+func TestReleased(t *testing.T, source string, driver ...string) {
+	t.Helper()
+	dir := filepath.Join(source, "testdata", "scenarios")
+	for _, name := range withdrawn {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	test(t, Config{Driver: driver, Dir: dir})
+}
+
+// ownDir returns the folder with the scenarios of this checkout.
+func ownDir(t *testing.T) string {
+	t.Helper()
+	goMod, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatal("go env GOMOD:", err)
+	}
+	return filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios")
+}
+
+func test(t *testing.T, cfg Config) {
+	t.Helper()
+	cfg.Dir = cmp.Or(cfg.Dir, ownDir(t))
+	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
+	var failed []Result
+	err := Run(t.Context(), cfg, func(r Result) {
+		if r.Err != nil {
+			failed = append(failed, r)
+		} else {
+			t.Log(r)
+		}
+	})
+	for _, r := range failed { // last, because a log may keep only its end
+		t.Error(r)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func imctl(t *testing.T) string {
+	t.Helper()
+	if path := os.Getenv("IMCTL"); path != "" {
+		return path
+	}
+	path := filepath.Join(t.TempDir(), "imctl")
+	build := exec.Command("go", "build", "-o", path, "imroute/cli/imctl")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building imctl: %v\n%s", err, out)
+	}
+	return path
+}

@@ -1,0 +1,166 @@
+#!/usr/bin/env bash
+# Installs the programs that the linters and the long tests use, unless they are there:
+#
+#	testdata/tools/install.sh [GROUP...]
+#
+# Each function install_GROUP below is a group. The default is all but redis, and gradle, which only a release needs.
+# Debian's packages need root, and the rest needs micromamba. The other tools are of use without
+# those from conda-forge, so a failure there is an error only with STRICT=1.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+has() {
+	local program
+	for program; do command -v "$program" >/dev/null || return 1; done
+}
+
+can_apt() { [ "$(id -u)" = 0 ] && has apt-get; }
+
+# at_least VERSION COMMAND... refuses a program whose output names an older version.
+at_least() {
+	local want=$1 found
+	shift
+	has "$1" || return 0
+	found=$("$@" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || found=unknown
+	if [ "$found" = unknown ] || [ "$(printf '%s\n' "$want" "$found" | sort -V | sed -n 1p)" != "$want" ]; then
+		echo "$(command -v "$1") has version $found, but the tests and linters need $want or later: put a newer one on the PATH" >&2
+		exit 1
+	fi
+}
+
+updated=
+apt_get() {
+	[ -n "$updated" ] || apt-get update -q
+	updated=1
+	apt-get -y -q "$@"
+}
+
+from_debian() { apt_get install --no-install-recommends "$@"; }
+
+# unpack PACKAGE PATH... takes only programs from a package that would also start a service.
+unpack() {
+	local package=$1 dir
+	shift
+	dir=$(mktemp -d)
+	(cd "$dir" && apt_get download "$package")
+	dpkg-deb --fsys-tarfile "$dir"/*.deb | tar -x -C /usr/local/bin --strip-components=3 "$@"
+	rm -r "$dir"
+}
+
+# from_conda NAME ARGUMENT... creates /opt/imroute-NAME.
+from_conda() {
+	local name=$1
+	shift
+	has micromamba && [ -w /opt ] || return 0
+	if ! micromamba create -y -q -p "/opt/imroute-$name" --override-channels -c conda-forge "$@"; then
+		echo "could not install $*" >&2
+		[ -z "${STRICT:-}" ] || exit 1
+	fi
+}
+
+# add_to_path NAME PROGRAM... links the programs of /opt/imroute-NAME that the PATH lacks.
+add_to_path() {
+	local bin=/opt/imroute-$1/bin program
+	shift
+	for program; do
+		if ! has "$program" && [ -x "$bin/$program" ] && [ -w /usr/local/bin ]; then
+			ln -sf "$bin/$program" /usr/local/bin/
+		fi
+	done
+}
+
+install_debian() {
+	local packages=(
+		e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium firefox-esr fonts-dejavu-core
+		postgresql pgbouncer nginx haproxy podman rpm curl openssl shellcheck groff-base
+		mosquitto-clients python3-paho-mqtt
+		libwrap0 libdlt2 libcjson1 # for Mosquitto
+	)
+	if ! can_apt; then
+		echo "install ${packages[*]}, Node.js, and Prometheus with promtool" >&2
+		exit 1
+	fi
+	dpkg -s "${packages[@]}" >/dev/null 2>&1 || from_debian "${packages[@]}"
+	if ! has node npm; then
+		echo "install Node.js 20.19 or later with npm; Debian's is too old" >&2
+		exit 1
+	fi
+	check_node
+	has python3 || from_debian python3
+	at_least 3.11 python3 --version
+	has systemd-analyze || from_debian systemd
+	has promtool || unpack prometheus ./usr/bin/prometheus ./usr/bin/promtool
+	has mosquitto || unpack mosquitto ./usr/sbin/mosquitto
+}
+
+install_jvm() {
+	if can_apt && ! has javac mvn; then from_debian default-jdk-headless maven; fi
+	at_least 17 javac --version
+}
+
+install_dart() {
+	local version=3.12.1
+	at_least 3.7 dart --version
+	if has dart; then return; fi
+	from_conda dart --no-deps "dart-sdk=$version"
+	# The package lacks this file, without which the analyzer does not start.
+	if [ -w /opt/imroute-dart ]; then echo "$version" >/opt/imroute-dart/version; fi
+	add_to_path dart dart
+}
+
+# Kubernetes and Docker Compose.
+install_conda() {
+	has etcd kube-apiserver docker-compose ||
+		from_conda tools --no-deps etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3 docker-compose=5.5.1
+	add_to_path tools etcd kube-apiserver kube-controller-manager kubectl docker-compose
+}
+
+install_helm() {
+	has helm || from_conda helm --no-deps kubernetes-helm=4.2.0
+	add_to_path helm helm
+}
+
+install_s3() {
+	has weed || from_conda s3 --no-deps seaweedfs=4.18
+	add_to_path s3 weed
+}
+
+install_gradle() {
+	has gradle || from_conda gradle --no-deps gradle=9.3.1
+	add_to_path gradle gradle
+}
+
+# ESLint needs this version. Debian 12 has Node.js 18.
+check_node() { at_least 20.19 node --version; }
+
+# Version 7 of the AI SDK needs Node.js 22. The other tests keep the system's, if it has one.
+install_node() {
+	[ -x /opt/imroute-node/bin/node ] || from_conda node nodejs=22.22.3
+	add_to_path node node npm npx
+	check_node
+}
+
+# Only a benchmark needs Redis. Its package redis-server adds a service, and this link.
+install_redis() {
+	if has redis-server; then return; fi
+	from_debian redis-tools
+	ln -s /usr/bin/redis-check-rdb /usr/local/bin/redis-server
+}
+
+install_python() {
+	local dir=/opt/imroute-python
+	[ -x $dir/bin/mypy ] || from_conda python ruff=0.16.9 mypy=2.3.0
+	if [ -w $dir ]; then
+		$dir/bin/python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore \
+			-r node/admin/python/tests/requirements.txt
+	fi
+}
+
+[ $# -gt 0 ] || set -- jvm dart conda helm s3 node python debian
+for group; do
+	if ! has "install_$group"; then
+		echo "there is no group $group; choose from: $(compgen -A function install_ | cut -d_ -f2 | xargs)" >&2
+		exit 2
+	fi
+	"install_$group"
+done
