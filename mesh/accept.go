@@ -86,7 +86,7 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 	if theirs.Node != id {
 		return fmt.Errorf("the node says it is %v, but its certificate belongs to %v", theirs.Node, id)
 	}
-	if err := m.cfg.Meet(id, conn.RemoteAddr().String(), theirs.Standing); err != nil {
+	if err := m.cfg.OnHello(id, conn.RemoteAddr().String(), theirs.Standing); err != nil {
 		return err
 	}
 	mine := m.hello(id, theirs.Probe)
@@ -105,7 +105,7 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 		mine.Floor = m.takeResignation(ctx, id, newLink(conn, kind, theirs, time.Now()))
 	}
 	if !theirs.Probe {
-		if err := m.cfg.Judge(theirs.Standing); err != nil {
+		if err := m.cfg.VerifyPeer(theirs.Standing); err != nil {
 			return err
 		}
 		p, err := m.memberOrErr(id)

@@ -17,7 +17,7 @@ import (
 // MaxLanes is the largest number of lanes between two nodes.
 const MaxLanes = 64
 
-// Config holds the settings of a Mesh. All functions but Listen, Alternatives, Meet and Succeeded are required.
+// Config holds the settings of a Mesh. All functions but Listen, Alternatives, OnHello and Succeeded are required.
 // They are called from several goroutines and must not block, except Join, Succeeded, Stream and GuestKey.
 type Config struct {
 	// Bind is the UDP address to listen on and to dial from: "host:port". Port 0 takes a free port.
@@ -46,13 +46,13 @@ type Config struct {
 	Standing func(peer wire.NodeID) Standing
 	// Judge compares what a peer told with this node's state. After an error there is no
 	// connection.
-	Judge func(theirs Standing) error
-	// Meet precedes Judge, and is also called for a node with a certificate of the cluster that is no member.
+	VerifyPeer func(theirs Standing) error
+	// OnHello precedes Judge, and is also called for a node with a certificate of the cluster that is no member.
 	// After an error there is no connection, and the peer draws no conclusion from that.
-	Meet func(peer wire.NodeID, addr string, theirs Standing) error
-	// Banished reports that a peer refuses this process for good. err is ErrTwin, if another
-	// process runs as the same node, or ErrRecovered. Banished may be called several times.
-	Banished func(err error)
+	OnHello func(peer wire.NodeID, addr string, theirs Standing) error
+	// OnRejected reports that a peer refuses this process for good. err is ErrTwin, if another
+	// process runs as the same node, or ErrRecovered. OnRejected may be called several times.
+	OnRejected func(err error)
 	// Refused reports that a member does not count this node among the members. Either this node
 	// was removed, or that member has not heard of it yet. Refused is called at each attempt.
 	Refused func(by wire.NodeID)
@@ -123,8 +123,8 @@ func (c *Config) complete() error {
 	c.Lanes = cmp.Or(c.Lanes, 4)
 	c.Version = cmp.Or(c.Version, "dev")
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	if c.Meet == nil {
-		c.Meet = func(wire.NodeID, string, Standing) error { return nil }
+	if c.OnHello == nil {
+		c.OnHello = func(wire.NodeID, string, Standing) error { return nil }
 	}
 	switch {
 	case c.Bind == "":

@@ -45,8 +45,8 @@ func (m *Mesh) dialled(conn *quic.Conn, theirs *hello, kind connKind, err error)
 	if err != nil {
 		return nil, err
 	}
-	if err = m.cfg.Meet(theirs.Node, conn.RemoteAddr().String(), theirs.Standing); err == nil {
-		err = m.cfg.Judge(theirs.Standing)
+	if err = m.cfg.OnHello(theirs.Node, conn.RemoteAddr().String(), theirs.Standing); err == nil {
+		err = m.cfg.VerifyPeer(theirs.Standing)
 	}
 	if err != nil {
 		closeWith(conn, err)

@@ -126,11 +126,11 @@ func (c *cluster) start(id wire.NodeID, change ...func(*Config, *Mesh)) *Mesh {
 		Join: func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error) {
 			return nil, wire.Errorf(wire.Refused, "this node takes no join requests")
 		},
-		Elsewhere: func(wire.NodeID, string) {},
-		Standing:  func(wire.NodeID) Standing { return Standing{} },
-		Judge:     func(Standing) error { return nil },
-		Banished:  func(error) {},
-		Refused:   func(wire.NodeID) {},
+		Elsewhere:  func(wire.NodeID, string) {},
+		Standing:   func(wire.NodeID) Standing { return Standing{} },
+		VerifyPeer: func(Standing) error { return nil },
+		OnRejected: func(error) {},
+		Refused:    func(wire.NodeID) {},
 		Stream: func(wire.NodeID, []byte) (func(net.Conn), error) {
 			return nil, wire.Errorf(wire.Refused, "no streams here")
 		},

@@ -22,5 +22,5 @@ type Parts struct {
 	Watches  *presence.Presence
 	Backends *hooks.Backends
 	Files    *reload.Files
-	Routed   *routing.Life // nil between two incarnations
+	Routed   *routing.Incarnation // nil between two incarnations
 }

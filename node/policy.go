@@ -15,16 +15,16 @@ import (
 	"imroute/raftfsm"
 )
 
-// newPolicy makes the part that decides who may do what. It needs the keeper and the quorum client.
+// newPolicy makes the part that decides who may do what. It needs the coordinator and the quorum client.
 func (n *Node) newPolicy() *access.Policy {
 	p := access.New(n.ctx, access.Config{
 		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Prove: n.refresh, Accounts: n.accounts,
 		Defaults: auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
-		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Keeper: n.keep, Life: n.present.Load},
+		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Coordinator: n.keep, Incarnation: n.present.Load},
 		NoEdits:  n.cfg.NoClientEdits, NoStreams: n.cfg.NoClientStreams,
 		// A session is not read while it waits, so its pings get no answer.
 		Wait: min(handler.DefaultTimeout, n.cfg.Idle/3),
-		IsMember: func(ctx context.Context, s access.Seat) (bool, error) {
+		IsMember: func(ctx context.Context, s access.Membership) (bool, error) {
 			return n.keep.IsMember(ctx, s.Group, s.User)
 		},
 		Ask: func(ctx context.Context, to wire.NodeID, q *access.FenceRequest) error {

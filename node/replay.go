@@ -14,9 +14,9 @@ import (
 )
 
 // newReplay starts the part that bridges the time between two sessions of a client.
-func (n *Node) newReplay(l *ownership.Life, joins *topic.Joins) *replay.Service {
+func (n *Node) newReplay(l *ownership.Incarnation, joins *topic.Joins) *replay.Service {
 	sv := replay.New(replay.Config{
-		Self: n.id, Incarnation: l.Incarnation(), Table: n.fsm, Memory: n.cfg.ResumeMemory, Stats: &n.metrics.replays,
+		Self: n.id, Incarnation: l.Number(), Table: n.fsm, Memory: n.cfg.ResumeMemory, Stats: &n.metrics.replays,
 		Ask: n.quorum.Ask, Connected: n.mesh.Connected,
 		AwaitFanout: n.router.AwaitFanout, AwaitStore: n.keep.AwaitChanges, AwaitSweep: n.removals.Await, FollowsStore: n.keep.FollowsStore,
 		AwaitJoins: func(ctx context.Context) error {
@@ -53,14 +53,14 @@ func (n *Node) handleFlush(ctx context.Context, _ wire.NodeID, q *replay.FlushRe
 	return &struct{}{}, err
 }
 
-// lostOnTheWay is route.Config.LostOnTheWay.
+// lostOnTheWay is routing.Config.LostOnTheWay.
 func (n *Node) lostOnTheWay(to wire.NodeID, m *wire.Forward) {
 	if l := n.present.Load(); l != nil {
 		l.Replay.NoteLoss(to, m.Incarnation, replay.Address{Tenant: m.Tenant, Kind: m.Kind, To: m.To})
 	}
 }
 
-// clientsMove is member.Parts.Moving.
+// clientsMove is cluster.Parts.Moving.
 func (n *Node) clientsMove() bool {
 	l := n.present.Load()
 	return n.gateway.ClientsMove() || l != nil && l.Replay.ClientsReturn()

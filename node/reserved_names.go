@@ -15,7 +15,7 @@ import (
 
 // The cluster gives these ids a meaning in every tenant. A person with one would read what was sent to it or by it.
 var (
-	reservedNames    = []string{idempotency.DefaultFrom, store.Nobody, persist.TapClient}
+	reservedNames    = []string{idempotency.DefaultFrom, store.Nobody, persist.WebhookQueueClient}
 	reservedPrefixes = slices.Concat(ondemand.ProgramPrefixes, []string{accounts.IDPrefix})
 )
 

@@ -11,20 +11,20 @@ import (
 	"imroute/node/internal/store/coordinator"
 )
 
-// newSessions makes the part that serves clients. It needs the keeper, the policy and the stored
+// newSessions makes the part that serves clients. It needs the coordinator, the policy and the stored
 // MQTT sessions.
 func (n *Node) newSessions() *handler.Clients {
 	return handler.New(n.ctx, handler.Config{
 		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
-		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
+		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Incarnation: n.present.Load, Member: laterParts{n},
 		MaxPayload: n.cfg.MaxPayload,
 		Policy:     n.policy, Hooks: n.hooks, Backends: n.backends, Accounts: n.accounts,
-		Router: n.router, Presence: n.presence, Keeper: n.keep, Seen: n.seen, Queues: n.stored,
+		Router: n.router, Presence: n.presence, Coordinator: n.keep, Seen: n.seen, Queues: n.stored,
 		Registrations: &n.metrics.registrations, Refusals: n.refusals,
 	})
 }
 
-// laterParts gives sessions and the keeper the parts that are made after them.
+// laterParts gives sessions and the coordinator the parts that are made after them.
 type laterParts struct{ n *Node }
 
 func (p laterParts) Draining() bool { return p.n.member.Draining() }

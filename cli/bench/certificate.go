@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// certificateLife is longer than any run.
-const certificateLife = 24 * time.Hour
+// certificateLifetime is longer than any run.
+const certificateLifetime = 24 * time.Hour
 
 // writeCertificate writes a self-signed certificate for loopback and its key into one temporary
 // file, which the caller removes. It also returns the configuration of a client that trusts it.
@@ -24,7 +24,7 @@ func writeCertificate() (path string, trust *tls.Config, err error) {
 		return "", nil, err
 	}
 	template := &x509.Certificate{
-		NotBefore: time.Now(), NotAfter: time.Now().Add(certificateLife),
+		NotBefore: time.Now(), NotAfter: time.Now().Add(certificateLifetime),
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 	}
 	template.Subject.CommonName = "imctl bench"

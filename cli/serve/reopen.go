@@ -22,7 +22,7 @@ const (
 	probeBytes = 1 << 20
 )
 
-// reopen closes a node that has ended with member.ErrDisk, and returns its successor.
+// reopen closes a node that has ended with cluster.ErrDisk, and returns its successor.
 func (o *startOptions) reopen(ctx context.Context, n server, why error, log *slog.Logger) (server, error) {
 	log.Error("this node closes until its disk works again", "err", why, "hint", "check the disk and its free space")
 	closing, cancel := context.WithTimeout(o.Forced, CloseTimeout)
@@ -49,7 +49,7 @@ func (o *startOptions) reopen(ctx context.Context, n server, why error, log *slo
 	}
 }
 
-// startOver closes a node that has ended with member.ErrStartOver, and returns the new member in its folder.
+// startOver closes a node that has ended with cluster.ErrStartOver, and returns the new member in its folder.
 func (o *startOptions) startOver(ctx context.Context, n server, log *slog.Logger) (server, error) {
 	closing, cancel := context.WithTimeout(o.Forced, CloseTimeout)
 	defer cancel()

@@ -103,14 +103,14 @@ const (
 	maxRefsBytes = 4 << 10
 )
 
-// CastSender returns the sender's instance that recipients see in a message to (k, to). sender is
+// MulticastSender returns the sender's instance that recipients see in a message to (k, to). sender is
 // the instance of the sender's direct messages, as welcome reported it.
 //
 // Recipients refuse an older counter after a newer one of the same instance. Messages to a group
 // travel on other lanes than direct messages, so each address needs an instance of its own. The
 // same holds for requests to a service. There, sender is the secret instance of the login: only the
 // asked instance can name the request in an answer.
-func CastSender(sender uint64, k Kind, to string) uint64 {
+func MulticastSender(sender uint64, k Kind, to string) uint64 {
 	if !k.Cast() && k != ToService {
 		return sender
 	}

@@ -52,7 +52,7 @@ func TestProtocolPageHasTheRightHashes(t *testing.T) {
 	page, phone := protocolPage(t), ClientID{ID: "alice/phone"}
 	for _, want := range []string{
 		fmt.Sprintf(`← {"type":"welcome","instance":"%d"`, Sender(phone, login)),
-		fmt.Sprintf("`hash(%d, the byte %d, \"clock\")` is %d.", login, ToService, CastSender(login, ToService, "clock")),
+		fmt.Sprintf("`hash(%d, the byte %d, \"clock\")` is %d.", login, ToService, MulticastSender(login, ToService, "clock")),
 		fmt.Sprintf("`hash(901, \"\", the byte 255, \"alice/phone\")` is %d.", Sender(phone, 901)),
 	} {
 		if !strings.Contains(page, want) {

@@ -52,20 +52,20 @@ func TestSharedEpochs(t *testing.T) {
 	}
 }
 
-func TestCastSender(t *testing.T) {
+func TestMulticastSender(t *testing.T) {
 	seen := map[uint64]string{}
 	for _, v := range []struct {
 		sender uint64
 		k      Kind
 		to     string
 	}{{1, ToGroup, "a"}, {1, ToGroup, "b"}, {2, ToGroup, "a"}, {1, ToPrefix, "a"}, {1, ToAll, ""}, {1, ToOthers, ""}} {
-		got := CastSender(v.sender, v.k, v.to)
+		got := MulticastSender(v.sender, v.k, v.to)
 		if got == 0 || got == v.sender || seen[got] != "" {
 			t.Errorf("%+v: %d, as %q", v, got, seen[got])
 		}
 		seen[got] = v.to
 	}
-	if CastSender(7, ToClient, "a") != 7 || CastSender(7, ToUser, "a") != 7 {
+	if MulticastSender(7, ToClient, "a") != 7 || MulticastSender(7, ToUser, "a") != 7 {
 		t.Error("direct messages have the sender's own instance")
 	}
 }

@@ -52,7 +52,7 @@ func TestFrameVectors(t *testing.T) {
 	// The instances that others see are hashes of the login's.
 	const login = 0x0123456789abcdef
 	phone := ClientID{ID: "alice/phone"}
-	own, toClock := Sender(phone, login), CastSender(login, ToService, "clock")
+	own, toClock := Sender(phone, login), MulticastSender(login, ToService, "clock")
 	var out strings.Builder
 	out.WriteString("# Client frames: as JSON on WebSocket, as bytes on TCP (length, fields, payload; spaces do not count).\n")
 	for _, v := range []struct {
@@ -89,7 +89,7 @@ func TestFrameVectors(t *testing.T) {
 		{"result: joined", Frame{Type: TypeResult, ID: 2, Code: Joined}},
 		{"send to a group", Frame{Type: TypeSend, Kind: ToGroup, To: "lobby", ID: 3, Ack: AckOwner, TimeoutMS: 5000, Payload: []byte("hello")}},
 		{"deliver to a member", Frame{
-			Type: TypeDeliver, From: phone.ID, Kind: ToGroup, To: "lobby", Instance: CastSender(own, ToGroup, "lobby"), ID: 3,
+			Type: TypeDeliver, From: phone.ID, Kind: ToGroup, To: "lobby", Instance: MulticastSender(own, ToGroup, "lobby"), ID: 3,
 			Epoch: 43, Payload: []byte("hello"),
 		}},
 		{"result: 9998 members reached", Frame{Type: TypeResult, ID: 3, Code: Delivered, Count: 9998}},

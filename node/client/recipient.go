@@ -42,5 +42,5 @@ func (c *Client) messageID(f *wire.Frame) wire.MessageID {
 	case f.Kind == wire.ToService:
 		sender = c.instance
 	}
-	return wire.MessageID{Instance: wire.CastSender(sender, f.Kind, f.To), Counter: f.ID}
+	return wire.MessageID{Instance: wire.MulticastSender(sender, f.Kind, f.To), Counter: f.ID}
 }

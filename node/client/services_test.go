@@ -36,7 +36,7 @@ func TestRequest(t *testing.T) {
 		n := newNetwork(t, "a:1")
 		var a *fakeConn
 		c := open(t, n.config("a:1"), func() { a = n.nodes["a:1"].welcome(1) })
-		instance := wire.CastSender(c.instance, wire.ToService, "clock")
+		instance := wire.MulticastSender(c.instance, wire.ToService, "clock")
 
 		t.Log("only the answer to this very request counts")
 		got := ask(t, c, ToService("clock"), time.Minute)
@@ -142,7 +142,7 @@ func TestRequestOverReconnect(t *testing.T) {
 		for i, id := range []uint64{second.ID, f.ID} {
 			instance, from := c.Instance(), "bob/phone"
 			if id == f.ID {
-				instance, from = wire.CastSender(c.instance, wire.ToService, "clock"), "x"
+				instance, from = wire.MulticastSender(c.instance, wire.ToService, "clock"), "x"
 			}
 			b.result(id, wire.Delivered)
 			b.send(wire.Frame{Type: wire.TypeDeliver, From: "mallory", Epoch: 2, Instance: 6, ID: uint64(i + 1), Re: id, ReInstance: c.Instance(), Payload: []byte("forged")})

@@ -20,7 +20,7 @@ import (
 	"imroute/testdata/kit/wait"
 )
 
-// The tests that depend on time-outs run in virtual time, in package nodetest.
+// The tests that depend on time-outs run in virtual time, in package faults.
 
 func TestDeclareRefuses(t *testing.T) {
 	n := testcluster.Start(t, 1).Nodes[0]

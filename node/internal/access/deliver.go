@@ -39,7 +39,7 @@ func (p *Policy) Admits(c Client, a *accounts.Account, m *mqttmsg.Message) bool 
 		return false
 	}
 	defer g.mu.RUnlock()
-	return g.proofs.has(SeatOf(c.Client(), m.Topic))
+	return g.proofs.has(MembershipOf(c.Client(), m.Topic))
 }
 
 // HidesFromFilters reports whether a device needs a subscription to the exact topic of a message, beside a
@@ -101,7 +101,7 @@ func (p *Policy) Recheck(c Client, a *accounts.Account, m *mqttmsg.Message, done
 		case !p.MayReceive(a, m.Topic):
 			why = Unreadable(m.Topic)
 		case filter.IsGroup(m.Topic):
-			why = g.Enter(g.ctx, SeatOf(c.Client(), m.Topic), p.grantsMessage(c, a, m), func(bool) {})
+			why = g.Enter(g.ctx, MembershipOf(c.Client(), m.Topic), p.grantsMessage(c, a, m), func(bool) {})
 		case !p.Admits(c, a, m):
 			why = errNoGroup
 		}

@@ -153,12 +153,12 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	case scope.Group == "":
 		groups = g.cfg.Host.Groups()
 	}
-	var seats []Seat
+	var seats []Membership
 	seen := map[wire.Topic]bool{}
 	for _, group := range groups {
 		if !seen[group] && scope.Covers(group) && g.modeOf(group) != Open {
 			seen[group] = true
-			seats = append(seats, g.seatsIn(group)...)
+			seats = append(seats, g.membershipsIn(group)...)
 		}
 	}
 	return g.expelOutsiders(ctx, seats)
@@ -174,13 +174,13 @@ func (g *Guard) spared(group wire.Topic) func(Visitor) bool {
 	return func(v Visitor) bool { return g.policy.visitorHasGrant(v, group.Name) }
 }
 
-// seatsIn returns the users in a private group who may stay only as members.
-func (g *Guard) seatsIn(group wire.Topic) (seats []Seat) {
+// membershipsIn returns the users in a private group who may stay only as members.
+func (g *Guard) membershipsIn(group wire.Topic) (seats []Membership) {
 	seen, spares := map[string]bool{}, g.spared(group)
 	for _, v := range g.cfg.Host.Visitors(group) {
 		if !seen[v.User] && !spares(v) {
 			seen[v.User] = true
-			seats = append(seats, Seat{group, v.User})
+			seats = append(seats, Membership{group, v.User})
 		}
 	}
 	return seats
@@ -189,8 +189,8 @@ func (g *Guard) seatsIn(group wire.Topic) (seats []Seat) {
 // asksAtOnce bounds the questions of one fence. They share their proofs that the store is current.
 const asksAtOnce = 48
 
-// expelOutsiders asks the store about each seat. It expels those it has found also after an error.
-func (g *Guard) expelOutsiders(ctx context.Context, seats []Seat) error {
+// expelOutsiders asks the store about each membership. It expels those it has found also after an error.
+func (g *Guard) expelOutsiders(ctx context.Context, seats []Membership) error {
 	outside := make([]bool, len(seats))
 	asking, ctx := errgroup.WithContext(ctx)
 	asking.SetLimit(asksAtOnce)

@@ -60,7 +60,7 @@ func (p *Policy) hookAllowsVisit(ctx context.Context, c Client, group string) *w
 	if why != nil && why.Code == wire.Forbidden {
 		ctx, cancel := context.WithTimeout(ctx, p.Guard.cfg.Wait)
 		defer cancel()
-		switch member, err := p.Guard.learn(ctx, SeatOf(c.Client(), group)); {
+		switch member, err := p.Guard.learn(ctx, MembershipOf(c.Client(), group)); {
 		case err != nil:
 			return unreadableMembers(group)
 		case member:
@@ -75,8 +75,8 @@ func (p *Policy) hookAllowsVisit(ctx context.Context, c Client, group string) *w
 
 // Limits of the consents that a node remembers.
 const (
-	consentLife = time.Minute
-	maxConsents = 100_000
+	consentLifetime = time.Minute
+	maxConsents     = 100_000
 )
 
 // consents remembers who may act on a group from outside, so that the join hook is not asked about each message.
@@ -109,5 +109,5 @@ func (cs *consents) add(client wire.ClientID, group string, fences uint32) {
 	if cs.of == nil || len(cs.of) >= maxConsents {
 		cs.of = map[visit]consent{}
 	}
-	cs.of[visit{client, strings.Clone(group)}] = consent{fences, clock.Now() + consentLife}
+	cs.of[visit{client, strings.Clone(group)}] = consent{fences, clock.Now() + consentLifetime}
 }

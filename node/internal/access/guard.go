@@ -9,15 +9,15 @@ import (
 	"imroute/node/internal/base/work"
 )
 
-// Seat is a user in a group.
-type Seat struct {
+// Membership is a user in a group.
+type Membership struct {
 	Group wire.Topic
 	User  string
 }
 
-// SeatOf returns the seat of a client's user in a group of its tenant.
-func SeatOf(client wire.ClientID, group string) Seat {
-	return Seat{wire.Topic{Tenant: client.Tenant, Kind: wire.TopicGroup, Name: group}, client.User()}
+// MembershipOf returns the membership of a client's user in a group of its tenant.
+func MembershipOf(client wire.ClientID, group string) Membership {
+	return Membership{wire.Topic{Tenant: client.Tenant, Kind: wire.TopicGroup, Name: group}, client.User()}
 }
 
 // Guard knows who has access to the private groups, and takes out who has lost it. Its methods are
@@ -48,7 +48,7 @@ func (g *Guard) Rules() TableRules { return g.policy.TableRules }
 func (g *Guard) modeOf(group wire.Topic) Mode { return g.policy.ModeOf(group.Tenant, group.Name) }
 
 // Enter carries out Policy.Enter. granted says that the client has a grant for the group.
-func (g *Guard) Enter(ctx context.Context, s Seat, granted bool, enter func(asMember bool)) *wire.Error {
+func (g *Guard) Enter(ctx context.Context, s Membership, granted bool, enter func(asMember bool)) *wire.Error {
 	if g.enterKnown(s, granted, enter) {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (g *Guard) Enter(ctx context.Context, s Seat, granted bool, enter func(asMe
 	}
 }
 
-func (g *Guard) enterKnown(s Seat, granted bool, enter func(asMember bool)) bool {
+func (g *Guard) enterKnown(s Membership, granted bool, enter func(asMember bool)) bool {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	mode := g.modeOf(s.Group)
@@ -80,9 +80,9 @@ func (g *Guard) enterKnown(s Seat, granted bool, enter func(asMember bool)) bool
 	return true
 }
 
-// learn asks the store, and notes a member unless a fence for the seat has come in between.
+// learn asks the store, and notes a member unless a fence for the membership has come in between.
 // Outsiders are not noted, so a new member has access at once.
-func (g *Guard) learn(ctx context.Context, s Seat) (member bool, err error) {
+func (g *Guard) learn(ctx context.Context, s Membership) (member bool, err error) {
 	g.mu.Lock()
 	p := g.proofs.begin(s)
 	g.mu.Unlock()

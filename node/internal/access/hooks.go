@@ -7,7 +7,7 @@ import (
 	"imroute/node/internal/base/mqttmsg"
 )
 
-// Hooks ask the operator's back end. Package hook implements them. A refusal is the result for the
+// Hooks ask the operator's back end. Package admission implements them. A refusal is the result for the
 // client.
 type Hooks interface {
 	WantsMessage(kind wire.Kind) bool
@@ -18,7 +18,7 @@ type Hooks interface {
 	Join(ctx context.Context, j PendingJoin) *wire.Error
 }
 
-// PendingMessage converts to backend.PendingMessage, which describes the fields. This package does
+// PendingMessage converts to hooks.PendingMessage, which describes the fields. This package does
 // not import that one, because the lowest parts of a node ask the policy.
 type PendingMessage struct {
 	ID      wire.MessageID
@@ -35,7 +35,7 @@ type PendingMessage struct {
 	Open    bool
 }
 
-// PendingJoin converts to backend.PendingJoin.
+// PendingJoin converts to hooks.PendingJoin.
 type PendingJoin struct {
 	Client wire.ClientID
 	Group  string

@@ -65,7 +65,7 @@ type Config struct {
 
 	// IsMember reports whether a user is a persistent member. The answer reflects every change that
 	// any node has acknowledged before the call.
-	IsMember func(ctx context.Context, s Seat) (bool, error)
+	IsMember func(ctx context.Context, s Membership) (bool, error)
 	// Wait bounds the time that a client waits for IsMember.
 	Wait time.Duration
 	// Prove returns once Table has every change that was acknowledged before the call.

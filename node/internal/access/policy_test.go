@@ -188,7 +188,7 @@ func TestMaySend(t *testing.T) {
 func TestServicesAndRenewals(t *testing.T) {
 	r := furnished(t)
 	service := wire.Topic{Kind: wire.TopicService, Name: "echo"}
-	park := SeatOf(id("bob"), "park").Group
+	park := MembershipOf(id("bob"), "park").Group
 	for _, tc := range []struct {
 		name string
 		got  *wire.Error
@@ -277,12 +277,12 @@ func TestWhatTheStoreTakes(t *testing.T) {
 		{"beyond the tenant's quota", Quota{Own: 100, Default: 1000}.MayStore(90, 11), false},
 		{"up to the default quota", Quota{Default: 10}.MayStore(0, 10), true},
 		{"beyond the default quota", Quota{Default: 10}.MayStore(0, 11), false},
-		{"no limit", Room{Free: disk(0, nil)}.MayGrow(1 << 40), true},
-		{"below the maximum", Room{Max: 100, Free: disk(0, nil)}.MayGrow(99), true},
-		{"at the maximum", Room{Max: 100, Free: disk(0, nil)}.MayGrow(100), false},
-		{"the reserve is free", Room{MinFree: 10, Free: disk(40, nil)}.MayGrow(0), true},
-		{"less is free", Room{MinFree: 10, Free: disk(39, nil)}.MayGrow(0), false},
-		{"the disk cannot be measured", Room{MinFree: 10, Free: disk(0, errors.ErrUnsupported)}.MayGrow(0), true},
+		{"no limit", Capacity{Free: disk(0, nil)}.MayGrow(1 << 40), true},
+		{"below the maximum", Capacity{Max: 100, Free: disk(0, nil)}.MayGrow(99), true},
+		{"at the maximum", Capacity{Max: 100, Free: disk(0, nil)}.MayGrow(100), false},
+		{"the reserve is free", Capacity{MinFree: 10, Free: disk(40, nil)}.MayGrow(0), true},
+		{"less is free", Capacity{MinFree: 10, Free: disk(39, nil)}.MayGrow(0), false},
+		{"the disk cannot be measured", Capacity{MinFree: 10, Free: disk(0, errors.ErrUnsupported)}.MayGrow(0), true},
 	} {
 		if tc.got != tc.want {
 			t.Errorf("%s: got %v", tc.name, tc.got)

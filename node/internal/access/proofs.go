@@ -22,13 +22,13 @@ type proof struct {
 	asking int // questions in progress
 }
 
-func (ps *proofs) has(s Seat) bool {
+func (ps *proofs) has(s Membership) bool {
 	p := ps.of[s.Group][s.User]
 	return p != nil && p.member
 }
 
 // begin notes that the store is being asked. end must follow.
-func (ps *proofs) begin(s Seat) *proof {
+func (ps *proofs) begin(s Membership) *proof {
 	p := ps.of[s.Group][s.User]
 	if p == nil {
 		if ps.of == nil || ps.count >= maxProofs { // sessions that have entered need no proof
@@ -47,7 +47,7 @@ func (ps *proofs) begin(s Seat) *proof {
 }
 
 // end notes the answer. It has no effect if p was revoked.
-func (ps *proofs) end(s Seat, p *proof, member bool) {
+func (ps *proofs) end(s Membership, p *proof, member bool) {
 	p.member = p.member || member
 	p.asking--
 	if !p.member && p.asking == 0 && ps.of[s.Group][s.User] == p {
@@ -55,7 +55,7 @@ func (ps *proofs) end(s Seat, p *proof, member bool) {
 	}
 }
 
-func (ps *proofs) remove(s Seat) {
+func (ps *proofs) remove(s Membership) {
 	users := ps.of[s.Group]
 	if users[s.User] == nil {
 		return
@@ -71,7 +71,7 @@ func (ps *proofs) remove(s Seat) {
 func (ps *proofs) revoke(scope Scope) {
 	switch {
 	case scope.User != "":
-		ps.remove(Seat{scope.topic(), scope.User})
+		ps.remove(Membership{scope.topic(), scope.User})
 	case scope.Group != "":
 		ps.removeGroup(scope.topic())
 	default:

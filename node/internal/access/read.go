@@ -46,5 +46,5 @@ func (p *Policy) MayReadTopic(ctx context.Context, client wire.ClientID, topic s
 	if !p.ForMembers(client.Tenant, topic) {
 		return true, nil
 	}
-	return p.Guard.cfg.IsMember(ctx, SeatOf(client, topic))
+	return p.Guard.cfg.IsMember(ctx, MembershipOf(client, topic))
 }

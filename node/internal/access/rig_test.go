@@ -75,7 +75,7 @@ func (r *rig) apply(c raftfsm.Command) {
 	}
 }
 
-func (r *rig) isMember(_ context.Context, s Seat) (bool, error) {
+func (r *rig) isMember(_ context.Context, s Membership) (bool, error) {
 	r.reads++
 	if r.onRead != nil {
 		r.onRead()

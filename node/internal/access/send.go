@@ -155,7 +155,7 @@ func (r TableRules) MaySpeak(from wire.ClientID, topic string) *wire.Error {
 	if !filter.IsGroup(topic) { // the client's node has asked MayUseTopic
 		return nil
 	}
-	return mayTalk(r.Table.GroupRules(), SeatOf(from, topic))
+	return mayTalk(r.Table.GroupRules(), MembershipOf(from, topic))
 }
 
 // SendsAsMember reports whether a client needs a membership to publish to a group without a setting.
@@ -173,12 +173,12 @@ func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic s
 	if !filter.IsGroup(topic) {
 		return nil
 	}
-	return p.Guard.Enter(ctx, SeatOf(from, topic), true, func(bool) {})
+	return p.Guard.Enter(ctx, MembershipOf(from, topic), true, func(bool) {})
 }
 
 // maySendToGroup is the part of MaySend that concerns a group.
 func (p *Policy) maySendToGroup(ctx context.Context, c Client, group string, joined func() bool) (why *wire.Error) {
-	s := SeatOf(c.Client(), group)
+	s := MembershipOf(c.Client(), group)
 	listed, _, _ := c.Grants().Send(wire.ToGroup, group)
 	switch {
 	case !p.mustShowRightToJoin(c, listed):
@@ -195,7 +195,7 @@ func (p *Policy) maySendToGroup(ctx context.Context, c Client, group string, joi
 }
 
 // mayTalk returns why a user who has access to a group may not send to it, or nil.
-func mayTalk(rules *raftfsm.GroupRules, s Seat) *wire.Error {
+func mayTalk(rules *raftfsm.GroupRules, s Membership) *wire.Error {
 	if rules == nil {
 		return nil
 	}

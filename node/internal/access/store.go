@@ -24,7 +24,7 @@ const storeReserve = 4
 
 // Room limits a node's copy of the store. While one copy has no room, the writer refuses whatever
 // would make the store grow.
-type Room struct {
+type Capacity struct {
 	Max     uint64                 // bytes of the copy; 0: no limit
 	MinFree uint64                 // bytes on the disk below which the node takes no more clients
 	Free    func() (uint64, error) // bytes on the disk
@@ -32,7 +32,7 @@ type Room struct {
 
 // MayGrow reports whether a copy of size bytes may store more. A disk that cannot be measured counts
 // as large enough.
-func (r Room) MayGrow(size uint64) bool {
+func (r Capacity) MayGrow(size uint64) bool {
 	if r.Max != 0 && size >= r.Max {
 		return false
 	}
@@ -41,4 +41,4 @@ func (r Room) MayGrow(size uint64) bool {
 }
 
 // Reserve returns the free bytes on the disk below which no copy may grow.
-func (r Room) Reserve() uint64 { return storeReserve * r.MinFree }
+func (r Capacity) Reserve() uint64 { return storeReserve * r.MinFree }

@@ -16,7 +16,7 @@ import (
 )
 
 // A backup is: magic (8 bytes) · format version (2, big-endian) · length of the head (4) · CRC-32C
-// of the head (4) · head in CBOR · the stored conversations as package history copies them, with a
+// of the head (4) · head in CBOR · the stored conversations as package store copies them, with a
 // checksum of their own.
 const (
 	backupMagic   = "imrtbkup"
@@ -112,12 +112,12 @@ func (o *Ops) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	if err := o.fresh(ctx, "what to back up"); err != nil {
 		return nil, 0, err
 	}
-	conversations, size, err := o.Keeper.Backup(ctx)
+	conversations, size, err := o.Coordinator.Backup(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
 	h := headOf(o.Table, o.Member.Inherited(), o.now())
-	h.Settings.Database = o.Keeper.InDatabase() // the table learns that only from the first writer
+	h.Settings.Database = o.Coordinator.InDatabase() // the table learns that only from the first writer
 	return h.stream(conversations, size)
 }
 

@@ -14,7 +14,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// TestFrozenBackupHead reads the backups that releases have written. Package history compares
+// TestFrozenBackupHead reads the backups that releases have written. Package store compares
 // their conversations.
 func TestFrozenBackupHead(t *testing.T) {
 	files, _ := filepath.Glob("../../../testdata/formats/*/conversations/backup")

@@ -11,5 +11,5 @@ func (o *Ops) Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePag
 	if err := o.caughtUp(); err != nil {
 		return admin.ChangePage{}, err
 	}
-	return o.Keeper.Changes(ctx, q)
+	return o.Coordinator.Changes(ctx, q)
 }

@@ -19,11 +19,11 @@ import (
 
 // Calls implements a part of server.Backend. Every field is required unless its comment says otherwise.
 type Calls struct {
-	Keeper *coordinator.Keeper
-	Table  *raftfsm.FSM
-	Quorum *quorum.Client
-	Access *access.Guard
-	Seen   *lastseen.Book // may be nil
+	Coordinator *coordinator.Coordinator
+	Table       *raftfsm.FSM
+	Quorum      *quorum.Client
+	Access      *access.Guard
+	Seen        *lastseen.Tracker // may be nil
 
 	ExportMQTT func(context.Context, wire.ClientID, Emit) error
 
@@ -32,7 +32,7 @@ type Calls struct {
 	call *idempotency.Call // of the request; see For
 }
 
-// Ops is what package ops contributes to Calls.
+// Ops is what package api contributes to Calls.
 type ChatOps struct {
 	Router   *routing.Router
 	Refusals refusal.Recorder
@@ -46,7 +46,7 @@ const storeWait = 5 * time.Second
 
 // do carries out an op, and returns the store's answer.
 func (a *Calls) do(ctx context.Context, op store.Op) (store.Answer, error) {
-	answer, err := DoOnce(ctx, a.Keeper, a.call, op)
+	answer, err := DoOnce(ctx, a.Coordinator, a.call, op)
 	if err != nil {
 		return answer, err
 	}
@@ -54,7 +54,7 @@ func (a *Calls) do(ctx context.Context, op store.Op) (store.Answer, error) {
 }
 
 // DoOnce carries out the op of a call, unless that call or its successor has taken effect. call may be nil.
-func DoOnce(ctx context.Context, k *coordinator.Keeper, call *idempotency.Call, op store.Op) (store.Answer, error) {
+func DoOnce(ctx context.Context, k *coordinator.Coordinator, call *idempotency.Call, op store.Op) (store.Answer, error) {
 	op.Stamp = call.Stamp()
 	answers, err := k.DoAll(ctx, storeWait, op)
 	if err != nil {

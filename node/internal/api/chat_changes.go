@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/base/idempotency"
 )
 
-// OpsChanges are the changes of package ops that take effect in the order of their caller.
+// OpsChanges are the changes of package api that take effect in the order of their caller.
 type OpsChanges interface {
 	// Ban returns once every login of the client is refused, and waits a moment for the end of its
 	// sessions. ttl 0 means until Unban.

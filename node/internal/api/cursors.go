@@ -10,7 +10,7 @@ import (
 
 // Cursor returns the position of the feed that is saved under a name.
 func (a *Calls) Cursor(ctx context.Context, name wire.ClientID) (admin.FeedCursor, error) {
-	ask := func(q store.Query) (store.Reply, error) { return a.Keeper.Read(ctx, store.QuestionOf(q)) }
+	ask := func(q store.Query) (store.Reply, error) { return a.Coordinator.Read(ctx, store.QuestionOf(q)) }
 	position, err := store.Cursor(ask, name)
 	return admin.FeedCursor{Position: position}, err
 }

@@ -13,10 +13,10 @@ import (
 
 // Deletion orders the deletion of a user or a room with the other calls of its caller.
 type Deletion struct {
-	Keeper *coordinator.Keeper
-	Table  *raftfsm.FSM
-	Call   *idempotency.Call // may be nil
-	Op     store.Op          // of kind history.MarkDeletion
+	Coordinator *coordinator.Coordinator
+	Table       *raftfsm.FSM
+	Call        *idempotency.Call // may be nil
+	Op          store.Op          // of kind store.MarkDeletion
 }
 
 // ErrOvertaken refuses a deletion. Unlike other late calls it must not succeed, because nothing has replaced
@@ -34,7 +34,7 @@ func (d Deletion) Run(ctx context.Context, steps func() error) error {
 		return err
 	}
 	d.Op.ID = store.DeletionFinished
-	_, err := d.Keeper.DoAll(ctx, storeWait, d.Op)
+	_, err := d.Coordinator.DoAll(ctx, storeWait, d.Op)
 	return err
 }
 
@@ -42,7 +42,7 @@ func (d Deletion) due(ctx context.Context) (bool, error) {
 	if d.Call == nil {
 		return true, nil
 	}
-	answers, err := d.Keeper.DoAll(ctx, storeWait, d.Op)
+	answers, err := d.Coordinator.DoAll(ctx, storeWait, d.Op)
 	if err != nil {
 		return false, err
 	}

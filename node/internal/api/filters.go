@@ -56,7 +56,7 @@ func (o *Ops) probe(q wire.ProbeRequest) *probeReply {
 	}
 	o.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
 	r.Last = o.remembered(q.Client)
-	if l := o.Owner.Life(); l != nil && o.Joined != nil {
+	if l := o.Owner.Current(); l != nil && o.Joined != nil {
 		o.describeSubscriber(l.Find(q.Client, q.Epoch), r)
 	}
 	return r

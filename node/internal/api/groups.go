@@ -112,7 +112,7 @@ func (o ordered) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error
 	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
 	}
-	defer o.Keeper.AwaitRecord(ctx) // after the fence, which must not wait for the database
+	defer o.Coordinator.AwaitRecord(ctx) // after the fence, which must not wait for the database
 	if rule.Clear&raftfsm.GroupAccess == 0 {
 		return o.fence(ctx, nil)
 	}
@@ -150,7 +150,7 @@ func unfenced(err error) error {
 // the group on all nodes. That goes on if the caller gives up.
 func (o ordered) removeMember(ctx context.Context, group wire.Topic, leave store.Op) error {
 	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
-		answer, err := DoOnce(ctx, o.Keeper, o.call, leave)
+		answer, err := DoOnce(ctx, o.Coordinator, o.call, leave)
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ const deletionWait = 20 * time.Second
 
 // askHistory returns a reply that reflects every change which was answered before.
 func (o *Ops) askHistory(ctx context.Context, q store.Query) (store.Reply, error) {
-	return o.Keeper.Read(ctx, store.QuestionOf(q))
+	return o.Coordinator.Read(ctx, store.QuestionOf(q))
 }
 
 // store carries out ops and waits for all of them. It returns the first error.
@@ -30,7 +30,7 @@ func (o *Ops) store(ctx context.Context, all ...store.Op) error {
 		if slices.ContainsFunc(some, func(op store.Op) bool { return store.TraitsOf(op.Kind).Bulk }) {
 			wait = deletionWait
 		}
-		answers, err := o.Keeper.DoAll(ctx, wait, some...)
+		answers, err := o.Coordinator.DoAll(ctx, wait, some...)
 		for _, a := range answers {
 			err = cmp.Or(err, refusalOf(a))
 		}
@@ -110,7 +110,7 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) store.Query {
 
 func (o *Ops) Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error {
 	op := store.Op{Kind: store.Recall, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)}
-	answer, err := o.Keeper.Recall(ctx, historyWait, op)
+	answer, err := o.Coordinator.Recall(ctx, historyWait, op)
 	if err == nil {
 		err = refusalOf(answer)
 	}
@@ -130,7 +130,7 @@ func (o ordered) SetMember(ctx context.Context, group wire.Topic, user string, m
 		return o.removeMember(ctx, group, op)
 	}
 	op.Kind = store.Join
-	answer, err := DoOnce(ctx, o.Keeper, o.call, op)
+	answer, err := DoOnce(ctx, o.Coordinator, o.call, op)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (o ordered) ForgetUser(ctx context.Context, user wire.ClientID) (admin.User
 	if r.At == 0 { // nothing was ever stored, and an op would found the store
 		return o.forgetUser(ctx, user, r.Members)
 	}
-	deletion := Deletion{Keeper: o.Keeper, Table: o.Table, Call: o.call, Op: store.DeletionOfUser(user)}
+	deletion := Deletion{Coordinator: o.Coordinator, Table: o.Table, Call: o.call, Op: store.DeletionOfUser(user)}
 	err = deletion.Run(ctx, func() (err error) {
 		out, err = o.forgetUser(ctx, user, r.Members)
 		return err

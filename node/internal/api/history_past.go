@@ -38,7 +38,7 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []store.Op, wr
 		erases = append(erases, store.Op{Kind: store.Erase, Tenant: user.Tenant, From: user.ID, To: store.AddressOf(wire.ToGroup, group)})
 	}
 	for _, op := range erases {
-		if err := o.retractReactions(ctx, store.ShelfOf(&op)); err != nil {
+		if err := o.retractReactions(ctx, store.NamespaceOf(&op)); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []store.Op, wr
 }
 
 // retractReactions deletes the reactions of a user in a group that the user has left.
-func (o *Ops) retractReactions(ctx context.Context, in store.Shelf) error {
+func (o *Ops) retractReactions(ctx context.Context, in store.Namespace) error {
 	ask := func(q store.Query) (store.Reply, error) { return o.askHistory(ctx, q) }
 	for from := []byte(nil); ; {
 		ops, next, err := store.Retractions(ask, in, from)

@@ -25,7 +25,7 @@ func (a *Calls) Import(ctx context.Context, tenant string, messages []Imported) 
 		op := store.Op{Tenant: tenant, From: m.From, To: store.AddressOf(m.Kind, m.To), Payload: m.Payload}
 		ops[i] = store.ImportOf(op, m.Key, m.Time)
 	}
-	answers, err := a.Keeper.DoAll(ctx, storeWait, ops...)
+	answers, err := a.Coordinator.DoAll(ctx, storeWait, ops...)
 	if err != nil {
 		return out, err
 	}

@@ -36,7 +36,7 @@ type margins struct {
 // Margins is for the metrics. Only voters answer, because it asks all nodes. If they are slow, it returns the
 // result of the call before.
 func (o *Ops) Margins() (_ Margins, known bool) {
-	if o.Owner.Life() == nil || !slices.Contains(o.voters(), o.Self) { // a start must not wait for it
+	if o.Owner.Current() == nil || !slices.Contains(o.voters(), o.Self) { // a start must not wait for it
 		return Margins{}, false
 	}
 	m := &o.margins

@@ -76,7 +76,7 @@ func (o *Ops) raiseToMinimum(ctx context.Context) *admin.Error {
 	ctx, cancel := context.WithTimeout(ctx, raiseWait)
 	defer cancel()
 	if !o.minimum.rehearsed {
-		if err := o.Keeper.RehearseUpgrade(ctx); err != nil {
+		if err := o.Coordinator.RehearseUpgrade(ctx); err != nil {
 			return o.levelTooLow("the stored conversations cannot be migrated: " + err.Error()).
 				WithHint("nothing was changed: remove the cause, and the node continues by itself")
 		}

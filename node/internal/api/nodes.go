@@ -38,7 +38,7 @@ func (o *Ops) canServe() admin.Readiness {
 	switch obstacle := o.levelObstacle(); {
 	case obstacle != nil:
 		why = append(why, "upgrading: "+obstacle.Text+": "+obstacle.Hint)
-	case o.Owner.Life() == nil:
+	case o.Owner.Current() == nil:
 		why = append(why, "not caught up: this node has not come up in the cluster yet")
 	case o.leaseLeft() <= 0:
 		why = append(why, "no lease: this node may not deliver at the moment")
@@ -52,7 +52,7 @@ func (o *Ops) canServe() admin.Readiness {
 	if o.Member.Draining() {
 		why = append(why, "draining")
 	}
-	if o.Keeper.Filling() {
+	if o.Coordinator.Filling() {
 		why = append(why, "conversations: this node does not have all of them yet; no other node should be replaced meanwhile")
 	}
 	if free, err := o.FreeDisk(); err != nil {

@@ -17,16 +17,16 @@ import (
 // for the same owner share one call.
 //
 // The invariant: an early probe counts only if it was sent after the look-up began, is about exactly the route
-// that the leader names, and has confirmed that route within earlyProbeLife. In every other case, the look-up asks
+// that the leader names, and has confirmed that route within earlyProbeLifetime. In every other case, the look-up asks
 // the owner again, alone. So a stale table, a login in progress, a failed call or an owner that answers only
-// the first probe of a call never decides the answer. It uses up earlyProbeLife of the owner's second at most.
+// the first probe of a call never decides the answer. It uses up earlyProbeLifetime of the owner's second at most.
 
 const (
-	// earlyProbeLife keeps a look-up that has waited, for example for an election, from reporting an old answer.
+	// earlyProbeLifetime keeps a look-up that has waited, for example for an election, from reporting an old answer.
 	// Between nodes with a longer round trip, early probes gain nothing.
-	earlyProbeLife = 100 * time.Millisecond
-	probesPerCall  = 64
-	probesWaiting  = 1024 // for one owner
+	earlyProbeLifetime = 100 * time.Millisecond
+	probesPerCall      = 64
+	probesWaiting      = 1024 // for one owner
 )
 
 // probeCall is a wire.CallProbe.
@@ -103,7 +103,7 @@ func (s *sharedProbes) start(nodes caller, route raftfsm.Route) *earlyProbe {
 		}
 		s.byOwner[route.Node] = queue
 	}
-	p := &earlyProbe{route: route, expires: time.Now().Add(earlyProbeLife), done: make(chan struct{})}
+	p := &earlyProbe{route: route, expires: time.Now().Add(earlyProbeLifetime), done: make(chan struct{})}
 	if queue.Add(p) != nil {
 		return nil
 	}

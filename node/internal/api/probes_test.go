@@ -93,9 +93,9 @@ func TestWhenAnEarlyProbeCounts(t *testing.T) {
 		proven int           // the epoch that it names
 		counts bool
 	}{
-		"confirmed":         {proof: earlyProbeLife / 2, counts: true},
+		"confirmed":         {proof: earlyProbeLifetime / 2, counts: true},
 		"another route":     {proven: 1},
-		"after an election": {proof: earlyProbeLife},
+		"after an election": {proof: earlyProbeLifetime},
 		"denied":            {owner: fakeOwner{code: wire.LeaseLost}},
 		"failed":            {owner: fakeOwner{err: errors.New("unreachable")}},
 		"silent":            {owner: fakeOwner{delay: time.Hour}},
@@ -107,7 +107,7 @@ func TestWhenAnEarlyProbeCounts(t *testing.T) {
 			time.Sleep(c.proof)
 			reply, age := p.confirmation(t.Context(), routeAt(c.proven))
 			shared.calls.Wait()
-			if took := time.Since(began); (reply != nil) != c.counts || c.counts && age != c.proof || took > earlyProbeLife {
+			if took := time.Since(began); (reply != nil) != c.counts || c.counts && age != c.proof || took > earlyProbeLifetime {
 				t.Errorf("%s: %+v of age %v, after %v", name, reply, age, took)
 			}
 		})

@@ -56,6 +56,6 @@ func (o *Ops) setQuota(ctx context.Context, tenant string, quota uint64) error {
 		return err
 	}
 	upgrade := store.Op{Kind: store.Upgrade} // the writer may not have noticed the level yet
-	_, err := o.Keeper.DoAll(ctx, 3*historyWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
+	_, err := o.Coordinator.DoAll(ctx, 3*historyWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
 	return err
 }

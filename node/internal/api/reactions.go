@@ -27,8 +27,8 @@ func (a *Calls) Reactions(ctx context.Context, of admin.ConversationRef, seq uin
 		return out, admin.Errorf(admin.StatusBadRequest, `parameter "cursor" is not the "next" of an earlier page`)
 	}
 	ask := store.ReactorsQuery{
-		Shelf: store.Shelf{Tenant: of.Tenant, User: of.User, With: store.AddressOf(of.Kind, of.With)},
-		Seq:   store.Seq(seq), Key: q.Key, Limit: q.Limit,
+		Namespace: store.Namespace{Tenant: of.Tenant, User: of.User, With: store.AddressOf(of.Kind, of.With)},
+		Seq:       store.Seq(seq), Key: q.Key, Limit: q.Limit,
 	}
 	ask.After.Key, ask.After.User, _ = strings.Cut(string(cursor), "\x00")
 	page, found, err := ask.Ask(a.asking(ctx))

@@ -22,7 +22,7 @@ import (
 const (
 	moveTick = 100 * time.Millisecond // between two steps
 	// a rebalance ends if no other node takes a client for this long
-	movePatience = 10 * time.Second
+	moveTimeout = 10 * time.Second
 
 	endRebalance = math.MaxUint32 // as the target of a call
 )
@@ -159,7 +159,7 @@ type sentTo struct {
 }
 
 // moveClients asks sessions to move until no more than the target are left. The gateway closes a
-// session that is still here after member.DrainGrace.
+// session that is still here after cluster.DrainGrace.
 //
 // A session stays in asked for as long as the gateway may count it. Otherwise it would look like one
 // that has yet to be asked, and another client would move in its place.
@@ -179,7 +179,7 @@ func (o *Ops) moveClients(ctx context.Context) {
 		if r.ended {
 			excess = 0
 		}
-		stuck := excess > 0 && len(m.asked) == 0 && clock.Now()-lastMove > movePatience
+		stuck := excess > 0 && len(m.asked) == 0 && clock.Now()-lastMove > moveTimeout
 		if o.Member.Draining() || excess <= 0 && len(m.asked) == 0 || stuck {
 			r.moving = false
 			if stuck {

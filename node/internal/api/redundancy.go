@@ -31,8 +31,8 @@ type replication struct {
 	Store    backlog       `cbor:"2,keyasint,omitempty"` // only from the writer
 	Indirect []wire.NodeID `cbor:"3,keyasint,omitempty"` // peers without a working direct connection to the node
 	Starting bool          `cbor:"4,keyasint,omitempty"` // see rollout
-	Disk     string        `cbor:"5,keyasint,omitempty"` // see member.Member.DiskFault
-	Damage   string        `cbor:"6,keyasint,omitempty"` // see member.Member.Damage
+	Disk     string        `cbor:"5,keyasint,omitempty"` // see cluster.Member.DiskFault
+	Damage   string        `cbor:"6,keyasint,omitempty"` // see cluster.Member.Damage
 	Changing bool          `cbor:"7,keyasint,omitempty"` // the members in Store may not be committed
 
 	Spares backlog `cbor:"150,keyasint,omitempty"` // like Store, for the copies without a vote
@@ -43,15 +43,15 @@ func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*repl
 	defer cancel()
 	r := &replication{}
 	var wg sync.WaitGroup
-	wg.Go(func() { r.Store = o.Keeper.Backlog(ctx) })
+	wg.Go(func() { r.Store = o.Coordinator.Backlog(ctx) })
 	wg.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, catchUpWait/2) // a voter that stops waits for several surveys
 		defer cancel()
-		r.Spares = o.Keeper.SpareBacklog(ctx)
+		r.Spares = o.Coordinator.SpareBacklog(ctx)
 	})
 	r.Table = o.Store.Backlog(ctx)
 	wg.Wait()
-	r.Changing = r.Store != nil && o.Keeper.Status().Changing
+	r.Changing = r.Store != nil && o.Coordinator.Status().Changing
 	r.Indirect = slices.DeleteFunc(o.voters(), func(id wire.NodeID) bool { return id == o.Self || o.Mesh.DirectAddr(id) != "" })
 	r.Indirect = append(r.Indirect, o.Mesh.Stuck(o.Timings.Lease)...)
 	r.Starting = o.rollout.obstacle() != ""
@@ -89,7 +89,7 @@ func (o *Ops) survey(ctx context.Context) *survey {
 	s := o.newSurvey()
 	asked := slices.DeleteFunc(slices.Clone(s.up), func(n raftfsm.Node) bool { return n.ID != o.Self && !o.Mesh.Connected(n.ID) })
 	var wg sync.WaitGroup
-	wg.Go(func() { s.copies = o.Keeper.Nodes(ctx) })
+	wg.Go(func() { s.copies = o.Coordinator.Nodes(ctx) })
 	replies, errs := askAll[replication](ctx, o, asked, wire.CallReplication, nothing{})
 	wg.Wait()
 	s.onNodes = len(s.copies) > 0 && len(s.founders) > 0

@@ -93,10 +93,10 @@ func (o *Ops) unsetModes(ctx context.Context, h *backupHead) (access.Unset, erro
 	rules := o.Access.Rules()
 	unset := access.Unset{Saved: rules.UnsetAt(h.FeatureLevel)}
 	opens := slices.ContainsFunc(h.GroupRules, func(r raftfsm.GroupRule) bool { return r.Flags&raftfsm.GroupOpen != 0 })
-	if !opens || !o.Keeper.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
+	if !opens || !o.Coordinator.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
 		return unset, nil
 	}
-	if _, err := o.storeLife(ctx, historyWait); err != nil { // a new cluster may have no writer yet
+	if _, err := o.storeTimeline(ctx, historyWait); err != nil { // a new cluster may have no writer yet
 		return unset, err
 	}
 	changes, _, err := o.storeHas(ctx)
@@ -112,10 +112,10 @@ const namesPerLine = 100
 // closeNewerGroups makes the groups private whose access nobody knows. They are in the database and newer than a
 // backup whose cluster may have recorded no rules there. It follows restoreTable.
 func (o *Ops) closeNewerGroups(ctx context.Context, h *backupHead) error {
-	if !h.info().ClosesNewerRooms() || !o.Keeper.InDatabase() || h.Cluster == o.Table.ClusterID() {
+	if !h.info().ClosesNewerRooms() || !o.Coordinator.InDatabase() || h.Cluster == o.Table.ClusterID() {
 		return nil
 	}
-	groups, err := o.Keeper.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
+	groups, err := o.Coordinator.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
 	if err != nil {
 		return err
 	}
@@ -157,20 +157,20 @@ func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules, unset ac
 // restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
 // install a large backup, so the writer loses its leadership although the backup takes effect.
 func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
-	before, err := o.storeLife(ctx, historyWait)
+	before, err := o.storeTimeline(ctx, historyWait)
 	if err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
 	}
 	if o.Stored != nil {
 		defer o.Stored.AnnounceRestore() // also if the outcome is unknown
 	}
-	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
+	if err = o.Coordinator.Restore(ctx, backup, size); err == nil {
 		return nil
 	}
 	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
 		return err // nothing was changed
 	}
-	if now, err := o.storeLife(ctx, restoreWait); err == nil && now > before {
+	if now, err := o.storeTimeline(ctx, restoreWait); err == nil && now > before {
 		return nil
 	}
 	return &admin.Error{
@@ -179,14 +179,14 @@ func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size i
 	}
 }
 
-// storeLife waits until a majority follows a writer, and returns a number that each restore raises.
-func (o *Ops) storeLife(ctx context.Context, wait time.Duration) (store.At, error) {
-	if _, err := o.Keeper.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
+// storeTimeline waits until a majority follows a writer, and returns a number that each restore raises.
+func (o *Ops) storeTimeline(ctx context.Context, wait time.Duration) (store.At, error) {
+	if _, err := o.Coordinator.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
 		return 0, err
 	}
 	r, err := o.askHistory(ctx, store.RulesQuery{})
-	if r.Life != 0 {
-		return r.Life, err
+	if r.Timeline != 0 {
+		return r.Timeline, err
 	}
 	// A store without lives has generations. Its next message would reach that of the table.
 	return store.At(max(wire.Epoch(r.At).Generation(), o.Table.Generation())), err
@@ -247,7 +247,7 @@ func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.Saved
 	resumes := h.Conversations > 0 && h.Cluster != o.Table.ClusterID()
 	for r := range o.Table.GroupRules().All() {
 		if name := (raftfsm.GroupRule{Tenant: r.Tenant, Group: r.Group}); !resumes || r.Flags != saved[name]&raftfsm.GroupAccess {
-			inherited, err := o.Keeper.InheritsRules(ctx)
+			inherited, err := o.Coordinator.InheritsRules(ctx)
 			return !inherited, err
 		}
 	}
@@ -257,7 +257,7 @@ func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.Saved
 // storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
 // answer.
 func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
-	if o.Keeper.InDatabase() {
+	if o.Coordinator.InDatabase() {
 		r, err := o.askHistory(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
 		var st mqttstate.Stats
 		if err == nil && o.Stored != nil {
@@ -268,7 +268,7 @@ func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) 
 		}
 		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
 	}
-	for _, c := range o.Keeper.Nodes(ctx) {
+	for _, c := range o.Coordinator.Nodes(ctx) {
 		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
 	}
 	return changes, sessions, nil
@@ -279,10 +279,10 @@ func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) 
 func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules, unset access.Unset) error {
 	// First, so that private groups are open for as short a time as possible. A database has writers that are newer
 	// than the backup's.
-	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules(), unset, o.Keeper.InDatabase())...); err != nil {
+	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules(), unset, o.Coordinator.InDatabase())...); err != nil {
 		return err
 	}
-	o.Keeper.AwaitRecord(ctx) // a new generation merges the record into the table
+	o.Coordinator.AwaitRecord(ctx) // a new generation merges the record into the table
 	if h.Cluster != o.Table.ClusterID() {
 		if err := o.newGeneration(ctx, h); err != nil {
 			return err
@@ -327,7 +327,7 @@ func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
 		now, member := o.Table.Node(n.ID)
 		return member && now.State == raftfsm.Down
 	}
-	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || o.Owner.Life() == nil || o.leaseLeft() <= 0; {
+	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || o.Owner.Current() == nil || o.leaseLeft() <= 0; {
 		if clock.Now() > end || !clock.Sleep(ctx, poll) {
 			return
 		}
@@ -337,7 +337,7 @@ func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
 // newGeneration makes epochs and message numbers higher than all that the lost cluster gave out,
 // also after the backup. Programs and devices remember them.
 func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
-	written, err := o.Keeper.DatabaseGeneration(ctx)
+	written, err := o.Coordinator.DatabaseGeneration(ctx)
 	if err != nil {
 		return err
 	}
@@ -350,9 +350,9 @@ func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
 			return err
 		}
 	}
-	if h.Conversations == 0 && !o.Keeper.InDatabase() {
+	if h.Conversations == 0 && !o.Coordinator.InDatabase() {
 		return nil
 	}
-	_, err = o.Keeper.DoAll(ctx, restoreWait, store.Renewal{Recoveries: o.Table.Generation()}.Op())
+	_, err = o.Coordinator.DoAll(ctx, restoreWait, store.Renewal{Recoveries: o.Table.Generation()}.Op())
 	return err
 }

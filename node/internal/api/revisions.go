@@ -14,7 +14,7 @@ func revisionOf(kind store.Kind, of admin.ConversationRef, seq uint64, payload [
 	}
 }
 
-// statuses has those of the refusals that history.WhyNot explains.
+// statuses has those of the refusals that store.WhyNot explains.
 var statuses = map[wire.Code]admin.Status{
 	wire.VersionMismatch: admin.StatusVersionMismatch,
 

@@ -87,7 +87,7 @@ func (r *rollout) await() string {
 
 // watchRollout returns once nothing holds the rollout up, or ctx has ended.
 func (o *Ops) watchRollout(ctx context.Context) {
-	for o.Owner.Life() == nil {
+	for o.Owner.Current() == nil {
 		if !clock.Sleep(ctx, poll) {
 			return
 		}

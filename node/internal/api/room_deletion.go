@@ -19,7 +19,7 @@ import (
 // data. That goes on if the caller gives up, and a repeated call finds what is left.
 func (a *Calls) DeleteGroup(ctx context.Context, group wire.Topic) error {
 	op := store.RoomOp(store.MarkDeletion, group.Tenant, group.Name)
-	deletion := Deletion{Keeper: a.Keeper, Table: a.Table, Call: a.call, Op: op}
+	deletion := Deletion{Coordinator: a.Coordinator, Table: a.Table, Call: a.call, Op: op}
 	_, err := access.Remove(ctx, a.Access, func(ctx context.Context) error {
 		return deletion.Run(ctx, func() error { return a.deleteGroup(ctx, group) })
 	})
@@ -40,7 +40,7 @@ func (a *Calls) deleteGroup(ctx context.Context, group wire.Topic) error {
 		for i, m := range members {
 			leaves[i], users = memberOp(store.Leave, group, m.User), append(users, m.User)
 		}
-		_, err := a.Keeper.DoAll(ctx, storeWait, leaves...)
+		_, err := a.Coordinator.DoAll(ctx, storeWait, leaves...)
 		return err
 	})
 	if err != nil {
@@ -116,6 +116,6 @@ func (a *Calls) forgetMessages(ctx context.Context, group wire.Topic) (store.Seq
 		return top.Seq, err
 	}
 	forget.Seq = r.Changes[0].Seq
-	_, err = a.Keeper.DoAll(ctx, forgetWait, forget)
+	_, err = a.Coordinator.DoAll(ctx, forgetWait, forget)
 	return max(top.Seq, forget.Seq), err
 }

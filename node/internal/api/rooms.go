@@ -12,7 +12,7 @@ import (
 
 // asking returns how to query the store for a call.
 func (a *Calls) asking(ctx context.Context) store.Asking {
-	return func(q store.Query) (store.Reply, error) { return a.Keeper.Read(ctx, store.QuestionOf(q)) }
+	return func(q store.Query) (store.Reply, error) { return a.Coordinator.Read(ctx, store.QuestionOf(q)) }
 }
 
 // AddRoom sets History and Data.
@@ -60,7 +60,7 @@ func (a *Calls) reveal(ctx context.Context, group wire.Topic) error {
 			return nil
 		}
 		announce := store.RoomSetting{Announce: true}.Op(group.Tenant, group.Name)
-		answers, err := a.Keeper.DoAll(ctx, storeWait, append(ops, announce)...)
+		answers, err := a.Coordinator.DoAll(ctx, storeWait, append(ops, announce)...)
 		if err != nil {
 			return err
 		}

@@ -223,7 +223,7 @@ func (o *Ops) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, err
 
 // checkHere compares this node's sessions with its routes in the table.
 func (o *Ops) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckRequest) (*admin.NodeCheck, error) {
-	life := o.Owner.Life()
+	life := o.Owner.Current()
 	if life == nil {
 		return nil, wire.Errorf(wire.NotReady, "this node is not up at the moment: it has no sessions")
 	}

@@ -47,10 +47,10 @@ func (a *Calls) SendMessage(ctx context.Context, m Message, open bool, terms *wi
 	end := make(outcome, 1)
 	if m.Keep {
 		sender := a.Ops.Router.FollowStored(end, &f, id)
-		if left, why := a.Keeper.AwaitRules(ctx, m.Timeout); why != nil {
+		if left, why := a.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
 			sender.Ended(f.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 		} else {
-			a.Keeper.Send(sender, &f, id, m.Refs, left)
+			a.Coordinator.Send(sender, &f, id, m.Refs, left)
 		}
 	} else {
 		a.Ops.Router.Send(end, nil, &f, m.Timeout)

@@ -13,7 +13,7 @@ type ordered struct {
 	call *idempotency.Call // nil: the call has no order
 }
 
-// ForChat returns what package chat needs of o.
+// ForChat returns what package api needs of o.
 func (o *Ops) ForChat() ChatOps {
 	return ChatOps{
 		Router: o.Router, Refusals: o.Gateway.Refusals(), Sent: &o.recent.sent,

@@ -19,7 +19,7 @@ import (
 const lagging = 15 * time.Second
 
 func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
-	out := admin.StoreStatus{Database: o.Keeper.InDatabase()}
+	out := admin.StoreStatus{Database: o.Coordinator.InDatabase()}
 	if err := o.caughtUp(); err != nil {
 		return out, err
 	}
@@ -135,7 +135,7 @@ func noteDamage(st *admin.ClusterStatus, copies []coordinator.Copy) {
 }
 
 func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
-	copies, err := o.Keeper.Verify(ctx)
+	copies, err := o.Coordinator.Verify(ctx)
 	out := admin.StoreCheck{Agree: err == nil, Nodes: []admin.StoreCheckNode{}}
 	for _, c := range copies {
 		if c.Err == nil && !c.Copy {
@@ -182,6 +182,6 @@ func (o *Ops) RemoveStoreRule(ctx context.Context, tenant, group string) error {
 
 // setRules may have to wait until the nodes have made the store.
 func (o *Ops) setRules(ctx context.Context, tenant, group string, rules []byte) error {
-	_, err := o.Keeper.DoAll(ctx, 3*historyWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
+	_, err := o.Coordinator.DoAll(ctx, 3*historyWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
 	return err
 }

@@ -33,7 +33,7 @@ func (o *Ops) RaiseFeatureLevel(ctx context.Context, groups string) (admin.Upgra
 	if err != nil {
 		return out, err
 	}
-	err = o.Keeper.AwaitUpgrade(ctx)
+	err = o.Coordinator.AwaitUpgrade(ctx)
 	switch {
 	case err == nil:
 		return out, nil
@@ -74,7 +74,7 @@ func (o *Ops) raise(ctx context.Context, groups string) (admin.UpgradeResult, er
 		}
 		return out, nil
 	}
-	if err := o.Keeper.CheckUpgrade(ctx); err != nil {
+	if err := o.Coordinator.CheckUpgrade(ctx); err != nil {
 		out.Level = now
 		return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d, because the stored conversations cannot be migrated: %v", now, err).
 			WithHint("nothing was changed: remove the cause, then repeat this")

@@ -23,7 +23,7 @@ func (a *Calls) SetPreferences(ctx context.Context, of admin.ConversationRef, ch
 
 // Unread returns a user's total of unread messages.
 func (a *Calls) Unread(ctx context.Context, user wire.ClientID) (admin.UnreadCount, error) {
-	r, err := a.Keeper.Read(ctx, store.QuestionOf(store.BadgeQuery(user.Tenant, user.ID)))
+	r, err := a.Coordinator.Read(ctx, store.QuestionOf(store.BadgeQuery(user.Tenant, user.ID)))
 	return admin.UnreadCount{User: user.ID, Tenant: user.Tenant, Unread: uint32(store.Badge(r.Heads))}, err
 }
 

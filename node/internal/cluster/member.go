@@ -24,7 +24,7 @@ import (
 )
 
 // ErrLeft ends a node that left the cluster as an operator asked. A node that was removed ends with
-// own.ErrRemoved.
+// ownership.ErrRemoved.
 var ErrLeft = errors.New("left the cluster")
 
 // Parts are what a Member works with. All fields are required.

@@ -54,7 +54,7 @@ func (m *Member) watchRecovery(ctx context.Context) {
 	}
 	for pause := time.Second; clock.Sleep(ctx, pause); pause = min(2*pause, recoveryCheckEvery) {
 		for _, a := range m.self.probeAll(ctx, atAny(m.placesToLook(ctx)), m.Lineage.Count()) {
-			_ = m.Meet(a.node, a.addr, a.standing) // it stops the node, and there is no connection to refuse
+			_ = m.OnHello(a.node, a.addr, a.standing) // it stops the node, and there is no connection to refuse
 		}
 	}
 }

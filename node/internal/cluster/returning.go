@@ -102,8 +102,8 @@ type stranger struct {
 // strangerTime is how long a stranger counts after the last contact.
 const strangerTime = 30 * time.Second
 
-// Meet is mesh.Config.Meet.
-func (m *Member) Meet(peer wire.NodeID, addr string, theirs mesh.Standing) error {
+// OnHello is mesh.Config.OnHello.
+func (m *Member) OnHello(peer wire.NodeID, addr string, theirs mesh.Standing) error {
 	if theirs.Quorum == nil || m.Table.Removed(peer) {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrStartOver ends a node whose membership is over, although no operator is known to have ended it. It is also
-// own.ErrRemoved. A new node on the same data folder asks the cluster, and may then join as a new member.
+// ownership.ErrRemoved. A new node on the same data folder asks the cluster, and may then join as a new member.
 var ErrStartOver = fmt.Errorf("%w. Unless an operator has removed it, its present folder does too, "+
 	"with a valid token or the cluster's secret", ownership.ErrRemoved)
 

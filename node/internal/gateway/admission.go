@@ -126,7 +126,7 @@ func (g *Gateway) overRate() *wire.Error {
 }
 
 // startWait is how long a node may take for the first lease of an incarnation, before it refuses the
-// clients of a front.Protocol. They cannot be told to come back in a moment, and some give up when they are refused.
+// clients of a transport.Protocol. They cannot be told to come back in a moment, and some give up when they are refused.
 const startWait = 5 * time.Second
 
 // restartWait is how long a node that knows no other node holds back all other logins. It knows none until it has read its

@@ -29,9 +29,9 @@ const batchBytes = largeChunk / 2
 // batch has the frames of one write.
 type batch struct {
 	*chunk
-	first int64         // the number of frames in all earlier batches
-	done  chan struct{} // closed when its messages have been reported
-	deaf  bool          // the connection takes no messages
+	first       int64         // the number of frames in all earlier batches
+	done        chan struct{} // closed when its messages have been reported
+	writeClosed bool          // the connection takes no messages
 
 	// See merge.go.
 	common  []*commonFrame // by place
@@ -84,16 +84,16 @@ func (sl *slot) unlockAndWrite(load) {
 	sl.s.mu.Unlock()
 }
 
-func (sl *slot) hasMessagesLocked() bool     { return !sl.s.dlv.empty() && !sl.paused }
-func (*slot) dropLocked(notes []note) []note { return notes }
+func (sl *slot) hasMessagesLocked() bool         { return !sl.s.dlv.empty() && !sl.paused }
+func (*slot) dropLocked(due []receipt) []receipt { return due }
 
-func (sl *slot) takeLocked() (*chunk, []note) {
+func (sl *slot) takeLocked() (*chunk, []receipt) {
 	c := sl.nextChunkLocked()
-	notes := sl.s.expireTakenLocked(c)
+	due := sl.s.expireTakenLocked(c)
 	if c != nil && sl.limited {
 		sl.spendLocked(c)
 	}
-	return c, notes
+	return c, due
 }
 
 func (sl *slot) encode(c *chunk, epoch wire.Epoch) {
@@ -149,7 +149,7 @@ func (c *carrier) writeBatch() {
 		c.answerBytes.Add(-int64(last.cost()))
 		c.lastTaken++
 	}
-	b := &batch{first: c.framesWritten, done: make(chan struct{}), deaf: own.deaf}
+	b := &batch{first: c.framesWritten, done: make(chan struct{}), writeClosed: own.writeClosed}
 	own.mu.Unlock()
 
 	b.chunk = newChunk(2 * largeChunk)
@@ -237,7 +237,7 @@ func (sl *slot) addTo(b *batch) {
 	}
 	sl.inFlight.turn.Add(1)
 	defer sl.inFlight.turn.Done()
-	s.deaf = b.deaf
+	s.writeClosed = b.writeClosed
 	deliverable := s.deliverableLocked() && (s.welcomed || len(s.ctl.chunks) <= 1) // welcome goes first
 	s.welcomed = s.welcomed || deliverable
 	s.mu.Unlock()

@@ -24,7 +24,7 @@ func (r *rig) offer(subprotocols ...string) *websocket.Conn {
 	return ws
 }
 
-// binaryWSClient is a tcpClient inside a WebSocket. It fails if a message is larger than front.PartSize.
+// binaryWSClient is a tcpClient inside a WebSocket. It fails if a message is larger than transport.PartSize.
 type binaryWSClient struct {
 	*tcpClient
 	ws *websocket.Conn

@@ -19,13 +19,13 @@ const (
 // slotReplay has the arguments and the result of release.
 type slotReplay struct {
 	slot   *slot
-	missed []*ownership.Cast
+	missed []*ownership.Multicast
 	gap    bool
 	taken  chan bool // capacity 1
 }
 
 // release lets the first slot that waits work for all later ones.
-func (sl *slot) release(missed []*ownership.Cast, gap bool) (taken bool) {
+func (sl *slot) release(missed []*ownership.Multicast, gap bool) (taken bool) {
 	if !sl.bundles || len(missed) == 0 {
 		return sl.s.release(missed, gap)
 	}

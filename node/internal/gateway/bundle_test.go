@@ -36,10 +36,10 @@ func (r *rig) holdBundled(c client, n int, credit uint32) []*Session {
 func fanOut(t *testing.T, m *wire.Forward, to []*Session, got ownership.Receipt, cork *ownership.Cork) {
 	t.Helper()
 	m.Kind = wire.ToGroup
-	cast := ownership.NewCast(m, 0, corkedReceipt{got, cork})
+	multicast := ownership.NewMulticast(m, 0, corkedReceipt{got, cork})
 	for i, s := range to {
-		cast.Ref = uint64(i)
-		if code := s.DeliverCast(cast); code != wire.None {
+		multicast.Ref = uint64(i)
+		if code := s.DeliverMulticast(multicast); code != wire.None {
 			t.Fatalf("message %d to %v: %v", m.Counter, s.Client(), code)
 		}
 	}
@@ -234,11 +234,11 @@ func TestRulesAreCheckedAfterTheWaitForBundles(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dial()
 	s := r.holdBundled(c, 1, 0)[0]
-	s.CheckReplayWith(func(c *ownership.Cast) bool { return c.Frame.Frame().Seq == 1 })
+	s.CheckReplayWith(func(c *ownership.Multicast) bool { return c.Frame.Frame().Seq == 1 })
 	s.mu.Lock()
 	s.replay.holding = true
 	s.mu.Unlock()
-	(*replayQueue)(s).Release([]*ownership.Cast{groupCast(1), groupCast(2)}, false)
+	(*replayQueue)(s).Release([]*ownership.Multicast{groupMulticast(1), groupMulticast(2)}, false)
 	if got := expect(t, c, wire.TypeDeliver).Seq; got != 2 {
 		t.Errorf("got message %d", got)
 	}

@@ -355,7 +355,7 @@ func (c *carrier) end() {
 	own := c.own
 	own.mu.Lock()
 	c.sweeper.Stop()
-	for chunk := c.last.take(); chunk != nil; chunk = c.last.take() { // for lastWords
+	for chunk := c.last.take(); chunk != nil; chunk = c.last.take() { // for flushFinal
 		own.ctl.push(chunk)
 	}
 	c.ready, c.turn = nil, nil

@@ -7,19 +7,19 @@ import (
 	"imroute/node/internal/routing/ownership"
 )
 
-// DeliverCast puts c into the session's queue, by reference. Codes and receipts are those of
+// DeliverMulticast puts c into the session's queue, by reference. Codes and receipts are those of
 // Deliver, with one exception. After messages without ack, a repeat looks like a message that was
 // overtaken: it is dropped, or answered Unknown if it asks for an ack.
-func (s *Session) DeliverCast(c *ownership.Cast) wire.Code {
+func (s *Session) DeliverMulticast(c *ownership.Multicast) wire.Code {
 	if len(c.Frame.Frame().Payload) > s.g.cfg.MaxPayload {
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
-	return s.proto.deliverCast(c, c.Cork())
+	return s.proto.deliverMulticast(c, c.Cork())
 }
 
-// expiryOfCast is expiryOf for a cast.
-func (s *Session) expiryOfCast(c *ownership.Cast) time.Duration {
+// expiryOfMulticast is expiryOf for a cast.
+func (s *Session) expiryOfMulticast(c *ownership.Multicast) time.Duration {
 	if c.Deadline.IsZero() {
 		return 0
 	}

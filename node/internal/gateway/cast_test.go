@@ -37,20 +37,20 @@ func (c *counted) Receipt(_ wire.ClientID, _ uint64, code wire.Code) {
 	c.codes[code]++
 }
 
-func castOf(s *Session, counter uint64, ack wire.AckMode, to ownership.Receipt, payload []byte) *ownership.Cast {
-	return ownership.NewCast(&wire.Forward{From: "alice", To: "lobby", Kind: wire.ToGroup, Instance: 9, Counter: counter, Ack: ack, Payload: payload}, 0, to)
+func multicastOf(s *Session, counter uint64, ack wire.AckMode, to ownership.Receipt, payload []byte) *ownership.Multicast {
+	return ownership.NewMulticast(&wire.Forward{From: "alice", To: "lobby", Kind: wire.ToGroup, Instance: 9, Counter: counter, Ack: ack, Payload: payload}, 0, to)
 }
 
-// TestCastQueue: shared and own frames keep their order and count with their real size. Both
+// TestMulticastQueue: shared and own frames keep their order and count with their real size. Both
 // kinds produce the same bytes.
-func TestCastQueue(t *testing.T) {
+func TestMulticastQueue(t *testing.T) {
 	s := bareSession(t, 7)
 	direct := func(counter uint64) wire.Code {
 		return s.Deliver(&wire.Forward{From: "bob", Instance: 5, Counter: counter, Epoch: 7, Payload: []byte("direct")}, nil, nil)
 	}
 	var receipts counted
 	for i := uint64(1); i <= 3; i++ {
-		if a, b := direct(i), s.DeliverCast(castOf(s, i, wire.AckOwner, &receipts, []byte("shared"))); a != 0 || b != 0 {
+		if a, b := direct(i), s.DeliverMulticast(multicastOf(s, i, wire.AckOwner, &receipts, []byte("shared"))); a != 0 || b != 0 {
 			t.Fatalf("%v, %v", a, b)
 		}
 	}
@@ -75,9 +75,9 @@ func TestCastQueue(t *testing.T) {
 	}
 }
 
-// TestCastVerdicts: the results of repeated, overtaken and expired messages, and of a full
+// TestMulticastVerdicts: the results of repeated, overtaken and expired messages, and of a full
 // queue.
-func TestCastVerdicts(t *testing.T) {
+func TestMulticastVerdicts(t *testing.T) {
 	s := bareSession(t, 7)
 	var receipts counted
 	for i, v := range []struct {
@@ -94,7 +94,7 @@ func TestCastVerdicts(t *testing.T) {
 		{4, wire.AckNone, 0},
 		{2, wire.AckOwner, wire.Unknown},
 	} {
-		if got := s.DeliverCast(castOf(s, v.counter, v.ack, &receipts, []byte("x"))); got != v.want {
+		if got := s.DeliverMulticast(multicastOf(s, v.counter, v.ack, &receipts, []byte("x"))); got != v.want {
 			t.Errorf("%d: %v, want %v", i, got, v.want)
 		}
 	}
@@ -106,16 +106,16 @@ func TestCastVerdicts(t *testing.T) {
 		t.Errorf("%d frames are queued", n)
 	}
 	big := make([]byte, 4<<10)
-	s.DeliverCast(castOf(s, 10, wire.AckNone, nil, big))
-	if code := s.DeliverCast(castOf(s, 11, wire.AckNone, nil, big)); code != wire.Overloaded {
+	s.DeliverMulticast(multicastOf(s, 10, wire.AckNone, nil, big))
+	if code := s.DeliverMulticast(multicastOf(s, 11, wire.AckNone, nil, big)); code != wire.Overloaded {
 		t.Errorf("a shared payload does not count: %v", code)
 	}
 	s.closing, s.code = true, wire.Bye
-	if code := s.DeliverCast(castOf(s, 12, wire.AckNone, nil, nil)); code != wire.Gone {
+	if code := s.DeliverMulticast(multicastOf(s, 12, wire.AckNone, nil, nil)); code != wire.Gone {
 		t.Errorf("after bye: %v", code)
 	}
 	s.code = wire.ConnectionLost
-	if code := s.DeliverCast(castOf(s, 12, wire.AckNone, nil, nil)); code != wire.NotOwner {
+	if code := s.DeliverMulticast(multicastOf(s, 12, wire.AckNone, nil, nil)); code != wire.NotOwner {
 		t.Errorf("closing: %v", code)
 	}
 	s.finish()
@@ -127,20 +127,20 @@ func TestCastVerdicts(t *testing.T) {
 func TestRetainedMessageComesOnceToAnSDK(t *testing.T) {
 	s := bareSession(t, 7)
 	m := &wire.Forward{From: "lamp", To: "status", Kind: wire.ToGroup, Instance: 5, Counter: mqttmsg.Again, Props: []byte{4}}
-	if alone, shared := s.Deliver(m, nil, nil), s.DeliverCast(ownership.NewCast(m, 0, nil)); alone != wire.NotOwner || shared != wire.NotOwner {
+	if alone, shared := s.Deliver(m, nil, nil), s.DeliverMulticast(ownership.NewMulticast(m, 0, nil)); alone != wire.NotOwner || shared != wire.NotOwner {
 		t.Errorf("a message that the store publishes again is taken with %v and %v", alone, shared)
 	}
 }
 
-func TestCastExpiry(t *testing.T) {
+func TestMulticastExpiry(t *testing.T) {
 	s := bareSession(t, 7)
 	var receipts counted
 	for i := uint64(1); i <= 3; i++ {
-		c := castOf(s, i, wire.AckOwner, &receipts, []byte("payload"))
+		c := multicastOf(s, i, wire.AckOwner, &receipts, []byte("payload"))
 		if i == 2 {
 			c.Deadline = s.g.start.Add(5)
 		}
-		s.DeliverCast(c)
+		s.DeliverMulticast(c)
 	}
 	s.expireParked(10)
 	c := s.dlv.take()
@@ -154,17 +154,17 @@ func TestCastExpiry(t *testing.T) {
 	c.release()
 }
 
-func BenchmarkDeliverCast(b *testing.B) {
+func BenchmarkDeliverMulticast(b *testing.B) {
 	s := bareSession(b, 7)
 	payload := make([]byte, 1024)
 	m := wire.Forward{From: "alice", To: "lobby", Kind: wire.ToGroup, Instance: 9, Payload: payload}
 	b.ReportAllocs()
-	c := ownership.NewCast(&m, 0, nil)
+	c := ownership.NewMulticast(&m, 0, nil)
 	i := uint64(0)
 	for b.Loop() {
 		i++
 		c.Frame.Frame().ID = i // one session stands for many recipients
-		if code := s.DeliverCast(c); code != 0 {
+		if code := s.DeliverMulticast(c); code != 0 {
 			b.Fatal(code)
 		}
 		ch := s.dlv.take()

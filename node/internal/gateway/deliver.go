@@ -99,14 +99,14 @@ func (s *Session) onAck(id wire.MessageID) {
 	if s.g.cfg.Backend.LeaseLeft() > 0 {
 		code = wire.Delivered
 	}
-	var some [4]note // on the stack, for the usual few
-	notes := some[:0]
+	var some [4]receipt // on the stack, for the usual few
+	due := some[:0]
 	var confirmed []wire.MessageID // for the journal
 	s.mu.Lock()
 	if p := s.unacked[id]; p == nil {
-		notes, confirmed = s.confirmLocked(id, code, notes)
+		due, confirmed = s.confirmLocked(id, code, due)
 	} else if p.taken { // the client cannot have what was not written
-		notes = s.resolveLocked(p, code, notes)
+		due = s.resolveLocked(p, code, due)
 		if s.g.cfg.Journal != nil {
 			confirmed = []wire.MessageID{id}
 		}
@@ -116,10 +116,10 @@ func (s *Session) onAck(id wire.MessageID) {
 	if code == wire.Delivered && len(confirmed) > 0 {
 		s.journal("told", checked, confirmed)
 	}
-	if len(notes) == 0 {
+	if len(due) == 0 {
 		s.g.st.drop(DropStrayAck, 1)
 	}
-	tell(notes)
+	sendReceipts(due)
 	if last {
 		s.Close(end.Code, end.Text)
 	}
@@ -136,9 +136,9 @@ func (s *Session) expectsAckLocked() bool {
 }
 
 // resolveLocked sets the outcome of p and appends the receipts to be given.
-func (s *Session) resolveLocked(p *awaited, code wire.Code, notes []note) []note {
+func (s *Session) resolveLocked(p *awaited, code wire.Code, due []receipt) []receipt {
 	if p.done {
-		return notes
+		return due
 	}
 	p.done = true
 	if p.confirm == transport.WhenAcked {
@@ -146,34 +146,34 @@ func (s *Session) resolveLocked(p *awaited, code wire.Code, notes []note) []note
 	}
 	s.traceEnd(p, code)
 	s.dedupe.resolved(p, code)
-	notes = append(notes, note{p.first, code, s.client})
+	due = append(due, receipt{p.first, code, s.client})
 	for _, w := range p.more {
-		notes = append(notes, note{w, code, s.client})
+		due = append(due, receipt{w, code, s.client})
 	}
 	p.more = nil
-	return notes
+	return due
 }
 
 // expireUnackedLocked gives up on written messages whose sender no longer waits for the
 // acknowledgement or the receipt.
-func (s *Session) expireUnackedLocked(now time.Duration, notes []note) []note {
+func (s *Session) expireUnackedLocked(now time.Duration, due []receipt) []receipt {
 	for _, p := range s.unacked {
 		if p.taken && p.expires != 0 && p.expires <= now {
-			notes = s.resolveLocked(p, wire.Timeout, notes)
+			due = s.resolveLocked(p, wire.Timeout, due)
 		}
 	}
-	return s.expireUnconfirmedLocked(now, notes)
+	return s.expireUnconfirmedLocked(now, due)
 }
 
 // expireParked drops messages that waited for the lease for too long.
 func (s *Session) expireParked(now time.Duration) {
-	var notes []note
+	var due []receipt
 	s.mu.Lock()
 	if !s.closing {
 		all := s.dlv.chunks
 		s.dlv.chunks = nil
 		for _, c := range all {
-			if notes = s.expireChunkLocked(c, now, notes); len(c.items) > 0 {
+			if due = s.expireChunkLocked(c, now, due); len(c.items) > 0 {
 				s.dlv.push(c)
 			} else {
 				c.release()
@@ -181,25 +181,25 @@ func (s *Session) expireParked(now time.Duration) {
 		}
 	}
 	s.mu.Unlock()
-	tell(notes)
+	sendReceipts(due)
 }
 
 // expireTakenLocked takes expired messages out of a chunk that is about to be written. c may be nil.
-func (s *Session) expireTakenLocked(c *chunk) []note {
+func (s *Session) expireTakenLocked(c *chunk) []receipt {
 	if c == nil || c.expires == 0 {
 		return nil
 	}
 	return s.expireChunkLocked(c, s.g.now(), nil)
 }
 
-func (s *Session) expireChunkLocked(c *chunk, now time.Duration, notes []note) []note {
+func (s *Session) expireChunkLocked(c *chunk, now time.Duration, due []receipt) []receipt {
 	before, replayed := c.cost(), s.replay.bytesIn(c)
-	n := c.removeExpired(now, func(p *awaited) { notes = s.resolveLocked(p, wire.Timeout, notes) })
+	n := c.removeExpired(now, func(p *awaited) { due = s.resolveLocked(p, wire.Timeout, due) })
 	if n > 0 {
 		s.dlv.cost -= before - c.cost()
 		s.replay.backlog -= replayed - s.replay.bytesIn(c)
 		s.giveBackLocked()
 		s.g.st.drop(DropExpired, n)
 	}
-	return notes
+	return due
 }

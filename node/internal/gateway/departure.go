@@ -55,18 +55,18 @@ func endAfterLogin(f *wire.Frame, err error) *wire.Error {
 	return nil
 }
 
-// deafTime limits how long a session goes on after a write has shown that its client is gone.
-const deafTime = 15 * time.Second
+// writeClosedTime limits how long a session goes on after a write has shown that its client is gone.
+const writeClosedTime = 15 * time.Second
 
-// turnDeaf reports whether the session outlives a write that has failed with err. From then on it drops
+// closeWrite reports whether the session outlives a write that has failed with err. From then on it drops
 // its answers and writes no messages, while the reader goes through what is left in the socket.
-func (s *Session) turnDeaf(err error) bool {
+func (s *Session) closeWrite(err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.deaf && s.phase == open && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) {
-		s.deaf = true
-		s.goawayAt, s.goawayCode = s.g.now()+deafTime, wire.ConnectionLost
+	if !s.writeClosed && s.phase == open && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) {
+		s.writeClosed = true
+		s.goawayAt, s.goawayCode = s.g.now()+writeClosedTime, wire.ConnectionLost
 		s.rearmLocked()
 	}
-	return s.deaf
+	return s.writeClosed
 }

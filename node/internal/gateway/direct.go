@@ -41,7 +41,7 @@ func (o *socket) unlockAndWrite(what load) {
 func (o *socket) onlyWaitsLocked(what load) bool {
 	s := o.s
 	switch {
-	case s.writing || s.closing || s.deaf || s.phase != open || s.ctl.cost+s.dlv.cost > direct.MaxBytes:
+	case s.writing || s.closing || s.writeClosed || s.phase != open || s.ctl.cost+s.dlv.cost > direct.MaxBytes:
 		return false
 	case what == answers:
 		return !s.ctl.empty() && !s.deliverableLocked()

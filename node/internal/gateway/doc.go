@@ -23,7 +23,7 @@
 //  1. bundler.waking
 //  2. Session.mu of a slot, and never that of two slots
 //  3. Session.mu of a session with a connection of its own
-//  4. slot.mu, route.Member.mu, or the locks of package replay: Service.mu, then List.mu, then memory.mu
+//  4. slot.mu, routing.Member.mu, or the locks of package replay: Service.mu, then List.mu, then memory.mu
 //
 // The locks of the Gateway and its limits are never held together with any of these. The gateway holds no lock
 // while it calls a method of Backend or Receipt.

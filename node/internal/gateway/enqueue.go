@@ -12,20 +12,20 @@ import (
 
 // Every message enters a session's queue in the same three steps, under one hold of Session.mu:
 // admitLocked decides, acceptLocked records the message, and the caller appends it in its own form:
-// encoded, shared, or as a letter.
+// encoded, shared, or as an outbound message.
 
 // offer is a message that asks for a place in a session's queue.
 type offer struct {
-	epoch   wire.Epoch // of the session that it is for; 0: any
-	id      wire.MessageID
-	repeats repeats
-	from    string // empty: the frame is no message
-	payload int    // its length
-	size    int    // in the queue
-	room    transport.Room
-	stored  bool            // the store keeps the message, so a refusal loses nothing
-	shared  *wire.Shared    // nil: only this session has its bytes
-	cast    *ownership.Cast // see item.cast
+	epoch     wire.Epoch // of the session that it is for; 0: any
+	id        wire.MessageID
+	repeats   repeats
+	from      string // empty: the frame is no message
+	payload   int    // its length
+	size      int    // in the queue
+	room      transport.Room
+	stored    bool                 // the store keeps the message, so a refusal loses nothing
+	shared    *wire.Shared         // nil: only this session has its bytes
+	multicast *ownership.Multicast // see item.cast
 
 	answer      bool // it passes a handover: see Session.HandsOver
 	malformed   bool // it lacks what the check for repeats needs
@@ -37,8 +37,8 @@ type offer struct {
 	expires time.Duration // on the clock of Gateway.now; 0: never
 	trace   *trace.Step   // nil: the message is not traced
 
-	sender *peer  // set by admitLocked
-	notes  []note // receipts that the caller must give once it has released the lock
+	sender      *peer     // set by admitLocked
+	dueReceipts []receipt // receipts that the caller must give once it has released the lock
 }
 
 // repeats says how a session recognises a message that comes again.
@@ -55,7 +55,7 @@ const (
 // maxRepeats bounds how many repeats of one message wait for its result.
 const maxRepeats = 8
 
-// ampleTimes queueMost is the room of front.Ample.
+// ampleTimes queueMost is the room of transport.Ample.
 const ampleTimes = 8
 
 // confirmOf says when a client with a codec has a message.
@@ -70,9 +70,9 @@ func confirmOf(ack wire.AckMode) transport.Confirm {
 // which is None for some repeats.
 func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	epoch := cmp.Or(s.epoch, o.epoch)
-	forNextSession := s.deferredEnd != nil && o.cast == nil && !o.stored // its sender can repeat it; see ackWait
+	forNextSession := s.deferredEnd != nil && o.multicast == nil && !o.stored // its sender can repeat it; see ackWait
 	if s.closing || forNextSession || epoch == 0 || o.epoch != 0 && o.epoch != epoch {
-		if !o.stored && (o.cast == nil || s.listLocked() == nil) {
+		if !o.stored && (o.multicast == nil || s.listLocked() == nil) {
 			s.g.st.drop(DropClosed, 1)
 		}
 		return wire.NotOwner, false
@@ -80,7 +80,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	if code := s.handoverRefusalLocked(o); code != wire.None {
 		return code, false
 	}
-	if o.stored && o.cast != nil && s.replay.hasReplayed(o.shared.Frame()) {
+	if o.stored && o.multicast != nil && s.replay.hasReplayed(o.shared.Frame()) {
 		s.g.st.drop(DropDuplicate, 1)
 		return wire.None, false
 	}
@@ -101,7 +101,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		o.sender = sender
 	}
 	if s.owesTooManyLocked(o) {
-		o.notes = s.expireUnackedLocked(s.g.coarseNow(), o.notes)
+		o.dueReceipts = s.expireUnackedLocked(s.g.coarseNow(), o.dueReceipts)
 		if s.owesTooManyLocked(o) {
 			s.g.st.drop(DropUnacked, 1)
 			return wire.Overloaded, false
@@ -170,7 +170,7 @@ func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w
 // acceptLocked records an admitted message for its sender, for repeats and for operators. It returns
 // the item that the caller must queue.
 func (s *Session) acceptLocked(o *offer) item {
-	it := item{expires: o.expires, trace: o.trace, cast: o.cast}
+	it := item{expires: o.expires, trace: o.trace, multicast: o.multicast}
 	if o.shared != nil {
 		it.shared, it.size = o.shared, o.size
 	}
@@ -178,7 +178,7 @@ func (s *Session) acceptLocked(o *offer) item {
 	switch {
 	case o.ack == wire.AckNone:
 	case o.confirm == transport.WhenQueued:
-		o.notes = append(o.notes, note{o.waiter, wire.Delivered, s.client})
+		o.dueReceipts = append(o.dueReceipts, receipt{o.waiter, wire.Delivered, s.client})
 	default:
 		it.p = s.awaitLocked(o)
 	}

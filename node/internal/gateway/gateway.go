@@ -108,7 +108,7 @@ func New(cfg Config) (*Gateway, error) {
 	}
 	g.cfg.handshakeTimeout = cmp.Or(cfg.TimeToLogIn, cfg.handshakeTimeout)
 	if g.refusals = cfg.Refusals; g.refusals == nil {
-		g.refusals = refusal.NewBook(cfg.Logger, cfg.Trace)
+		g.refusals = refusal.NewLog(cfg.Logger, cfg.Trace)
 	}
 	g.gate, g.ownSlots = g.newGate(), slotmux.New(g.connectOwnSlots)
 	g.sticky.byHost.Limit = stickyAddresses

@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/transport"
 )
 
-// journal records an event of this session: "write" or "told", see own.JournalLine.
+// journal records an event of this session: "write" or "told", see ownership.JournalLine.
 func (s *Session) journal(event string, checked time.Duration, ids []wire.MessageID) {
 	s.g.cfg.Journal.Write(ownership.JournalLine{
 		Event: event, Client: s.Client().String(), Epoch: s.Epoch(), Session: s.ID().String(), Checked: checked, IDs: ids,

@@ -100,7 +100,7 @@ func (n *native) presence(f *wire.Frame) bool {
 func (n *native) deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
 	s := (*Session)(n)
 	if m.Kind == wire.ToGroup && len(m.Props) > 0 { // a publish for this session alone, which a replay may need
-		return n.deliverCast(ownership.NewCast(m, m.Ref, to), cork)
+		return n.deliverMulticast(ownership.NewMulticast(m, m.Ref, to), cork)
 	}
 	o := offer{
 		epoch: m.Epoch, id: wire.MessageID{Instance: m.Instance, Counter: m.Counter}, repeats: inOrder,
@@ -120,7 +120,7 @@ func (n *native) deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.
 		s.wakeOrHoldLocked(cork)
 	}
 	s.mu.Unlock()
-	tell(o.notes)
+	sendReceipts(o.dueReceipts)
 	return code
 }
 
@@ -155,14 +155,14 @@ func (n *native) deliverLocked(m *wire.Forward, o *offer) wire.Code {
 	return wire.None
 }
 
-func (n *native) deliverCast(c *ownership.Cast, cork *ownership.Cork) wire.Code {
+func (n *native) deliverMulticast(c *ownership.Multicast, cork *ownership.Cork) wire.Code {
 	f := c.Frame.Frame()
 	if mqttmsg.IsAgain(f.Props, f.ID) {
 		return wire.NotOwner
 	}
 	o := offer{
-		id: wire.MessageID{Instance: f.Instance, Counter: f.ID}, repeats: inOrder, cast: c,
-		ack: c.Ack, confirm: confirmOf(c.Ack), waiter: waiter{c.Receipt, c.Ref}, expires: (*Session)(n).expiryOfCast(c),
+		id: wire.MessageID{Instance: f.Instance, Counter: f.ID}, repeats: inOrder, multicast: c,
+		ack: c.Ack, confirm: confirmOf(c.Ack), waiter: waiter{c.Receipt, c.Ref}, expires: (*Session)(n).expiryOfMulticast(c),
 	}
 	if c.Ack == wire.AckNone {
 		o.repeats = withoutResult
@@ -174,27 +174,27 @@ func (n *native) queueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code {
 	return n.queueShared(f, &offer{stored: true}, cork)
 }
 
-func (n *native) queueStored(c *ownership.Cast, cork *ownership.Cork) wire.Code {
-	return n.queueShared(c.Frame, &offer{stored: true, cast: c}, cork)
+func (n *native) queueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code {
+	return n.queueShared(c.Frame, &offer{stored: true, multicast: c}, cork)
 }
 
 // queueShared queues a frame by reference.
 func (n *native) queueShared(f *wire.Shared, o *offer, cork *ownership.Cork) wire.Code {
 	s := (*Session)(n)
 	s.describe(o, f.Frame())
-	s.traceHop(o.trace, f.Frame(), o.cast)
+	s.traceHop(o.trace, f.Frame(), o.multicast)
 	n.addRules(o)
 	s.mu.Lock()
 	o.size, o.shared = s.conn.SharedSize(f, s.epoch), f
 	code, admitted := s.admitLocked(o)
 	if admitted {
-		o.notes = s.addSharedLocked(s.acceptLocked(o), o.notes)
+		o.dueReceipts = s.addSharedLocked(s.acceptLocked(o), o.dueReceipts)
 		s.out.wakeTogetherLocked(cork)
-	} else if o.cast != nil {
-		code = s.castRefusedLocked(o, code)
+	} else if o.multicast != nil {
+		code = s.multicastRefusedLocked(o, code)
 	}
 	s.mu.Unlock()
-	tell(o.notes)
+	sendReceipts(o.dueReceipts)
 	return code
 }
 

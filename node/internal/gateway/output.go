@@ -49,12 +49,12 @@ type output interface {
 	unlockAndWrite(what load)
 
 	// release implements replay.Queue. It may wait for other sessions.
-	release(missed []*ownership.Cast, gap bool) (taken bool)
+	release(missed []*ownership.Multicast, gap bool) (taken bool)
 
 	// hasMessagesLocked reports whether takeLocked has anything to look at.
 	hasMessagesLocked() bool
 	// takeLocked returns the next chunk of messages, without those that have expired, or nil.
-	takeLocked() (*chunk, []note)
+	takeLocked() (*chunk, []receipt)
 	// beginWriteLocked precedes the write of a chunk. left is the rest of the lease, or 0 if none is needed.
 	beginWriteLocked(c *chunk, left time.Duration)
 	// encode gives a chunk that was taken its final bytes.
@@ -68,14 +68,14 @@ type output interface {
 	needsTimerLocked(at time.Duration) bool
 
 	// dropLocked reports the messages of a closing session that wait outside Session.dlv.
-	dropLocked(notes []note) []note
+	dropLocked(due []receipt) []receipt
 	// beforeFence follows the last receipt. It returns when nobody works for the session any more.
 	beforeFence()
 	// hangUp follows the fence. It tells the client why the session has ended, and frees the transport.
 	hangUp()
 }
 
-// protocol is what a session speaks with its client: imroute's frames, or the packets of a front.Protocol.
+// protocol is what a session speaks with its client: imroute's frames, or the packets of a transport.Protocol.
 type protocol interface {
 	// foreign returns nil for frames.
 	foreign() transport.Protocol
@@ -96,13 +96,13 @@ type protocol interface {
 	control(f *wire.Frame) bool
 	presence(f *wire.Frame) bool
 	deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code
-	deliverCast(c *ownership.Cast, cork *ownership.Cork) wire.Code
+	deliverMulticast(c *ownership.Multicast, cork *ownership.Cork) wire.Code
 	queue(f *wire.Frame) wire.Code
 	queueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code
-	queueStored(c *ownership.Cast, cork *ownership.Cork) wire.Code
+	queueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code
 
 	// withdrawLocked takes removed texts out of the messages that wait.
-	withdrawLocked(gone *purge.Set) []note
+	withdrawLocked(gone *purge.Set) []receipt
 	// nextExpiresLocked reports whether the next message to be written has a deadline.
 	nextExpiresLocked() bool
 	// messageIDs names the messages of a chunk for the journal.

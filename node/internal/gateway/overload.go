@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/transport/overload"
 )
 
-// This file connects the gateway to package gate, which orders the node's work under overload.
+// This file connects the gateway to package overload, which orders the node's work under overload.
 
 func (g *Gateway) newGate() *overload.Gate {
 	return overload.New(overload.Config{
@@ -83,7 +83,7 @@ func (s *Session) throttle() {
 		return
 	}
 	if s.g.gate.Throttling() { // otherwise the request does not wait
-		s.AskForPatience()
+		s.PongEarly()
 	}
 	s.g.gate.Throttle(&s.credit)
 }

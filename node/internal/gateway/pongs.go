@@ -40,15 +40,15 @@ func (g *Gateway) writePongs() {
 
 // patience is how long a busy node asks its clients not to take its silence for death. Their pings, and their
 // logins at other nodes, would only add to the cluster's trouble.
-func (g *Gateway) patience() time.Duration { return min(9*time.Second, g.cfg.Idle/3) }
+func (g *Gateway) busyWait() time.Duration { return min(9*time.Second, g.cfg.Idle/3) }
 
 // noteCutOff runs at each tick.
 func (g *Gateway) noteCutOff() {
 	g.cutOff.Store(g.cfg.CutOff != nil && g.cfg.Backend.LeaseLeft() <= 0 && g.cfg.CutOff())
 }
 
-// needsPatience reports whether the node is in trouble that the client would hardly escape at another node.
-func (s *Session) needsPatience() bool {
+// asksClientsToWait reports whether the node is in trouble that the client would hardly escape at another node.
+func (s *Session) asksClientsToWait() bool {
 	g := s.g
 	return s.upload.shown && !g.cutOff.Load() && (g.gate.Throttling() || g.Shedding() || g.cfg.Backend.LeaseLeft() <= 0)
 }
@@ -57,19 +57,19 @@ func (s *Session) needsPatience() bool {
 func (s *Session) makePong(f *wire.Frame) {
 	*f = wire.Frame{Type: wire.TypePong, Clock: clockField()}
 	var patience time.Duration
-	if s.needsPatience() {
-		patience = s.g.patience()
+	if s.asksClientsToWait() {
+		patience = s.g.busyWait()
 	}
 	f.RetryMS = uint32(patience.Milliseconds())
 	s.patientUntil.Store(int64(s.g.coarseNow() + patience))
 }
 
-// AskForPatience precedes a wait in which the client's pings may go unread. It sends a pong
+// PongEarly precedes a wait in which the client's pings may go unread. It sends a pong
 // in advance, unless the client's last one still says what is true.
-func (s *Session) AskForPatience() {
+func (s *Session) PongEarly() {
 	left := time.Duration(s.patientUntil.Load()) - s.g.coarseNow()
-	needed := s.needsPatience()
-	if needed && left > s.g.patience()/3 || !needed && left <= 0 {
+	needed := s.asksClientsToWait()
+	if needed && left > s.g.busyWait()/3 || !needed && left <= 0 {
 		return
 	}
 	s.pongUnasked(0)

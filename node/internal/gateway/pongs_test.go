@@ -14,8 +14,8 @@ type waitingNode struct{ *fakeNode }
 func (waitingNode) LeaseLeft() time.Duration { return 0 }
 
 func (waitingNode) Send(s *Session, f *wire.Frame) {
-	s.AskForPatience()
-	s.AskForPatience()
+	s.PongEarly()
+	s.PongEarly()
 	s.Ended(f.ID, wire.Outcome{Code: wire.Unavailable})
 }
 

@@ -28,7 +28,7 @@ const (
 	// deadline for each write would cost more than encoding most messages.
 	deadlineSlack = lookEvery / 2
 
-	// mostGrace bounds the extra silence in a transfer. It stays below the margin of package keep for
+	// mostGrace bounds the extra silence in a transfer. It stays below the margin of package coordinator for
 	// connections that are broken unnoticed.
 	mostGrace = 15 * time.Second
 
@@ -43,7 +43,7 @@ const (
 	nothing load = iota
 	answers
 	messages // they need the lease
-	farewell // see lastWords; it has until socket.writeBy
+	farewell // see flushFinal; it has until socket.writeBy
 )
 
 // backlog is what a session knows of the bytes that it has written. Guarded by Session.mu.
@@ -79,7 +79,7 @@ type upload struct {
 	shown    bool          // the login has asked for progress
 }
 
-// Heard implements front.Session.
+// Heard implements transport.Session.
 func (o *socket) Heard(n int) {
 	s := o.s
 	s.hear()
@@ -199,7 +199,7 @@ func (o *socket) allowWriteLocked(left time.Duration) {
 	}
 }
 
-// MayGoOn implements front.Session. Without a lease, the rest of a message waits like any other
+// MayGoOn implements transport.Session. Without a lease, the rest of a message waits like any other
 // message, and the time counts as stalled. MayGoOn also serves what the transport writes by itself,
 // such as a pong.
 func (o *socket) MayGoOn(stalled time.Duration) bool {

@@ -12,9 +12,9 @@ import (
 	"imroute/node/internal/transport/overload"
 )
 
-// spoken is the protocol and the output of a session whose front has a front.Protocol in place of a codec. It writes
-// like a socket, but its messages wait as letters: see letters.go.
-type spoken struct {
+// spoken is the protocol and the output of a session whose front has a transport.Protocol in place of a codec. It writes
+// like a socket, but its messages wait as outbound messages: see outbound.go.
+type packetConn struct {
 	*socket
 	transport.Protocol
 	handling atomic.Bool // the read goroutine is busy, so the client cannot be heard
@@ -22,29 +22,29 @@ type spoken struct {
 	begun    bool        // likewise: it has read past the login
 
 	// Guarded by Session.mu.
-	letters  []letter
-	held     bool // the first letter waits for Resume
-	answered bool // Reply has queued the answer to the login
+	outbounds []outbound
+	held      bool // the first outbound message waits for Resume
+	answered  bool // Reply has queued the answer to the login
 
-	unwritten []transport.Letter // fixed once the session is fenced
+	unwritten []transport.Outbound // fixed once the session is fenced
 }
 
 // speak gives a new session the protocol of its front.
 func (o *socket) speak() {
-	s, p := o.s, &spoken{socket: o}
+	s, p := o.s, &packetConn{socket: o}
 	s.out, s.proto = p, p
 	p.Protocol = s.conn.front.Speak(s.conn.Transport.(transport.ByteStream), host{s, p})
 	p.handling.Store(true) // until the client is welcome
 	s.conn.Codec = protocolCodec{protocol: p.Protocol}
 }
 
-func (p *spoken) foreign() transport.Protocol { return p.Protocol }
-func (p *spoken) welcome(epoch wire.Epoch)    { p.s.openWith(epoch, func() {}) } // start answers the login
-func (p *spoken) end()                        { p.End(p.unwritten) }
-func (p *spoken) control(f *wire.Frame) bool  { return p.Notice(f) }
-func (p *spoken) presence(f *wire.Frame) bool { return p.Notice(f) }
+func (p *packetConn) foreign() transport.Protocol { return p.Protocol }
+func (p *packetConn) welcome(epoch wire.Epoch)    { p.s.openWith(epoch, func() {}) } // start answers the login
+func (p *packetConn) end()                        { p.End(p.unwritten) }
+func (p *packetConn) control(f *wire.Frame) bool  { return p.Notice(f) }
+func (p *packetConn) presence(f *wire.Frame) bool { return p.Notice(f) }
 
-func (p *spoken) claimed(*wire.Frame) wire.ClientID {
+func (p *packetConn) claimed(*wire.Frame) wire.ClientID {
 	if p.s.client.ID != "" {
 		return p.s.client
 	}
@@ -74,7 +74,7 @@ func (c protocolCodec) Append(dst []byte, kick *wire.Frame) ([]byte, error) {
 	return out, nil
 }
 
-func (p *spoken) recognise(*wire.Frame) *wire.Error {
+func (p *packetConn) recognise(*wire.Frame) *wire.Error {
 	s := p.s
 	ctx, done := s.untilClosed()
 	defer done()
@@ -96,10 +96,10 @@ func (p *spoken) recognise(*wire.Frame) *wire.Error {
 	return nil
 }
 
-// Forgetful reports whether the client's protocol cannot tell the node that two logins come from
+// LacksInstanceID reports whether the client's protocol cannot tell the node that two logins come from
 // the same program. The limit on takeovers does not apply to such a client, which may just
 // reconnect.
-func (s *Session) Forgetful() bool { return s.Protocol() != nil }
+func (s *Session) LacksInstanceID() bool { return s.Protocol() != nil }
 
 // OwnTopics returns the subscriptions that the session's protocol serves without the node's router.
 func (s *Session) OwnTopics() []string {
@@ -113,21 +113,21 @@ func (s *Session) OwnTopics() []string {
 func (s *Session) Protocol() transport.Protocol { return s.proto.foreign() }
 
 // start lets the protocol welcome a client that is registered.
-func (p *spoken) start(ctx context.Context) *wire.Error {
+func (p *packetConn) start(ctx context.Context) *wire.Error {
 	defer p.listen()
 	p.s.g.gate.Pass(overload.Continuing) // a whole batch is registered at once
 	return p.Start(ctx)
 }
 
 // listen starts to count the client's silence.
-func (p *spoken) listen() {
+func (p *packetConn) listen() {
 	p.s.hear()
 	p.handling.Store(false)
 }
 
 // read passes on to a new goroutine when the client rests, because the runtime does not shrink a stack to its
 // first size again.
-func (p *spoken) read() {
+func (p *packetConn) read() {
 	if why := p.serve(); why != nil {
 		p.s.end(why)
 		return
@@ -136,7 +136,7 @@ func (p *spoken) read() {
 }
 
 // serve handles packets, and returns why the session ends, or nil after Host.Rest.
-func (p *spoken) serve() *wire.Error {
+func (p *packetConn) serve() *wire.Error {
 	s := p.s
 	err := p.Await()
 	if !p.begun {
@@ -173,7 +173,7 @@ const never = 100 * 365 * 24 * time.Hour
 // idleLimitLocked goes by the time that the client has chosen. That may be too short to see it read: its kernel
 // takes a backlog in large steps, and still holds the last one when the backlog is gone. So a client that was last
 // seen reading gets at least as long as a write does.
-func (p *spoken) idleLimitLocked() idleLimit {
+func (p *packetConn) idleLimitLocked() idleLimit {
 	idle := p.Idle()
 	if idle <= 0 {
 		idle = never
@@ -189,12 +189,12 @@ func (p *spoken) idleLimitLocked() idleLimit {
 	return limit
 }
 
-func (p *spoken) deadlineLocked() time.Duration {
+func (p *packetConn) deadlineLocked() time.Duration {
 	limit := p.idleLimitLocked()
 	return min(p.nextLookLocked(limit), p.s.g.now()+limit.idle+tick) // a byte that arrives can end the longer silence of a reader
 }
 
-func (p *spoken) checkLineLocked(now time.Duration) (wire.Code, string) {
+func (p *packetConn) checkLineLocked(now time.Duration) (wire.Code, string) {
 	if p.s.phase != open { // the protocol may not know its idle time yet
 		return wire.None, ""
 	}
@@ -202,10 +202,10 @@ func (p *spoken) checkLineLocked(now time.Duration) (wire.Code, string) {
 	return p.checkSilenceLocked(now, p.idleLimitLocked())
 }
 
-// host implements front.Host.
+// host implements transport.Host.
 type host struct {
 	*Session
-	spoken *spoken
+	packetConn *packetConn
 }
 
 func (h host) Holder() any { return h.Session }
@@ -218,7 +218,7 @@ func (h host) Verify(token string) (auth.Identity, *wire.Error) {
 func (h host) Acked(id wire.MessageID) { h.onAck(id) }
 func (h host) Send(f *wire.Frame)      { h.g.cfg.Backend.Send(h.Session, f) }
 
-func (h host) Rest() { h.spoken.resting = true }
+func (h host) Rest() { h.packetConn.resting = true }
 
 func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
 
@@ -238,8 +238,8 @@ func (h host) Reply(packet []byte) {
 	s.mu.Lock()
 	full := s.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
 	// A session may close during its login. The protocol's last words assume that the login was answered.
-	if (!s.closing || !h.spoken.answered) && !full {
-		h.spoken.answered = true
+	if (!s.closing || !h.packetConn.answered) && !full {
+		h.packetConn.answered = true
 		c := s.ctl.room(len(packet))
 		s.ctl.added(c, append(c.buf, packet...), item{})
 		s.crowdedLocked()

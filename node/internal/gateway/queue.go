@@ -16,16 +16,16 @@ const itemCost = 48
 
 // item is one frame in a chunk.
 type item struct {
-	end      int             // an encoded frame ends at chunk.buf[end]
-	size     int             // the bytes that shared will take
-	p        *awaited        // nil for control frames and messages without ack
-	expires  time.Duration   // on the clock of Gateway.now; 0: never
-	shared   *wire.Shared    // not encoded yet
-	trace    *trace.Step     // nil: the message is not traced
-	cast     *ownership.Cast // nil: no replay concerns it
-	place    int32           // of a slot's frame among those of its batch, once it is there
-	common   bool            // other slots may have the same bytes: see merge.go
-	replayed bool            // it counts in replayState.backlog
+	end       int                  // an encoded frame ends at chunk.buf[end]
+	size      int                  // the bytes that shared will take
+	p         *awaited             // nil for control frames and messages without ack
+	expires   time.Duration        // on the clock of Gateway.now; 0: never
+	shared    *wire.Shared         // not encoded yet
+	trace     *trace.Step          // nil: the message is not traced
+	multicast *ownership.Multicast // nil: no replay concerns it
+	place     int32                // of a slot's frame among those of its batch, once it is there
+	common    bool                 // other slots may have the same bytes: see merge.go
+	replayed  bool                 // it counts in replayState.backlog
 }
 
 // awaited is an accepted message whose sender waits for the outcome. Guarded by Session.mu.
@@ -49,14 +49,14 @@ type waiter struct {
 }
 
 // note is a receipt to be given when no lock is held.
-type note struct {
+type receipt struct {
 	waiter
 	code wire.Code
 	by   wire.ClientID
 }
 
-func tell(notes []note) {
-	for _, n := range notes {
+func sendReceipts(due []receipt) {
+	for _, n := range due {
 		n.to.Receipt(n.by, n.ref, n.code)
 	}
 }
@@ -83,7 +83,7 @@ type chunk struct {
 
 func (c *chunk) cost() int { return len(c.buf) + len(c.tail) + c.lazy + itemCost*len(c.items) }
 
-// Len, End and Tail implement front.Frames.
+// Len, End and Tail implement transport.Frames.
 func (c *chunk) Len() int      { return len(c.items) }
 func (c *chunk) End(i int) int { return c.items[i].end }
 func (c *chunk) Tail() []byte  { return c.tail }

@@ -69,35 +69,35 @@ func (s *Session) confirmOfDirect(m *wire.Forward) transport.Confirm {
 }
 
 // confirmLocked gives a result to the messages that a receipt covers. With a journal, it also returns their ids.
-func (s *Session) confirmLocked(id wire.MessageID, code wire.Code, notes []note) (_ []note, ids []wire.MessageID) {
+func (s *Session) confirmLocked(id wire.MessageID, code wire.Code, due []receipt) (_ []receipt, ids []wire.MessageID) {
 	for range s.unconfirmed.coveredBy(id) {
 		p := s.unconfirmed.pop()
 		if s.g.cfg.Journal != nil && !p.done {
 			ids = append(ids, p.id)
 		}
-		notes = s.resolveLocked(p, code, notes)
+		due = s.resolveLocked(p, code, due)
 	}
-	return notes, ids
+	return due, ids
 }
 
 // expireUnconfirmedLocked gives up on the oldest messages, as far as their senders no longer wait.
-func (s *Session) expireUnconfirmedLocked(now time.Duration, notes []note) []note {
+func (s *Session) expireUnconfirmedLocked(now time.Duration, due []receipt) []receipt {
 	for p := s.unconfirmed.first; p != nil && (p.done || p.expires != 0 && p.expires <= now); p = s.unconfirmed.first {
-		notes = s.resolveLocked(s.unconfirmed.pop(), wire.Timeout, notes)
+		due = s.resolveLocked(s.unconfirmed.pop(), wire.Timeout, due)
 	}
-	return notes
+	return due
 }
 
 // abandonUnconfirmedLocked reports the messages whose receipt can no longer come. If the same instance of the client has
 // logged in again, it drops repeats, so the sender's node may send it such a message once more. A request to a service
 // could reach another instance that way.
-func (s *Session) abandonUnconfirmedLocked(notes []note) []note {
+func (s *Session) abandonUnconfirmedLocked(due []receipt) []receipt {
 	for s.unconfirmed.first != nil {
 		p, code := s.unconfirmed.pop(), wire.Unknown
 		if s.code == wire.Superseded && !p.toService {
 			code = wire.Superseded
 		}
-		notes = s.resolveLocked(p, code, notes)
+		due = s.resolveLocked(p, code, due)
 	}
-	return notes
+	return due
 }

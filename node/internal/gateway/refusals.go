@@ -22,7 +22,7 @@ func (s *Session) HidesRefusal(ack wire.AckMode) bool {
 	return p != nil && p.HidesRefusal(ack)
 }
 
-// noteClaim names a client that is refused before the node knows who it is. Operators look for it under
+// attributeClaim names a client that is refused before the node knows who it is. Operators look for it under
 // the id and the tenant in its login, which is f, or in its token.
 func (s *Session) noteClaim(f *wire.Frame) {
 	if claimed := s.proto.claimed(f); claimed != s.client && claimed.Validate() == nil {
@@ -44,7 +44,7 @@ func (s *Session) namedBy(token string) wire.ClientID {
 	return s.g.cfg.Auth.Claimed(token)
 }
 
-// noteEnd reports a refused login, or the end of a session that was open.
+// attributeEnd reports a refused login, or the end of a session that was open.
 func (s *Session) noteEnd() {
 	s.mu.Lock()
 	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase

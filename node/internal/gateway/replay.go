@@ -20,8 +20,8 @@ import (
 
 // replayState is guarded by Session.mu.
 type replayState struct {
-	link     replay.Link                // fixed before the session opens
-	forbids  func(*ownership.Cast) bool // likewise; may be nil
+	link     replay.Link                     // fixed before the session opens
+	forbids  func(*ownership.Multicast) bool // likewise; may be nil
 	holding  bool
 	held     []item   // admitted, and counted in the cost of Session.dlv
 	removals removals // during the hold
@@ -66,7 +66,7 @@ func (s *Session) UseReplay(link replay.Link) {
 
 // CheckReplayWith names the check that a missed message must pass again if it has waited for a bundle. forbids is called
 // without the session's lock. Only Backend.Login may call CheckReplayWith, before it opens the session.
-func (s *Session) CheckReplayWith(forbids func(*ownership.Cast) bool) {
+func (s *Session) CheckReplayWith(forbids func(*ownership.Multicast) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replay.forbids = forbids
@@ -81,39 +81,39 @@ func (s *Session) beginHoldLocked(welcome *wire.Frame) {
 }
 
 // addSharedLocked queues an admitted frame, or holds it back. It appends the receipts to be given.
-func (s *Session) addSharedLocked(it item, notes []note) []note {
+func (s *Session) addSharedLocked(it item, due []receipt) []receipt {
 	r := &s.replay
-	if it.cast == nil || !r.holding {
+	if it.multicast == nil || !r.holding {
 		s.queueSharedLocked(it)
-		return notes
+		return due
 	}
 	r.held = append(r.held, it)
 	s.dlv.cost += it.size + itemCost
 	switch {
 	case it.p == nil:
 	case r.overdue:
-		return s.answerHeldLocked(it.p, notes)
+		return s.answerHeldLocked(it.p, due)
 	case !r.timed:
 		r.timed = true
 		s.g.cfg.clock.AfterFunc(heldResultWait, (*replayQueue)(s).answerHeld)
 	}
-	return notes
+	return due
 }
 
 func (s *Session) queueSharedLocked(it item) {
-	if list := s.replay.list; list != nil && it.cast != nil && list.Queued(it.cast) {
+	if list := s.replay.list; list != nil && it.multicast != nil && list.Queued(it.multicast) {
 		it.expires = 0
 	}
 	s.dlv.addShared(it)
 }
 
 // answerHeldLocked tells a sender that the client has missed its message, as if it were still absent. The message stays.
-func (s *Session) answerHeldLocked(p *awaited, notes []note) []note {
+func (s *Session) answerHeldLocked(p *awaited, due []receipt) []receipt {
 	if p.trace != nil {
 		s.traceAbsent(new(*p.trace), true)
 		p.trace = nil
 	}
-	return s.resolveLocked(p, wire.Unavailable, notes)
+	return s.resolveLocked(p, wire.Unavailable, due)
 }
 
 // hasReplayed reports whether the replay has brought a stored message before this node's own line, which may lag.
@@ -128,11 +128,11 @@ func (r *replayState) hasReplayed(f *wire.Frame) bool {
 // session has written no message to many, and endHoldLocked restores each sender's order.
 func (s *Session) canReorderLocked(o *offer) bool {
 	r := &s.replay
-	return o.cast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes() && s.dedupe.hasEarlier(o.id)
+	return o.multicast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes() && s.dedupe.hasEarlier(o.id)
 }
 
-// castRefusedLocked returns the result for the sender of a message that was not admitted with this code.
-func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
+// multicastRefusedLocked returns the result for the sender of a message that was not admitted with this code.
+func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.wasOvertakenLocked(o) {
 		s.voidTicketLocked()
 	}
@@ -141,7 +141,7 @@ func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
 	}
 	list := s.listLocked()
 	if list != nil {
-		list.Add(o.cast)
+		list.Add(o.multicast)
 	}
 	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
 		s.traceAbsent(o.trace, list != nil)
@@ -161,13 +161,13 @@ func (s *Session) wasOvertakenLocked(o *offer) bool {
 	case o.repeats != withoutResult || !r.link.Resumes():
 		return false
 	case r.holding:
-		return !slices.ContainsFunc(r.held, func(it item) bool { return idOf(it.cast) == o.id })
+		return !slices.ContainsFunc(r.held, func(it item) bool { return idOf(it.multicast) == o.id })
 	}
-	return r.list != nil && !r.list.Has(o.cast)
+	return r.list != nil && !r.list.Has(o.multicast)
 }
 
 // ListStored adds a change to the replay list of a session that uses sync, if it has one. The caller queues the change.
-func (s *Session) ListStored(c *ownership.Cast) {
+func (s *Session) ListStored(c *ownership.Multicast) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if list := s.listLocked(); list != nil {
@@ -219,8 +219,8 @@ func (s *Session) closeListLocked(code wire.Code) {
 func (s *Session) keepUnwrittenLocked(c *chunk) {
 	if list := s.listLocked(); list != nil {
 		for _, it := range c.items {
-			if cast := s.replay.inWrite.current(it.cast); cast != nil {
-				list.Unwritten(cast)
+			if multicast := s.replay.inWrite.current(it.multicast); multicast != nil {
+				list.Unwritten(multicast)
 			}
 		}
 	}
@@ -251,16 +251,16 @@ func (s *Session) queueTicketLocked(gap bool) {
 type replayQueue Session
 
 func (q *replayQueue) answerHeld() {
-	var notes []note
+	var due []receipt
 	q.mu.Lock()
 	q.replay.overdue = true
 	for _, it := range q.replay.held {
 		if it.p != nil {
-			notes = (*Session)(q).answerHeldLocked(it.p, notes)
+			due = (*Session)(q).answerHeldLocked(it.p, due)
 		}
 	}
 	q.mu.Unlock()
-	tell(notes)
+	sendReceipts(due)
 }
 
 func (q *replayQueue) Paused() bool {
@@ -304,18 +304,18 @@ func (s *Session) DropReplay() {
 	}
 }
 
-func (q *replayQueue) Release(missed []*ownership.Cast, gap bool) (taken bool) {
+func (q *replayQueue) Release(missed []*ownership.Multicast, gap bool) (taken bool) {
 	return q.out.release(missed, gap)
 }
 
 // release ends the hold at once.
-func (s *Session) release(missed []*ownership.Cast, gap bool) (taken bool) {
+func (s *Session) release(missed []*ownership.Multicast, gap bool) (taken bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.releaseLocked(missed, gap)
 }
 
-func (s *Session) releaseLocked(missed []*ownership.Cast, gap bool) (taken bool) {
+func (s *Session) releaseLocked(missed []*ownership.Multicast, gap bool) (taken bool) {
 	r := &s.replay
 	if !r.holding {
 		return false
@@ -365,13 +365,13 @@ func (s *Session) ReplayWritten() <-chan struct{} {
 
 // admitMissedLocked counts the missed messages like held ones. It leaves out those that are held too, because the held
 // copy gives its sender a receipt.
-func (s *Session) admitMissedLocked(missed []*ownership.Cast) (items []item, complete bool) {
+func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item, complete bool) {
 	if len(missed) == 0 || s.handover.refusal != wire.None {
 		return nil, true
 	}
 	known := map[wire.MessageID]bool{}
 	for _, it := range s.replay.held {
-		known[idOf(it.cast)] = true
+		known[idOf(it.multicast)] = true
 	}
 	complete = !s.replay.removals.overflowed
 	for _, c := range missed {
@@ -380,7 +380,7 @@ func (s *Session) admitMissedLocked(missed []*ownership.Cast) (items []item, com
 		}
 		id, f := idOf(c), c.Frame.Frame()
 		known[id] = true
-		o := offer{id: id, cast: c, shared: c.Frame, room: transport.Ample, expires: s.expiryOfCast(c)} // without its size
+		o := offer{id: id, multicast: c, shared: c.Frame, room: transport.Ample, expires: s.expiryOfMulticast(c)} // without its size
 		if len(f.Payload) > s.g.cfg.MaxPayload || !s.hasRoomLocked(&o) {
 			s.g.st.drop(DropQueueFull, 1)
 			complete = false
@@ -420,20 +420,20 @@ func (s *Session) endHoldLocked(missed []item) {
 func sortBySender(items []item) {
 	bySender := map[uint64][]item{}
 	for _, it := range items {
-		sender := idOf(it.cast).Instance
+		sender := idOf(it.multicast).Instance
 		bySender[sender] = append(bySender[sender], it)
 	}
 	for _, sent := range bySender {
-		slices.SortFunc(sent, func(a, b item) int { return cmp.Compare(idOf(a.cast).Counter, idOf(b.cast).Counter) })
+		slices.SortFunc(sent, func(a, b item) int { return cmp.Compare(idOf(a.multicast).Counter, idOf(b.multicast).Counter) })
 	}
 	for i, it := range items {
-		sender := idOf(it.cast).Instance
+		sender := idOf(it.multicast).Instance
 		items[i], bySender[sender] = bySender[sender][0], bySender[sender][1:]
 	}
 }
 
 // idOf counts all stored messages as those of one sender, because SDKs drop one whose position is not above the last.
-func idOf(c *ownership.Cast) wire.MessageID {
+func idOf(c *ownership.Multicast) wire.MessageID {
 	f := c.Frame.Frame()
 	if f.Seq != 0 {
 		return wire.MessageID{Counter: f.At}

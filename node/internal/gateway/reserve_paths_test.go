@@ -60,7 +60,7 @@ func TestReserveBalance(t *testing.T) {
 					continue
 				}
 				m.Kind, m.To = wire.ToGroup, "g"
-				s.DeliverCast(ownership.NewCast(m, ref, &rc))
+				s.DeliverMulticast(ownership.NewMulticast(m, ref, &rc))
 			}
 			wait.Until(t, "the writers to end", func() bool { return r.writers() == 0 })
 			balance("filled")

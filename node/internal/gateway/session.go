@@ -62,7 +62,7 @@ type Session struct {
 	upload   upload
 	credit   overload.Credit
 
-	patientUntil atomic.Int64 // on the coarse clock: see AskForPatience
+	patientUntil atomic.Int64 // on the coarse clock: see PongEarly
 
 	grants  atomic.Pointer[auth.Grants] // written by the read goroutine
 	streams atomic.Pointer[heartbeats]  // likewise; nil until it streams under a limit
@@ -91,7 +91,7 @@ type Session struct {
 	sending     load        // of a write that has its deadline and has not ended
 	welcomed    bool        // the writer has written welcome
 	parked      bool        // deliver frames wait for the lease
-	deaf        bool        // see turnDeaf
+	writeClosed bool        // see closeWrite
 	code        wire.Code
 	text        string
 	tokenEnds   time.Duration // 0: never
@@ -253,8 +253,8 @@ func (s *Session) Close(code wire.Code, text string) {
 	if s.deferredEnd != nil {
 		code, text = s.deferredEnd.Code, s.deferredEnd.Text
 	}
-	moved := code == wire.Superseded && s.goawayAt != 0 && !s.deaf
-	owesReceipt := code == wire.Replaced && s.unconfirmed.first != nil && !s.deaf
+	moved := code == wire.Superseded && s.goawayAt != 0 && !s.writeClosed
+	owesReceipt := code == wire.Replaced && s.unconfirmed.first != nil && !s.writeClosed
 	if s.deferredEnd == nil && (owesReceipt || moved && s.expectsAckLocked()) {
 		s.deferredEnd = &wire.Error{Code: code, Text: text}
 		s.g.cfg.clock.AfterFunc(ackWait, func() { s.Close(code, text) })
@@ -322,7 +322,7 @@ func (s *Session) rearmLocked() {
 // own.
 func (s *Session) onTimer() {
 	now := s.g.now()
-	var notes []note
+	var due []receipt
 	s.mu.Lock()
 	if s.closing {
 		s.mu.Unlock()
@@ -342,13 +342,13 @@ func (s *Session) onTimer() {
 	case s.goawayAt != 0 && now >= s.goawayEndsLocked():
 		code = s.goawayCode
 	default:
-		notes = s.expireUnackedLocked(now, notes)
+		due = s.expireUnackedLocked(now, due)
 		s.dedupe.age(now)
 		s.timerAt = 0
 		s.rearmLocked()
 	}
 	s.mu.Unlock()
-	tell(notes)
+	sendReceipts(due)
 	if code != wire.None {
 		s.Close(code, text)
 	}

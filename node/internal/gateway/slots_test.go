@@ -114,7 +114,7 @@ func TestSlotsAreSessions(t *testing.T) {
 		for i, size := range []int{10, 200 << 10} { // the second has a tail
 			m := message(uint64(2+i), wire.AckOwner, strings.Repeat("x", size))
 			m.Kind = wire.ToGroup
-			bob.DeliverCast(ownership.NewCast(m, m.Ref, &got))
+			bob.DeliverMulticast(ownership.NewMulticast(m, m.Ref, &got))
 			f := new(wire.Frame)
 			for f.Type != wire.TypeDeliver && c.recv(f) == nil { // a pong announces a large frame
 			}
@@ -218,7 +218,7 @@ func TestCredit(t *testing.T) {
 			if queued%7 < 3 {
 				code = slow.Deliver(m, &got, nil)
 			} else {
-				code = slow.DeliverCast(ownership.NewCast(m, m.Ref, &got))
+				code = slow.DeliverMulticast(ownership.NewMulticast(m, m.Ref, &got))
 			}
 			if code != wire.None && code != wire.Overloaded {
 				t.Fatal(code)

@@ -35,14 +35,16 @@ func (*socket) recountLocked()                            {}
 func (*socket) chunkFor(q *queue, size int) *chunk        { return q.room(size) }
 func (*socket) answersOvertake() bool                     { return false }
 func (*socket) needsTimerLocked(time.Duration) bool       { return true }
-func (*socket) dropLocked(notes []note) []note            { return notes }
+func (*socket) dropLocked(due []receipt) []receipt        { return due }
 func (o *socket) wakeTogetherLocked(cork *ownership.Cork) { o.s.wakeOrHoldLocked(cork) }
 func (o *socket) hasMessagesLocked() bool                 { return !o.s.dlv.empty() }
 func (o *socket) encode(c *chunk, epoch wire.Epoch)       { c.encode(o.s.conn, epoch) }
 
-func (o *socket) release(missed []*ownership.Cast, gap bool) bool { return o.s.release(missed, gap) }
+func (o *socket) release(missed []*ownership.Multicast, gap bool) bool {
+	return o.s.release(missed, gap)
+}
 
-// Dismiss implements front.Session, together with Heard and MayGoOn.
+// Dismiss implements transport.Session, together with Heard and MayGoOn.
 func (o *socket) Dismiss() { o.s.Close(wire.Busy, textDismissed) }
 
 func (o *socket) wakeLocked() {
@@ -55,7 +57,7 @@ func (o *socket) wakeLocked() {
 	go o.writeLoop()
 }
 
-func (o *socket) takeLocked() (*chunk, []note) {
+func (o *socket) takeLocked() (*chunk, []receipt) {
 	c := o.s.dlv.take()
 	return c, o.s.expireTakenLocked(c)
 }
@@ -144,17 +146,17 @@ func (o *socket) beforeFence() {
 func (o *socket) hangUp() {
 	s := o.s
 	s.conn.Release()
-	if o.lastWords() {
+	if o.flushFinal() {
 		s.conn.Linger(s.code, s.g.cfg.kickTimeout)
 	}
 	s.conn.Close()
 	s.g.st.Connections.Add(-1)
 }
 
-// lastWords writes the control frames that are left, and why the session ends. The session is
-// fenced, so the read goroutine may write. lastWords reports whether the client can have received
+// flushFinal writes the control frames that are left, and why the session ends. The session is
+// fenced, so the read goroutine may write. flushFinal reports whether the client can have received
 // the frames.
-func (o *socket) lastWords() bool {
+func (o *socket) flushFinal() bool {
 	s := o.s
 	s.mu.Lock() // late answers still look at the queue
 	left := s.ctl

@@ -20,7 +20,7 @@ func (s *Session) QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code {
 
 // QueueStored is QueueCorked for a stored message to a session that does not use sync. A replay keeps such a message to
 // a group for the client's next session, like a live one. c has only a frame, and all sessions must get the same c.
-func (s *Session) QueueStored(c *ownership.Cast, cork *ownership.Cork) wire.Code {
+func (s *Session) QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code {
 	return s.proto.queueStored(c, cork)
 }
 

@@ -171,15 +171,15 @@ func TestStoredMessagesOfAReplayComeOnceAndInOrder(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dial()
 	s := r.login(c, "bob")
-	stored := func(kind wire.Kind, at uint64) *ownership.Cast {
-		return &ownership.Cast{Frame: wire.NewShared(&wire.Frame{Kind: kind, To: "room", From: "ann", Instance: at, ID: 1, Seq: at, At: at})}
+	stored := func(kind wire.Kind, at uint64) *ownership.Multicast {
+		return &ownership.Multicast{Frame: wire.NewShared(&wire.Frame{Kind: kind, To: "room", From: "ann", Instance: at, ID: 1, Seq: at, At: at})}
 	}
 	s.mu.Lock()
 	s.replay.holding = true
 	s.mu.Unlock()
 	s.QueueStored(stored(wire.ToClient, 2), nil)
 	s.QueueStored(stored(wire.ToGroup, 3), nil)
-	(*replayQueue)(s).Release([]*ownership.Cast{stored(wire.ToGroup, 1), stored(wire.ToGroup, 3), stored(wire.ToGroup, 4)}, false)
+	(*replayQueue)(s).Release([]*ownership.Multicast{stored(wire.ToGroup, 1), stored(wire.ToGroup, 3), stored(wire.ToGroup, 4)}, false)
 	s.QueueStored(stored(wire.ToGroup, 4), nil) // this node's line lags
 	s.QueueStored(stored(wire.ToGroup, 5), nil)
 	for want := uint64(1); want <= 5; want++ {
@@ -197,7 +197,7 @@ func TestOtherMessagesDoNotCountAsTheReplay(t *testing.T) {
 	s.replay.holding = true
 	s.mu.Unlock()
 	queues(t, s, stored(1, 1000), wire.None)
-	s.release([]*ownership.Cast{groupCast(2)}, false)
+	s.release([]*ownership.Multicast{groupMulticast(2)}, false)
 	written := s.ReplayWritten()
 	for _, want := range []bool{false, true} {
 		c, _ := s.takeMessages(math.MaxInt)
@@ -221,7 +221,7 @@ func TestSessionWithoutResumeKeepsItsUnreadReplay(t *testing.T) {
 	s.mu.Lock()
 	s.replay.holding = true
 	s.mu.Unlock()
-	s.release([]*ownership.Cast{groupCast(1)}, false)
+	s.release([]*ownership.Multicast{groupMulticast(1)}, false)
 	s.DropReplay()
 	select {
 	case <-s.ReplayWritten():

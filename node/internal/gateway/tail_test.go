@@ -12,9 +12,9 @@ import (
 	"imroute/node/internal/routing/ownership"
 )
 
-func roomCast(id uint64, payload string, rc *receipts) *ownership.Cast {
+func roomMulticast(id uint64, payload string, rc *receipts) *ownership.Multicast {
 	f := wire.Frame{From: "ann", To: "room", Kind: wire.ToGroup, Instance: 7, ID: id, Ack: wire.AckOwner, Payload: []byte(payload)}
-	return &ownership.Cast{Frame: wire.NewShared(&f), Ack: wire.AckOwner, Receipt: rc, Ref: id}
+	return &ownership.Multicast{Frame: wire.NewShared(&f), Ack: wire.AckOwner, Receipt: rc, Ref: id}
 }
 
 func heapInUse() int {
@@ -26,15 +26,15 @@ func heapInUse() int {
 }
 
 // A slow reader holds no copy of a large message that others get too.
-func TestLargeCastIsNotCopied(t *testing.T) {
+func TestLargeMulticastIsNotCopied(t *testing.T) {
 	payload := strings.Repeat("ä", wire.MaxPayload/2)
 	onEachSlowLine(t, func(t *testing.T, c *slowClient) {
 		var rc receipts
-		large := roomCast(2, payload, &rc)
+		large := roomMulticast(2, payload, &rc)
 		large.Frame.SizeJSON(1) // made once for all
 		before := heapInUse()
-		for _, cast := range []*ownership.Cast{roomCast(1, "before", &rc), large, roomCast(3, "after", &rc)} {
-			c.session.DeliverCast(cast)
+		for _, multicast := range []*ownership.Multicast{roomMulticast(1, "before", &rc), large, roomMulticast(3, "after", &rc)} {
+			c.session.DeliverMulticast(multicast)
 		}
 		c.await(wire.TypeDeliver)
 		time.Sleep(time.Second)
@@ -52,13 +52,13 @@ func TestLargeCastIsNotCopied(t *testing.T) {
 	})
 }
 
-func TestLargeCastComesInParts(t *testing.T) {
+func TestLargeMulticastComesInParts(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dialWS()
 	c.write(loginWithProgress)
 	readText(t, c.ws)
 	payload := strings.Repeat("😀", 50_000)
-	r.node.session(t, "bob").DeliverCast(roomCast(1, payload, new(receipts)))
+	r.node.session(t, "bob").DeliverMulticast(roomMulticast(1, payload, new(receipts)))
 	var whole bytes.Buffer
 	for range decodeText(t, readText(t, c.ws)).Count {
 		whole.Write(readText(t, c.ws))

@@ -34,7 +34,7 @@ func (s *Session) newStep(event string, f *wire.Frame) *trace.Step {
 
 // traceHop notes in step which node the message f came from. Without a step, the message's group may be traced. That
 // takes one step on each node, since a step for each member would flood the trace. c may be nil.
-func (s *Session) traceHop(step *trace.Step, f *wire.Frame, c *ownership.Cast) {
+func (s *Session) traceHop(step *trace.Step, f *wire.Frame, c *ownership.Multicast) {
 	steps := s.g.cfg.Trace
 	if !steps.On() || f.Type != wire.TypeDeliver {
 		return

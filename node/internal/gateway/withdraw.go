@@ -15,15 +15,15 @@ func (g *Gateway) Withdraw(gone *purge.Set) {
 	}
 	for _, s := range g.snapshot() { // also those that are closing, whose queues feed their replay lists
 		s.mu.Lock()
-		notes := s.proto.withdrawLocked(gone)
+		due := s.proto.withdrawLocked(gone)
 		s.mu.Unlock()
-		tell(notes)
+		sendReceipts(due)
 	}
 }
 
 // withdrawLocked leaves alone the frames that are encoded already. Those are messages to one client that are
 // not stored, and answers to a sync or a fetch, which the notice of the removal follows.
-func (n *native) withdrawLocked(gone *purge.Set) (notes []note) {
+func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
 	s, r := (*Session)(n), &n.replay
 	for _, c := range s.dlv.chunks {
 		for i := range c.items {
@@ -49,7 +49,7 @@ func (n *native) withdrawLocked(gone *purge.Set) (notes []note) {
 		}
 		s.dlv.cost -= it.size + itemCost
 		if it.p != nil {
-			notes = s.resolveLocked(it.p, wire.Timeout, notes)
+			due = s.resolveLocked(it.p, wire.Timeout, due)
 		}
 		return true
 	})
@@ -58,7 +58,7 @@ func (n *native) withdrawLocked(gone *purge.Set) (notes []note) {
 	}
 	r.inWrite.withdraw(s.client.Tenant, gone)
 	s.giveBackLocked()
-	return notes
+	return due
 }
 
 // expiredAlready is an item.expires that has passed.
@@ -66,7 +66,7 @@ const expiredAlready = 1
 
 // removeLocked lets a message expire. A stored one keeps its number, as it does in the store.
 func (n *native) removeLocked(c *chunk, it *item) {
-	it.cast = nil // no replay list may get it
+	it.multicast = nil // no replay list may get it
 	f := *it.shared.Frame()
 	if f.Seq == 0 {
 		it.expires, c.expires = expiredAlready, expiredAlready
@@ -90,8 +90,8 @@ func (n *native) replaceLocked(it *item, f *wire.Shared) {
 		n.replay.backlog += size - it.size
 	}
 	it.shared, it.size = f, size
-	if it.cast != nil {
-		it.cast = &ownership.Cast{Frame: f}
+	if it.multicast != nil {
+		it.multicast = &ownership.Multicast{Frame: f}
 	}
 }
 
@@ -107,12 +107,12 @@ func edit(tenant string, f *wire.Shared, gone *purge.Set) *wire.Shared {
 }
 
 // remainder returns what a sweep leaves of a message: c, an edited copy, or nil. c may be nil.
-func remainder(tenant string, c *ownership.Cast, gone *purge.Set) *ownership.Cast {
+func remainder(tenant string, c *ownership.Multicast, gone *purge.Set) *ownership.Multicast {
 	if c == nil || gone.HasFrame(tenant, c.Frame.Frame()) {
 		return nil
 	}
 	if edited := edit(tenant, c.Frame, gone); edited != c.Frame {
-		return &ownership.Cast{Frame: edited}
+		return &ownership.Multicast{Frame: edited}
 	}
 	return c
 }
@@ -135,7 +135,7 @@ func (r *removals) add(gone *purge.Set) {
 }
 
 // apply returns the remainder of a message after all these sweeps.
-func (r *removals) apply(tenant string, c *ownership.Cast) *ownership.Cast {
+func (r *removals) apply(tenant string, c *ownership.Multicast) *ownership.Multicast {
 	if r.lostUsers || r.overflowed && c.Frame.Frame().Seq != 0 {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (r *removals) apply(tenant string, c *ownership.Cast) *ownership.Cast {
 type inWrite struct {
 	first   *chunk
 	next    *chunk // of a slot's later turn, until its items have joined first
-	changed map[*ownership.Cast]*ownership.Cast
+	changed map[*ownership.Multicast]*ownership.Multicast
 }
 
 func (w *inWrite) add(c *chunk) {
@@ -164,19 +164,19 @@ func (w *inWrite) add(c *chunk) {
 func (w *inWrite) withdraw(tenant string, gone *purge.Set) {
 	for _, c := range [...]*chunk{w.first, w.next} {
 		for i := 0; c != nil && i < len(c.items); i++ {
-			before := w.current(c.items[i].cast)
+			before := w.current(c.items[i].multicast)
 			if after := remainder(tenant, before, gone); after != before {
 				if w.changed == nil {
-					w.changed = map[*ownership.Cast]*ownership.Cast{}
+					w.changed = map[*ownership.Multicast]*ownership.Multicast{}
 				}
-				w.changed[c.items[i].cast] = after
+				w.changed[c.items[i].multicast] = after
 			}
 		}
 	}
 }
 
 // current returns the remainder of a message. c may be nil.
-func (w *inWrite) current(c *ownership.Cast) *ownership.Cast {
+func (w *inWrite) current(c *ownership.Multicast) *ownership.Multicast {
 	if after, changed := w.changed[c]; changed {
 		return after
 	}

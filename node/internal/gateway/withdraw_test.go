@@ -19,7 +19,7 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 		}
 		for i, from := range []string{"eve/phone", "ann"} {
 			m := &wire.Forward{From: from, To: "lobby", Kind: wire.ToGroup, Instance: uint64(20 + i), Counter: 1, Payload: []byte("live")}
-			s.DeliverCast(ownership.NewCast(m, 0, nil))
+			s.DeliverMulticast(ownership.NewMulticast(m, 0, nil))
 		}
 		r.Withdraw(purge.SetOf(
 			purge.Notice{User: "bob", With: "alice", Seq: 1, Earlier: true},
@@ -45,10 +45,10 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 	})
 }
 
-func groupCast(seq uint64) *ownership.Cast {
+func groupMulticast(seq uint64) *ownership.Multicast {
 	f := stored(seq, 100)
 	f.Kind, f.To, f.ID = wire.ToGroup, "room", seq+1
-	return &ownership.Cast{Frame: wire.NewShared(f)}
+	return &ownership.Multicast{Frame: wire.NewShared(f)}
 }
 
 // takeOverWriter lets the test do the steps of a session's writer.
@@ -75,10 +75,10 @@ func TestSweepReachesMessagesInAWrite(t *testing.T) {
 	r.loginHolder(c, 0)
 	s := r.hold(c, slotLogin(1, "bob"))
 	defer r.takeOverWriter(s)()
-	casts := []*ownership.Cast{groupCast(1), groupCast(2), groupCast(3)}
+	multicasts := []*ownership.Multicast{groupMulticast(1), groupMulticast(2), groupMulticast(3)}
 	var first *chunk
-	for _, cast := range casts {
-		s.QueueStored(cast, nil)
+	for _, multicast := range multicasts {
+		s.QueueStored(multicast, nil)
 		c, _ := s.takeMessages(math.MaxInt)
 		s.mu.Lock()
 		if first == nil {
@@ -94,7 +94,7 @@ func TestSweepReachesMessagesInAWrite(t *testing.T) {
 	r.Withdraw(purge.SetOf(purge.Notice{With: "room", Group: true, Seq: 2, Edit: new([]byte("new"))}))
 	s.mu.Lock()
 	w := &s.replay.inWrite
-	if w.current(casts[0]) != nil || string(w.current(casts[1]).Frame.Frame().Payload) != "new" || w.current(casts[2]) != casts[2] {
+	if w.current(multicasts[0]) != nil || string(w.current(multicasts[1]).Frame.Frame().Payload) != "new" || w.current(multicasts[2]) != multicasts[2] {
 		t.Error("a list would not get the present texts")
 	}
 	if len(s.replay.removals.sets) > 0 {
@@ -122,7 +122,7 @@ func TestManySweepsDuringAHold(t *testing.T) {
 			r.Withdraw(purge.SetOf(tc.notice))
 		}
 		s.mu.Lock()
-		if items, complete := s.admitMissedLocked([]*ownership.Cast{groupCast(0), groupCast(1)}); len(items) != tc.want || complete != (tc.want == 2) {
+		if items, complete := s.admitMissedLocked([]*ownership.Multicast{groupMulticast(0), groupMulticast(1)}); len(items) != tc.want || complete != (tc.want == 2) {
 			t.Errorf("%s: %d messages, complete: %t", name, len(items), complete)
 		}
 		s.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
 
 func (s *Session) deliverableLocked() bool {
-	return s.phase == open && !s.parked && !s.deaf && s.deferredEnd == nil && s.out.hasMessagesLocked()
+	return s.phase == open && !s.parked && !s.writeClosed && s.deferredEnd == nil && s.out.hasMessagesLocked()
 }
 
 // takeAnswers begins the write of a chunk of control frames. It returns nil if there is none, or if more
@@ -47,10 +47,10 @@ func (s *Session) answered(c *chunk, touched int, err error) {
 	c.release()
 }
 
-// keepAnswersLocked saves the first n frames of a chunk for lastWords, after a write that failed before
+// keepAnswersLocked saves the first n frames of a chunk for flushFinal, after a write that failed before
 // its first byte. Otherwise the client would get later answers without these.
 func (s *Session) keepAnswersLocked(c *chunk, n int) {
-	if n == 0 || s.deaf {
+	if n == 0 || s.writeClosed {
 		return
 	}
 	kept := &chunk{buf: slices.Clone(c.buf[:c.items[n-1].end]), items: slices.Clone(c.items[:n])}
@@ -67,9 +67,9 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 		return nil, false
 	}
 	s.mu.Lock()
-	var notes []note
+	var due []receipt
 	if !s.closing && s.ctl.cost+s.dlv.cost <= most {
-		c, notes = s.out.takeLocked()
+		c, due = s.out.takeLocked()
 	}
 	if c == nil {
 		s.mu.Unlock()
@@ -88,7 +88,7 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	s.replay.inWrite.add(c)
 	s.out.beginWriteLocked(c, left) // under the lock, so that it cannot undo the interrupt of Close
 	s.mu.Unlock()
-	tell(notes)
+	sendReceipts(due)
 
 	s.out.encode(c, epoch)
 	s.journalWrite(c, checked)
@@ -104,18 +104,18 @@ func (s *Session) written(c *chunk, touched int, err error) {
 		owner = wire.Delivered
 		s.journalTold(c, checked)
 	}
-	var one [1]note // on the stack, for a lone message
-	notes := one[:0]
+	var one [1]receipt // on the stack, for a lone message
+	due := one[:0]
 	s.mu.Lock()
 	for i, it := range c.items {
 		s.traceWritten(&it, err)
 		switch {
 		case it.p == nil:
 		case err != nil && i >= touched:
-			notes = s.resolveLocked(it.p, wire.NotOwner, notes)
+			due = s.resolveLocked(it.p, wire.NotOwner, due)
 		case it.p.confirm == transport.WhenRead: // its receipt or the end of the session decides
 		case err != nil || it.p.confirm == transport.WhenWritten: // a broken connection brings no acknowledgement
-			notes = s.resolveLocked(it.p, owner, notes)
+			due = s.resolveLocked(it.p, owner, due)
 		}
 	}
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *Session) written(c *chunk, touched int, err error) {
 		s.g.st.drop(DropClosed, len(c.items)-touched)
 	}
 	c.release()
-	tell(notes)
+	sendReceipts(due)
 }
 
 // park holds deliver frames back until the lease holds again: see Gateway.Wake. It returns false
@@ -161,7 +161,7 @@ func (s *Session) unpark() {
 
 func (s *Session) writeFailed(err error) {
 	switch {
-	case err == nil, s.turnDeaf(err):
+	case err == nil, s.closeWrite(err):
 	case errors.Is(err, os.ErrDeadlineExceeded) && s.g.cfg.Backend.LeaseLeft() <= 0:
 		s.Close(wire.LeaseLost, "the lease ended during a write")
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -174,7 +174,7 @@ func (s *Session) writeFailed(err error) {
 // finish is the last act of the last writer. It reports what was not written, and marks the
 // session as fenced.
 func (s *Session) finish() {
-	var notes []note
+	var due []receipt
 	dropped := 0
 	s.mu.Lock()
 	for _, c := range s.dlv.chunks {
@@ -182,23 +182,23 @@ func (s *Session) finish() {
 		s.keepUnwrittenLocked(c)
 		for _, it := range c.items {
 			if it.p != nil {
-				notes = s.resolveLocked(it.p, wire.NotOwner, notes)
+				due = s.resolveLocked(it.p, wire.NotOwner, due)
 			}
 			s.traceWritten(&it, net.ErrClosed)
 		}
 		c.release()
 	}
-	notes = s.out.dropLocked(notes)
+	due = s.out.dropLocked(due)
 	for _, p := range s.unacked { // the others were written
-		notes = s.resolveLocked(p, wire.Unknown, notes)
+		due = s.resolveLocked(p, wire.Unknown, due)
 	}
-	notes = s.abandonUnconfirmedLocked(notes)
+	due = s.abandonUnconfirmedLocked(due)
 	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
 	list := s.listLocked()
 	s.giveBackLocked()
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
-	tell(notes)
+	sendReceipts(due)
 	s.out.beforeFence()
 	if list != nil {
 		list.AwaitAnnouncement()

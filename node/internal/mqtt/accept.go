@@ -82,7 +82,7 @@ func (c *conn) acceptPublish(m *mqttmsg.Message, ack wire.AckMode, kept bool) (t
 // putBehindQueue reports whether d waits for the queue of a persistent session, which then posts it.
 func (c *conn) putBehindQueue(d *delivery) bool { return c.persistent && c.session.Hold(d, d.size()) }
 
-// Post implements stored.Live. Without room the message is lost, as one with QoS 0 may be.
+// Post implements persist.Live. Without room the message is lost, as one with QoS 0 may be.
 func (d *delivery) Post() { d.c.host.Post(d.parcel(wire.AckNone), d.m.From) }
 
 // match returns the one copy of a message that stands for all matching subscriptions. It is nil if there is
@@ -125,7 +125,7 @@ func (c *conn) comesFromStoreLocked(m *mqttmsg.Message, how mqttmsg.Match) bool 
 
 // parcel returns d for a sender that wants this acknowledgement.
 func (d *delivery) parcel(ack wire.AckMode) transport.Parcel {
-	p := transport.Parcel{Letter: d, Size: d.size()}
+	p := transport.Parcel{Outbound: d, Size: d.size()}
 	if ack == wire.AckClient && d.how.QoS > 0 {
 		p.Confirm, d.awaited = transport.WhenAcked, true
 	}
@@ -144,7 +144,7 @@ func (d *delivery) directParcel(f *wire.Forward) transport.Parcel {
 
 // post queues a delivery that nobody waits for, if the queue has room to spare.
 func (d *delivery) post() wire.Code {
-	return d.c.host.Post(transport.Parcel{Letter: d, Size: d.size(), Room: transport.Spare}, d.m.From)
+	return d.c.host.Post(transport.Parcel{Outbound: d, Size: d.size(), Room: transport.Spare}, d.m.From)
 }
 
 // receiver is a connection as its persistent session sees it.

@@ -15,7 +15,7 @@ import (
 	"imroute/node/internal/transport"
 )
 
-// conn is one client's connection. It implements front.Protocol.
+// conn is one client's connection. It implements transport.Protocol.
 //
 // The locks are taken in the order inbound.mu, the session's, mu. So nothing calls the host with mu
 // held.
@@ -206,7 +206,7 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 	return &wire.Error{Code: wire.Bye}
 }
 
-func (c *conn) End(unwritten []transport.Letter) {
+func (c *conn) End(unwritten []transport.Outbound) {
 	_ = c.awaitChanges()
 	c.passOn(unwritten)
 	c.awaitStored() // a client may publish and leave at once, and its will comes last

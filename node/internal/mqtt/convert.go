@@ -62,7 +62,7 @@ func fixed(b []byte) string {
 	return unsafe.String(unsafe.SliceData(b), len(b))
 }
 
-// fromFrame makes the *message.Message that all clients of this node share. It is nil if they must
+// fromFrame makes the *mqttmsg.Message that all clients of this node share. It is nil if they must
 // not get it.
 func (s *server) fromFrame(tenant string, f *wire.Frame) any {
 	m := s.messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)

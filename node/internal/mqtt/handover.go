@@ -86,7 +86,7 @@ func (b *backlog) settle(d *delivery, failed bool) {
 	b.offer()
 }
 
-// passed is a delivery that was offered to the other members. It implements route.Sender.
+// passed is a delivery that was offered to the other members. It implements routing.Sender.
 type passed struct {
 	b *backlog
 	d *delivery

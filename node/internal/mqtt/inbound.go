@@ -44,7 +44,7 @@ type inbound struct {
 	unreleased map[uint16]struct{}
 }
 
-// receipt is a packet of the client that is not answered yet. It implements route.Sender.
+// receipt is a packet of the client that is not answered yet. It implements routing.Sender.
 type receipt struct {
 	c      *conn
 	kind   packet.Type // of the answer; 0: the packet gets none

@@ -23,7 +23,7 @@ type newest struct {
 	live         uint64 // a position
 	queued, read uint64 // those of what a persistent session got from its queue, or for a new subscription
 	from         uint64 // the hash of the client that has published live
-	sender       uint64 // its message.Message.Sender, or 0 once that connection has sent an older value after it
+	sender       uint64 // its mqttmsg.Message.Sender, or 0 once that connection has sent an older value after it
 }
 
 // latestTopics is how many topics a node remembers at least.

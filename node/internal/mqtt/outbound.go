@@ -36,7 +36,7 @@ type outbound struct {
 
 	welcomed bool // CONNACK is queued
 	paused   bool // CONNACK or SUBACK must be written before the next message
-	stalled  bool // a letter waits for Host.Resume
+	stalled  bool // an outbound message waits for Host.Resume
 }
 
 // flight is a message with QoS 1 or 2 that the client has not finished with.
@@ -46,7 +46,7 @@ type flight struct {
 	owed   *delivery      // for another member of its share if the connection ends; may be nil
 }
 
-// delivery is a message for one client. It implements front.Letter.
+// delivery is a message for one client. It implements transport.Outbound.
 type delivery struct {
 	c        *conn
 	m        *mqttmsg.Message
@@ -136,7 +136,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 
 var _ transport.Addressed = (*delivery)(nil)
 
-// Target implements front.Addressed.
+// Target implements transport.Addressed.
 func (d *delivery) Target() string { return d.m.Topic }
 
 func (d *delivery) Tail() []byte {

@@ -258,17 +258,17 @@ func (p *publication) stored(result persist.Published, why *wire.Error) {
 	defer p.leave()
 	if why != nil {
 		if !persist.IsRefusal(why) {
-			p.doubt()
+			p.republish()
 		}
 		p.storeFailed(why)
 		return
 	}
 	if c.in.halted(p.receipt) {
-		p.doubt()
+		p.republish()
 		p.drop()
 		return
 	}
-	p.at, p.matched, p.dropped = result.At, result.Matched || result.Tapped, result.Dropped
+	p.at, p.matched, p.dropped = result.At, result.Matched || result.ForWebhook, result.Dropped
 	p.liveShares = slices.Concat(p.liveShares, result.Vacant)
 	m := *p.message
 	m.At = result.At
@@ -291,9 +291,9 @@ func (p *publication) stored(result persist.Published, why *wire.Error) {
 }
 
 // doubt has the store publish a retained message that it may have, since this connection will not.
-func (p *publication) doubt() {
+func (p *publication) republish() {
 	if c := p.c; p.message.Retain {
-		c.server.Store().Doubt(c.host.Client(), c.host.Epoch(), p.message.Topic)
+		c.server.Store().Republish(c.host.Client(), c.host.Epoch(), p.message.Topic)
 	}
 }
 
@@ -302,7 +302,7 @@ type unansweredValue publication
 
 func (u *unansweredValue) Ended(_ uint64, o wire.Outcome) {
 	if o.Code != wire.Delivered && o.Code != wire.Offline {
-		(*publication)(u).doubt()
+		(*publication)(u).republish()
 	}
 	u.c.reportOutcome(u.topic, o)
 }
@@ -336,7 +336,7 @@ func (r *receipt) storeFailed(why *wire.Error) {
 func (p *publication) Ended(_ uint64, o wire.Outcome) {
 	switch {
 	case o.Code != wire.Delivered && o.Code != wire.Offline: // the store may have it, so this is no refusal
-		p.doubt()
+		p.republish()
 		p.abort(&wire.Error{Code: o.Code, Text: o.Text})
 	case p.unshared != nil:
 		p.repeatToShares()

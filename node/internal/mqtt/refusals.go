@@ -41,7 +41,7 @@ func (c *conn) reportOutcome(topic string, o wire.Outcome) {
 	}
 }
 
-// unanswered is the route.Sender of inbound.forward with QoS 0. The router ends such a message during the
+// unanswered is the routing.Sender of inbound.forward with QoS 0. The router ends such a message during the
 // call that publishes it, or never.
 type unanswered conn
 

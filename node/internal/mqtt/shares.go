@@ -28,7 +28,7 @@ func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (transport.Parcel, w
 	if d.how.QoS > 0 {
 		d.share = sub
 	}
-	parcel := transport.Parcel{Letter: d, Size: d.size(), Confirm: transport.WhenQueued}
+	parcel := transport.Parcel{Outbound: d, Size: d.size(), Confirm: transport.WhenQueued}
 	switch {
 	case f.Again == 0: // another member may have room
 	case d.how.QoS == 0 && len(f.Props) > 0: // a slow reader loses it
@@ -64,7 +64,7 @@ func (c *conn) settleLocked(d *delivery) {
 }
 
 // passOn gives other members the shared messages that this client has not finished with.
-func (c *conn) passOn(unwritten []transport.Letter) {
+func (c *conn) passOn(unwritten []transport.Outbound) {
 	var left []*delivery
 	c.mu.Lock()
 	for _, id := range slices.Sorted(maps.Keys(c.out.flights)) {
@@ -74,8 +74,8 @@ func (c *conn) passOn(unwritten []transport.Letter) {
 		}
 	}
 	c.out.flights = nil
-	for _, letter := range unwritten {
-		if d := letter.(*delivery); d.share != nil && !d.refused {
+	for _, outbound := range unwritten {
+		if d := outbound.(*delivery); d.share != nil && !d.refused {
 			left, d.refused = append(left, d), true
 		}
 	}

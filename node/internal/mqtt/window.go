@@ -161,7 +161,7 @@ func (w *window) widenIfSilent(underWay bool) {
 
 var _ transport.Windowed = (*conn)(nil)
 
-// FixedWindow implements front.Windowed.
+// FixedWindow implements transport.Windowed.
 func (c *conn) FixedWindow() bool { return c.version == packet.V5 || c.server.Window > 0 }
 
 // watchWindowLocked is for a message that has to wait.

@@ -18,7 +18,7 @@ var (
 	_ purge.Withdrawer = (*delivery)(nil)
 )
 
-// Withdraw looks at the messages that are no letters: retained ones that wait for room, and those that
+// Withdraw looks at the messages that are no outbound messages: retained ones that wait for room, and those that
 // are kept for other members of a share.
 func (c *conn) Withdraw(gone *purge.Set) {
 	own := c.host.Client()

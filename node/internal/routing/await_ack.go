@@ -14,14 +14,14 @@ import (
 // inFlight is a message without an outcome. It is kept because its sender asked for the outcome, or
 // because the message must be sent again. It owns a copy of the message.
 type inFlight struct {
-	ref      uint64 // identifies the message between nodes
-	m        wire.Forward
-	sender   Sender // nil: the sender has gone
-	life     *Life  // of the sender; see lifeOf
-	part     bool   // see awaitPart
-	began    time.Duration
-	deadline time.Duration
-	back     laneSeat // lane that returned the message; zero: none
+	ref         uint64 // identifies the message between nodes
+	m           wire.Forward
+	sender      Sender       // nil: the sender has gone
+	incarnation *Incarnation // of the sender; see incarnationOf
+	part        bool         // see awaitPart
+	began       time.Duration
+	deadline    time.Duration
+	back        lanePosition // lane that returned the message; zero: none
 
 	queue atomic.Pointer[retryQueue]   // set once
 	open  atomic.Pointer[atomic.Int64] // path.open, while the message counts there
@@ -40,8 +40,8 @@ type inFlight struct {
 	prev, next *inFlight
 }
 
-// laneSeat is the place of a message in a lane.
-type laneSeat struct {
+// lanePosition is the place of a message in a lane.
+type lanePosition struct {
 	lane *lane.Session
 	seq  uint64
 }
@@ -53,7 +53,7 @@ func (r *Router) await(s Sender, m *wire.Forward, timeout time.Duration) *inFlig
 		return nil
 	}
 	now := clock.Now()
-	f := &inFlight{m: m.Clone(), sender: s, life: r.lifeOf(s), began: now, deadline: now + timeout}
+	f := &inFlight{m: m.Clone(), sender: s, incarnation: r.incarnationOf(s), began: now, deadline: now + timeout}
 	r.inFlight.add(f)
 	return f
 }
@@ -266,7 +266,7 @@ func (t *inFlightTable) doubted(ref uint64) {
 	}
 }
 
-// inDoubt reports whether an owner took f and ended without an answer.
+// republishing reports whether an owner took f and ended without an answer.
 func (t *inFlightTable) inDoubt(f *inFlight) bool {
 	sh := t.shard(f.ref)
 	sh.mu.Lock()

@@ -7,7 +7,7 @@ import "imroute/mesh/wire"
 func (m *Member) Expel(t wire.Topic, why *wire.Error) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
-	if !m.Lasting(t) && m.life.Topics.Leave(t, m) {
+	if !m.Lasting(t) && m.incarnation.Topics.Leave(t, m) {
 		m.forget(t)
 		m.Left(t.Name, why.Code, why.Text)
 	}

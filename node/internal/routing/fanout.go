@@ -83,16 +83,16 @@ func (f *fanout) open(r *Router) {
 // this node adds up the receipts of the sessions and answers the sender's node. The answer leaves
 // when all receipts have arrived, or shortly before the sender's node stops waiting.
 type fanoutMessage struct {
-	r        *Router
-	cast     *ownership.Cast
-	cork     *ownership.Cork // of the worker that gives the message to sessions, while it does
-	life     *Life
-	address  address
-	from     string // the sender and its instance; 0: any instance
-	instance uint64
-	id       wire.MessageID
-	bytes    int
-	stored   bool // see Router.ToFilters
+	r           *Router
+	multicast   *ownership.Multicast
+	cork        *ownership.Cork // of the worker that gives the message to sessions, while it does
+	incarnation *Incarnation
+	address     address
+	from        string // the sender and its instance; 0: any instance
+	instance    uint64
+	id          wire.MessageID
+	bytes       int
+	stored      bool // see Router.ToFilters
 
 	reply func(wire.Status) // nil: the sender wants no outcome
 	ref   uint64            // identifies the message on the sender's node
@@ -113,8 +113,8 @@ const answerEarly = 100 * time.Millisecond
 // receiveForMany queues a message to many for the sessions here. It does not block. If it returns
 // None and the sender wants an outcome, reply is called once. via is the node that sent m, or 0 for this one.
 func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wire.Status), cork *ownership.Cork) wire.Code {
-	l := r.Life()
-	if l == nil || l.Incarnation() != m.Incarnation {
+	l := r.Incarnation()
+	if l == nil || l.Number() != m.Incarnation {
 		return wire.NotOwner
 	}
 	if !valid(m) {
@@ -131,7 +131,7 @@ func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wir
 	}
 	a.tenant, a.to = strings.Clone(a.tenant), strings.Clone(a.to)
 	msg := &fanoutMessage{
-		r: r, life: l, address: a, from: strings.Clone(m.From), instance: m.Instance,
+		r: r, incarnation: l, address: a, from: strings.Clone(m.From), instance: m.Instance,
 		id: wire.MessageID{Instance: m.Instance, Counter: m.Counter}, bytes: size,
 	}
 	left := time.Duration(m.LeftMS) * time.Millisecond
@@ -161,11 +161,11 @@ func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wir
 		m = &plain
 	}
 	if published(m) {
-		msg.cast = ownership.NewCast(unawaited(m), 0, msg)
+		msg.multicast = ownership.NewMulticast(unawaited(m), 0, msg)
 	} else {
-		msg.cast, queue = ownership.NewCast(m, 0, msg), a // the only copy until sessions write the message
+		msg.multicast, queue = ownership.NewMulticast(m, 0, msg), a // the only copy until sessions write the message
 	}
-	msg.cast.Via = via
+	msg.multicast.Via = via
 	f.r.stats.FanoutArrived.Add(1)
 	f.add(queue, msg)
 	return wire.None
@@ -272,7 +272,7 @@ func (f *fanout) endTurnLocked(q *fanoutQueue, bytes int) {
 func (m *fanoutMessage) recipients(yield func(Session) bool) {
 	a := &m.address
 	if a.named() {
-		m.r.audienceOf(m.life, *a).each(yield)
+		m.r.audienceOf(m.incarnation, *a).each(yield)
 		return
 	}
 	m.r.Sessions(func(s Session) bool {
@@ -292,10 +292,10 @@ func (m *fanoutMessage) sentBy(s Session) bool {
 		return c.ID == m.from || c.User() == m.from
 	}
 	sender := wire.Sender(c, s.ID().Instance)
-	return c.ID == m.from && wire.CastSender(sender, wire.ToOthers, "") == m.instance
+	return c.ID == m.from && wire.MulticastSender(sender, wire.ToOthers, "") == m.instance
 }
 
-// Receipt takes the outcome of one session, for own.Receipt.
+// Receipt takes the outcome of one session, for ownership.Receipt.
 func (m *fanoutMessage) Receipt(client wire.ClientID, _ uint64, code wire.Code) {
 	o := wire.Outcome{Code: code, Count: 1}
 	switch code {

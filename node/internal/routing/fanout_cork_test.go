@@ -10,17 +10,17 @@ import (
 // corkedListener reports how many messages each of its writes would carry.
 type corkedListener struct {
 	listener
-	onCast func()
-	queued int
-	writes chan int
+	onMulticast func()
+	queued      int
+	writes      chan int
 }
 
-func (l *corkedListener) DeliverCast(c *ownership.Cast) wire.Code {
+func (l *corkedListener) DeliverMulticast(c *ownership.Multicast) wire.Code {
 	l.queued++
 	if l.queued == 1 {
 		c.Cork().Add(l)
 	}
-	l.onCast()
+	l.onMulticast()
 	return wire.Delivered
 }
 
@@ -39,7 +39,7 @@ func TestMessagesThatArriveDuringATurnShareItsWrites(t *testing.T) {
 			g.receiveForMany(toLobby(sent, MaxTimeout), 0, func(wire.Status) {}, nil)
 		}
 	}
-	l := &corkedListener{onCast: sendNext, writes: make(chan int, messages)}
+	l := &corkedListener{onMulticast: sendNext, writes: make(chan int, messages)}
 	g.join(lobby, l)
 	sendNext()
 	for _, want := range []int{fanoutTurn, 3} {

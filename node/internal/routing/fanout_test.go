@@ -14,17 +14,17 @@ import (
 type listener struct {
 	Session
 	id     string
-	code   wire.Code // of DeliverCast
+	code   wire.Code // of DeliverMulticast
 	awaits bool      // takes the message and never gives a receipt
 }
 
 func (l *listener) Client() wire.ClientID      { return wire.ClientID{ID: l.id} }
 func (l *listener) Awaits(wire.MessageID) bool { return l.awaits }
 
-func (l *listener) DeliverCast(*ownership.Cast) wire.Code { return l.code }
+func (l *listener) DeliverMulticast(*ownership.Multicast) wire.Code { return l.code }
 
 func (g *routerRig) join(t wire.Topic, s Session) {
-	g.life.NewMember(s).Join(t, func(why *wire.Error) {
+	g.incarnation.NewMember(s).Join(t, func(why *wire.Error) {
 		if why != nil {
 			g.t.Error(why)
 		}

@@ -14,7 +14,7 @@ import (
 func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes int) {
 	first := q.messages[0]
 	for _, m := range q.messages {
-		alike := m.address.named() && m.address == first.address && m.life == first.life && m.stored == first.stored
+		alike := m.address.named() && m.address == first.address && m.incarnation == first.incarnation && m.stored == first.stored
 		if m != first && (!alike || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
 			break
 		}
@@ -60,7 +60,7 @@ func setCork(turn []*fanoutMessage, cork *ownership.Cork) {
 func (f *fanout) deliver(turn []*fanoutMessage) (rest func()) {
 	now, reported := time.Now(), false
 	turn = slices.DeleteFunc(turn, func(m *fanoutMessage) bool {
-		overdue := !m.cast.Deadline.IsZero() && !now.Before(m.cast.Deadline)
+		overdue := !m.multicast.Deadline.IsZero() && !now.Before(m.multicast.Deadline)
 		if overdue && !reported { // the messages of a turn have the same recipients
 			m.reportLoss()
 			reported = true
@@ -106,7 +106,7 @@ func (f *fanout) admission(turn []*fanoutMessage, guests []*Member) func() {
 
 // audience returns the sessions that get m at once, and those whose access must be checked.
 func (m *fanoutMessage) audience() (unchecked audience, guests []*Member) {
-	all := m.r.audienceOf(m.life, m.address)
+	all := m.r.audienceOf(m.incarnation, m.address)
 	switch guarded := m.r.guarded(m.address, all); {
 	case guarded && m.stored:
 		return audience{}, all.guests()
@@ -132,7 +132,7 @@ func (f *fanout) give(turn []*fanoutMessage, s Session) {
 // unknown.
 func endTurn(turn []*fanoutMessage, decided bool) {
 	for _, m := range turn {
-		m.cast = nil // the receipts keep m, and its bytes are not reserved any more
+		m.multicast = nil // the receipts keep m, and its bytes are not reserved any more
 		if m.reply != nil {
 			m.given(decided)
 		}
@@ -142,15 +142,15 @@ func endTurn(turn []*fanoutMessage, decided bool) {
 // giveTo reports whether s took the message.
 func (m *fanoutMessage) giveTo(s Session) bool {
 	if m.stored {
-		return s.QueueShared(m.cast.Frame) == wire.None
+		return s.QueueShared(m.multicast.Frame) == wire.None
 	}
 	if m.reply != nil {
 		m.addRecipients(1)
 	}
-	code := s.DeliverCast(m.cast)
+	code := s.DeliverMulticast(m.multicast)
 	switch {
 	case m.reply == nil:
-	case code == wire.None && m.cast.Ack == wire.AckNone: // a publish: no receipt follows
+	case code == wire.None && m.multicast.Ack == wire.AckNone: // a publish: no receipt follows
 		m.receipt(wire.Outcome{Code: wire.Delivered, Count: 1})
 	case code == wire.None:
 	case code == wire.NotOwner: // the client is logging in, or has left and is not expected back

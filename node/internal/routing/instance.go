@@ -93,9 +93,9 @@ func (i *Instance) answered(id wire.MessageID, from string) bool {
 // It returns None if an instance took the request. The receipt then brings the outcome.
 // receiveRequest does not block.
 func (r *Router) receiveRequest(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
-	l := r.Life()
+	l := r.Incarnation()
 	switch {
-	case l == nil || l.Incarnation() != m.Incarnation:
+	case l == nil || l.Number() != m.Incarnation:
 		return wire.NotOwner
 	case !r.HasLease():
 		return wire.NotReady

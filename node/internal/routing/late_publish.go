@@ -35,8 +35,8 @@ func (e *expired) note(ended *raftfsm.Ending) {
 // stamp names this node's incarnation in a publish for another node. See wire.Forward.Epoch.
 func (r *Router) stamp(m *wire.Forward) {
 	var inc wire.Incarnation
-	if l := r.Life(); l != nil {
-		inc = l.Incarnation()
+	if l := r.Incarnation(); l != nil {
+		inc = l.Number()
 	} else { // it has ended since the caller checked the lease
 		inc, _ = r.Table.Incarnation(r.Self)
 	}

@@ -12,8 +12,8 @@ func (r *Router) noteFailure(to wire.NodeID, m *wire.Forward, code wire.Code) {
 
 // ReportLoss gives a gap to the sessions here that should have got a message to an address.
 func (r *Router) ReportLoss(tenant string, kind wire.Kind, to string) {
-	if l := r.Life(); l != nil {
-		(&fanoutMessage{r: r, life: l, address: address{tenant: tenant, kind: kind, to: to}}).reportLoss()
+	if l := r.Incarnation(); l != nil {
+		(&fanoutMessage{r: r, incarnation: l, address: address{tenant: tenant, kind: kind, to: to}}).reportLoss()
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"imroute/node/internal/routing/topic"
 )
 
-// Life is one incarnation of this node, with the ids and the topics that the node holds in it.
-type Life struct {
-	Owned  // *own.Life
+// Incarnation is one incarnation of this node, with the ids and the topics that the node holds in it.
+type Incarnation struct {
+	Owned  // *ownership.Number
 	Topics *topic.Registry[*Member]
 
 	// Census is told when a topic gains or loses a member on this node. It must not block, and may be nil.
@@ -21,7 +21,7 @@ type Life struct {
 	}
 }
 
-func (l *Life) count(t wire.Topic, change int) {
+func (l *Incarnation) count(t wire.Topic, change int) {
 	if l.Census != nil {
 		l.Census.Count(t, change)
 	}
@@ -30,7 +30,7 @@ func (l *Life) count(t wire.Topic, change int) {
 // Member represents a session in groups and services. All methods are safe for concurrent use.
 type Member struct {
 	Session
-	life *Life
+	incarnation *Incarnation
 
 	// moving is held while the session joins or leaves a topic. Take it before mu.
 	moving sync.Mutex
@@ -51,7 +51,7 @@ type Member struct {
 }
 
 // NewMember returns the member for s. It is in no topic.
-func (l *Life) NewMember(s Session) *Member { return &Member{Session: s, life: l} }
+func (l *Incarnation) NewMember(s Session) *Member { return &Member{Session: s, incarnation: l} }
 
 // Join makes the session a member of t. See topic.Registry.Join. answered must not join or leave.
 func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
@@ -85,7 +85,7 @@ func (m *Member) join(t wire.Topic, lasting bool, limit int, answered func(*wire
 		answered(why)
 		return true
 	}
-	return m.life.Topics.Join(t, m, func(why *wire.Error) {
+	return m.incarnation.Topics.Join(t, m, func(why *wire.Error) {
 		if why != nil && !(why.Code == wire.GroupClosed && m.Lasting(t)) { // see Removed
 			m.forget(t)
 		}
@@ -108,7 +108,7 @@ func (m *Member) SetAbsent() {
 	m.absent.Store(true)
 	for _, t := range m.Topics() {
 		if t.Kind == wire.TopicGroup {
-			m.life.Topics.Hide(t, m)
+			m.incarnation.Topics.Hide(t, m)
 		} else {
 			m.Leave(t)
 		}
@@ -142,7 +142,7 @@ func (m *Member) Leave(t wire.Topic) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
 	if !m.Lasting(t) {
-		m.life.Topics.Leave(t, m)
+		m.incarnation.Topics.Leave(t, m)
 		m.forget(t)
 	}
 }
@@ -151,7 +151,7 @@ func (m *Member) Leave(t wire.Topic) {
 func (m *Member) Unfollow(t wire.Topic) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
-	if m.life.Topics.Leave(t, m) {
+	if m.incarnation.Topics.Leave(t, m) {
 		m.forget(t)
 		m.Left(t.Name, wire.Left, "the user is no longer a member of this group")
 	}
@@ -190,8 +190,8 @@ func (m *Member) End() {
 	m.in, m.ended = nil, true
 	m.mu.Unlock()
 	for t := range in {
-		m.life.count(t, -1)
-		m.life.Topics.Leave(t, m)
+		m.incarnation.count(t, -1)
+		m.incarnation.Topics.Leave(t, m)
 	}
 }
 
@@ -255,7 +255,7 @@ func (m *Member) enter(t wire.Topic, lasting bool, limit int) *wire.Error {
 	case len(m.in) >= limit:
 		return wire.Errorf(wire.Refused, "a session may be in %d groups and services at most", limit)
 	default:
-		m.life.count(t, 1)
+		m.incarnation.count(t, 1)
 	}
 	if m.in == nil {
 		m.in = map[wire.Topic]bool{}
@@ -270,7 +270,7 @@ func (m *Member) forget(t wire.Topic) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hasLocked(t) {
-		m.life.count(t, -1)
+		m.incarnation.count(t, -1)
 	}
 	delete(m.in, t)
 }

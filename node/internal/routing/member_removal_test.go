@@ -19,7 +19,7 @@ func (s *toldSession) Left(_ string, code wire.Code, _ string) { s.codes = appen
 
 func TestNoJoinIsConfirmedAfterItsRemoval(t *testing.T) {
 	var agree func(raftfsm.OpResult, error)
-	l := &Life{Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) { agree = answered })}
+	l := &Incarnation{Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) { agree = answered })}
 	lobby, told := wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, &toldSession{}
 	ann, bob := l.NewMember(&toldSession{}), l.NewMember(told)
 	ann.Join(lobby, func(*wire.Error) { bob.Expel(lobby, &wire.Error{Code: wire.Forbidden}) })

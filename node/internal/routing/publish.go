@@ -96,7 +96,7 @@ const maxDirect = 16
 
 // deliverDirectly gives a publish to a small audience at once, unless an earlier one of its sender
 // is still queued. It reports whether it did.
-func (r *Router) deliverDirectly(l *Life, m *wire.Forward, via wire.NodeID, reply func(wire.Status), cork *ownership.Cork) bool {
+func (r *Router) deliverDirectly(l *Incarnation, m *wire.Forward, via wire.NodeID, reply func(wire.Status), cork *ownership.Cork) bool {
 	a := addressOf(m)
 	all := r.audienceOf(l, a)
 	if all.size() > maxDirect || r.guarded(a, all) || r.fanout.has(queueOf(m)) {
@@ -127,10 +127,10 @@ func (r *Router) giveDirectly(all audience, m *wire.Forward, via wire.NodeID, co
 	case size == 1 && !r.Trace.On():
 		report(all.only().Deliver(unawaited(m), nil, cork))
 	default:
-		cast := ownership.NewCast(unawaited(m), 0, nil)
-		cast.Via = via
+		multicast := ownership.NewMulticast(unawaited(m), 0, nil)
+		multicast.Via = via
 		for s := range all.each {
-			report(s.DeliverCast(cast))
+			report(s.DeliverMulticast(multicast))
 		}
 	}
 }
@@ -149,7 +149,7 @@ func unawaited(m *wire.Forward) *wire.Forward {
 // ToFilters gives a stored message of a group to the sessions here that only a filter subscribes to
 // it. message is called if there are any. ToFilters does not block.
 func (r *Router) ToFilters(group wire.Topic, message func() *wire.Shared) {
-	a, l := address{tenant: group.Tenant, to: group.Name, kind: wire.ToGroup}, r.Life()
+	a, l := address{tenant: group.Tenant, to: group.Name, kind: wire.ToGroup}, r.Incarnation()
 	if l == nil || r.filtersFor(a) == nil || len(r.audienceOf(l, a).filtered) == 0 {
 		return
 	}
@@ -157,6 +157,6 @@ func (r *Router) ToFilters(group wire.Topic, message func() *wire.Shared) {
 	a.tenant, a.to = strings.Clone(a.tenant), strings.Clone(a.to)
 	size := frame.Size() + fanoutCost
 	if r.fanout.reserve(a, size) {
-		r.fanout.add(a, &fanoutMessage{r: r, life: l, address: a, bytes: size, stored: true, cast: &ownership.Cast{Frame: frame}})
+		r.fanout.add(a, &fanoutMessage{r: r, incarnation: l, address: a, bytes: size, stored: true, multicast: &ownership.Multicast{Frame: frame}})
 	}
 }

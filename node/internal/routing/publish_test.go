@@ -49,7 +49,7 @@ func newPublishRig(t testing.TB) *publishRig {
 		}
 	}
 	g.Table = g.fsm
-	g.life.Topics = topic.New[*Member](func(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+	g.incarnation.Topics = topic.New[*Member](func(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 		answered(g.op(rigSelf, op), nil)
 	})
 	g.Subscriptions = &Subscriptions{
@@ -109,7 +109,9 @@ func (s *subscriber) take(topic string) wire.Code {
 	return wire.None
 }
 
-func (s *subscriber) DeliverCast(c *ownership.Cast) wire.Code { return s.take(c.Frame.Frame().To) }
+func (s *subscriber) DeliverMulticast(c *ownership.Multicast) wire.Code {
+	return s.take(c.Frame.Frame().To)
+}
 
 func (s *subscriber) QueueShared(f *wire.Shared) wire.Code { return s.take(f.Frame().To) }
 
@@ -141,7 +143,7 @@ func (s *subscriber) has(t *testing.T, want ...string) {
 
 func (g *publishRig) subscribe(id string, subscriptions ...string) *subscriber {
 	s := &subscriber{id: id}
-	s.member = g.life.NewMember(s)
+	s.member = g.incarnation.NewMember(s)
 	for _, subscription := range subscriptions {
 		g.join(s, filter.Row("", subscription))
 	}
@@ -224,7 +226,7 @@ func TestGroupMessagesReachFilters(t *testing.T) {
 		t.Error(got)
 	}
 	worker.has(t, "a/b")
-	member.has(t) // package keep serves the members of the group
+	member.has(t) // package coordinator serves the members of the group
 }
 
 func TestPublishesKeepTheirOrderAcrossTopics(t *testing.T) {

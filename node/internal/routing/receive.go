@@ -13,8 +13,8 @@ import (
 // deliver gives m, from a sender here or on another node, to the session that holds the recipient's
 // id. It returns None if the session took m. The lease, the incarnation and the epoch must hold.
 func (r *Router) deliver(m *wire.Forward, to receipts, cork *ownership.Cork) wire.Code {
-	l := r.Life()
-	if l == nil || l.Incarnation() != m.Incarnation {
+	l := r.Incarnation()
+	if l == nil || l.Number() != m.Incarnation {
 		return wire.NotOwner
 	}
 	if !r.HasLease() {
@@ -75,7 +75,7 @@ func (r *Router) mayRepeat(st wire.Status) bool {
 	return f != nil && !f.part
 }
 
-// Receipt takes the outcome of a message between two sessions here, for own.Receipt.
+// Receipt takes the outcome of a message between two sessions here, for ownership.Receipt.
 func (r *Router) Receipt(_ wire.ClientID, ref uint64, code wire.Code) {
 	r.answered(r.Self, r.statusOf(ref, code))
 }
@@ -187,7 +187,7 @@ func (r *Router) Status(l *lane.Session, st wire.Status, m *wire.Forward) {
 	case st.Ref != 0:
 		r.answered(l.Peer(), st)
 	case m != nil:
-		r.cameBack(m, st.Code, st.Index, laneSeat{l, st.Seq})
+		r.cameBack(m, st.Code, st.Index, lanePosition{l, st.Seq})
 	}
 }
 
@@ -211,13 +211,13 @@ func (r *Router) Lost(l *lane.Session, seq uint64, m *wire.Forward, sent bool) {
 	case sent && m.Kind == wire.ToClient:
 		r.tell(r.senderOf(m), m.Counter, wire.Outcome{Code: wire.Unknown, Text: textDoubt})
 	default:
-		r.cameBack(m, wire.NotOwner, 0, laneSeat{l, seq})
+		r.cameBack(m, wire.NotOwner, 0, lanePosition{l, seq})
 	}
 }
 
 // cameBack handles a message without ack that the owner refused. A message to one client is sent
 // again.
-func (r *Router) cameBack(m *wire.Forward, code wire.Code, index uint64, back laneSeat) {
+func (r *Router) cameBack(m *wire.Forward, code wire.Code, index uint64, back lanePosition) {
 	s := r.senderOf(m)
 	if m.Kind != wire.ToClient || !again(code) {
 		if !again(code) {
@@ -238,13 +238,13 @@ func (r *Router) cameBack(m *wire.Forward, code wire.Code, index uint64, back la
 
 // senderOf returns the session that sent m, or nil if the session has ended.
 func (r *Router) senderOf(m *wire.Forward) Sender {
-	l := r.Life()
+	l := r.Incarnation()
 	if l == nil || m.Kind == wire.ToService {
 		return nil
 	}
 	from := wire.ClientID{Tenant: m.Tenant, ID: m.From}
 	s, ok := l.Current(from).(Session)
-	if !ok || wire.CastSender(wire.Sender(from, s.ID().Instance), m.Kind, m.To) != m.Instance {
+	if !ok || wire.MulticastSender(wire.Sender(from, s.ID().Instance), m.Kind, m.To) != m.Instance {
 		return nil
 	}
 	return r.followAgain(s, m)

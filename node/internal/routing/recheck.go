@@ -20,7 +20,7 @@ func (m *Member) Recheck(may func(wire.Topic) *wire.Error) {
 		if why == nil {
 			continue
 		}
-		m.life.Topics.Leave(t, m)
+		m.incarnation.Topics.Leave(t, m)
 		m.forget(t)
 		if t.Kind == wire.TopicService {
 			m.NoInstance(t.Name, why.Code, why.Text)

@@ -213,7 +213,7 @@ func (q *retryQueue) run(r *Router) {
 func (q *retryQueue) sendAll(r *Router, batch []*inFlight, at *quorum.Location) {
 	first := true
 	for _, f := range batch {
-		if !r.awaitSender(f.sender, f.life, f.deadline) {
+		if !r.awaitSender(f.sender, f.incarnation, f.deadline) {
 			r.endUnsent(f)
 			continue
 		}

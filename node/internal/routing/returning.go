@@ -50,7 +50,7 @@ func (r *Router) Ending(e *raftfsm.Ending) {
 	if !e.Orderly {
 		r.expired.note(e)
 	}
-	if e.Node == r.Self || r.Life() != nil { // otherwise the node is starting, and replays an old entry
+	if e.Node == r.Self || r.Incarnation() != nil { // otherwise the node is starting, and replays an old entry
 		r.returning.expect(e)
 	}
 }

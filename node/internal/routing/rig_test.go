@@ -25,25 +25,25 @@ const patience = 20 * time.Second
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // routerRig is a router with a table, sessions, reads and lanes that the test controls. It is also
-// the node's Life.
+// the node's Incarnation.
 type routerRig struct {
 	t testing.TB
 	*Router
 	stop  context.CancelFunc
 	ended chan struct{}
 
-	mu      sync.Mutex
-	routes  map[string]raftfsm.Route // the local table
-	applied uint64
-	truth   func(id string) (quorum.Location, error) // the linearizable read
-	refresh func(context.Context) error
-	reads   int
-	noLease bool
-	lanes   map[wire.NodeID]*lane.Session
-	open    map[wire.ClientID]*fakeSession
-	over    map[wire.NodeID]bool // nodes whose incarnation has ended
-	down    map[wire.NodeID]bool // nodes without a connection
-	life    *Life
+	mu          sync.Mutex
+	routes      map[string]raftfsm.Route // the local table
+	applied     uint64
+	truth       func(id string) (quorum.Location, error) // the linearizable read
+	refresh     func(context.Context) error
+	reads       int
+	noLease     bool
+	lanes       map[wire.NodeID]*lane.Session
+	open        map[wire.ClientID]*fakeSession
+	over        map[wire.NodeID]bool // nodes whose incarnation has ended
+	down        map[wire.NodeID]bool // nodes without a connection
+	incarnation *Incarnation
 }
 
 const (
@@ -61,12 +61,12 @@ func newRouterRig(t testing.TB) *routerRig {
 		r, ok := g.routes[id]
 		return quorum.Location{Route: r, Found: ok, Index: g.applied}, nil
 	}
-	g.life = newLife(g)
+	g.incarnation = newIncarnation(g)
 	ctx, stop := context.WithCancel(t.Context())
 	g.stop = stop
 	g.Router = New(ctx, Config{
 		Self: rigSelf, Table: rigTable{g}, MaxBytes: 1 << 20, Undelivered: func(*wire.Forward, wire.Code) {},
-		Life: func() *Life { return g.life },
+		Incarnation: func() *Incarnation { return g.incarnation },
 		HasLease: func() bool {
 			g.mu.Lock()
 			defer g.mu.Unlock()
@@ -106,7 +106,7 @@ func newRouterRig(t testing.TB) *routerRig {
 	return g
 }
 
-func (g *routerRig) Incarnation() wire.Incarnation { return rigInc }
+func (g *routerRig) Number() wire.Incarnation { return rigInc }
 
 func (g *routerRig) Find(c wire.ClientID, epoch wire.Epoch) ownership.Holder {
 	if s, ok := g.Current(c).(*fakeSession); ok && s.epoch == epoch {
@@ -124,9 +124,9 @@ func (g *routerRig) Current(c wire.ClientID) ownership.Holder {
 	return nil
 }
 
-// newLife returns a life whose cluster agrees to every Join and Leave at once.
-func newLife(o Owned) *Life {
-	return &Life{Owned: o, Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+// newIncarnation returns a life whose cluster agrees to every Join and Leave at once.
+func newIncarnation(o Owned) *Incarnation {
+	return &Incarnation{Owned: o, Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 		answered(raftfsm.OpResult{Code: raftfsm.OpOK}, nil)
 	})}
 }

@@ -83,7 +83,7 @@ type audience struct {
 	filtered [][]*Member // of each filter that matches; a session may be in several lists
 }
 
-func (r *Router) audienceOf(l *Life, a address) (all audience) {
+func (r *Router) audienceOf(l *Incarnation, a address) (all audience) {
 	if a.kind == wire.ToGroup {
 		all.members = l.Topics.Members(a.group())
 	}

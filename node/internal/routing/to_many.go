@@ -18,14 +18,14 @@ import (
 // or to a prefix. Each node that may have recipients gets the message once and fans it out
 // (fanout.go). There is no retry: a client that is between two nodes depends on its replay list.
 type groupMessage struct {
-	life *Life // of the sender, if the message waits; see lifeOf
+	incarnation *Incarnation // of the sender, if the message waits; see incarnationOf
 	tally
 	sender   Sender
 	m        wire.Forward
 	deadline time.Duration
 
-	returning uint32 // see returningRecipients
-	chosenIn  *Life  // that chose the targets; nil for a publish
+	returning uint32       // see returningRecipients
+	chosenIn  *Incarnation // that chose the targets; nil for a publish
 
 	publish  bool
 	pinned   *Pinned  // or nil
@@ -46,12 +46,12 @@ type groupQueues struct {
 
 	tasks atomic.Int64 // running
 	mu    sync.Mutex
-	by    map[uint64][]*groupMessage // by the sender's instance for the address (wire.CastSender)
+	by    map[uint64][]*groupMessage // by the sender's instance for the address (wire.MulticastSender)
 }
 
 // sendToMany sends m at once, or queues it behind a linearizable read.
 func (r *Router) sendToMany(s Sender, m *wire.Forward, timeout time.Duration) {
-	m.Instance, m.LeftMS = wire.CastSender(m.Instance, m.Kind, m.To), uint32(timeout/time.Millisecond)
+	m.Instance, m.LeftMS = wire.MulticastSender(m.Instance, m.Kind, m.To), uint32(timeout/time.Millisecond)
 	qs := &r.groups
 	qs.mu.Lock()
 	waiting, queued := qs.by[m.Instance]
@@ -62,7 +62,7 @@ func (r *Router) sendToMany(s Sender, m *wire.Forward, timeout time.Duration) {
 	}
 	code := wire.Overloaded
 	if r.inFlight.reserve(len(m.Payload)) {
-		g := &groupMessage{sender: s, m: m.Clone(), life: r.lifeOf(s), deadline: clock.Now() + timeout}
+		g := &groupMessage{sender: s, m: m.Clone(), incarnation: r.incarnationOf(s), deadline: clock.Now() + timeout}
 		if code = wire.None; !queued {
 			code = r.start(&qs.tasks, func() { r.runGroupQueue(g.m.Instance) })
 		}
@@ -128,7 +128,7 @@ func (r *Router) refreshFor(all []*groupMessage) bool {
 // leaveQueue sends g. If g may no longer leave, leaveQueue ends it instead.
 func (r *Router) leaveQueue(g *groupMessage) {
 	r.inFlight.release(len(g.m.Payload))
-	if r.awaitSender(g.sender, g.life, g.deadline) {
+	if r.awaitSender(g.sender, g.incarnation, g.deadline) {
 		g.m.LeftMS = uint32(max((g.deadline-clock.Now())/time.Millisecond, 1))
 		r.toNodes(g.sender, &g.m, g.deadline)
 		return
@@ -182,8 +182,8 @@ func (r *Router) targets(m *wire.Forward, out []raftfsm.Holder) (_ []raftfsm.Hol
 func (r *Router) holdersOf(t wire.Topic, out []raftfsm.Holder) []raftfsm.Holder {
 	out = r.Table.Holders(t, out)
 	known := slices.ContainsFunc(out, func(h raftfsm.Holder) bool { return h.Node == r.Self })
-	if l := r.Life(); l != nil && !known && l.Topics.Count(t) > 0 {
-		out = append(out, raftfsm.Holder{Node: r.Self, Incarnation: l.Incarnation()})
+	if l := r.Incarnation(); l != nil && !known && l.Topics.Count(t) > 0 {
+		out = append(out, raftfsm.Holder{Node: r.Self, Incarnation: l.Number()})
 	}
 	return out
 }
@@ -198,7 +198,7 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	defer r.sending.begin().Add(-1)
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
-	life := r.Life()
+	incarnation := r.Incarnation()
 	to, shares := r.targets(m, room[:0])
 	if m.Ack == wire.AckNone && len(shares) == 0 { // nothing outlives the call
 		r.withoutAck(s, m, to, nil)
@@ -206,7 +206,7 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	}
 	g := &groupMessage{sender: s, m: *m, deadline: deadline}
 	if m.Ack != wire.AckNone {
-		g.chosenIn, g.returning = life, r.returningRecipients(m)
+		g.chosenIn, g.returning = incarnation, r.returningRecipients(m)
 	}
 	r.toTargets(g, to, new(Publishing).choose(shares), nil)
 }
@@ -324,7 +324,7 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 	default:
 		sum.Code = wire.Offline
 	}
-	if sum.Code == wire.Delivered && p.chosenIn != nil && (!p.r.HasLease() || p.r.Life() != p.chosenIn) {
+	if sum.Code == wire.Delivered && p.chosenIn != nil && (!p.r.HasLease() || p.r.Incarnation() != p.chosenIn) {
 		p.confirmLater(counter, sum)
 		return
 	}

@@ -12,11 +12,11 @@ import (
 // slowMember leaves the receipts to the test.
 type slowMember struct {
 	Session
-	casts chan *ownership.Cast
+	multicasts chan *ownership.Multicast
 }
 
-func (s *slowMember) DeliverCast(c *ownership.Cast) wire.Code {
-	s.casts <- c
+func (s *slowMember) DeliverMulticast(c *ownership.Multicast) wire.Code {
+	s.multicasts <- c
 	return wire.None
 }
 
@@ -33,28 +33,28 @@ func TestMessageToManyIsConfirmedOnlyUnderTheLease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newPublishRig(t)
-			var life atomic.Pointer[Life]
-			life.Store(g.life)
-			g.Life = life.Load
+			var incarnation atomic.Pointer[Incarnation]
+			incarnation.Store(g.incarnation)
+			g.Incarnation = incarnation.Load
 			enter := func(s state) {
 				if s.nextIncarnation {
-					life.Store(newLife(g))
+					incarnation.Store(newIncarnation(g))
 				}
 				g.set(func() { g.noLease = s.noLease })
 			}
-			bob := &slowMember{casts: make(chan *ownership.Cast, 1)}
-			g.life.NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
+			bob := &slowMember{multicasts: make(chan *ownership.Multicast, 1)}
+			g.incarnation.NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
 			timeout := patience
 			if test.later.noLease {
 				timeout = 5 * time.Second // the test waits for its end
 			}
 			g.Send(g.sender, nil, &wire.Forward{Kind: wire.ToGroup, To: "lobby", From: "ann", Instance: 1, Counter: 1, Ack: wire.AckOwner}, timeout)
-			cast := <-bob.casts
+			multicast := <-bob.multicasts
 			if err := g.AwaitFanout(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			enter(test.atReceipt)
-			cast.Receipt.Receipt(wire.ClientID{ID: "bob"}, cast.Ref, wire.Delivered)
+			multicast.Receipt.Receipt(wire.ClientID{ID: "bob"}, multicast.Ref, wire.Delivered)
 			if test.atReceipt.noLease && len(g.sender) > 0 {
 				t.Fatalf("the result without a lease: %v", (<-g.sender).Code)
 			}

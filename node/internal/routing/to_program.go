@@ -65,7 +65,7 @@ func (q *retryQueue) sendAhead(r *Router, last raftfsm.Route) {
 	}
 	at := quorum.Location{Route: raftfsm.Route{Node: last.Node, Incarnation: last.Incarnation}}
 	for _, f := range q.blockedAnswers(last.Epoch) {
-		if !r.blocked(&f.m) && r.awaitSender(f.sender, f.life, f.deadline) {
+		if !r.blocked(&f.m) && r.awaitSender(f.sender, f.incarnation, f.deadline) {
 			q.send(r, f, &at, false)
 		}
 	}
@@ -85,7 +85,7 @@ func (q *retryQueue) blockedAnswers(epoch wire.Epoch) (answers []*inFlight) {
 	return answers
 }
 
-func (r *Router) deliverAhead(l *Life, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
+func (r *Router) deliverAhead(l *Incarnation, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
 	h := l.Current(wire.ClientID{Tenant: m.Tenant, ID: m.To})
 	if h == nil || r.HandsOver == nil || !r.HandsOver(h) {
 		return wire.NotOwner

@@ -47,7 +47,7 @@ func serviceOf(m *wire.Forward) wire.Topic {
 }
 
 func (r *Router) sendToService(s Sender, m *wire.Forward, timeout time.Duration) {
-	m.Instance = wire.CastSender(m.Instance, wire.ToService, m.To)
+	m.Instance = wire.MulticastSender(m.Instance, wire.ToService, m.To)
 	if !r.inFlight.reserve(len(m.Payload)) {
 		r.tell(s, m.Counter, wire.Outcome{Code: wire.Overloaded, Text: textFull})
 		return

@@ -297,9 +297,9 @@ func (r *Router) receiveForShare(m *wire.Forward, to ownership.Receipt, cork *ow
 // giveToShare gives m to the next member here that takes it. It returns Delivered, or None if that
 // member's receipt will follow. In a private group it may wait for the store.
 func (r *Router) giveToShare(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork, private bool) wire.Code {
-	l := r.Life()
+	l := r.Incarnation()
 	switch {
-	case l == nil || l.Incarnation() != m.Incarnation:
+	case l == nil || l.Number() != m.Incarnation:
 		return wire.NotOwner
 	case !r.HasLease():
 		return wire.NotReady
@@ -309,7 +309,7 @@ func (r *Router) giveToShare(m *wire.Forward, to ownership.Receipt, cork *owners
 	return r.giveToMember(l, m, to, cork, private)
 }
 
-func (r *Router) giveToMember(l *Life, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork, private bool) wire.Code {
+func (r *Router) giveToMember(l *Incarnation, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork, private bool) wire.Code {
 	first, second := rowsOfShare(m)
 	members := l.Topics.Members(first)
 	if more := l.Topics.Members(second); len(more) > 0 {

@@ -185,12 +185,12 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Dur
 		u.partEnded(counter, wire.Outcome{Code: wire.Offline})
 		return
 	}
-	copied, deadline, life := m.Clone(), clock.Now()+timeout, r.lifeOf(u.sender)
+	copied, deadline, incarnation := m.Clone(), clock.Now()+timeout, r.incarnationOf(u.sender)
 	code := r.start(&r.searches, func() {
 		ctx, cancel := context.WithTimeout(r.ctx, timeout/2)
 		defer cancel()
 		code := wire.Offline
-		if r.Refresh(ctx) == nil && r.awaitSender(u.sender, life, deadline-timeout/2) {
+		if r.Refresh(ctx) == nil && r.awaitSender(u.sender, incarnation, deadline-timeout/2) {
 			r.sendToLateDevices(u, &copied, deadline)
 		} else {
 			code = wire.Unavailable // the sender learns the outcome for the known devices
@@ -259,7 +259,7 @@ func (r *Router) turnToDevices(batch []*inFlight, index uint64) error {
 			r.notFound(f)
 			continue
 		}
-		if !r.awaitSender(f.sender, f.life, f.deadline) {
+		if !r.awaitSender(f.sender, f.incarnation, f.deadline) {
 			r.endUnsent(f)
 			continue
 		}

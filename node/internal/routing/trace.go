@@ -21,7 +21,7 @@ func (r *Router) Follow(s Sender, m *wire.Forward, stored bool) Sender {
 		return s
 	}
 	if !published(m) { // the instance as recipients see it
-		id.Instance = wire.CastSender(m.Instance, m.Kind, m.To)
+		id.Instance = wire.MulticastSender(m.Instance, m.Kind, m.To)
 	}
 	return s.(*followed).begin(id)
 }

@@ -162,7 +162,7 @@ func (r *Router) answerLost(id wire.MessageID) {
 	q, open := u.by[id]
 	delete(u.by, id)
 	u.mu.Unlock()
-	l := r.Life()
+	l := r.Incarnation()
 	if !open || l == nil {
 		return
 	}

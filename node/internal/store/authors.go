@@ -6,7 +6,7 @@ import "imroute/mesh/wire"
 // made it vacant, a Claim replaces the author and the whole text in one step. So time decides only when
 // a successor may begin, and never whose bytes are stored.
 
-// Answers that the op's node deals with, so that no client sees them. A Draft names its rows before it
+// Answers that the op's node deals with, so that no client sees them. A Txn names its rows before it
 // reads any, so some ops take two steps.
 const (
 	// Reopens answers an open message that is stored already. The node follows it with a Claim.
@@ -44,13 +44,13 @@ func isAuthor(o *Op, s *State) bool {
 }
 
 // stall lets a successor win a message whose author is silent.
-func (d *Draft[K]) stall(o *Op) Answer {
+func (d *Txn[K]) stall(o *Op) Answer {
 	message, s := d.silentMessage(o)
 	if message == nil || s.Vacant {
 		return Answer{Code: wire.OK}
 	}
 	c := d.add(changeOf(Stall, message), Place[K]{Conversation: d.conv})
-	d.putNote(d.conv, Note{Key: messageKey(o.Seq, noteStall), At: c.At})
+	d.putAttribute(d.conv, Attribute{Key: messageKey(o.Seq, attributeStall), At: c.At})
 	d.list(o, o.ID, false)
 	s.Vacant = true
 	d.putState(o.Seq, &s)
@@ -58,21 +58,21 @@ func (d *Draft[K]) stall(o *Op) Answer {
 }
 
 // occupy is the reverse of stall.
-func (d *Draft[K]) occupy(seq Seq, s *State) {
+func (d *Txn[K]) occupy(seq Seq, s *State) {
 	if s.Vacant {
 		s.Vacant = false
-		d.dropNote(d.conv, messageKey(seq, noteStall))
+		d.dropAttribute(d.conv, messageKey(seq, attributeStall))
 		d.putState(seq, s)
 	}
 }
 
-func (d *Draft[K]) needClaim(o *Op) {
+func (d *Txn[K]) needClaim(o *Op) {
 	d.needState(o)
 	d.needOpenCount(o)
 }
 
 // claim has the fields of the Send that was answered Reopens, and its Seq. See ClaimOf.
-func (d *Draft[K]) claim(o *Op) Answer {
+func (d *Txn[K]) claim(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	switch {
 	case message == nil:
@@ -90,7 +90,7 @@ func (d *Draft[K]) claim(o *Op) Answer {
 }
 
 // restart gives a vacant message to the author of a Claim. Only its reactions stay.
-func (d *Draft[K]) restart(o *Op, message *Change, s *State) Answer {
+func (d *Txn[K]) restart(o *Op, message *Change, s *State) Answer {
 	switch {
 	case o.Data != "" && len(message.Refs) > 0:
 		return Answer{Code: wire.BadRequest}
@@ -100,11 +100,11 @@ func (d *Draft[K]) restart(o *Op, message *Change, s *State) Answer {
 		return d.overQuota(o.Tenant)
 	}
 	d.dropPieces(o.Seq, s)
-	d.dropNote(d.conv, messageKey(o.Seq, noteEnd))
+	d.dropAttribute(d.conv, messageKey(o.Seq, attributeEnd))
 	d.rewrite(message.At, o.Payload)
 	change := changeOf(Claim, message)
 	change.Payload, change.Data = o.Payload, o.Data
-	c := d.revise(change, message, s, Note{Key: messageKey(o.Seq, noteClaim)})
+	c := d.revise(change, message, s, Attribute{Key: messageKey(o.Seq, attributeClaim)})
 	s.Restarted, s.Vacant, s.Incomplete, s.Screened = true, false, false, false
 	s.Ended, s.Rewritten, s.Sum = 0, 0, nil
 	d.begin(*o, o.Seq, s)

@@ -85,7 +85,7 @@ func AppendChange(b []byte, c *Change) []byte {
 	return append(b, c.Payload...)
 }
 
-// AppendRow is AppendChange for the disk, where a note has the data.
+// AppendRow is AppendChange for the disk, where an attribute has the data.
 func AppendRow(b []byte, c *Change) []byte {
 	if c.Data == "" {
 		return AppendChange(b, c)

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// complete adds to a reply what the notes say about its contents. They are read after the reply, so
+// complete adds to a reply what the attributes say about its contents. They are read after the reply, so
 // they may be newer than its At.
 func complete(a Answerer, q Query, r *Reply) error {
 	if _, hasData := q.(FeedQuery); !hasData {
@@ -51,21 +51,23 @@ func complete(a Answerer, q Query, r *Reply) error {
 	return nil
 }
 
-// lookups collects ranges of notes for one query.
+// lookups collects ranges of attributes for one query.
 type lookups struct {
-	ranges []NoteRange
-	uses   []func([]Note)
+	ranges []AttributeRange
+	uses   []func([]Attribute)
 }
 
-// add has use called with the notes of a range in the conversation of c.
-func (l *lookups) add(c *Change, keys Keys, use func([]Note)) { l.addOn(ShelfOf(&c.Op), keys, use) }
-
-// addOn is add for any shelf.
-func (l *lookups) addOn(shelf Shelf, keys Keys, use func([]Note)) {
-	l.addRange(NoteRange{Shelf: shelf, Keys: keys}, use)
+// add has use called with the attributes of a range in the conversation of c.
+func (l *lookups) add(c *Change, keys Keys, use func([]Attribute)) {
+	l.addOn(NamespaceOf(&c.Op), keys, use)
 }
 
-func (l *lookups) addRange(in NoteRange, use func([]Note)) {
+// addOn is add for any namespace.
+func (l *lookups) addOn(namespace Namespace, keys Keys, use func([]Attribute)) {
+	l.addRange(AttributeRange{Namespace: namespace, Keys: keys}, use)
+}
+
+func (l *lookups) addRange(in AttributeRange, use func([]Attribute)) {
 	l.ranges, l.uses = append(l.ranges, in), append(l.uses, use)
 }
 
@@ -76,9 +78,9 @@ func (l *lookups) ask(ask Asking) error {
 	if len(l.ranges) == 0 {
 		return nil
 	}
-	r, err := ask(NotesQuery{Ranges: l.ranges})
-	for i := 0; err == nil && i < len(r.Notes); i++ { // a cluster without a store has none
-		l.uses[i](r.Notes[i])
+	r, err := ask(AttributesQuery{Ranges: l.ranges})
+	for i := 0; err == nil && i < len(r.Attributes); i++ { // a cluster without a store has none
+		l.uses[i](r.Attributes[i])
 	}
 	return err
 }
@@ -92,7 +94,7 @@ func addStates(a Answerer, r *Reply, user string) error {
 		if c.Kind != Send || c.Gone {
 			continue
 		}
-		states.add(c, Only(StateKey(c.Seq)), func(found []Note) {
+		states.add(c, Only(StateKey(c.Seq)), func(found []Attribute) {
 			if len(found) == 0 {
 				return
 			}
@@ -136,7 +138,7 @@ func hideReactions(r *Reply) {
 func (l *lookups) addOwn(c *Change, user string) {
 	for i := range c.State.Reactions {
 		r := &c.State.Reactions[i]
-		l.add(c, Only(reactionKey(c.Seq, noteSet, r.Key, user)), func(found []Note) { r.Own = len(found) > 0 })
+		l.add(c, Only(reactionKey(c.Seq, attributeSet, r.Key, user)), func(found []Attribute) { r.Own = len(found) > 0 })
 	}
 }
 
@@ -144,7 +146,7 @@ func (l *lookups) addOwn(c *Change, user string) {
 // If the message has ended meanwhile, catchUpText finds its text.
 func (l *lookups) addPieces(c *Change) {
 	s := c.State
-	l.add(c, Keys{pieceKey(c.Seq, 0), pieceKey(c.Seq, s.Length)}, func(found []Note) {
+	l.add(c, Keys{pieceKey(c.Seq, 0), pieceKey(c.Seq, s.Length)}, func(found []Attribute) {
 		if len(found) == 0 {
 			s.Rewritten = math.MaxUint64
 			return

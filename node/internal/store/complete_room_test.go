@@ -13,11 +13,11 @@ type roomChangedAt struct {
 	at At
 }
 
-func (s roomChangedAt) Notes(q NotesQuery) (Reply, error) {
-	r := Reply{Notes: make([][]Note, len(q.Ranges))}
+func (s roomChangedAt) Attributes(q AttributesQuery) (Reply, error) {
+	r := Reply{Attributes: make([][]Attribute, len(q.Ranges))}
 	for i, in := range q.Ranges {
 		if bytes.Equal(in.Keys.From, Under(roomKey).From) {
-			r.Notes[i] = []Note{{Key: roomKey, Value: RoomState{AllHistory: true}.encode(), At: s.at}}
+			r.Attributes[i] = []Attribute{{Key: roomKey, Value: RoomState{AllHistory: true}.encode(), At: s.at}}
 		}
 	}
 	return r, nil

@@ -8,9 +8,9 @@ import (
 	"imroute/mesh/wire"
 )
 
-// A cursor is a position of the feed that a back end has saved. It is a note on the shelf of the user
+// A cursor is a position of the feed that a back end has saved. It is an attribute on the namespace of the user
 // with the cursor's name. A SetCursor makes no change, so it does not wake the feed's readers. Its
-// Payload is the position, or empty to delete the note.
+// Payload is the position, or empty to delete the attribute.
 var cursorKey = []byte{'c'}
 
 const cursorBytes = 8
@@ -31,30 +31,30 @@ func checkCursor(o *Op) error {
 	return nil
 }
 
-func (d *Draft[K]) needCursor(o *Op) { d.needNote(d.maker(o)[0], cursorKey) }
+func (d *Txn[K]) needCursor(o *Op) { d.needAttribute(d.maker(o)[0], cursorKey) }
 
-func (d *Draft[K]) setCursor(o *Op) Answer {
-	switch shelf := d.maker(o)[0]; {
+func (d *Txn[K]) setCursor(o *Op) Answer {
+	switch namespace := d.maker(o)[0]; {
 	case len(o.Payload) == 0:
-		d.dropNote(shelf, cursorKey)
-	case d.note(shelf, cursorKey) == nil && !d.take(o.Tenant, MessageBytes):
+		d.dropAttribute(namespace, cursorKey)
+	case d.attribute(namespace, cursorKey) == nil && !d.take(o.Tenant, MessageBytes):
 		return d.overQuota(o.Tenant)
 	default:
-		d.putNote(shelf, Note{Key: cursorKey, Value: o.Payload, Size: MessageBytes})
+		d.putAttribute(namespace, Attribute{Key: cursorKey, Value: o.Payload, Size: MessageBytes})
 	}
 	return Answer{Code: wire.OK}
 }
 
 // Cursor returns the position that is saved under a name, or nil.
 func Cursor(ask Asking, name wire.ClientID) (*uint64, error) {
-	shelf := Shelf{Tenant: name.Tenant, User: name.ID}
-	r, err := ask(NotesQuery{Ranges: []NoteRange{{Shelf: shelf, Keys: Only(cursorKey)}}})
-	if err != nil || len(r.Notes) == 0 || len(r.Notes[0]) == 0 {
+	namespace := Namespace{Tenant: name.Tenant, User: name.ID}
+	r, err := ask(AttributesQuery{Ranges: []AttributeRange{{Namespace: namespace, Keys: Only(cursorKey)}}})
+	if err != nil || len(r.Attributes) == 0 || len(r.Attributes[0]) == 0 {
 		return nil, err
 	}
-	return new(binary.BigEndian.Uint64(r.Notes[0][0].Value)), nil
+	return new(binary.BigEndian.Uint64(r.Attributes[0][0].Value)), nil
 }
 
-func (q NotesQuery) asksForCursor() bool {
+func (q AttributesQuery) asksForCursor() bool {
 	return len(q.Ranges) == 1 && bytes.Equal(q.Ranges[0].Keys.From, cursorKey)
 }

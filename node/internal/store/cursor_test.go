@@ -16,16 +16,16 @@ func TestFrozenCursor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var want HeldNote[string]
+	var want HeldAttribute[string]
 	if err := json.Unmarshal(sample, &want); err != nil {
 		t.Fatal(err)
 	}
 	op := CursorOp(wire.ClientID{ID: "search"}, new(uint64(1798284200365015)))
 	conversation := func(_, _ string, _ Address) string { return "conversation" }
-	d := NewDraft([]Op{op}, conversation, func(_, user string) string { return user })
+	d := NewTxn([]Op{op}, conversation, func(_, user string) string { return user })
 	d.Apply(0)
 	got := slices.Collect(d.Written())
-	if len(got) != 1 || got[0].Shelf != want.Shelf || !reflect.DeepEqual(got[0].Note, want.Note) {
+	if len(got) != 1 || got[0].Namespace != want.Namespace || !reflect.DeepEqual(got[0].Attribute, want.Attribute) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if len(d.Fresh) != 0 {

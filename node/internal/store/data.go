@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// The data of a message is a note, so it is counted, recalled and deleted with the message's other notes.
+// The data of a message is an attribute, so it is counted, recalled and deleted with the message's other attributes.
 // A fresh change has a copy. Whoever reads a change from the disk adds the present data.
 
 func checkTerms(o *Op) error {
@@ -16,32 +16,32 @@ func checkTerms(o *Op) error {
 
 func checkData(o *Op) error { return wire.CheckMessageData(string(o.Payload)) }
 
-func (d *Draft[K]) needData(o *Op) {
+func (d *Txn[K]) needData(o *Op) {
 	d.needState(o)
-	d.needNote(d.conv, messageKey(o.Seq, noteData))
-	d.needNote(d.conv, messageKey(o.Seq, noteSetData))
+	d.needAttribute(d.conv, messageKey(o.Seq, attributeData))
+	d.needAttribute(d.conv, messageKey(o.Seq, attributeSetData))
 }
 
-func (d *Draft[K]) data(seq Seq) string {
-	if n := d.note(d.conv, messageKey(seq, noteData)); n != nil {
+func (d *Txn[K]) data(seq Seq) string {
+	if n := d.attribute(d.conv, messageKey(seq, attributeData)); n != nil {
 		return string(n.Value)
 	}
 	return ""
 }
 
 // putData also deletes the change that brought the former data. It leaves the State to be written.
-func (d *Draft[K]) putData(seq Seq, s *State, data string) {
+func (d *Txn[K]) putData(seq Seq, s *State, data string) {
 	if s.HasData {
-		d.dropNote(d.conv, messageKey(seq, noteData))
-		d.dropNote(d.conv, messageKey(seq, noteSetData))
+		d.dropAttribute(d.conv, messageKey(seq, attributeData))
+		d.dropAttribute(d.conv, messageKey(seq, attributeSetData))
 	}
 	if s.HasData = data != ""; s.HasData {
-		d.putNote(d.conv, Note{Key: messageKey(seq, noteData), Value: []byte(data), Size: len(data)})
+		d.putAttribute(d.conv, Attribute{Key: messageKey(seq, attributeData), Value: []byte(data), Size: len(data)})
 	}
 }
 
 // replaceData is putData for a message that exists. Unless the answer is zero, it changes nothing.
-func (d *Draft[K]) replaceData(o *Op, message *Change, s *State, data string) Answer {
+func (d *Txn[K]) replaceData(o *Op, message *Change, s *State, data string) Answer {
 	switch {
 	case blocked(o, message):
 		return Answer{Code: wire.Forbidden}
@@ -55,14 +55,14 @@ func (d *Draft[K]) replaceData(o *Op, message *Change, s *State, data string) An
 }
 
 // setData makes the op's Payload the data of a message.
-func (d *Draft[K]) setData(o *Op) Answer {
-	message, s, owner := d.revisable(o), d.state(o.Seq), messageKey(o.Seq, noteSetData)
+func (d *Txn[K]) setData(o *Op) Answer {
+	message, s, owner := d.revisable(o), d.state(o.Seq), messageKey(o.Seq, attributeSetData)
 	switch {
 	case message == nil:
 		return Answer{Code: wire.Gone}
 	case (s.Open || o.Author != 0) && !isAuthor(o, &s):
 		return Answer{Code: wire.NotAuthor}
-	case string(o.Payload) == d.data(o.Seq), overtaken(o, d.note(d.conv, owner)):
+	case string(o.Payload) == d.data(o.Seq), overtaken(o, d.attribute(d.conv, owner)):
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	}
 	if a := d.replaceData(o, message, &s, string(o.Payload)); a.Code != wire.None {
@@ -70,7 +70,7 @@ func (d *Draft[K]) setData(o *Op) Answer {
 	}
 	change := *o
 	origin := takeOrigin(&change)
-	c := d.revise(change, message, &s, Note{Key: owner, Value: origin})
+	c := d.revise(change, message, &s, Attribute{Key: owner, Value: origin})
 	d.putState(o.Seq, &s)
 	return Answer{wire.OK, o.Seq, c.At}
 }
@@ -81,8 +81,8 @@ func tellData(f *wire.Frame, c *Change) {
 }
 
 // AddData gives changes the present data of their messages.
-func AddData(read func(NotesQuery) (Reply, error), changes []Change) error {
-	ask := func(q Query) (Reply, error) { return read(q.(NotesQuery)) }
+func AddData(read func(AttributesQuery) (Reply, error), changes []Change) error {
+	ask := func(q Query) (Reply, error) { return read(q.(AttributesQuery)) }
 	return addData(ask, changes, func(*Change) bool { return true })
 }
 
@@ -105,15 +105,15 @@ func addData(ask Asking, changes []Change, mayHaveData func(message *Change) boo
 		}
 	}
 	for some := range slices.Chunk(wanted, MaxReply/wire.MaxMessageData) {
-		var notes lookups
+		var attributes lookups
 		for _, c := range some {
-			notes.add(c, Only(messageKey(c.Seq, noteData)), func(found []Note) {
+			attributes.add(c, Only(messageKey(c.Seq, attributeData)), func(found []Attribute) {
 				if len(found) > 0 {
 					c.Data = string(found[0].Value)
 				}
 			})
 		}
-		if err := notes.ask(ask); err != nil {
+		if err := attributes.ask(ask); err != nil {
 			return err
 		}
 	}

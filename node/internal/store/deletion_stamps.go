@@ -8,8 +8,8 @@ import (
 )
 
 // Deleting a user or a room takes many ops. One of kind MarkDeletion comes first and asks whether the call is
-// still due. Another comes last, notes its stamp, and removes the owner's notes with stamps. What must
-// outlast the owner is in a fixed number of logs on the store's shelf, which all owners share:
+// still due. Another comes last, notes its stamp, and removes the owner's attributes with stamps. What must
+// outlast the owner is in a fixed number of logs on the store's namespace, which all owners share:
 //
 //	x d bucket    by caller, the last deletion that was finished
 //	x c bucket    by caller, the last change that a deletion would undo
@@ -32,26 +32,26 @@ func DeletionOfUser(user wire.ClientID) Op {
 	return Op{Kind: MarkDeletion, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}}
 }
 
-func (l sharedLog) noteKey(owner uint64) []byte {
-	return binary.BigEndian.AppendUint16([]byte{noteStamps, byte(l)}, uint16(owner%sharedBuckets))
+func (l sharedLog) attributeKey(owner uint64) []byte {
+	return binary.BigEndian.AppendUint16([]byte{attributeStamps, byte(l)}, uint16(owner%sharedBuckets))
 }
 
-func (d *Draft[K]) sharedLog(l sharedLog, owner uint64) wire.StampLog {
+func (d *Txn[K]) sharedLog(l sharedLog, owner uint64) wire.StampLog {
 	var store K
-	if n := d.note(store, l.noteKey(owner)); n != nil {
+	if n := d.attribute(store, l.attributeKey(owner)); n != nil {
 		return n.Value
 	}
 	return nil
 }
 
-func (d *Draft[K]) sharedNumber(l sharedLog, owner, key uint64) uint64 {
+func (d *Txn[K]) sharedNumber(l sharedLog, owner, key uint64) uint64 {
 	return d.sharedLog(l, owner).Applied(owner ^ key)
 }
 
-func (d *Draft[K]) raiseSharedNumber(l sharedLog, owner, key, number uint64) {
+func (d *Txn[K]) raiseSharedNumber(l sharedLog, owner, key, number uint64) {
 	var store K
 	if number > d.sharedNumber(l, owner, key) {
-		d.putNote(store, Note{Key: l.noteKey(owner), Value: d.sharedLog(l, owner).With(owner^key, number)})
+		d.putAttribute(store, Attribute{Key: l.attributeKey(owner), Value: d.sharedLog(l, owner).With(owner^key, number)})
 	}
 }
 
@@ -66,19 +66,19 @@ func ownersOf(o *Op) []uint64 {
 	return nil
 }
 
-func (d *Draft[K]) needSharedLogs(o *Op) {
+func (d *Txn[K]) needSharedLogs(o *Op) {
 	var store K
 	if !kinds[o.Kind].Revises {
-		d.needNote(store, remains.noteKey(ownerOf(o)))
+		d.needAttribute(store, remains.attributeKey(ownerOf(o)))
 	}
 	for _, owner := range ownersOf(o) {
-		d.needNote(store, deletions.noteKey(owner))
-		d.needNote(store, creations.noteKey(owner))
+		d.needAttribute(store, deletions.attributeKey(owner))
+		d.needAttribute(store, creations.attributeKey(owner))
 	}
 }
 
 // appliedByDeletion returns the highest number that deletions have left for a target of an op.
-func (d *Draft[K]) appliedByDeletion(o *Op, key uint64) (number uint64) {
+func (d *Txn[K]) appliedByDeletion(o *Op, key uint64) (number uint64) {
 	if !kinds[o.Kind].Revises {
 		number = d.sharedNumber(remains, ownerOf(o), key)
 	}
@@ -88,21 +88,21 @@ func (d *Draft[K]) appliedByDeletion(o *Op, key uint64) (number uint64) {
 	return number
 }
 
-func (d *Draft[K]) noteCreation(o *Op) {
+func (d *Txn[K]) noteCreation(o *Op) {
 	for _, owner := range ownersOf(o) {
 		d.raiseSharedNumber(creations, owner, o.Stamp.Caller, o.Stamp.Number)
 	}
 }
 
-func (d *Draft[K]) needDeletion(o *Op) {
+func (d *Txn[K]) needDeletion(o *Op) {
 	var store K
 	d.needSharedLogs(o)
-	d.needNotes(store, Under(stampsOfOwner(o)))
+	d.needAttributes(store, Under(stampsOfOwner(o)))
 }
 
 // deletion answers wire.Superseded if the call is finished, and wire.OutOfOrder if it would undo a later
 // change of its caller. Seq is the number that was found.
-func (d *Draft[K]) deletion(o *Op) Answer {
+func (d *Txn[K]) deletion(o *Op) Answer {
 	owner := ownerOf(o)
 	deleted, created := d.sharedNumber(deletions, owner, o.Stamp.Caller), d.sharedNumber(creations, owner, o.Stamp.Caller)
 	switch {
@@ -118,14 +118,14 @@ func (d *Draft[K]) deletion(o *Op) Answer {
 }
 
 // removeStamps keeps what fits into the shared log, so that a repeated join does not bring a user back.
-func (d *Draft[K]) removeStamps(o *Op) {
+func (d *Txn[K]) removeStamps(o *Op) {
 	const entryBytes = 16 // see wire.StampLog
 	var store K
 	owner, keys := ownerOf(o), Under(stampsOfOwner(o))
-	for _, n := range d.notes(store, keys) {
+	for _, n := range d.attributes(store, keys) {
 		for entry := range slices.Chunk(n.Value, entryBytes) {
 			d.raiseSharedNumber(remains, owner, binary.BigEndian.Uint64(entry), binary.BigEndian.Uint64(entry[8:]))
 		}
 	}
-	d.dropNotes(store, keys)
+	d.dropAttributes(store, keys)
 }

@@ -14,8 +14,8 @@ func TestDeletionRemovesStamps(t *testing.T) {
 	} {
 		ops[0].Stamp, ops[1].ID = wire.Stamp{Caller: 7, Number: 1}, DeletionFinished
 		conversation := func(_, _ string, with Address) string { return with.Name }
-		d := NewDraft(ops, conversation, func(_, user string) string { return user })
-		_, key := d.stampNote(&ops[0])
+		d := NewTxn(ops, conversation, func(_, user string) string { return user })
+		_, key := d.stampAttribute(&ops[0])
 		for i, want := range []bool{true, false} {
 			d.Apply(i)
 			found := false

@@ -27,24 +27,24 @@ type DumpProgress struct {
 	Expired    At // see Expiry
 	Pushed     At // see PushMark
 	Generation uint16
-	Life       Life
+	Timeline   Timeline
 }
 
-// Loader takes the rows of a Dump, and owns their byte slices. A Shelf may be a Placeholder.
+// Loader takes the rows of a Dump, and owns their byte slices. A Namespace may be a Placeholder.
 type Loader interface {
-	// Change gets the changes in their order. For place, see Draft.Places.
+	// Change gets the changes in their order. For place, see Txn.Places.
 	Change(c *Change, place Seq) error
-	Top(conversation Shelf, top Top) error
-	Deletion(conversation Shelf, d Deletion) error
+	Top(conversation Namespace, top Top) error
+	Deletion(conversation Namespace, d Deletion) error
 	// Member gets the membership of conversation.User.
-	Member(conversation Shelf, m *Membership) error
-	Span(user, group Shelf, s Span) error
+	Member(conversation Namespace, m *Membership) error
+	Span(user, group Namespace, s Span) error
 	// Sender gets the highest id of a sender. The time is zero in Format2.
 	Sender(sender, id uint64, sent time.Time) error
 	Rule(scope string, rules []byte) error
-	Life(Life) error
-	LedgerRow(mqttstate.Row) error
-	Note(Shelf, Note) error
+	Timeline(Timeline) error
+	MQTTStateRow(mqttstate.Row) error
+	Attribute(Namespace, Attribute) error
 	// Usage follows all changes. Format2 has none, so the Loader must count its messages.
 	Usage(Usage) error
 }

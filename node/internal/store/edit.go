@@ -6,20 +6,20 @@ import (
 	"imroute/mesh/wire"
 )
 
-func (d *Draft[K]) needEdit(o *Op) {
+func (d *Txn[K]) needEdit(o *Op) {
 	d.needState(o)
-	d.needNote(d.conv, messageKey(o.Seq, noteEdit))
+	d.needAttribute(d.conv, messageKey(o.Seq, attributeEdit))
 }
 
 // edit replaces the payload of a message. The change has the new text too, and goes with the next one.
-func (d *Draft[K]) edit(o *Op) Answer {
+func (d *Txn[K]) edit(o *Op) Answer {
 	message, s, sum := d.revisable(o), d.state(o.Seq), sumOf(o.Payload)
 	switch {
 	case message == nil:
 		return Answer{Code: wire.Gone}
 	case o.IfVersion != 0 && !hasTextOf(o.IfVersion, message, &s):
 		return Answer{Code: wire.VersionMismatch}
-	case bytes.Equal(sum, s.Sum), overtaken(o, d.note(d.conv, messageKey(o.Seq, noteEdit))):
+	case bytes.Equal(sum, s.Sum), overtaken(o, d.attribute(d.conv, messageKey(o.Seq, attributeEdit))):
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	case blocked(o, message):
 		return Answer{Code: wire.Forbidden}
@@ -34,7 +34,7 @@ func (d *Draft[K]) edit(o *Op) Answer {
 	}
 	change := *o
 	origin := takeOrigin(&change)
-	c := d.revise(change, message, &s, Note{Key: messageKey(o.Seq, noteEdit), Value: origin})
+	c := d.revise(change, message, &s, Attribute{Key: messageKey(o.Seq, attributeEdit), Value: origin})
 	s.Rewritten, s.Sum, s.Edited = c.At, sum, d.Time.UnixMilli()
 	d.putState(o.Seq, &s)
 	return Answer{wire.OK, o.Seq, c.At}

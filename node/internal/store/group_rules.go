@@ -11,13 +11,13 @@ import (
 )
 
 // A database outlives its cluster, and so must the rules that say who may read its rooms. So it has a record
-// of the routing table's rules for groups, in notes on the store's shelf:
+// of the routing table's rules for groups, in attributes on the store's namespace:
 //
 //	G                         → RecordHead
 //	G tenant 0 group 0 user   → flags, one byte
 //
-// No op writes them, and releases up to 0.5.0 ignore them. Package keep keeps the record current.
-const noteGroupRules = "G"
+// No op writes them, and releases up to 0.5.0 ignore them. Package coordinator keeps the record current.
+const attributeGroupRules = "G"
 
 // RecordHead says whose rules a database has recorded. It is zero if there is no record.
 type RecordHead struct {
@@ -27,30 +27,30 @@ type RecordHead struct {
 	Inherited bool `cbor:"3,keyasint,omitempty"`
 }
 
-// ErrNoNotes means that the tables of a database are too old for the record.
-var ErrNoNotes = errors.New("the database has no table of notes yet")
+// ErrNoAttributes means that the tables of a database are too old for the record.
+var ErrNoAttributes = errors.New("the database has no table of notes yet")
 
-// RecordNotes returns the notes that change a record. One without a value must be deleted.
-func RecordNotes(head RecordHead, changed []raftfsm.GroupRule) []Note {
+// RecordAttributes returns the notes that change a record. One without a value must be deleted.
+func RecordAttributes(head RecordHead, changed []raftfsm.GroupRule) []Attribute {
 	value, _ := wire.Marshal(head) // every field has a form in CBOR
-	notes := []Note{{Key: []byte(noteGroupRules), Value: value}}
+	attributes := []Attribute{{Key: []byte(attributeGroupRules), Value: value}}
 	for _, r := range changed {
-		n := Note{Key: []byte(noteGroupRules + r.Tenant + "\x00" + r.Group + "\x00" + r.User)}
+		n := Attribute{Key: []byte(attributeGroupRules + r.Tenant + "\x00" + r.Group + "\x00" + r.User)}
 		if r.Flags != 0 {
 			n.Value = []byte{byte(r.Flags)}
 		}
-		notes = append(notes, n)
+		attributes = append(attributes, n)
 	}
-	return notes
+	return attributes
 }
 
 // AskRecordHead returns the head of the record.
 func AskRecordHead(ask Asking) (head RecordHead, err error) {
-	r, err := ask(NotesQuery{Ranges: []NoteRange{{Keys: Only([]byte(noteGroupRules))}}})
-	if err != nil || len(r.Notes) == 0 || len(r.Notes[0]) == 0 {
+	r, err := ask(AttributesQuery{Ranges: []AttributeRange{{Keys: Only([]byte(attributeGroupRules))}}})
+	if err != nil || len(r.Attributes) == 0 || len(r.Attributes[0]) == 0 {
 		return head, err
 	}
-	err = wire.Unmarshal(r.Notes[0][0].Value, &head)
+	err = wire.Unmarshal(r.Attributes[0][0].Value, &head)
 	return head, err
 }
 
@@ -59,28 +59,28 @@ const recordPage = 10_000
 
 // AskRecordedRules returns the rules in the record.
 func AskRecordedRules(ask Asking) (rules []raftfsm.GroupRule, _ error) {
-	keys := Under([]byte(noteGroupRules))
+	keys := Under([]byte(attributeGroupRules))
 	for after := keys.From; ; {
 		keys.From = Only(after).To
-		r, err := ask(NotesQuery{Ranges: []NoteRange{{Keys: keys, Most: recordPage}}})
-		if err != nil || len(r.Notes) == 0 {
+		r, err := ask(AttributesQuery{Ranges: []AttributeRange{{Keys: keys, Most: recordPage}}})
+		if err != nil || len(r.Attributes) == 0 {
 			return rules, err
 		}
-		for _, n := range r.Notes[0] {
+		for _, n := range r.Attributes[0] {
 			rule, err := recordedRule(n)
 			if err != nil {
 				return nil, err
 			}
 			rules, after = append(rules, rule), n.Key
 		}
-		if len(r.Notes[0]) < recordPage {
+		if len(r.Attributes[0]) < recordPage {
 			return rules, nil
 		}
 	}
 }
 
-func recordedRule(n Note) (raftfsm.GroupRule, error) {
-	name, isRule := bytes.CutPrefix(n.Key, []byte(noteGroupRules))
+func recordedRule(n Attribute) (raftfsm.GroupRule, error) {
+	name, isRule := bytes.CutPrefix(n.Key, []byte(attributeGroupRules))
 	parts := strings.Split(string(name), "\x00")
 	if !isRule || len(parts) != 3 || len(n.Value) != 1 || n.Value[0] == 0 {
 		return raftfsm.GroupRule{}, fmt.Errorf("the note %q in the database is no rule for a group", n.Key)

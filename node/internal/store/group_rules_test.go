@@ -8,10 +8,10 @@ import (
 	"imroute/raftfsm"
 )
 
-// TestRecordIsFrozen: databases have these notes.
+// TestRecordIsFrozen: databases have these attributes.
 func TestRecordIsFrozen(t *testing.T) {
 	got := ""
-	for _, n := range RecordNotes(RecordHead{Cluster: 7, Generation: 100, Inherited: true}, []raftfsm.GroupRule{
+	for _, n := range RecordAttributes(RecordHead{Cluster: 7, Generation: 100, Inherited: true}, []raftfsm.GroupRule{
 		{Tenant: raftfsm.AllTenants, Flags: raftfsm.GroupPrivate},
 		{Tenant: "acme", Group: "news", User: "ann", Flags: raftfsm.GroupWriter},
 		{Group: "removed"},
@@ -26,11 +26,11 @@ func TestRecordIsFrozen(t *testing.T) {
 func FuzzRecordedRule(f *testing.F) {
 	f.Add([]byte("Gacme\x00news\x00ann"), []byte{1})
 	f.Fuzz(func(t *testing.T, key, value []byte) {
-		rule, err := recordedRule(Note{Key: key, Value: value})
+		rule, err := recordedRule(Attribute{Key: key, Value: value})
 		if err != nil {
 			return
 		}
-		if n := RecordNotes(RecordHead{}, []raftfsm.GroupRule{rule})[1]; !bytes.Equal(n.Key, key) || !bytes.Equal(n.Value, value) {
+		if n := RecordAttributes(RecordHead{}, []raftfsm.GroupRule{rule})[1]; !bytes.Equal(n.Key, key) || !bytes.Equal(n.Value, value) {
 			t.Errorf("read as %+v", rule)
 		}
 	})

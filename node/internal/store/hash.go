@@ -41,4 +41,6 @@ const PlaceholderPrefix = "*"
 func Placeholder(h Hash) string { return PlaceholderPrefix + hex.EncodeToString(h[:]) }
 
 // PlaceholderUser stands for a user whose name is nowhere in a Dump, such as one who has only been seen.
-func PlaceholderUser(h Hash) Shelf { return Shelf{Tenant: Placeholder(h), User: PlaceholderPrefix} }
+func PlaceholderUser(h Hash) Namespace {
+	return Namespace{Tenant: Placeholder(h), User: PlaceholderPrefix}
+}

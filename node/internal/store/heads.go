@@ -2,14 +2,14 @@ package store
 
 import "slices"
 
-// headNotes has a function for each thing that notes add to the rows of a user's list. in is the
+// headAttributes has a function for each thing that notes add to the rows of a user's list. in is the
 // conversation of h as that user sees it.
-var headNotes = []func(l *lookups, in Shelf, h *Head){
+var headAttributes = []func(l *lookups, in Namespace, h *Head){
 	(*lookups).addRoom,
 	(*lookups).addPreferences,
 }
 
-// headsAtOnce keeps the notes of one reply below MaxReply.
+// headsAtOnce keeps the attributes of one reply below MaxReply.
 const headsAtOnce = 128
 
 // DescribeHeads adds to a user's heads what notes say about their conversations. The reply to a
@@ -21,8 +21,8 @@ func DescribeHeads(ask Asking, tenant, user string, heads []Head) error {
 			if some[i].Left {
 				continue
 			}
-			for _, add := range headNotes {
-				add(&l, Shelf{tenant, user, some[i].To}, &some[i])
+			for _, add := range headAttributes {
+				add(&l, Namespace{tenant, user, some[i].To}, &some[i])
 			}
 		}
 		if err := l.ask(ask); err != nil {

@@ -24,11 +24,11 @@ const (
 	// Erase deletes the user From. A direct conversation loses its messages up to Seq and its marks,
 	// and leaves all lists. In a group, which the user must have left, the user's name goes from
 	// marks and recalled messages.
-	Erase   Kind = 14
-	Quota   Kind = 15 // see QuotaSetting
-	Retire  Kind = 16 // see Retirement
-	Command Kind = 17 // for the ledger of sessions, see CommandOf
-	Facts   Kind = 18 // for the ledger too, see FactsOp
+	Erase     Kind = 14
+	Quota     Kind = 15 // see QuotaSetting
+	Retire    Kind = 16 // see Retirement
+	Command   Kind = 17 // for the MQTT state of sessions, see CommandOf
+	Decisions Kind = 18 // for the MQTT state too, see DecisionsOp
 
 	// Revisions of message Seq, see state.go.
 	Edit    Kind = 19 // Payload replaces its own
@@ -208,20 +208,20 @@ var kinds = [256]Traits{
 	},
 
 	// The following ops are no changes: they get no number, and nobody hears of them.
-	Rule:    {Maker: Operator, Format: Format2, maintain: setRule},
-	Quota:   {Maker: Operator, Format: Format3, maintain: setQuota},
-	Check:   {Maker: Operator, Format: Format2, maintain: check},
-	Expire:  {Maker: Node, Format: Format2, Bulk: true, maintain: expire},
-	Pushed:  {Maker: Node, Format: Format2, maintain: notePushed},
-	Renew:   {Maker: Node, Format: Format2, maintain: renew},
-	Begin:   {Maker: Node, Format: Format3, maintain: renew},
-	Retire:  {Maker: Node, Format: Format3, maintain: retire},
-	Index:   {Maker: Node, Format: Format7, maintain: index},
-	Trim:    {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
-	Prune:   {Maker: Node, Format: Format8, maintain: prune},
-	Upgrade: {Maker: Node, Format: Format3},                      // its format is all that it does
-	Command: {Maker: Node, Format: Format4, Room: LedgerDecides}, // see Draft.ApplyLedger
-	Facts:   {Maker: Node, Format: Format5},                      // likewise
+	Rule:      {Maker: Operator, Format: Format2, maintain: setRule},
+	Quota:     {Maker: Operator, Format: Format3, maintain: setQuota},
+	Check:     {Maker: Operator, Format: Format2, maintain: check},
+	Expire:    {Maker: Node, Format: Format2, Bulk: true, maintain: expire},
+	Pushed:    {Maker: Node, Format: Format2, maintain: attributePushed},
+	Renew:     {Maker: Node, Format: Format2, maintain: renew},
+	Begin:     {Maker: Node, Format: Format3, maintain: renew},
+	Retire:    {Maker: Node, Format: Format3, maintain: retire},
+	Index:     {Maker: Node, Format: Format7, maintain: index},
+	Trim:      {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
+	Prune:     {Maker: Node, Format: Format8, maintain: prune},
+	Upgrade:   {Maker: Node, Format: Format3},                         // its format is all that it does
+	Command:   {Maker: Node, Format: Format4, Room: MQTTStateDecides}, // see Txn.ApplyMQTTState
+	Decisions: {Maker: Node, Format: Format5},                         // likewise
 }
 
 // TraitsOf returns the entry of a kind, which must not be changed. That of an unknown kind is zero.

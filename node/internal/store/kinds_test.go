@@ -66,7 +66,7 @@ func TestUnknownKindsAreRefused(t *testing.T) {
 	name := func(_, user string) string { return user }
 	for kind := range kinds {
 		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("12345678")}
-		d := NewDraft([]Op{op}, func(_, _ string, with Address) string { return with.Name }, name)
+		d := NewTxn([]Op{op}, func(_, _ string, with Address) string { return with.Name }, name)
 		checked, answer := op.Check(), d.Apply(0)
 		if known := Known(op.Kind); known != (checked == nil) || known == (answer.Code == wire.BadRequest) {
 			t.Errorf("kind %d: Check returns %v, and the answer is %v", kind, checked, answer.Code)

@@ -33,22 +33,22 @@ func (u ListUpdate) Merge(other ListUpdate) ListUpdate {
 	}
 }
 
-// ListUpdates yields the updates of direct conversations after d has applied its ops. Several may be for one shelf.
-func ListUpdates[K comparable](d *Draft[K]) iter.Seq2[Shelf, ListUpdate] {
-	return func(yield func(Shelf, ListUpdate) bool) {
+// ListUpdates yields the updates of direct conversations after d has applied its ops. Several may be for one namespace.
+func ListUpdates[K comparable](d *Txn[K]) iter.Seq2[Namespace, ListUpdate] {
+	return func(yield func(Namespace, ListUpdate) bool) {
 		for i := range d.Fresh {
 			c := &d.Fresh[i]
 			if c.Kind != Send || c.To.Kind != wire.ToClient {
 				continue
 			}
 			u := ListUpdate{Last: c.At, Grown: isSample(c.At) && d.beganWith(c, d.Places[i].Conversation)}
-			if !yield(ShelfOf(&c.Op), u) {
+			if !yield(NamespaceOf(&c.Op), u) {
 				return
 			}
 			if !c.Imported {
 				u.Unread = 1
 			}
-			if !c.Withheld && c.To.Name != UserOf(c.From) && !yield(otherShelf(&c.Op), u) {
+			if !c.Withheld && c.To.Name != UserOf(c.From) && !yield(otherNamespace(&c.Op), u) {
 				return
 			}
 		}
@@ -57,7 +57,7 @@ func ListUpdates[K comparable](d *Draft[K]) iter.Seq2[Shelf, ListUpdate] {
 			if o.Kind == Send || !changesLists(o) {
 				continue
 			}
-			if !yield(ShelfOf(o), u) || kinds[o.Kind].Removes != NoMessage && !yield(otherShelf(o), u) {
+			if !yield(NamespaceOf(o), u) || kinds[o.Kind].Removes != NoMessage && !yield(otherNamespace(o), u) {
 				return
 			}
 		}
@@ -65,7 +65,7 @@ func ListUpdates[K comparable](d *Draft[K]) iter.Seq2[Shelf, ListUpdate] {
 }
 
 // ListUsers returns the keys of all users that ListUpdates can yield, some of them twice.
-func ListUsers[K comparable](d *Draft[K]) (users []K) {
+func ListUsers[K comparable](d *Txn[K]) (users []K) {
 	for i := range d.ops {
 		if o := &d.ops[i]; changesLists(o) {
 			users = append(users, d.user(o.Tenant, UserOf(o.From)), d.user(o.Tenant, o.To.Name))
@@ -78,9 +78,9 @@ func changesLists(o *Op) bool {
 	return o.To.Kind == wire.ToClient && kinds[o.Kind].Audience != Unheard && !kinds[o.Kind].Revises
 }
 
-// otherShelf is ShelfOf for the other user of a direct conversation.
-func otherShelf(o *Op) Shelf {
-	return Shelf{Tenant: o.Tenant, User: o.To.Name, With: Address{Name: UserOf(o.From)}}
+// otherNamespace is NamespaceOf for the other user of a direct conversation.
+func otherNamespace(o *Op) Namespace {
+	return Namespace{Tenant: o.Tenant, User: o.To.Name, With: Address{Name: UserOf(o.From)}}
 }
 
 // isSample is true for one change in eight, because counting a list costs more than storing a message. The
@@ -88,13 +88,13 @@ func otherShelf(o *Op) Shelf {
 func isSample(at At) bool { return uint64(at)*0x9e3779b97f4a7c15>>61 == 0 }
 
 // beganWith reports whether the batch of a direct message has written its author's membership, as the first does.
-func (d *Draft[K]) beganWith(c *Change, conv K) bool {
+func (d *Txn[K]) beganWith(c *Change, conv K) bool {
 	m := d.Members[[2]K{d.user(c.Tenant, UserOf(c.From)), conv}]
 	return m != nil && m.Dirty
 }
 
-// MutedNote returns the key of a note on a user's shelf, and its first byte if the conversation is muted.
+// MutedAttribute returns the key of an attribute on a user's namespace, and its first byte if the conversation is muted.
 // The key ends with the name in the address.
-func MutedNote(with Address) (key []byte, muted byte) {
-	return preferenceKey(notePreferred, with), preferMuted
+func MutedAttribute(with Address) (key []byte, muted byte) {
+	return preferenceKey(attributePreferred, with), preferMuted
 }

@@ -40,8 +40,8 @@ const (
 	mostRanks      = 1 << 18 // of all users; each takes 24 bytes, and in a database its name
 	changesPerRank = 8       // looking through this many changes costs about as much as finding a rank
 	spareRanks     = 10      // in a shortlist, for conversations that have left the page
-	// orderLife is short because retention deletes changes, and an order relies on those after it.
-	orderLife = time.Minute
+	// orderLifetime is short because retention deletes changes, and an order relies on those after it.
+	orderLifetime = time.Minute
 )
 
 // Put remembers the ranks of all conversations of a user, as they were after a change. It keeps the slice.
@@ -54,7 +54,7 @@ func (o *Orders[K]) Put(user K, at At, ranks []Rank[K]) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for other, known := range o.users {
-		if other == user || now.Sub(known.made) > orderLife || o.ranks+len(ranks) > mostRanks {
+		if other == user || now.Sub(known.made) > orderLifetime || o.ranks+len(ranks) > mostRanks {
 			o.ranks -= len(known.ranks)
 			delete(o.users, other)
 		}
@@ -80,7 +80,7 @@ func (o *Orders[K]) Shortlist(user K, q *ListQuery, last At) *Shortlist[K] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	known := o.users[user]
-	if known == nil || last < known.at || last-known.at > known.credit || time.Since(known.made) > orderLife {
+	if known == nil || last < known.at || last-known.at > known.credit || time.Since(known.made) > orderLifetime {
 		return nil
 	}
 	s := &Shortlist[K]{Since: known.at, UpTo: known.at + known.credit}

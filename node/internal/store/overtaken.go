@@ -7,7 +7,7 @@ import "encoding/binary"
 // the ID of its frame, and the note that owns the change keeps both. The change itself has neither: it
 // goes to all devices, also to the one that made it. This orders the ops of clients that give no stamp.
 
-// takeOrigin clears the Sender and ID of an op, and returns them as the value of a note. That is nil
+// takeOrigin clears the Sender and ID of an op, and returns them as the value of an attribute. That is nil
 // for a back end's op.
 func takeOrigin(o *Op) (origin []byte) {
 	if o.Sender != 0 {
@@ -17,8 +17,8 @@ func takeOrigin(o *Op) (origin []byte) {
 	return origin
 }
 
-// overtaken tells whether a later op of the same sender has written a note. n may be nil.
-func overtaken(o *Op, n *Note) bool {
+// overtaken tells whether a later op of the same sender has written an attribute. n may be nil.
+func overtaken(o *Op, n *Attribute) bool {
 	if n == nil || len(n.Value) != 16 {
 		return false
 	}

@@ -15,7 +15,7 @@ func TestOvertakenPreference(t *testing.T) {
 		return o
 	}
 	ops := []Op{{Kind: Join, From: "ann", To: room}, mute(2, true), mute(3, false), mute(1, true)}
-	d := NewDraft(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
+	d := NewTxn(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
 	for i := range ops {
 		d.Apply(i)
 	}

@@ -31,7 +31,7 @@ type Answerer interface {
 	Feed(FeedQuery) (Reply, error)
 	Rules(RulesQuery) (Reply, error)
 	Usage(UsageQuery) (Reply, error)
-	Notes(NotesQuery) (Reply, error)
+	Attributes(AttributesQuery) (Reply, error)
 }
 
 // AskOf calls the method of a for a query.
@@ -47,7 +47,7 @@ func AskOf(a Answerer, q Query) (Reply, error) {
 // whether a copy is current.
 func OnlyAtWriter(q Query) bool {
 	switch q := q.(type) {
-	case NotesQuery:
+	case AttributesQuery:
 		return q.asksForCursor()
 	case RulesQuery, UsageQuery:
 		return true
@@ -237,7 +237,7 @@ func (q FeedQuery) askOf(a Answerer) (Reply, error) {
 }
 
 // RulesQuery asks for all rules. Each is one of the Changes, whose Op would set it. The embedded store
-// also sets Life.
+// also sets Timeline.
 type RulesQuery struct{}
 
 func (q RulesQuery) askOf(a Answerer) (Reply, error) { return a.Rules(q) }
@@ -247,17 +247,17 @@ type UsageQuery struct{}
 
 func (q UsageQuery) askOf(a Answerer) (Reply, error) { return a.Usage(q) }
 
-// NotesQuery asks for the Notes in some ranges, all as they were at one moment. It is not for clients.
-type NotesQuery struct {
-	Ranges   []NoteRange `cbor:"1,keyasint"`
-	OnlyKeys bool        `cbor:"2,keyasint,omitempty"` // leaves the values out of the reply
+// AttributesQuery asks for the Attributes in some ranges, all as they were at one moment. It is not for clients.
+type AttributesQuery struct {
+	Ranges   []AttributeRange `cbor:"1,keyasint"`
+	OnlyKeys bool             `cbor:"2,keyasint,omitempty"` // leaves the values out of the reply
 }
 
-func (q NotesQuery) askOf(a Answerer) (Reply, error) {
-	r, err := a.Notes(q)
-	for _, notes := range r.Notes {
-		for i := 0; q.OnlyKeys && i < len(notes); i++ {
-			notes[i].Value = nil
+func (q AttributesQuery) askOf(a Answerer) (Reply, error) {
+	r, err := a.Attributes(q)
+	for _, attributes := range r.Attributes {
+		for i := 0; q.OnlyKeys && i < len(attributes); i++ {
+			attributes[i].Value = nil
 		}
 	}
 	return r, err

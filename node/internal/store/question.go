@@ -41,8 +41,8 @@ type Question struct {
 	AllTenants bool `cbor:"61,keyasint,omitempty"`
 	Tops       bool `cbor:"40,keyasint,omitempty"` // a TopsQuery
 
-	Notes  *NotesQuery `cbor:"70,keyasint,omitempty"` // a pointer keeps the type comparable
-	Joined bool        `cbor:"71,keyasint,omitempty"`
+	Attributes *AttributesQuery `cbor:"70,keyasint,omitempty"` // a pointer keeps the type comparable
+	Joined     bool             `cbor:"71,keyasint,omitempty"`
 
 	Roster *RosterQuery `cbor:"72,keyasint,omitempty"`
 	Rooms  *RoomsQuery  `cbor:"73,keyasint,omitempty"`
@@ -58,8 +58,8 @@ type Question struct {
 func QueryOf(q Question) Query {
 	page := PageQuery{Tenant: q.Tenant, User: q.User, With: q.With, Before: q.Before, After: q.After, Forward: q.Forward, Limit: q.Limit}
 	switch inOne := q.With != (Address{}); {
-	case q.Notes != nil:
-		return *q.Notes
+	case q.Attributes != nil:
+		return *q.Attributes
 	case q.Pick != nil:
 		return *q.Pick
 	case q.Roster != nil:
@@ -109,9 +109,9 @@ func (q *Question) device() DeviceQuery {
 // UsersOf returns the users whose rows a query reads. One without an ID stands for a tenant.
 func UsersOf(query Query) (users []wire.ClientID) {
 	switch q := query.question(); {
-	case q.Notes != nil:
-		for _, in := range q.Notes.Ranges {
-			users = append(users, wire.ClientID{Tenant: in.Shelf.Tenant, ID: in.Shelf.User})
+	case q.Attributes != nil:
+		for _, in := range q.Attributes.Ranges {
+			users = append(users, wire.ClientID{Tenant: in.Namespace.Tenant, ID: in.Namespace.User})
 		}
 		return users
 	case q.Roster != nil:
@@ -181,8 +181,8 @@ func (q FeedQuery) question() Question {
 	return Question{Feed: true, Tenant: q.Tenant, AllTenants: q.AllTenants, Since: q.Since, Limit: q.Limit}
 }
 
-func (q NotesQuery) question() Question { return Question{Notes: &q} }
-func (q PickQuery) question() Question  { return Question{Pick: &q} }
+func (q AttributesQuery) question() Question { return Question{Attributes: &q} }
+func (q PickQuery) question() Question       { return Question{Pick: &q} }
 
 func (q RosterQuery) question() Question { return Question{Roster: &q} }
 func (q RoomsQuery) question() Question  { return Question{Rooms: &q} }

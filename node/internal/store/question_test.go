@@ -38,9 +38,9 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("%+v is read as %#v, want %#v", question, got, query)
 		}
 	}
-	notes := NotesQuery{Ranges: []NoteRange{{Shelf: Shelf{"t", "u", g}, Keys: Only([]byte{0xff}), Most: 1}}}
-	if got := QueryOf(QuestionOf(notes)); !reflect.DeepEqual(got, notes) {
-		t.Errorf("%+v is read as %+v", notes, got)
+	attributes := AttributesQuery{Ranges: []AttributeRange{{Namespace: Namespace{"t", "u", g}, Keys: Only([]byte{0xff}), Most: 1}}}
+	if got := QueryOf(QuestionOf(attributes)); !reflect.DeepEqual(got, attributes) {
+		t.Errorf("%+v is read as %+v", attributes, got)
 	}
 	for _, query := range []Query{PickQuery{"u", []byte{1}}, SyncQuery{Backlog: true}} {
 		if got := QueryOf(QuestionOf(query)); !reflect.DeepEqual(got, query) {
@@ -53,7 +53,7 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("%#v is read as %#v", query, got)
 		}
 	}
-	// A DeviceQuery has no method, and neither a NotesQuery nor a PickQuery can be a key.
+	// A DeviceQuery has no method, and neither a AttributesQuery nor a PickQuery can be a key.
 	if want := reflect.TypeFor[Answerer]().NumMethod() - 1; len(cases)+len(whole) != want {
 		t.Errorf("%d of %d queries have a case", len(cases)+len(whole), want)
 	}

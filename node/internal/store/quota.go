@@ -31,7 +31,7 @@ const (
 func Full(reached mqttstate.Limit) Answer { return Answer{Code: wire.Full, At: At(reached)} }
 
 // overQuota returns the answer to an op that does not fit the quota of its tenant.
-func (d *Draft[K]) overQuota(tenant string) Answer {
+func (d *Txn[K]) overQuota(tenant string) Answer {
 	return Full(mqttstate.QuotaOf(cmp.Or(d.usage[tenant].Quota, d.usage[EveryTenant].Quota)))
 }
 
@@ -39,7 +39,7 @@ func (d *Draft[K]) overQuota(tenant string) Answer {
 func LimitOf(a Answer) string { return mqttstate.Limit(a.At).String() }
 
 // Tenants returns the rows of Usage that the ops concern. The store passes them to Limit.
-func (d *Draft[K]) Tenants() []string {
+func (d *Txn[K]) Tenants() []string {
 	names, seen := []string{EveryTenant}, map[string]bool{}
 	for i := range d.ops {
 		o := &d.ops[i]
@@ -50,9 +50,9 @@ func (d *Draft[K]) Tenants() []string {
 	return names
 }
 
-// Limit makes the Draft refuse what would exceed a quota. rows are those that Tenants named, if
-// they exist. Deletions and new quotas count from the next Draft on.
-func (d *Draft[K]) Limit(rows []Usage) {
+// Limit makes the Txn refuse what would exceed a quota. rows are those that Tenants named, if
+// they exist. Deletions and new quotas count from the next Txn on.
+func (d *Txn[K]) Limit(rows []Usage) {
 	d.usage = map[string]Usage{}
 	for _, u := range rows {
 		d.usage[u.Tenant] = u
@@ -60,7 +60,7 @@ func (d *Draft[K]) Limit(rows []Usage) {
 }
 
 // take counts bytes against the quota of a tenant. It returns false if they do not fit.
-func (d *Draft[K]) take(tenant string, bytes int) bool {
+func (d *Txn[K]) take(tenant string, bytes int) bool {
 	if !d.fits(tenant, bytes) {
 		return false
 	}
@@ -72,7 +72,7 @@ func (d *Draft[K]) take(tenant string, bytes int) bool {
 	return true
 }
 
-func (d *Draft[K]) fits(tenant string, bytes int) bool {
+func (d *Txn[K]) fits(tenant string, bytes int) bool {
 	u := d.usage[tenant]
 	quota := access.Quota{Own: u.Quota, Default: d.usage[EveryTenant].Quota}
 	return quota.MayStore(u.Bytes, int64(bytes))

@@ -12,12 +12,12 @@ import (
 // The Payload of a reaction's op is its key. The ID of its change is the number of users who have set
 // that key then, so a device needs only the last change of each key.
 
-// MaxReacted bounds State.Reacted, because one transaction deletes all notes of a message. It is also the
+// MaxReacted bounds State.Reacted, because one transaction deletes all attributes of a message. It is also the
 // Seq of the refusal.
 const MaxReacted = 1 << 16
 
-// reactionKey returns the key of the note that says whether a user has set a key. which is noteSet or
-// noteUnset.
+// reactionKey returns the key of the note that says whether a user has set a key. which is attributeSet or
+// attributeUnset.
 func reactionKey(seq Seq, which byte, key, user string) []byte {
 	return append(append(append(messageKey(seq, which), key...), 0), user...)
 }
@@ -26,14 +26,14 @@ func (o *Op) reaction(which byte) []byte {
 	return reactionKey(o.Seq, which, string(o.Payload), UserOf(o.From))
 }
 
-// reactorOf is the reverse of reactionKey. ok is false for the other notes of messages.
-func reactorOf(noteKey []byte) (r Reactor, ok bool) {
+// reactorOf is the reverse of reactionKey. ok is false for the other attributes of messages.
+func reactorOf(attributeKey []byte) (r Reactor, ok bool) {
 	const head = 1 + 8 + 1
-	if len(noteKey) <= head || noteKey[head-1] != noteSet && noteKey[head-1] != noteUnset {
+	if len(attributeKey) <= head || attributeKey[head-1] != attributeSet && attributeKey[head-1] != attributeUnset {
 		return r, false
 	}
-	key, user, ok := bytes.Cut(noteKey[head:], []byte{0})
-	return Reactor{Seq(binary.BigEndian.Uint64(noteKey[1:])), string(key), string(user)}, ok
+	key, user, ok := bytes.Cut(attributeKey[head:], []byte{0})
+	return Reactor{Seq(binary.BigEndian.Uint64(attributeKey[1:])), string(key), string(user)}, ok
 }
 
 // Reactor is a user who has reacted to a message.
@@ -44,10 +44,10 @@ type Reactor struct {
 
 func checkReaction(o *Op) error { return wire.CheckReactionKey(string(o.Payload)) }
 
-func (d *Draft[K]) needReaction(o *Op) {
+func (d *Txn[K]) needReaction(o *Op) {
 	d.needState(o)
-	d.needNote(d.conv, o.reaction(noteSet))
-	d.needNote(d.conv, o.reaction(noteUnset))
+	d.needAttribute(d.conv, o.reaction(attributeSet))
+	d.needAttribute(d.conv, o.reaction(attributeUnset))
 }
 
 func findKey(s *State, key []byte) (i int, found bool) {
@@ -67,14 +67,14 @@ func tally(s *State, key []byte, more int) uint64 {
 	return uint64(count)
 }
 
-func (d *Draft[K]) react(o *Op) Answer {
+func (d *Txn[K]) react(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	_, known := findKey(&s, o.Payload)
-	unset := d.note(d.conv, o.reaction(noteUnset))
+	unset := d.attribute(d.conv, o.reaction(attributeUnset))
 	switch {
 	case message == nil:
 		return Answer{Code: wire.Gone}
-	case d.note(d.conv, o.reaction(noteSet)) != nil, overtaken(o, unset):
+	case d.attribute(d.conv, o.reaction(attributeSet)) != nil, overtaken(o, unset):
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	case blocked(o, message):
 		return Answer{Code: wire.Forbidden}
@@ -88,30 +88,30 @@ func (d *Draft[K]) react(o *Op) Answer {
 	if unset == nil {
 		s.Reacted++
 	}
-	d.dropNote(d.conv, o.reaction(noteUnset))
-	return d.countReaction(*o, message, &s, 1, Note{Key: o.reaction(noteSet), Size: MessageBytes})
+	d.dropAttribute(d.conv, o.reaction(attributeUnset))
+	return d.countReaction(*o, message, &s, 1, Attribute{Key: o.reaction(attributeSet), Size: MessageBytes})
 }
 
-// unreact leaves a note, which owns its change. That counts as the reaction did, or a user could fill the
+// unreact leaves an attribute, which owns its change. That counts as the reaction did, or a user could fill the
 // store with ever new keys.
-func (d *Draft[K]) unreact(o *Op) Answer {
+func (d *Txn[K]) unreact(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	switch {
 	case message == nil:
 		return Answer{Code: wire.Gone}
-	case d.note(d.conv, o.reaction(noteSet)) == nil, overtaken(o, d.note(d.conv, o.reaction(noteSet))):
+	case d.attribute(d.conv, o.reaction(attributeSet)) == nil, overtaken(o, d.attribute(d.conv, o.reaction(attributeSet))):
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	}
-	d.dropNote(d.conv, o.reaction(noteSet))
-	return d.countReaction(*o, message, &s, -1, Note{Key: o.reaction(noteUnset), Size: MessageBytes})
+	d.dropAttribute(d.conv, o.reaction(attributeSet))
+	return d.countReaction(*o, message, &s, -1, Attribute{Key: o.reaction(attributeUnset), Size: MessageBytes})
 }
 
 // retract deletes what is known of a reaction. Devices learn the count from an Unreact by Nobody.
-func (d *Draft[K]) retract(o *Op) Answer {
+func (d *Txn[K]) retract(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
-	set, unset := d.note(d.conv, o.reaction(noteSet)) != nil, d.note(d.conv, o.reaction(noteUnset)) != nil
-	d.dropNote(d.conv, o.reaction(noteSet))
-	d.dropNote(d.conv, o.reaction(noteUnset))
+	set, unset := d.attribute(d.conv, o.reaction(attributeSet)) != nil, d.attribute(d.conv, o.reaction(attributeUnset)) != nil
+	d.dropAttribute(d.conv, o.reaction(attributeSet))
+	d.dropAttribute(d.conv, o.reaction(attributeUnset))
 	if message == nil || !set && !unset {
 		return Answer{Code: wire.OK}
 	}
@@ -119,10 +119,10 @@ func (d *Draft[K]) retract(o *Op) Answer {
 	if change.Kind, change.From = Unreact, Nobody; set {
 		more = -1
 	}
-	return d.countReaction(change, message, &s, more, Note{Key: change.reaction(noteUnset)})
+	return d.countReaction(change, message, &s, more, Attribute{Key: change.reaction(attributeUnset)})
 }
 
-func (d *Draft[K]) countReaction(o Op, message *Change, s *State, more int, owner Note) Answer {
+func (d *Txn[K]) countReaction(o Op, message *Change, s *State, more int, owner Attribute) Answer {
 	owner.Value = takeOrigin(&o)
 	o.ID = tally(s, o.Payload, more)
 	c := d.revise(o, message, s, owner)
@@ -149,16 +149,16 @@ type Asking func(Query) (Reply, error)
 // ReactorsQuery asks who has reacted to message Seq, in the order of keys and then of users. It is made
 // of other queries.
 type ReactorsQuery struct {
-	Shelf Shelf // its User must be able to read the message
-	Seq   Seq
-	Key   string  // empty: all keys
-	After Reactor // the last one of the page before, or zero
-	Limit int
+	Namespace Namespace // its User must be able to read the message
+	Seq       Seq
+	Key       string  // empty: all keys
+	After     Reactor // the last one of the page before, or zero
+	Limit     int
 }
 
 // Ask returns the page. found is false if the user has no such message.
 func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
-	in := q.Shelf
+	in := q.Namespace
 	r, err := ask(PageQuery{Tenant: in.Tenant, User: in.User, With: in.With, Forward: true, After: q.Seq - 1, Limit: 1})
 	if err != nil || len(r.Changes) == 0 || r.Changes[0].Seq != q.Seq {
 		return nil, false, err
@@ -166,17 +166,17 @@ func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
 	if r.Changes[0].State == nil { // it has no reactions
 		return nil, true, nil
 	}
-	keys := Under(messageKey(q.Seq, noteSet))
+	keys := Under(messageKey(q.Seq, attributeSet))
 	if q.Key != "" {
-		keys = Under(reactionKey(q.Seq, noteSet, q.Key, ""))
+		keys = Under(reactionKey(q.Seq, attributeSet, q.Key, ""))
 	}
-	if next := Only(reactionKey(q.Seq, noteSet, q.After.Key, q.After.User)).To; bytes.Compare(next, keys.From) > 0 {
+	if next := Only(reactionKey(q.Seq, attributeSet, q.After.Key, q.After.User)).To; bytes.Compare(next, keys.From) > 0 {
 		keys.From = next
 	}
-	if r, err = ask(NotesQuery{Ranges: []NoteRange{{Shelf: in, Keys: keys, Most: max(bounded(q.Limit), 1)}}}); err != nil {
+	if r, err = ask(AttributesQuery{Ranges: []AttributeRange{{Namespace: in, Keys: keys, Most: max(bounded(q.Limit), 1)}}}); err != nil {
 		return nil, false, err
 	}
-	for _, n := range r.Notes[0] {
+	for _, n := range r.Attributes[0] {
 		reactor, _ := reactorOf(n.Key)
 		page = append(page, reactor)
 	}
@@ -184,24 +184,24 @@ func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
 }
 
 // Retractions returns the ops that delete the reactions of in.User in a group. No index leads to them,
-// so it looks at some notes after from, which is nil at first. next is nil after the last one.
-func Retractions(ask Asking, in Shelf, from []byte) (ops []Op, next []byte, err error) {
-	keys := Under([]byte{noteMessages})
+// so it looks at some attributes after from, which is nil at first. next is nil after the last one.
+func Retractions(ask Asking, in Namespace, from []byte) (ops []Op, next []byte, err error) {
+	keys := Under([]byte{attributeMessages})
 	if from != nil {
 		keys.From = from
 	}
-	r, err := ask(NotesQuery{Ranges: []NoteRange{{Shelf: in, Keys: keys, Most: MaxPage}}, OnlyKeys: true})
-	if err != nil || len(r.Notes) == 0 {
+	r, err := ask(AttributesQuery{Ranges: []AttributeRange{{Namespace: in, Keys: keys, Most: MaxPage}}, OnlyKeys: true})
+	if err != nil || len(r.Attributes) == 0 {
 		return nil, nil, err
 	}
-	notes := r.Notes[0]
-	for _, n := range notes {
+	attributes := r.Attributes[0]
+	for _, n := range attributes {
 		if reactor, is := reactorOf(n.Key); is && reactor.User == in.User {
 			ops = append(ops, Op{Kind: Retract, Tenant: in.Tenant, From: in.User, To: in.With, Seq: reactor.Seq, Payload: []byte(reactor.Key)})
 		}
 	}
-	if len(notes) == MaxPage {
-		next = Only(notes[MaxPage-1].Key).To
+	if len(attributes) == MaxPage {
+		next = Only(attributes[MaxPage-1].Key).To
 	}
 	return ops, next, nil
 }

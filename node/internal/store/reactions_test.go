@@ -18,7 +18,7 @@ func TestMostReactions(t *testing.T) {
 		{Kind: Send, From: "ann", To: room, Sender: 1, ID: 1},
 		reaction(React, "last"), reaction(Unreact, "last"), reaction(React, "more"), reaction(React, "last"),
 	}
-	d := NewDraft(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
+	d := NewTxn(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
 	d.Apply(0)
 	d.Apply(1)
 	d.putState(1, &State{Reacted: MaxReacted - 1})

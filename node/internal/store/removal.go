@@ -3,7 +3,7 @@ package store
 import "imroute/mesh/wire"
 
 // This file has the rules for what devices must learn of later, however long they were away: that
-// messages were deleted, and that a membership ended. They apply if Draft.Remembers is set.
+// messages were deleted, and that a membership ended. They apply if Txn.Remembers is set.
 
 // Span is a membership in a group that has ended. The messages after Joined, up to Until, were for
 // the user.
@@ -40,7 +40,7 @@ func IsErased(m *Membership, top Seq) bool {
 }
 
 // leave ends a membership.
-func (d *Draft[K]) leave(o *Op) Answer {
+func (d *Txn[K]) leave(o *Op) Answer {
 	me := d.maker(o)
 	m, conv := d.Members[me], d.conv
 	if m == nil {
@@ -60,7 +60,7 @@ func (d *Draft[K]) leave(o *Op) Answer {
 }
 
 // forget makes a change of a deletion. The store deletes the messages.
-func (d *Draft[K]) forget(op *Op) Answer {
+func (d *Txn[K]) forget(op *Op) Answer {
 	o, conv := *op, d.conv
 	top := d.Tops[conv].Seq
 	o.Seq = min(o.Seq, top)
@@ -79,7 +79,7 @@ func (d *Draft[K]) forget(op *Op) Answer {
 }
 
 // erase takes a user out of a conversation. The store deletes messages and marks.
-func (d *Draft[K]) erase(op *Op) Answer {
+func (d *Txn[K]) erase(op *Op) Answer {
 	o, conv, top := *op, d.conv, d.Tops[d.conv].Seq
 	switch {
 	case !d.Remembers, o.To.Kind == wire.ToGroup && d.Members[d.maker(op)] != nil:

@@ -54,8 +54,8 @@ type Retention struct {
 	// until their conversation's next deletion. It may be nil.
 	Unsent func(ctx context.Context, upTo At) bool
 
-	life  At
-	rules map[string]Rules // by scope, as the last pass found them
+	timeline At
+	rules    map[string]Rules // by scope, as the last pass found them
 
 	aged    map[time.Duration]At // up to here, the rules with this age have no messages left
 	counted At                   // the changes up to here have made no conversation too large
@@ -88,8 +88,8 @@ func (r *Retention) Pass(ctx context.Context, s Storage, now time.Time, rulesCha
 	if err != nil {
 		return err
 	}
-	if life := s.Life().From; r.rules == nil || life != r.life || last < r.counted { // the store may be another one
-		*r = Retention{Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
+	if timeline := s.Timeline().From; r.rules == nil || timeline != r.timeline || last < r.counted { // the store may be another one
+		*r = Retention{Unsent: r.Unsent, timeline: timeline, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
 	}
 	r.follow(limits)
 	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange}
@@ -154,16 +154,16 @@ func (r *Retention) follow(limits Limits) {
 	r.rules, r.aged = rules, ages
 }
 
-// conversationOf returns the same shelf for each op of a conversation.
-func conversationOf(o *Op) Shelf {
+// conversationOf returns the same namespace for each op of a conversation.
+func conversationOf(o *Op) Namespace {
 	if o.To.Kind == wire.ToGroup {
-		return Shelf{Tenant: o.Tenant, User: "-", With: o.To}
+		return Namespace{Tenant: o.Tenant, User: "-", With: o.To}
 	}
 	user := UserOf(o.From)
-	return Shelf{Tenant: o.Tenant, User: max(user, o.To.Name), With: Address{Name: min(user, o.To.Name)}}
+	return Namespace{Tenant: o.Tenant, User: max(user, o.To.Name), With: Address{Name: min(user, o.To.Name)}}
 }
 
-func forgetIn(s Shelf, upTo Seq) Op {
+func forgetIn(s Namespace, upTo Seq) Op {
 	return Op{Kind: Forget, Tenant: s.Tenant, From: s.User, To: s.With, Seq: upTo}
 }
 
@@ -203,7 +203,7 @@ func (p *pass) deleteOld() error {
 }
 
 func (p *pass) deleteRound(age time.Duration, old At) error {
-	found := oldChanges{messages: map[Shelf]int{}, marks: map[userIn]At{}, leaves: map[Shelf][]At{}}
+	found := oldChanges{messages: map[Namespace]int{}, marks: map[userIn]At{}, leaves: map[Namespace][]At{}}
 	expires := old == p.limits.expired()
 	end, err := p.gather(p.aged[age], old, found.full, func(c *Change) {
 		if RuleFor(p.limits, &c.Op).Age == age && (c.Kind != Read || !expires) {
@@ -225,13 +225,13 @@ func (p *pass) deleteRound(age time.Duration, old At) error {
 // oldChanges is what a round has found.
 type oldChanges struct {
 	forgets  []Op
-	messages map[Shelf]int // the index in forgets
-	marks    map[userIn]At // the last one
-	leaves   map[Shelf][]At
+	messages map[Namespace]int // the index in forgets
+	marks    map[userIn]At     // the last one
+	leaves   map[Namespace][]At
 }
 
 type userIn struct {
-	conversation Shelf
+	conversation Namespace
 	user         string
 }
 
@@ -336,7 +336,7 @@ func (p *pass) checkGrown(last At) error {
 	}
 	for p.counted < last {
 		var grown []Op
-		known := map[Shelf]bool{}
+		known := map[Namespace]bool{}
 		end, err := p.gather(p.counted, last, func() bool { return len(grown) >= roundConversations }, func(c *Change) {
 			l, in := RuleFor(p.limits, &c.Op), conversationOf(&c.Op)
 			if !known[in] && (c.Kind == Send && l.boundsSize() || kinds[c.Kind].Revises && l.Bytes > 0) {

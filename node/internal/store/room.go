@@ -7,31 +7,31 @@ import (
 	"imroute/mesh/wire"
 )
 
-// A room is a group with what the store keeps about it. These are its notes:
+// A room is a group with what the store keeps about it. These are its attributes:
 //
 //	R → RoomState without Data    on the group's shelf; owns the last SetRoom
 //	R d → Data                    apart, because each join and sync reads the former
 //	R tenant 0 group              on the store's shelf, so that a room without members is listed
-const noteRoom = 'R'
+const attributeRoom = 'R'
 
 var (
-	roomKey     = []byte{noteRoom}
-	roomDataKey = []byte{noteRoom, 'd'}
+	roomKey     = []byte{attributeRoom}
+	roomDataKey = []byte{attributeRoom, 'd'}
 )
 
 func listedRoomKey(tenant, group string) []byte {
 	return []byte(string(roomKey) + tenant + "\x00" + group)
 }
 
-// ListedRoom returns the room that a key of the store's shelf lists, if it lists one.
-func ListedRoom(key []byte) (room Shelf, listed bool) {
+// ListedRoom returns the room that a key of the store's namespace lists, if it lists one.
+func ListedRoom(key []byte) (room Namespace, listed bool) {
 	names, listed := bytes.CutPrefix(key, roomKey)
 	tenant, group, _ := bytes.Cut(names, []byte{0})
-	return roomShelf(string(tenant), string(group)), listed
+	return roomNamespace(string(tenant), string(group)), listed
 }
 
-func roomShelf(tenant, group string) Shelf {
-	return Shelf{Tenant: tenant, With: Address{wire.ToGroup, group}}
+func roomNamespace(tenant, group string) Namespace {
+	return Namespace{Tenant: tenant, With: Address{wire.ToGroup, group}}
 }
 
 // roomMaker is the From of the ops that concern a whole room. No reply names it.
@@ -90,9 +90,9 @@ func RoomOf(c *Change) (s RoomState) {
 	return s
 }
 
-// roomIn reads the notes of a room, or the first of them.
-func roomIn(notes []Note) (s RoomState) {
-	for _, n := range notes {
+// roomIn reads the attributes of a room, or the first of them.
+func roomIn(attributes []Attribute) (s RoomState) {
+	for _, n := range attributes {
 		if bytes.Equal(n.Key, roomDataKey) {
 			s.Data = string(n.Value)
 			continue
@@ -104,21 +104,21 @@ func roomIn(notes []Note) (s RoomState) {
 }
 
 // needJoin names the maker's membership, and the note that says where it begins.
-func (d *Draft[K]) needJoin(o *Op) {
+func (d *Txn[K]) needJoin(o *Op) {
 	d.needMembers(o)
-	d.needNote(d.conv, roomKey)
+	d.needAttribute(d.conv, roomKey)
 }
 
-func (d *Draft[K]) needRoom(*Op) { d.needNotes(d.conv, Under(roomKey)) }
+func (d *Txn[K]) needRoom(*Op) { d.needAttributes(d.conv, Under(roomKey)) }
 
 // showsAllHistory tells whether the members of the group in hand may read what was said before they joined.
-func (d *Draft[K]) showsAllHistory() bool {
-	n := d.note(d.conv, roomKey)
-	return n != nil && roomIn([]Note{*n}).AllHistory
+func (d *Txn[K]) showsAllHistory() bool {
+	n := d.attribute(d.conv, roomKey)
+	return n != nil && roomIn([]Attribute{*n}).AllHistory
 }
 
-func (d *Draft[K]) setRoom(o *Op) Answer {
-	was, set := roomIn(d.notes(d.conv, Under(roomKey))), settingOf(o)
+func (d *Txn[K]) setRoom(o *Op) Answer {
+	was, set := roomIn(d.attributes(d.conv, Under(roomKey))), settingOf(o)
 	now := was
 	if set.Data != nil {
 		now.Data = *set.Data
@@ -139,25 +139,25 @@ func (d *Draft[K]) setRoom(o *Op) Answer {
 	change := *o
 	change.Payload = now.encode()
 	at := d.add(change, Place[K]{Conversation: d.conv}).At
-	d.putNote(d.conv, Note{Key: roomKey, Value: RoomState{AllHistory: now.AllHistory}.encode(), Size: MessageBytes, At: at})
-	d.putNote(d.conv, Note{Key: roomDataKey, Value: []byte(now.Data), Size: len(now.Data)})
-	d.putNote(*new(K), Note{Key: listedRoomKey(o.Tenant, o.To.Name)})
+	d.putAttribute(d.conv, Attribute{Key: roomKey, Value: RoomState{AllHistory: now.AllHistory}.encode(), Size: MessageBytes, At: at})
+	d.putAttribute(d.conv, Attribute{Key: roomDataKey, Value: []byte(now.Data), Size: len(now.Data)})
+	d.putAttribute(*new(K), Attribute{Key: listedRoomKey(o.Tenant, o.To.Name)})
 	return Answer{Code: wire.OK, At: at}
 }
 
 // reveal lets a member read from the beginning, as one who joins now. The read mark stays, so nothing
 // becomes unread.
-func (d *Draft[K]) reveal(o *Op) Answer {
+func (d *Txn[K]) reveal(o *Op) Answer {
 	if m := d.Members[d.maker(o)]; m != nil && m.Joined > 0 && d.showsAllHistory() {
 		m.Joined, m.Read, m.Dirty = 0, max(m.Read, m.Joined), true
 	}
 	return Answer{Code: wire.OK}
 }
 
-// deleteRoom drops the notes. Its members have left by then, and its messages are deleted.
-func (d *Draft[K]) deleteRoom(o *Op) Answer {
-	d.dropNotes(d.conv, Under(roomKey))
-	d.dropNote(*new(K), listedRoomKey(o.Tenant, o.To.Name))
+// deleteRoom drops the attributes. Its members have left by then, and its messages are deleted.
+func (d *Txn[K]) deleteRoom(o *Op) Answer {
+	d.dropAttributes(d.conv, Under(roomKey))
+	d.dropAttribute(*new(K), listedRoomKey(o.Tenant, o.To.Name))
 	return Answer{Code: wire.OK, At: d.add(*o, Place[K]{Conversation: d.conv}).At}
 }
 
@@ -174,9 +174,9 @@ func PutRoom(f *wire.Frame, s RoomState) {
 }
 
 // addRoom looks for the state of a head's room.
-func (l *lookups) addRoom(in Shelf, h *Head) {
+func (l *lookups) addRoom(in Namespace, h *Head) {
 	if in.With.Kind == wire.ToGroup {
-		l.addOn(in, Under(roomKey), func(found []Note) { h.Room = roomIn(found) })
+		l.addOn(in, Under(roomKey), func(found []Attribute) { h.Room = roomIn(found) })
 	}
 }
 
@@ -184,7 +184,7 @@ func (l *lookups) addRoom(in Shelf, h *Head) {
 func AskRoom(ask Asking, tenant, group string) (RoomState, error) {
 	var l lookups
 	var h Head
-	l.addRoom(roomShelf(tenant, group), &h)
+	l.addRoom(roomNamespace(tenant, group), &h)
 	err := l.ask(ask)
 	return h.Room, err
 }
@@ -193,7 +193,7 @@ func AskRoom(ask Asking, tenant, group string) (RoomState, error) {
 func ChangedRooms(ask Asking, tenant string, groups []string, since, until At) (changed []string, err error) {
 	var l lookups
 	for _, group := range groups {
-		l.addOn(roomShelf(tenant, group), Only(roomKey), func(found []Note) {
+		l.addOn(roomNamespace(tenant, group), Only(roomKey), func(found []Attribute) {
 			if at := roomIn(found).At; at > since && at <= until {
 				changed = append(changed, group)
 			}
@@ -204,7 +204,7 @@ func ChangedRooms(ask Asking, tenant string, groups []string, since, until At) (
 }
 
 // addRoomChanges adds the last SetRoom of each group in r.Members, if it came after q.Since. No index has
-// these changes, because a room may have no message, and retention deletes them. The notes outlast that.
+// these changes, because a room may have no message, and retention deletes them. The attributes outlast that.
 func addRoomChanges(ask Asking, q *DeviceQuery, r *Reply) error {
 	if !q.Joined { // the device knows no rooms
 		return nil
@@ -216,7 +216,7 @@ func addRoomChanges(ask Asking, q *DeviceQuery, r *Reply) error {
 	var l lookups
 	var changes []Change
 	for _, group := range groups {
-		l.addOn(roomShelf(q.Tenant, group), Under(roomKey), func(found []Note) {
+		l.addOn(roomNamespace(q.Tenant, group), Under(roomKey), func(found []Attribute) {
 			if s := roomIn(found); s.At != 0 {
 				c := Change{At: s.At, Op: RoomOp(SetRoom, q.Tenant, group)}
 				c.Payload = s.encode()

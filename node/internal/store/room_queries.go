@@ -50,7 +50,7 @@ func (q RoomsQuery) askOf(a Answerer) (Reply, error) {
 	var l lookups
 	prefix := listedRoomKey(q.Tenant, "")
 	keys := Keys{From: Only(listedRoomKey(q.Tenant, q.After)).To, To: Under(prefix).To}
-	l.addRange(NoteRange{Keys: keys, Most: q.Limit}, func(found []Note) {
+	l.addRange(AttributeRange{Keys: keys, Most: q.Limit}, func(found []Attribute) {
 		for _, n := range found {
 			r.Rooms = append(r.Rooms, RoomRow{Group: string(n.Key[len(prefix):])})
 		}

@@ -1,7 +1,7 @@
 package store
 
-// Rows is how a store writes the changes of a Draft. Each method gets Draft.Fresh[i] and i, and
-// writes what that kind needs beyond the change itself and the Draft's rows.
+// Rows is how a store writes the changes of a Txn. Each method gets Txn.Fresh[i] and i, and
+// writes what that kind needs beyond the change itself and the Txn's rows.
 type Rows interface {
 	AddMessage(c *Change, i int) error
 	AddRecall(c *Change, i int) error
@@ -15,7 +15,7 @@ type Rows interface {
 	AddRevision(c *Change, i int) error
 }
 
-// WriteChanges calls the method of rows for each change of Draft.Fresh, in their order.
+// WriteChanges calls the method of rows for each change of Txn.Fresh, in their order.
 func WriteChanges(rows Rows, fresh []Change) error {
 	for i := range fresh {
 		c := &fresh[i]

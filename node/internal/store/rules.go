@@ -72,14 +72,14 @@ func (limits Limits) expired() At {
 }
 
 // Cut returns the newest message of a conversation that l no longer keeps, or 0. It goes by the oldest message
-// that is left, the last number, and the store's Life. If these do not tell, the store must read the messages.
-func (l Limit) Cut(oldest Top, last Seq, life Life) (cut Seq, known bool) {
+// that is left, the last number, and the store's Timeline. If these do not tell, the store must read the messages.
+func (l Limit) Cut(oldest Top, last Seq, timeline Timeline) (cut Seq, known bool) {
 	switch {
 	case oldest.At <= l.Old || l.Bytes > 0:
 		return 0, false
 	case l.Count == 0 || uint64(last-oldest.Seq) < l.Count:
 		return 0, true
-	case oldest.Seq > life.Seq && wire.Epoch(oldest.Seq).Generation() == wire.Epoch(last).Generation(): // no gaps
+	case oldest.Seq > timeline.Seq && wire.Epoch(oldest.Seq).Generation() == wire.Epoch(last).Generation(): // no gaps
 		return last - Seq(l.Count), true
 	}
 	return 0, false

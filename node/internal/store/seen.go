@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// When a user was last seen is a note on the user's shelf. Its ops make no change, so they cost no
+// When a user was last seen is an attribute on the user's namespace. Its ops make no change, so they cost no
 // number, and reach no device and no feed. The ID of a Sight is the time in milliseconds.
 var lastSeenKey = []byte{'l'}
 
@@ -20,39 +20,39 @@ func UnsightOf(user wire.ClientID) Op {
 	return Op{Kind: Unsight, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}}
 }
 
-func (d *Draft[K]) needLastSeen(o *Op) { d.needNote(d.maker(o)[0], lastSeenKey) }
+func (d *Txn[K]) needLastSeen(o *Op) { d.needAttribute(d.maker(o)[0], lastSeenKey) }
 
 // sight keeps the latest time, whichever node reports first.
-func (d *Draft[K]) sight(o *Op) Answer {
-	shelf := d.maker(o)[0]
-	switch n := d.note(shelf, lastSeenKey); {
+func (d *Txn[K]) sight(o *Op) Answer {
+	namespace := d.maker(o)[0]
+	switch n := d.attribute(namespace, lastSeenKey); {
 	case n != nil && binary.BigEndian.Uint64(n.Value) >= o.ID:
 		return Answer{Code: wire.OK}
 	case n == nil && !d.take(o.Tenant, MessageBytes):
 		return d.overQuota(o.Tenant)
 	}
-	d.putNote(shelf, Note{Key: lastSeenKey, Value: binary.BigEndian.AppendUint64(nil, o.ID), Size: MessageBytes})
+	d.putAttribute(namespace, Attribute{Key: lastSeenKey, Value: binary.BigEndian.AppendUint64(nil, o.ID), Size: MessageBytes})
 	return Answer{Code: wire.OK}
 }
 
-func (d *Draft[K]) unsight(o *Op) Answer {
-	d.dropNote(d.maker(o)[0], lastSeenKey)
+func (d *Txn[K]) unsight(o *Op) Answer {
+	d.dropAttribute(d.maker(o)[0], lastSeenKey)
 	return Answer{Code: wire.OK}
 }
 
 // LastSeen returns when each user was last seen, in milliseconds since 1970, or 0. A copy may lack
 // the latest Sight, because that has no number.
 func LastSeen(ask Asking, users ...wire.ClientID) ([]int64, error) {
-	var q NotesQuery
+	var q AttributesQuery
 	for _, user := range users {
-		q.Ranges = append(q.Ranges, NoteRange{Shelf: Shelf{Tenant: user.Tenant, User: user.ID}, Keys: Only(lastSeenKey)})
+		q.Ranges = append(q.Ranges, AttributeRange{Namespace: Namespace{Tenant: user.Tenant, User: user.ID}, Keys: Only(lastSeenKey)})
 	}
 	r, err := ask(q)
 	if err != nil {
 		return nil, err
 	}
 	times := make([]int64, len(users))
-	for i, found := range r.Notes {
+	for i, found := range r.Attributes {
 		if len(found) > 0 {
 			times[i] = int64(binary.BigEndian.Uint64(found[0].Value))
 		}

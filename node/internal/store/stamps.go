@@ -8,15 +8,15 @@ import (
 
 // An op that overwrites something may reach the store twice, or after its caller's next one. So the store
 // remembers the last number that each caller has applied to each target, also if that changed nothing.
-// The notes have a wire.StampLog each:
+// The attributes have a wire.StampLog each:
 //
 //	m seq x user      on the conversation's shelf, for revisions; they go with the message
 //	x owner bucket    on the store's shelf, because they must outlast a membership
 //
-// user and owner are hashes, and the owner is a user or a room. The notes count against no quota, so the
+// user and owner are hashes, and the owner is a user or a room. The attributes count against no quota, so the
 // short hash of the user and the buckets bound their number. deletion_stamps.go has further notes.
 const (
-	noteStamps      = 'x'
+	attributeStamps = 'x'
 	bucketsPerOwner = 64
 )
 
@@ -40,31 +40,31 @@ func ownerOf(o *Op) uint64 {
 }
 
 func stampsOfOwner(o *Op) []byte {
-	return binary.BigEndian.AppendUint64([]byte{noteStamps}, ownerOf(o))
+	return binary.BigEndian.AppendUint64([]byte{attributeStamps}, ownerOf(o))
 }
 
-// stampNote returns where the log for an op is.
-func (d *Draft[K]) stampNote(o *Op) (shelf K, key []byte) {
+// stampAttribute returns where the log for an op is.
+func (d *Txn[K]) stampAttribute(o *Op) (namespace K, key []byte) {
 	if kinds[o.Kind].Revises {
-		return d.conv, binary.BigEndian.AppendUint16(messageKey(o.Seq, noteStamps), uint16(ownerOf(o)))
+		return d.conv, binary.BigEndian.AppendUint16(messageKey(o.Seq, attributeStamps), uint16(ownerOf(o)))
 	}
-	return shelf, append(stampsOfOwner(o), byte(hashOfNames(o.To.Name)%bucketsPerOwner))
+	return namespace, append(stampsOfOwner(o), byte(hashOfNames(o.To.Name)%bucketsPerOwner))
 }
 
-func (d *Draft[K]) needStamps(o *Op) {
+func (d *Txn[K]) needStamps(o *Op) {
 	if isStamped(o) {
-		d.needNote(d.stampNote(o))
+		d.needAttribute(d.stampAttribute(o))
 		d.needSharedLogs(o)
 	}
 }
 
 // applyOnce applies an op without the targets that it, or a later op of its caller, has set already. If
 // there are such targets, the answer is wire.Superseded with that number as its Seq: see Settle.
-func (d *Draft[K]) applyOnce(o Op) Answer {
+func (d *Txn[K]) applyOnce(o Op) Answer {
 	traits := &kinds[o.Kind]
-	shelf, noteKey := d.stampNote(&o)
+	namespace, attributeKey := d.stampAttribute(&o)
 	var log wire.StampLog
-	if n := d.note(shelf, noteKey); n != nil {
+	if n := d.attribute(namespace, attributeKey); n != nil {
 		log = n.Value
 	}
 	due, superseded := false, uint64(0)
@@ -90,7 +90,7 @@ func (d *Draft[K]) applyOnce(o Op) Answer {
 	if answer.Code != wire.OK && answer.Code != wire.Joined && answer.Code != wire.Left {
 		return answer
 	}
-	d.putNote(shelf, Note{Key: noteKey, Value: log})
+	d.putAttribute(namespace, Attribute{Key: attributeKey, Value: log})
 	d.noteCreation(&o)
 	if superseded != 0 {
 		answer.Code, answer.Seq = wire.Superseded, Seq(superseded)
@@ -100,7 +100,7 @@ func (d *Draft[K]) applyOnce(o Op) Answer {
 
 // skip answers an op that has nothing left to set. A join or leave that still holds gets its usual answer,
 // because its node must yet let the sessions in or take them out.
-func (d *Draft[K]) skip(o *Op, superseded uint64) Answer {
+func (d *Txn[K]) skip(o *Op, superseded uint64) Answer {
 	switch member := d.Members[d.maker(o)] != nil; {
 	case o.Kind == Join && member:
 		return Answer{Code: wire.Joined}
@@ -110,7 +110,7 @@ func (d *Draft[K]) skip(o *Op, superseded uint64) Answer {
 	return Answer{Code: wire.Superseded, Seq: Seq(superseded)}
 }
 
-func (d *Draft[K]) stay(*Op) Answer { return Answer{Code: wire.Joined} }
+func (d *Txn[K]) stay(*Op) Answer { return Answer{Code: wire.Joined} }
 
 // Settle turns wire.Superseded into what the caller is told, and returns the number that was applied
 // before. The op counts as done just before its successor, unless it has a condition that nobody checked.

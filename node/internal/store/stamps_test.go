@@ -30,14 +30,14 @@ func TestFrozenStamps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var notes []HeldNote[string]
-	if err := json.Unmarshal(sample, &notes); err != nil {
+	var attributes []HeldAttribute[string]
+	if err := json.Unmarshal(sample, &attributes); err != nil {
 		t.Fatal(err)
 	}
 	conversation := func(_, _ string, with Address) string { return with.Name }
-	d := NewDraft(ops, conversation, func(_, user string) string { return user })
-	for _, n := range notes {
-		d.Found(n.Shelf, n.Note)
+	d := NewTxn(ops, conversation, func(_, user string) string { return user })
+	for _, n := range attributes {
+		d.Found(n.Namespace, n.Attribute)
 	}
 	for i := range ops {
 		if a := d.Apply(i); i >= unstamped && a != (Answer{Code: wire.Superseded, Seq: 2}) {

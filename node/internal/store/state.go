@@ -9,7 +9,7 @@ import (
 )
 
 // A revision is a change to a message that exists: see Traits.Revises. This file has what all of them
-// share. They keep their notes on the conversation's shelf, under a prefix for each message, so a
+// share. They keep their attributes on the conversation's namespace, under a prefix for each message, so a
 // recall or a deletion drops them as one range:
 //
 //	m seq s → State
@@ -26,24 +26,24 @@ import (
 //
 // The values of t, r and u name the frame that made the change: see overtaken.go.
 const (
-	noteMessages = 'm'
+	attributeMessages = 'm'
 
-	noteState = 's'
-	noteEdit  = 't'
-	noteSet   = 'r'
-	noteUnset = 'u'
-	notePiece = 'p'
-	noteEnd   = 'e'
+	attributeState = 's'
+	attributeEdit  = 't'
+	attributeSet   = 'r'
+	attributeUnset = 'u'
+	attributePiece = 'p'
+	attributeEnd   = 'e'
 
-	noteClaim   = 'b'
-	noteStall   = 'w'
-	noteData    = 'd'
-	noteSetData = 'v'
+	attributeClaim   = 'b'
+	attributeStall   = 'w'
+	attributeData    = 'd'
+	attributeSetData = 'v'
 )
 
-// messageKey returns the key of a message's note, or a prefix of such keys.
+// messageKey returns the key of a message's attribute, or a prefix of such keys.
 func messageKey(seq Seq, rest ...byte) []byte {
-	return append(binary.BigEndian.AppendUint64([]byte{noteMessages}, uint64(seq)), rest...)
+	return append(binary.BigEndian.AppendUint64([]byte{attributeMessages}, uint64(seq)), rest...)
 }
 
 // State is what revisions have made of a message.
@@ -57,7 +57,7 @@ type State struct {
 
 	Reactions []wire.Reaction `cbor:"5,keyasint,omitempty"` // sorted by key
 	// Reacted counts each key of each user once, also after it was removed. It never falls, because a
-	// Retract leaves a note too.
+	// Retract leaves an attribute too.
 	Reacted int `cbor:"11,keyasint,omitempty"`
 
 	// Of a streamed message.
@@ -84,29 +84,31 @@ func sumOf(payload []byte) []byte {
 	return sum[:16]
 }
 
-// stateOf reads the note of a State. n may be nil.
-func stateOf(n *Note) (s State) {
+// stateOf reads the attribute of a State. n may be nil.
+func stateOf(n *Attribute) (s State) {
 	if n != nil {
 		_ = wire.Unmarshal(n.Value, &s) // putState has written it, and the stores check what they read
 	}
 	return s
 }
 
-func (d *Draft[K]) state(seq Seq) State { return stateOf(d.note(d.conv, messageKey(seq, noteState))) }
+func (d *Txn[K]) state(seq Seq) State {
+	return stateOf(d.attribute(d.conv, messageKey(seq, attributeState)))
+}
 
-func (d *Draft[K]) putState(seq Seq, s *State) {
+func (d *Txn[K]) putState(seq Seq, s *State) {
 	value, _ := wire.Marshal(s) // every field has a form in CBOR
-	d.putNote(d.conv, Note{Key: messageKey(seq, noteState), Value: value})
+	d.putAttribute(d.conv, Attribute{Key: messageKey(seq, attributeState), Value: value})
 }
 
 // needState names message Seq with its State, and the maker's membership.
-func (d *Draft[K]) needState(o *Op) {
+func (d *Txn[K]) needState(o *Op) {
 	d.needMessage(o)
-	d.needNote(d.conv, messageKey(o.Seq, noteState))
+	d.needAttribute(d.conv, messageKey(o.Seq, attributeState))
 }
 
 // revisable returns the message of a revision, or nil if it was recalled or deleted.
-func (d *Draft[K]) revisable(o *Op) *Change {
+func (d *Txn[K]) revisable(o *Op) *Change {
 	if c := d.Named[Place[K]{d.conv, o.Seq}]; c != nil && !c.Gone && o.Seq > d.forgotten[d.conv] {
 		return c
 	}
@@ -117,18 +119,18 @@ func (d *Draft[K]) revisable(o *Op) *Change {
 // its revision. Both users read the same row, so such a revision cannot be withheld, only refused.
 func blocked(o *Op, message *Change) bool { return o.Withheld && !message.Withheld }
 
-// revise makes o a change, which the note owns from then on. It leaves the State to be written.
-func (d *Draft[K]) revise(o Op, message *Change, s *State, owner Note) *Change {
+// revise makes o a change, which the attribute owns from then on. It leaves the State to be written.
+func (d *Txn[K]) revise(o Op, message *Change, s *State, owner Attribute) *Change {
 	o.Withheld = message.Withheld
 	place := Place[K]{d.conv, d.Tops[d.conv].Seq}
 	c := d.add(o, place)
 	owner.At, owner.Place, s.Revised = c.At, place.Seq, c.At
-	d.putNote(d.conv, owner)
+	d.putAttribute(d.conv, owner)
 	return c
 }
 
 // rewrite replaces the payload of a change.
-func (d *Draft[K]) rewrite(at At, payload []byte) {
+func (d *Txn[K]) rewrite(at At, payload []byte) {
 	if c := d.fresh(at); c != nil {
 		c.Payload = payload
 		return
@@ -140,12 +142,12 @@ func (d *Draft[K]) rewrite(at At, payload []byte) {
 }
 
 // dropRevisions deletes the revisions of the messages from first to last.
-func (d *Draft[K]) dropRevisions(first, last Seq) {
-	d.dropNotes(d.conv, NotesOfMessages(first, last))
+func (d *Txn[K]) dropRevisions(first, last Seq) {
+	d.dropAttributes(d.conv, AttributesOfMessages(first, last))
 }
 
-// NotesOfMessages returns the keys of the notes that go with the messages from first to last.
-func NotesOfMessages(first, last Seq) Keys {
+// AttributesOfMessages returns the keys of the notes that go with the messages from first to last.
+func AttributesOfMessages(first, last Seq) Keys {
 	return Keys{messageKey(first), Under(messageKey(last)).To}
 }
 

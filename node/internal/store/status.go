@@ -52,10 +52,10 @@ type Copy struct {
 	Rows   int    `cbor:"3,keyasint,omitempty"`
 	// Why the node cannot use the store, and what to do.
 	Problem string `cbor:"4,keyasint,omitempty"`
-	// The result of Home.Dismiss, if the request was for that.
+	// The result of Driver.Dismiss, if the request was for that.
 	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
-	// The node's release has Home.Inspect and Home.Dismiss.
+	// The node's release has Driver.Inspect and Driver.Dismiss.
 	Heals bool `cbor:"21,keyasint,omitempty"`
-	// See Home.Lost.
+	// See Driver.Lost.
 	Lost bool `cbor:"9,keyasint,omitempty"`
 }

@@ -54,10 +54,10 @@ func IndexUntil(ctx context.Context, w Writing, built func() (bool, error)) erro
 }
 
 // IsSmall reports whether a store builds its indexes in a moment.
-func IsSmall(r Reading) bool { return r.Life().Count(r.Last()) < IndexStep }
+func IsSmall(r Reading) bool { return r.Timeline().Count(r.Last()) < IndexStep }
 
-// DropNotesBefore deletes the notes of the messages before one, which a store deletes in a Trim.
-func DropNotesBefore[K comparable](d *Draft[K], tenant string, conv K, seq Seq) {
+// DropAttributesBefore deletes the attributes of the messages before one, which a store deletes in a Trim.
+func DropAttributesBefore[K comparable](d *Txn[K], tenant string, conv K, seq Seq) {
 	d.conv, d.tenant = conv, tenant
 	d.dropRevisions(0, seq-1)
 }

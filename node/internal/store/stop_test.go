@@ -18,7 +18,7 @@ func TestStopKeepsOnlyTheReviewedText(t *testing.T) {
 	for i := range ops {
 		ops[i].From, ops[i].To = "ann", Address{Name: "bob"}
 	}
-	d := NewDraft(ops, func(string, string, Address) string { return "chat" }, func(_, user string) string { return user })
+	d := NewTxn(ops, func(string, string, Address) string { return "chat" }, func(_, user string) string { return user })
 	for i, want := range []wire.Code{wire.Stored, wire.OK, Unreviewed, wire.OK, Unreviewed, wire.OK} {
 		if got := d.Apply(i).Code; got != want {
 			t.Errorf("op %d is answered %v, want %v", i, got, want)

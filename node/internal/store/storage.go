@@ -28,18 +28,18 @@ type Reading interface {
 	// none if after is Last. Changes of Kind 0 are deleted ones. The caller must not change the
 	// payloads.
 	Feed(ctx context.Context, after At) ([]Change, error)
-	// Last returns the last change that this node knows of, and Life the life that it is in.
+	// Last returns the last change that this node knows of, and Timeline the timeline that it is in.
 	Last() At
-	Life() Life
+	Timeline() Timeline
 	// Pushed returns the last change that needs no more events of the webhook. If no op has
 	// said so yet, that is the last change before since.
 	Pushed(ctx context.Context, since time.Time) (At, error)
-	// ReadLedger calls read with the ledger of sessions, which is current only at the writer. read
+	// ReadMQTTState calls read with the MQTT state of sessions, which is current only at the writer. read
 	// must not keep the rows.
-	ReadLedger(ctx context.Context, read func(*mqttstate.Ledger, mqttstate.Rows) error) error
+	ReadMQTTState(ctx context.Context, read func(*mqttstate.State, mqttstate.Rows) error) error
 }
 
-// Writing is the part of a Storage for the leader of Home.Election.
+// Writing is the part of a Storage for the leader of Driver.Election.
 type Writing interface {
 	// Claim makes this node the writer for a term of the election. After it, no earlier writer
 	// changes anything.
@@ -54,14 +54,14 @@ type Writing interface {
 	// the error is ErrNotWriter. Repeating them is harmless.
 	Append(ops []Op, done func([]Answer, error))
 	// Repeats tells whether an op is a message that was sent before, and so needs no room. Only a
-	// store whose Home can be Full has to know.
+	// store whose Driver can be Full has to know.
 	Repeats(*Op) bool
 	// IdleSenders looks at up to MaxOutdated senders, beginning with from. It must follow Upgrade.
 	IdleSenders(ctx context.Context, now time.Time, from uint64) (IdleSenders, error)
 	// BuildIndexes brings the store to Format7, and indexes what it had before. Other ops continue meanwhile.
 	BuildIndexes(ctx context.Context) error
-	// Record writes the notes of RecordNotes, all or none. Only a store that outlives its cluster has to.
-	Record([]Note) error
+	// Record writes the attributes of RecordAttributes, all or none. Only a store that outlives its cluster has to.
+	Record([]Attribute) error
 	// GroupsBegunSince returns the groups whose oldest stored change is not older than a time. Only such a store has to.
 	GroupsBegunSince(ctx context.Context, since time.Time) ([]wire.Topic, error)
 }
@@ -81,7 +81,7 @@ type Upgrading interface {
 	Unmigrated() bool
 }
 
-// Copying is the part of a Storage that deals with it as a whole. Unless Home.OnNodes is true,
+// Copying is the part of a Storage that deals with it as a whole. Unless Driver.OnNodes is true,
 // Backup and Checksum return ErrDatabase.
 type Copying interface {
 	// Backup returns everything that is stored as one stream, and its size. It has nothing that was

@@ -9,7 +9,7 @@ import (
 )
 
 // A message with Op.Streamed is open until an End, Abandon or Stop. Meanwhile its row stays as it was sent, and
-// each piece is a note. The end joins them once, so the work grows with the bytes.
+// each piece is an attribute. The end joins them once, so the work grows with the bytes.
 //
 // The ID of an Append or End is the offset of its Payload. The change of an End has the whole text, and
 // the Sender and ID of its message.
@@ -25,12 +25,12 @@ const (
 )
 
 func pieceKey(seq Seq, offset int) []byte {
-	return binary.BigEndian.AppendUint32(messageKey(seq, notePiece), uint32(offset))
+	return binary.BigEndian.AppendUint32(messageKey(seq, attributePiece), uint32(offset))
 }
 
-func piecesOf(seq Seq) Keys { return Under(messageKey(seq, notePiece)) }
+func piecesOf(seq Seq) Keys { return Under(messageKey(seq, attributePiece)) }
 
-func joined(pieces []Note, length int) []byte {
+func joined(pieces []Attribute, length int) []byte {
 	text := make([]byte, 0, length)
 	for _, n := range pieces {
 		text = append(text, n.Value...)
@@ -39,12 +39,12 @@ func joined(pieces []Note, length int) []byte {
 }
 
 // begin writes the notes that a Send or a Claim gives its message.
-func (d *Draft[K]) begin(o Op, seq Seq, s *State) {
+func (d *Txn[K]) begin(o Op, seq Seq, s *State) {
 	o.Seq = seq
 	d.putData(seq, s, o.Data)
 	if o.Streamed {
 		if len(o.Payload) > 0 {
-			d.putNote(d.conv, Note{Key: pieceKey(seq, 0), Value: o.Payload})
+			d.putAttribute(d.conv, Attribute{Key: pieceKey(seq, 0), Value: o.Payload})
 		}
 		s.Open, s.Length, s.Pieces = true, len(o.Payload), 0
 		s.Author, s.Exclusive, s.StoppableBy = o.Author, o.Exclusive, o.StoppableBy
@@ -61,15 +61,15 @@ func checkPiece(o *Op) error {
 }
 
 // needEnd also names the pieces and the data, which the change of an end has.
-func (d *Draft[K]) needEnd(o *Op) {
+func (d *Txn[K]) needEnd(o *Op) {
 	d.needListed(o)
-	d.needNotes(d.conv, piecesOf(o.Seq))
-	d.needNote(d.conv, messageKey(o.Seq, noteData))
+	d.needAttributes(d.conv, piecesOf(o.Seq))
+	d.needAttribute(d.conv, messageKey(o.Seq, attributeData))
 }
 
 // newBytes returns the part of an Append or End that the message lacks. Unless the answer is zero, the op
 // changes nothing. The Seq of a refusal is the length of the text.
-func (d *Draft[K]) newBytes(o *Op, message *Change, s *State) (piece []byte, a Answer) {
+func (d *Txn[K]) newBytes(o *Op, message *Change, s *State) (piece []byte, a Answer) {
 	offset, end := int(o.ID), int(o.ID)+len(o.Payload)
 	repeats := o.Kind == Append && end <= s.Length || end == s.Length && s.Incomplete == o.Failed
 	switch {
@@ -102,7 +102,7 @@ func (d *Draft[K]) newBytes(o *Op, message *Change, s *State) (piece []byte, a A
 	return o.Payload[s.Length-offset:], Answer{}
 }
 
-func (d *Draft[K]) append(o *Op) Answer {
+func (d *Txn[K]) append(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	piece, a := d.newBytes(o, message, &s)
 	if a.Code != wire.None {
@@ -117,14 +117,14 @@ func (d *Draft[K]) append(o *Op) Answer {
 	if s.Restarted {
 		change.Kind = Reappend
 	}
-	c := d.revise(change, message, &s, Note{Key: pieceKey(o.Seq, s.Length), Value: piece, Size: MessageBytes + len(piece)})
+	c := d.revise(change, message, &s, Attribute{Key: pieceKey(o.Seq, s.Length), Value: piece, Size: MessageBytes + len(piece)})
 	s.Length, s.Pieces = s.Length+len(piece), s.Pieces+1
 	s.Screened = s.Screened || o.Screened
 	d.putState(o.Seq, &s)
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
-func (d *Draft[K]) end(o *Op) Answer {
+func (d *Txn[K]) end(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	piece, a := d.newBytes(o, message, &s)
 	if a.Code != wire.None {
@@ -139,7 +139,7 @@ func (d *Draft[K]) end(o *Op) Answer {
 }
 
 // abandon ends a message whose author is silent.
-func (d *Draft[K]) abandon(o *Op) Answer {
+func (d *Txn[K]) abandon(o *Op) Answer {
 	message, s := d.silentMessage(o)
 	if message == nil {
 		return Answer{Code: wire.OK}
@@ -148,7 +148,7 @@ func (d *Draft[K]) abandon(o *Op) Answer {
 }
 
 // silentMessage returns the open message of an Abandon or Stall, or nil if the op is outdated.
-func (d *Draft[K]) silentMessage(o *Op) (*Change, State) {
+func (d *Txn[K]) silentMessage(o *Op) (*Change, State) {
 	if !d.stillSilent(o) {
 		return nil, State{}
 	}
@@ -161,7 +161,7 @@ func (d *Draft[K]) silentMessage(o *Op) (*Change, State) {
 }
 
 // stop ends a message for its sender, or for a reader whom the author has named.
-func (d *Draft[K]) stop(o *Op) Answer {
+func (d *Txn[K]) stop(o *Op) Answer {
 	message, s := d.revisable(o), d.state(o.Seq)
 	refusal := d.refusal(o, Author)
 	switch {
@@ -181,8 +181,8 @@ func (d *Draft[K]) stop(o *Op) Answer {
 }
 
 // close gives a message its whole text, and deletes the pieces.
-func (d *Draft[K]) close(o Op, message *Change, s *State, last []byte) Answer {
-	text := append(joined(d.notes(d.conv, piecesOf(o.Seq)), s.Length+len(last)), last...)
+func (d *Txn[K]) close(o Op, message *Change, s *State, last []byte) Answer {
+	text := append(joined(d.attributes(d.conv, piecesOf(o.Seq)), s.Length+len(last)), last...)
 	if o.Kind == Stop && o.Screened { // without what has come during the review
 		text = text[:min(uint64(len(text)), o.ID)]
 	}
@@ -196,18 +196,18 @@ func (d *Draft[K]) close(o Op, message *Change, s *State, last []byte) Answer {
 	change := changeOf(o.Kind, message)
 	change.Payload, change.Data = text, d.data(o.Seq)
 	d.unlist(&change)
-	c := d.revise(change, message, s, Note{Key: messageKey(o.Seq, noteEnd)})
+	c := d.revise(change, message, s, Attribute{Key: messageKey(o.Seq, attributeEnd)})
 	s.Open, s.Length, s.Pieces, s.Ended, s.Rewritten, s.Sum = false, len(text), 0, c.At, c.At, sumOf(text)
 	d.putState(o.Seq, s)
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
 // dropPieces deletes all that lasts only as long as one author writes.
-func (d *Draft[K]) dropPieces(seq Seq, s *State) {
-	d.dropNotes(d.conv, piecesOf(seq))
+func (d *Txn[K]) dropPieces(seq Seq, s *State) {
+	d.dropAttributes(d.conv, piecesOf(seq))
 	if s.Exclusive {
-		d.dropNote(d.conv, messageKey(seq, noteClaim))
-		d.dropNote(d.conv, messageKey(seq, noteStall))
+		d.dropAttribute(d.conv, messageKey(seq, attributeClaim))
+		d.dropAttribute(d.conv, messageKey(seq, attributeStall))
 	}
 }
 

@@ -13,7 +13,7 @@ func TestLimitOfPieces(t *testing.T) {
 		ops = append(ops, Op{Kind: Append, From: "ann", To: room, Seq: 1, ID: offset, Payload: []byte("x")})
 	}
 	ops = append(ops, Op{Kind: End, From: "ann", To: room, Seq: 1, ID: MaxPieces, Payload: []byte("rest")})
-	d := NewDraft(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
+	d := NewTxn(ops, func(_, _ string, with Address) string { return with.Name }, func(_, user string) string { return user })
 	for i := range ops {
 		if a := d.Apply(i); (a.Code == wire.TooLarge) != (i == len(ops)-2) {
 			t.Fatalf("op %d of %d is answered %+v", i+1, len(ops), a)

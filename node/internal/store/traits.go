@@ -44,7 +44,7 @@ type Traits struct {
 	describe func(*admin.Change, *Change) // completes its entry there; may be nil
 }
 
-// Maker says who may make an op. The Draft checks Member, Author and Reader. No client's frame becomes an op
+// Maker says who may make an op. The Txn checks Member, Author and Reader. No client's frame becomes an op
 // of an Operator or a Node.
 type Maker uint8
 
@@ -79,9 +79,9 @@ const (
 type Room uint8
 
 const (
-	NeedsNoRoom   Room = iota
-	NeedsRoom          // it is answered wire.Full
-	LedgerDecides      // see WithoutRoom
+	NeedsNoRoom      Room = iota
+	NeedsRoom             // it is answered wire.Full
+	MQTTStateDecides      // see WithoutRoom
 )
 
 // Audience says which sessions get a change. In a direct conversation, all but OwnDevices include the
@@ -115,14 +115,14 @@ const (
 	// Format4 begins with the first Command or message with HasProps, from raftfsm.FilterFeatureLevel
 	// on. It changes no existing row, so it needs no Upgrade.
 	Format4 = 4
-	// Format5 begins with the first Facts, from raftfsm.SizeFeatureLevel on. The ledger's rows and
+	// Format5 begins with the first Decisions, from raftfsm.SizeFeatureLevel on. The MQTT state's rows and
 	// commands have more fields in it.
 	Format5 = 5
 	// Format6 begins with the first op that writes a Note, from raftfsm.ChatFeatureLevel on. It changes
 	// no existing row.
 	Format6 = 6
 	// Format7 begins with the first op that has terms or is of a later kind, from
-	// raftfsm.DeliveryFeatureLevel on. It adds notes and fields of notes, and changes no existing row.
+	// raftfsm.DeliveryFeatureLevel on. It adds notes and fields of attributes, and changes no existing row.
 	Format7 = 7
 	// Format8 begins with the first Prune, from raftfsm.ClockFeatureLevel on. It changes no row.
 	Format8 = 8

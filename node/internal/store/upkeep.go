@@ -17,7 +17,7 @@ type Upkeep interface {
 	Index() error
 	Trim(*Op) error
 	Prune(Pruning) error
-	// ForgetUnnumbered deletes the messages of a Forget, unless Draft.Remembers makes it a change.
+	// ForgetUnnumbered deletes the messages of a Forget, unless Txn.Remembers makes it a change.
 	ForgetUnnumbered(*Op) error
 }
 
@@ -80,13 +80,13 @@ type PushMark struct{ UpTo At }
 // Op returns the op that notes it.
 func (p PushMark) Op() Op { return Op{Kind: Pushed, Seq: Seq(p.UpTo)} }
 
-func notePushed(u Upkeep, o *Op) error { return u.NotePushed(PushMark{At(o.Seq)}) }
+func attributePushed(u Upkeep, o *Op) error { return u.NotePushed(PushMark{At(o.Seq)}) }
 
 // Renewal tells the store about the cluster that writes to it. The zero value changes nothing.
 type Renewal struct {
 	Recoveries uint16 // of the cluster so far; more than before make all numbers jump
 
-	// Begins also gives the store its first Life. It belongs to format 3, as do the other fields.
+	// Begins also gives the store its first Timeline. It belongs to format 3, as do the other fields.
 	Begins  bool
 	Cluster uint64 // its id
 	Seen    At     // the last change that the writer's node has seen, or 0

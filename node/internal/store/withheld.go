@@ -11,7 +11,7 @@ func WithheldFrom(o *Op, user string) bool { return o.Withheld && UserOf(o.From)
 // hideConversation keeps a conversation out of the recipient's lists while it has nothing but
 // withheld messages for that user. top is the message before seq. Read stays below Joined, which
 // tells such a conversation from an erased one.
-func (d *Draft[K]) hideConversation(o *Op, conv K, top, seq Seq) {
+func (d *Txn[K]) hideConversation(o *Op, conv K, top, seq Seq) {
 	if m := d.Members[[2]K{d.user(o.Tenant, o.To.Name), conv}]; m != nil && top <= m.Joined {
 		m.Joined, m.Dirty = seq, true
 	}

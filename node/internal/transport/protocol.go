@@ -35,9 +35,9 @@ type Protocol interface {
 	Await() error
 	Handle() *wire.Error
 
-	// End says that the session is fenced, and returns the letters that were never written. The node
+	// End says that the session is fenced, and returns the outbound messages that were never written. The node
 	// still counts the session as a member of its topics.
-	End(unwritten []Letter)
+	End(unwritten []Outbound)
 
 	// Release frees the memory for reading. It may be called several times.
 	Release()
@@ -88,11 +88,11 @@ type ByteStream interface {
 	HoldOpen()
 }
 
-// Letter is a message for one client that is encoded only right before it is written. So a protocol
+// Outbound is a message for one client that is encoded only right before it is written. So a protocol
 // can number its messages in the order of writing, and hold them back while the client has too many.
-type Letter interface {
-	// Append encodes the message after dst, and returns wire.None. With wire.Overloaded the letter and
-	// all later ones wait for Host.Resume. Any other code drops the letter.
+type Outbound interface {
+	// Append encodes the message after dst, and returns wire.None. With wire.Overloaded the outbound message and
+	// all later ones wait for Host.Resume. Any other code drops the outbound message.
 	//
 	// Append runs with the session's lock held, and must not call the Host.
 	Append(dst []byte) ([]byte, wire.Code)
@@ -102,24 +102,24 @@ type Letter interface {
 	Tail() []byte
 }
 
-// Addressed is a Letter that can name its topic for operators. Target runs like Append.
+// Addressed is a Outbound that can name its topic for operators. Target runs like Append.
 type Addressed interface {
 	Target() string
 }
 
 // Windowed is a Protocol that limits the messages in flight.
 type Windowed interface {
-	// FixedWindow reports whether the client or the operator has set that limit. It runs like Letter.Append.
+	// FixedWindow reports whether the client or the operator has set that limit. It runs like Outbound.Append.
 	FixedWindow() bool
 }
 
-// Parcel is a letter with the rules for its way through the session's queue. With more than four fields,
+// Parcel is an outbound message with the rules for its way through the session's queue. With more than four fields,
 // Go would no longer keep it in registers, which slows down every broadcast.
 type Parcel struct {
-	Letter  Letter
-	Size    int // estimates the bytes that the letter holds, and those that it appends
-	Room    Room
-	Confirm Confirm
+	Outbound Outbound
+	Size     int // estimates the bytes that the outbound message holds, and those that it appends
+	Room     Room
+	Confirm  Confirm
 }
 
 // Room says how full the queue may be for a parcel to enter.
@@ -169,14 +169,14 @@ type Host interface {
 	Verify(token string) (auth.Identity, *wire.Error)
 
 	// Reply queues a copy of a packet that is no message. It needs no lease, and is written before
-	// all letters that are still to be encoded. It may write on the caller's goroutine, but never waits.
+	// all outbound messages that are still to be encoded. It may write on the caller's goroutine, but never waits.
 	Reply(packet []byte)
 
 	// Post queues a message for which nobody awaits an outcome. It returns wire.None, or
 	// wire.Overloaded without room, or wire.NotOwner if the session ends. from is for operators.
 	Post(p Parcel, from string) wire.Code
 
-	// Resume says that a letter that had to wait may now be written.
+	// Resume says that an outbound message that had to wait may now be written.
 	Resume()
 
 	// Acked says that the client has acknowledged a message with WhenAcked.

@@ -76,7 +76,7 @@ type RestoreConfig struct {
 
 	// Admit lets clients in, or keeps them out.
 	Admit func(bool)
-	// Restore is ops.Ops.RestoreAfter.
+	// Restore is api.Ops.RestoreAfter.
 	Restore func(ctx context.Context, backup io.Reader, replace bool, begin func() error) error
 }
 

@@ -178,7 +178,7 @@ func (p *Parts) cluster(v *Values) {
 
 // history has the stored conversations. All values are 0 on a node without a copy.
 func (p *Parts) history(v *Values) {
-	st := p.Keeper.Status()
+	st := p.Coordinator.Status()
 	Gauge(v, "imroute_history_votes", "1 if this node's copy counts for the majority that must store each message.", map[bool]float64{true: 1}[st.Votes])
 	Gauge(v, "imroute_history_writes", "1 if this node writes to the stored conversations.", map[bool]float64{true: 1}[st.Writes])
 	Gauge(v, "imroute_history_changes", "Changes in this node's copy of the stored conversations.", st.Changes)

@@ -15,7 +15,7 @@ const storedWait = time.Second
 // reports them, and their sum over all nodes is right.
 func (p *Parts) stored(v *Values) {
 	var st mqttstate.Stats
-	if p.Stored != nil && p.Keeper.Status().Writes {
+	if p.Stored != nil && p.Coordinator.Status().Writes {
 		ctx, cancel := context.WithTimeout(context.Background(), storedWait)
 		defer cancel()
 		st, _ = p.Stored.Stats(ctx) // the store's own metrics show a failure
@@ -25,9 +25,9 @@ func (p *Parts) stored(v *Values) {
 	Gauge(v, "imroute_mqtt_retained_messages", "Retained MQTT messages of the cluster; 0 except on the writer.", st.Retained)
 	Gauge(v, "imroute_mqtt_queue_drops", "Messages that the full queues of persistent MQTT sessions have ever dropped; 0 except on the writer.", st.Dropped)
 
-	var taps persist.TapStats
+	var taps persist.WebhookQueueStats
 	if p.Stored != nil {
-		taps = p.Stored.TapStats()
+		taps = p.Stored.WebhookQueueStats()
 	}
 	Gauge(v, "imroute_webhook_publish_lag",
 		"MQTT messages that wait in the store for the webhook; 0 except on the node that posts them.", taps.Queued)

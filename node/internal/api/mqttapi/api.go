@@ -1,5 +1,5 @@
 // Package mqttapi is MQTT as back ends see it: messages in JSON, over the HTTP API and in the event webhook.
-// It only translates. Package session publishes, and package stored has what is retained and queued.
+// It only translates. Package handler publishes, and package persist has what is retained and queued.
 package mqttapi
 
 import (

@@ -46,7 +46,7 @@ func ParseTopics(topics []string) (map[string][]string, error) {
 }
 
 func checkTopic(tenant, f string) error {
-	if err := cmp.Or(wire.ClientID{Tenant: tenant, ID: persist.TapClient}.Validate(), packet.CheckFilter(f)); err != nil {
+	if err := cmp.Or(wire.ClientID{Tenant: tenant, ID: persist.WebhookQueueClient}.Validate(), packet.CheckFilter(f)); err != nil {
 		return err
 	}
 	first, _, _ := strings.Cut(f, "/")
@@ -61,7 +61,7 @@ func checkTopic(tenant, f string) error {
 	return nil
 }
 
-// Webhook posts the queues of taps as events. It implements stored.TapConsumer.
+// Webhook posts the queues of taps as events. It implements persist.WebhookConsumer.
 type Webhook struct {
 	Sender *sender.Sender
 	Node   string // the name of this one
@@ -85,7 +85,7 @@ func (w *Webhook) QueueBytes(ctx context.Context, tenant string) (int64, error) 
 	return min(w.Limit, max(int64(quota/2), 1)), nil
 }
 
-func (w *Webhook) Consume(ctx context.Context, tenant string, q *persist.TapQueue) {
+func (w *Webhook) Consume(ctx context.Context, tenant string, q *persist.WebhookReader) {
 	next := func(ctx context.Context, most int) (events []webhook.Event) {
 		for _, m := range q.Next(ctx, most) {
 			events = append(events, w.event(tenant, m))

@@ -24,7 +24,7 @@ type endpoint struct {
 	upload   bool     // the body is a file
 	once     int      // another status that has the body of 200
 	gone     bool     // status 410 is possible, too
-	chat     bool     // package chat answers it, which needs a real node
+	chat     bool     // package api answers it, which needs a real node
 }
 
 var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 504}

@@ -49,7 +49,7 @@ func (e Envelope) Sender(instance uint64) uint64 {
 func (e Envelope) Seen(id wire.MessageID) wire.MessageID {
 	id.Instance = e.Sender(id.Instance)
 	if !e.Keep {
-		id.Instance = wire.CastSender(id.Instance, e.Kind, e.To)
+		id.Instance = wire.MulticastSender(id.Instance, e.Kind, e.To)
 	}
 	return id
 }

@@ -70,7 +70,7 @@ func (m *Message) MayBeOfRoom() bool { return m.Restricted || m.Seq != 0 }
 // Grant says which messages of a group without a setting a client gets although its user is no member.
 type Grant uint8
 
-// The ledger stores these numbers.
+// The MQTT state stores these numbers.
 const (
 	GrantAll       Grant = 0 // all that its subscriptions match
 	GrantOfDevices Grant = 1 // none that may be of a room

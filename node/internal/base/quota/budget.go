@@ -18,7 +18,7 @@ const Small = 128 << 10
 var ErrNoRoom = errors.New("too many large messages are under way")
 
 // Budget is an amount of memory. Several goroutines may use it. It is divided among the holders that
-// the contexts of the calls name: see package fair.
+// the contexts of the calls name: see package quota.
 type Budget struct {
 	free *Pool
 	most int // of one share

@@ -12,7 +12,7 @@ import (
 // single holder can use the whole limit, and it takes dozens of greedy ones to empty the reserve of
 // a large limit. Operators have an eighth of the limit that nobody else can take.
 //
-// The ledger applies Fits to its log, so another result needs a new format of the store. The routing
+// The MQTT state applies Fits to its log, so another result needs a new format of the store. The routing
 // table cannot import this package: raftfsm/room.go has the same rule.
 
 // Limit is how much one holder may have of something that all share.

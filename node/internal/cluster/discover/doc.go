@@ -20,7 +20,7 @@
 //
 // Two parts of a network that do not hear each other are two networks, and found two clusters. To
 // prevent that, let the nodes expect more than half of all nodes. When two such clusters meet
-// later, their members see each other, and package member stops one of them.
+// later, their members see each other, and package cluster stops one of them.
 //
 // Joining itself uses package mesh. A member announces the hash of its cluster's CA, and both sides
 // derive the same join token from the secret.

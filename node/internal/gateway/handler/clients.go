@@ -35,28 +35,28 @@ type Config struct {
 
 	MaxPayload int // bytes
 
-	Table  *raftfsm.FSM
-	Quorum *quorum.Client
-	Lease  *ownership.Lease
-	Life   func() *Life // the present incarnation; nil: the node is not up
-	Member Member
+	Table       *raftfsm.FSM
+	Quorum      *quorum.Client
+	Lease       *ownership.Lease
+	Incarnation func() *Incarnation // the present incarnation; nil: the node is not up
+	Member      Member
 
 	Policy   *access.Policy
 	Hooks    *admission.Hooks // has the queues in which frames wait for the policy
 	Backends *hooks.Backends
 	Accounts *accounts.Directory
 
-	Router   *routing.Router
-	Presence *presence.Presence
-	Keeper   *coordinator.Keeper
-	Seen     *lastseen.Book // nil: nobody notes when users were last seen
-	Queues   *persist.Store // of persistent MQTT sessions
+	Router      *routing.Router
+	Presence    *presence.Presence
+	Coordinator *coordinator.Coordinator
+	Seen        *lastseen.Tracker // nil: nobody notes when users were last seen
+	Queues      *persist.Store    // of persistent MQTT sessions
 
 	Registrations *wire.CodeCounts // counts the results of logins
-	Refusals      *refusal.Book
+	Refusals      *refusal.Log
 }
 
-// Member is the node's place in the cluster. *member.Member implements it.
+// Member is the node's place in the cluster. *cluster.Member implements it.
 type Member interface {
 	Draining() bool
 	Leaving() bool

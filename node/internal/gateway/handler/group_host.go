@@ -13,34 +13,34 @@ import (
 
 // GroupHost finds and expels the sessions in a group. It implements access.Host.
 type GroupHost struct {
-	Rules    access.TableRules
-	Presence *presence.Presence
-	Keeper   *coordinator.Keeper
-	Life     func() *Life // as in Config
+	Rules       access.TableRules
+	Presence    *presence.Presence
+	Coordinator *coordinator.Coordinator
+	Incarnation func() *Incarnation // as in Config
 }
 
 var _ access.Client = (*gateway.Session)(nil)
 
 func (h GroupHost) HasRoom(topic wire.Topic, most int) bool {
-	l := h.Life()
+	l := h.Incarnation()
 	return l == nil || l.Routed.Topics.HasRoom(topic, most)
 }
 
 func (h GroupHost) Has(topic wire.Topic) bool {
-	l := h.Life()
+	l := h.Incarnation()
 	return l != nil && l.Routed.Topics.Count(topic) > 0
 }
 
 func (h GroupHost) Groups() []wire.Topic {
 	groups := h.Presence.WatchedGroups()
-	if l := h.Life(); l != nil {
+	if l := h.Incarnation(); l != nil {
 		groups = append(groups, l.Routed.Topics.Groups()...)
 	}
 	return groups
 }
 
 func (h GroupHost) members(group wire.Topic) []*routing.Member {
-	if l := h.Life(); l != nil {
+	if l := h.Incarnation(); l != nil {
 		return l.Routed.Topics.Members(group)
 	}
 	return nil
@@ -74,9 +74,9 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, spares func(ac
 		}
 	}
 	for user := range users { // the sessions that follow the group
-		h.Keeper.Exclude(group, user)
+		h.Coordinator.Exclude(group, user)
 	}
-	for _, m := range h.members(group) { // last, because a session becomes absent before the keeper forgets it
+	for _, m := range h.members(group) { // last, because a session becomes absent before the coordinator forgets it
 		if m.Absent() && users[m.Client().User()] {
 			m.Unfollow(group)
 		}
@@ -86,6 +86,6 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, spares func(ac
 	}
 }
 
-func (h GroupHost) Bar(group wire.Topic) { h.Keeper.Exclude(group, "") }
+func (h GroupHost) Bar(group wire.Topic) { h.Coordinator.Exclude(group, "") }
 
-func (h GroupHost) Flush(ctx context.Context) error { return h.Keeper.Flush(ctx) }
+func (h GroupHost) Flush(ctx context.Context) error { return h.Coordinator.Flush(ctx) }

@@ -14,7 +14,7 @@ func (c *Clients) SendHeartbeat(from wire.ClientID, s gateway.StreamedMessage, r
 		Kind: store.Append, Tenant: from.Tenant, From: from.ID,
 		To: store.AddressOf(s.Kind, s.To), Seq: store.Seq(s.Seq), Author: s.Author,
 	}
-	c.Keeper.Do(op, DefaultTimeout, func(a store.Answer, why *wire.Error) {
+	c.Coordinator.Do(op, DefaultTimeout, func(a store.Answer, why *wire.Error) {
 		if why == nil && a.Code != wire.OK {
 			refused()
 		}

@@ -80,7 +80,7 @@ func (m *waitingMessage) id() wire.MessageID {
 	case f.Kind == wire.ToService:
 		sender = m.s.ID().Instance
 	}
-	return wire.MessageID{Instance: wire.CastSender(sender, f.Kind, f.To), Counter: f.ID}
+	return wire.MessageID{Instance: wire.MulticastSender(sender, f.Kind, f.To), Counter: f.ID}
 }
 
 func (m *waitingMessage) ask(ctx context.Context) {
@@ -127,6 +127,6 @@ func (m *waitingMessage) send() {
 		m.Router.Refuse(m.s, m.forward(), m.why)
 	default:
 		refused := m.forward()
-		m.Keeper.Refuse(m.Router.FollowStored(m.s, refused, m.id()), refused, m.id(), m.why)
+		m.Coordinator.Refuse(m.Router.FollowStored(m.s, refused, m.id()), refused, m.id(), m.why)
 	}
 }

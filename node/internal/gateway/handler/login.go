@@ -26,21 +26,21 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	if grants != nil {
 		s.Restrict(grants)
 	}
-	l := c.Life()
+	l := c.Incarnation()
 	if l == nil || !c.Lease.Holds(clock.Now()) {
 		return 0, &wire.Error{Code: wire.NoQuorum, Text: "this node has no lease at the moment and may not take clients"}
 	}
 	if c.Member.Leaving() { // from here on, Leaving closes the present sessions for the last time
 		return 0, &wire.Error{Code: wire.Draining, Text: "this node leaves the cluster"}
 	}
-	a := &state{account: account, life: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
+	a := &state{account: account, incarnation: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
 	a.replay = l.Replay.NewClient(a.member, s, f.Resume != 0, s.HandsOver())
 	s.UseReplay(a.replay)
 	s.CheckReplayWith(a.replay.Forbids)
 	s.Attachment = a
-	c.Keeper.Opened(s)
+	c.Coordinator.Opened(s)
 	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
-		a.replay.UseSync(c.Keeper.Expect(s, lastingGroups{a.member, c, s}))
+		a.replay.UseSync(c.Coordinator.Expect(s, lastingGroups{a.member, c, s}))
 	}
 	if len(f.Groups) > 0 {
 		l.Gather() // until the registration
@@ -104,7 +104,7 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 func (c *Clients) Closed(s *gateway.Session) {
 	c.Accounts.Leave(accountOf(s))
 	if a := stateOf(s); a.loggedIn() {
-		c.Keeper.Closed(s)
+		c.Coordinator.Closed(s)
 		a.replay.Closed()
 		if a.counted {
 			c.Seen.Count(s.Client(), -1)
@@ -112,7 +112,7 @@ func (c *Clients) Closed(s *gateway.Session) {
 		if a.watcher != nil {
 			a.watcher.End()
 		}
-		a.life.Release(s)
+		a.incarnation.Release(s)
 		c.Backends.Disconnected(s.Client(), s.Epoch(), s.CloseCode())
 	}
 }

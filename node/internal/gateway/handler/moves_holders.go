@@ -10,22 +10,22 @@ import (
 	"imroute/node/internal/transport/handover"
 )
 
-// Packages own and route know a holder only as an interface. These functions give them a session's part in a move.
+// Packages ownership and routing know a holder only as an interface. These functions give them a session's part in a move.
 
-// HandsOver is route.Config.HandsOver.
+// HandsOver is routing.Config.HandsOver.
 func HandsOver(h ownership.Holder) bool {
 	s, ok := h.(*gateway.Session)
 	return ok && s.HandsOver()
 }
 
-// HandOver is own.Config.HandOver.
+// HandOver is ownership.Config.HandOver.
 func HandOver(ctx context.Context, h ownership.Holder) {
 	if s, ok := h.(*gateway.Session); ok {
 		s.HandOver(ctx)
 	}
 }
 
-// TakerWaits is own.Config.TakerWaits.
+// TakerWaits is ownership.Config.TakerWaits.
 func TakerWaits(taker ownership.Holder) time.Duration {
 	if s, ok := taker.(*gateway.Session); ok {
 		return s.LoginWait()
@@ -33,14 +33,14 @@ func TakerWaits(taker ownership.Holder) time.Duration {
 	return handover.NoLimit
 }
 
-// Wanted is own.Config.Wanted.
+// Wanted is ownership.Config.Wanted.
 func Wanted(h ownership.Holder, wait time.Duration) {
 	if s, ok := h.(*gateway.Session); ok {
 		s.Wanted(wait)
 	}
 }
 
-// LateBy is own.Config.LateBy.
+// LateBy is ownership.Config.LateBy.
 func LateBy(taker ownership.Holder) time.Duration {
 	if s, ok := taker.(*gateway.Session); ok {
 		if age, late := s.LoginAge(); late {
@@ -50,7 +50,7 @@ func LateBy(taker ownership.Holder) time.Duration {
 	return 0
 }
 
-// Newer is own.Config.Newer. The slots of one connection are not compared, because their holder sends the logins in
+// Newer is ownership.Config.Newer. The slots of one connection are not compared, because their holder sends the logins in
 // the order in which they are to count.
 func Newer(h, taker ownership.Holder, than time.Duration) bool {
 	s, ok := h.(*gateway.Session)

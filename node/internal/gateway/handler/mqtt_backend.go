@@ -91,9 +91,9 @@ func (p *backendPublish) start(ctx context.Context) *wire.Error {
 	if !c.Lease.Holds(clock.Now()) {
 		return ErrNoLease
 	}
-	c.Queues.AwaitTaps(ctx)
+	c.Queues.AwaitWebhookQueues(ctx)
 	if !c.Queues.Concerns(m) {
-		c.Queues.Tap(p.from.Tenant, m)
+		c.Queues.QueueForWebhook(p.from.Tenant, m)
 		p.goLive(m, routing.Publishing{})
 		return nil
 	}
@@ -155,7 +155,7 @@ func (p *backendPublish) storeFor(shares []string) {
 // giveUp ends a publish that the store or some subscribers may have.
 func (p *backendPublish) giveUp(cause string) {
 	if p.m.Retain {
-		p.c.Queues.Doubt(p.from, persist.Unconnected, p.m.Topic)
+		p.c.Queues.Republish(p.from, persist.Unconnected, p.m.Topic)
 	}
 	p.ended <- wire.Errorf(wire.Unknown, "the message may have been published: %s", cause)
 }

@@ -205,8 +205,8 @@ func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*
 }
 
 func (m mqttSession) ScreensJoins() bool { return m.c.Policy.ScreensJoins(m.s) }
-func (m mqttSession) Gather()            { stateOf(m.s).life.Gather() }
-func (m mqttSession) Flush()             { stateOf(m.s).life.Flush() }
+func (m mqttSession) Gather()            { stateOf(m.s).incarnation.Gather() }
+func (m mqttSession) Flush()             { stateOf(m.s).incarnation.Flush() }
 func (m mqttSession) MetAnother() bool   { return stateOf(m.s).metAnother }
 
 func (m mqttSession) Refused(what refusal.What, target string, why *wire.Error) {

@@ -12,9 +12,9 @@ import (
 	"imroute/node/internal/routing"
 )
 
-// sharePatience is how long later wills wait for a share whose members have no room. The router
+// shareTimeout is how long later wills wait for a share whose members have no room. The router
 // goes on offering the will after that.
-const sharePatience = time.Second
+const shareTimeout = time.Second
 
 // PublishWill brings a will to the connected subscribers, except the shares in skip. It returns when
 // every node has it, and is called again after an error.
@@ -40,11 +40,11 @@ func (c *Clients) PublishWill(ctx context.Context, tenant string, m *mqttmsg.Mes
 	if err != nil {
 		return err
 	}
-	c.Queues.Tap(tenant, m)
+	c.Queues.QueueForWebhook(tenant, m)
 	if len(shares) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, sharePatience)
+	ctx, cancel := context.WithTimeout(ctx, shareTimeout)
 	defer cancel()
 	postponed := func(share string) bool { return slices.Contains(shares, share) }
 	_ = c.publishAndWait(ctx, from, m, routing.Publishing{Serves: postponed, SharesOnly: true}) // the router counts a refusal
@@ -71,7 +71,7 @@ func awaited(m *mqttmsg.Message) *wire.Forward {
 	return &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
 }
 
-// outcomeChan is a route.Sender. It needs room for the outcomes of its messages.
+// outcomeChan is a routing.Sender. It needs room for the outcomes of its messages.
 type outcomeChan chan wire.Outcome
 
 func (c outcomeChan) Ended(_ uint64, o wire.Outcome) { c <- o }

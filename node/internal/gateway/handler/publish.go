@@ -16,7 +16,7 @@ import (
 
 // A publish is a message to a topic. The caller sets To, Payload, Props, a rising Counter, and Ack:
 // none for no outcome, owner for at least once, client for exactly once. The message is valid only
-// during the call. See route.Router.Publish for the outcome, which to gets unless it is nil.
+// during the call. See routing.Router.Publish for the outcome, which to gets unless it is nil.
 //
 // Sessions may get the message during the call, also that of the publisher. So the caller must hold
 // no lock that a delivery needs.
@@ -58,7 +58,7 @@ func (c *Clients) publish(s *gateway.Session, to routing.Sender, m *wire.Forward
 		c.Router.Refuse(orNobody(to), m, why)
 		return
 	}
-	c.Queues.TapLive(m)
+	c.Queues.QueueLiveForWebhook(m)
 	a := stateOf(s)
 	mayWait := func() bool { return c.owns(a, clock.Now()) }
 	c.Router.Publish(orNobody(to), m, routing.Publishing{MayWait: mayWait})

@@ -23,7 +23,7 @@ func (c *Clients) Regranted(s *gateway.Session) {
 	a := stateOf(s)
 	ungranted := c.groupsWithoutAccess(s, a)
 	a.member.Recheck(func(t wire.Topic) *wire.Error { return cmp.Or(c.Policy.MayStay(s, t), ungranted[t]) })
-	c.Keeper.Regranted(s)
+	c.Coordinator.Regranted(s)
 	if a.watcher != nil && !a.watcher.Recheck() {
 		s.Close(wire.Overloaded, "too many watches wait to apply the new token")
 	}

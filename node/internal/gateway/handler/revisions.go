@@ -30,8 +30,8 @@ func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Er
 // speak carries out such a frame in its turn, if the message hook allows it. It keeps f.
 func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 	refuse := func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) }
-	signOfLife := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
-	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfLife
+	signOfIncarnation := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
+	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfIncarnation
 	reviewed := screened && f.Type == wire.TypeAppend && h.Hooks.WantsWholeStreams()
 	var why *wire.Error
 	var edit *store.Op // gives a streamed message the text that the hook wants
@@ -45,7 +45,7 @@ func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 		}
 		h.Clients.Stored(s, f)
 		if edit != nil { // after a failure, the next review repeats it
-			h.Keeper.Do(*edit, DefaultTimeout, func(store.Answer, *wire.Error) {})
+			h.Coordinator.Do(*edit, DefaultTimeout, func(store.Answer, *wire.Error) {})
 		}
 	}}
 	if screened {

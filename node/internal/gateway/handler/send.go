@@ -65,7 +65,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 	if f.Keep != 0 {
 		a.m.Terms = wire.TermsOf(f)
 		id := storedID(s, a.sender, f)
-		c.Keeper.Send(c.Router.FollowStored(s, a.m, id), a.m, id, f.Refs, timeout)
+		c.Coordinator.Send(c.Router.FollowStored(s, a.m, id), a.m, id, f.Refs, timeout)
 		return
 	}
 	var from routing.Sender = s
@@ -73,7 +73,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 	case f.Kind == wire.ToGroup && !a.member.Has(groupOf(s, f.To)):
 		from = outsider{s}
 	case f.Kind == wire.ToService:
-		a.m.Instance = s.ID().Instance // see wire.CastSender
+		a.m.Instance = s.ID().Instance // see wire.MulticastSender
 	}
 	c.Router.Send(from, &a.order, a.m, timeout)
 }

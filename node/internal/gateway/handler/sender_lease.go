@@ -21,7 +21,7 @@ var leasePauses = backoff.Every(10 * time.Millisecond)
 
 // owns reports whether the lease holds, and is the one under which the session logged in.
 func (c *Clients) owns(a *state, now time.Duration) bool {
-	return c.Lease.Holds(now) && c.Life() == a.life
+	return c.Lease.Holds(now) && c.Incarnation() == a.incarnation
 }
 
 // awaitLease waits until the session may send, and returns what is left of the time-out. If the
@@ -36,7 +36,7 @@ func (c *Clients) awaitLease(s *gateway.Session, a *state, timeout time.Duration
 		if now >= deadline || -c.Lease.Left(now) > c.Idle/3 || s.CloseCode() != wire.None {
 			return 0
 		}
-		s.AskForPatience()
+		s.PongEarly()
 		if !c.leaseless.SleepWithin(c.ctx, leasePauses, try, deadline-now) {
 			return 0
 		}

@@ -14,11 +14,11 @@ import (
 	"imroute/node/internal/routing/topic"
 )
 
-// Life is one incarnation of this node. A session belongs to the one in which it logged in.
-type Life struct {
-	*ownership.Life
-	Routed *routing.Life // its groups and services
-	Joins  *topic.Joins  // finds out when all nodes know them
+// Incarnation is one incarnation of this node. A session belongs to the one in which it logged in.
+type Incarnation struct {
+	*ownership.Incarnation
+	Routed *routing.Incarnation // its groups and services
+	Joins  *topic.Joins         // finds out when all nodes know them
 	Replay *replay.Service
 }
 
@@ -31,10 +31,10 @@ type state struct {
 	account *accounts.Account
 
 	// Fixed by Login.
-	life   *Life
-	sender uint64 // the instance in the session's messages
-	member *routing.Member
-	replay *replay.Client
+	incarnation *Incarnation
+	sender      uint64 // the instance in the session's messages
+	member      *routing.Member
+	replay      *replay.Client
 
 	metAnother bool // likewise: the id may have had another holder during the login
 
@@ -66,4 +66,4 @@ func accountOf(s *gateway.Session) *accounts.Account {
 }
 
 // loggedIn reports whether Login has admitted the session. a may be nil.
-func (a *state) loggedIn() bool { return a != nil && a.life != nil }
+func (a *state) loggedIn() bool { return a != nil && a.incarnation != nil }

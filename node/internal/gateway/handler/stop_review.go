@@ -12,13 +12,13 @@ import (
 var errUnreadable = wire.Errorf(wire.Unavailable,
 	"the back end must allow the whole text, which cannot be read now: try again")
 
-// Screens implements keep.Reviewer.
+// Screens implements coordinator.Reviewer.
 func (c *Clients) Screens(s coordinator.Session, kind wire.Kind) bool {
 	client, isClient := s.(*gateway.Session)
 	return isClient && c.Policy.ScreensMessages(client, kind) && c.Hooks.WantsWholeStreams()
 }
 
-// ReviewStop implements keep.Reviewer. A replacement is left to the regular review at the author's node,
+// ReviewStop implements coordinator.Reviewer. A replacement is left to the regular review at the author's node,
 // which reads the text that the stop has left.
 func (c *Clients) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
 	select {
@@ -27,7 +27,7 @@ func (c *Clients) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
 	case <-ctx.Done():
 		return errUnreadable
 	}
-	reply, err := c.Keeper.Read(ctx, store.QuestionOf(store.OneMessageQuery(stop)))
+	reply, err := c.Coordinator.Read(ctx, store.QuestionOf(store.OneMessageQuery(stop)))
 	if err != nil {
 		return errUnreadable
 	}

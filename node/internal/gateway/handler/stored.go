@@ -18,7 +18,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 			s.Answer(f.ID, wire.Outcome{Code: why.Code, Text: why.Text})
 			return
 		}
-		c.Keeper.Handle(s, lastingGroups{a.member, c, s}, f)
+		c.Coordinator.Handle(s, lastingGroups{a.member, c, s}, f)
 		return
 	}
 	if !f.Type.QueriesStore() && c.awaitLease(s, a, DefaultTimeout) <= 0 {
@@ -30,7 +30,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		return
 	}
 	if f.Type == wire.TypeSync {
-		a.replay.UseSync(c.Keeper.ReaderOf(s, lastingGroups{a.member, c, s}))
+		a.replay.UseSync(c.Coordinator.ReaderOf(s, lastingGroups{a.member, c, s}))
 	}
 	if f.Type.CarriesText() {
 		if why := c.maySpeak(s, a, f); why != nil {
@@ -38,7 +38,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 			return
 		}
 	}
-	c.Keeper.Handle(s, lastingGroups{a.member, c, s}, f)
+	c.Coordinator.Handle(s, lastingGroups{a.member, c, s}, f)
 }
 
 // lastingGroups lets a session into groups that its user joined for good, if it may still join
@@ -49,7 +49,7 @@ type lastingGroups struct {
 	s *gateway.Session
 }
 
-// MayRead implements keep.Groups.
+// MayRead implements coordinator.Groups.
 func (g lastingGroups) MayRead(group string) bool { return g.c.Policy.MayRead(g.s, group) }
 
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
@@ -60,7 +60,7 @@ func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder b
 	return g.Member.Join(t, answered)
 }
 
-// Follow implements keep.Groups. If the node has no room, the session ends: it would miss the
+// Follow implements coordinator.Groups. If the node has no room, the session ends: it would miss the
 // group's messages.
 func (g lastingGroups) Follow(t wire.Topic) {
 	answered := func(why *wire.Error) {
@@ -79,7 +79,7 @@ func (g lastingGroups) Follow(t wire.Topic) {
 func (c *Clients) changeMembership(s *gateway.Session, a *state, f *wire.Frame) {
 	groups, group, id := lastingGroups{a.member, c, s}, groupOf(s, f.To), f.ID
 	if f.Type == wire.TypeLeave {
-		c.Keeper.Handle(leaver{s, c, group}, groups, f)
+		c.Coordinator.Handle(leaver{s, c, group}, groups, f)
 		return
 	}
 	answer := func(why *wire.Error) {
@@ -94,7 +94,7 @@ func (c *Clients) changeMembership(s *gateway.Session, a *state, f *wire.Frame) 
 			a.member.Join(group, c.stampingJoin(s, f, answer))
 			return
 		}
-		c.Keeper.Handle(s, groups, f)
+		c.Coordinator.Handle(s, groups, f)
 	})
 	if why != nil {
 		answer(why)
@@ -114,7 +114,7 @@ func (c *Clients) stampingJoin(s *gateway.Session, f *wire.Frame, answer func(*w
 			answer(why)
 			return
 		}
-		c.Keeper.Do(op, DefaultTimeout, func(a store.Answer, why *wire.Error) {
+		c.Coordinator.Do(op, DefaultTimeout, func(a store.Answer, why *wire.Error) {
 			if why == nil && a.Code == wire.Forbidden { // the fence of that removal takes the session out
 				why = wire.Errorf(wire.Forbidden, "the group is private, and the user is no longer a member")
 			}

@@ -155,9 +155,9 @@ func (c *Clients) reviewStored(r *review) (done bool) {
 	case replacement == nil:
 		return true
 	}
-	answers, err := c.Keeper.DoAll(c.ctx, DefaultTimeout, *replacement)
+	answers, err := c.Coordinator.DoAll(c.ctx, DefaultTimeout, *replacement)
 	if err == nil && answers[0].Code != wire.OK { // a quota or a block refuses the edit
-		_, err = c.Keeper.Recall(c.ctx, DefaultTimeout, r.op(store.Recall, nil))
+		_, err = c.Coordinator.Recall(c.ctx, DefaultTimeout, r.op(store.Recall, nil))
 	}
 	return err == nil
 }
@@ -208,7 +208,7 @@ func (c *Clients) awaitPieces(ctx context.Context, r *review, length int) (*stor
 func (c *Clients) readStream(ctx context.Context, r *review) (*store.Change, error) {
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
-	reply, err := c.Keeper.Read(ctx, store.QuestionOf(store.OneMessageQuery(new(r.op(store.Append, nil)))))
+	reply, err := c.Coordinator.Read(ctx, store.QuestionOf(store.OneMessageQuery(new(r.op(store.Append, nil)))))
 	if err != nil || len(reply.Changes) == 0 {
 		return nil, err
 	}
@@ -239,7 +239,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *store.Change, text []
 		c.reviews.allow(r, text)
 	case why != nil && (why.Code == wire.Forbidden || why.Code == wire.TooLarge):
 		c.Hooks.NoteRecall(r.from, why)
-		_, _ = c.Keeper.Recall(ctx, DefaultTimeout, r.op(store.Recall, nil)) // the next review repeats it
+		_, _ = c.Coordinator.Recall(ctx, DefaultTimeout, r.op(store.Recall, nil)) // the next review repeats it
 	}
 	return nil, why
 }

@@ -37,7 +37,7 @@ func (c *Clients) enterRow(a *state, row wire.Topic, answered func(*wire.Error))
 	done := func() {}
 	var added int32
 	if !a.member.Has(row) {
-		used := func() int { return max(c.Table.Stats().Holdings, a.life.Routed.Topics.Stats().Memberships) }
+		used := func() int { return max(c.Table.Stats().Holdings, a.incarnation.Routed.Topics.Stats().Memberships) }
 		why := roomForTopic(int(a.subscribed.Load()), used)
 		if why == nil {
 			done, why = c.listings.claim(row, a.member.Client().User())
@@ -59,7 +59,7 @@ func (c *Clients) enterRow(a *state, row wire.Topic, answered func(*wire.Error))
 			finish(why)
 			return
 		}
-		a.life.Joins.Await(finish)
+		a.incarnation.Joins.Await(finish)
 	})
 }
 
@@ -80,7 +80,7 @@ func (c *Clients) unsubscribe(s *gateway.Session, subscription string) {
 	}
 }
 
-// TopicsOf is ops.Config.Joined.
+// TopicsOf is api.Config.Joined.
 func TopicsOf(h ownership.Holder) (transport string, topics []wire.Topic) {
 	s, ok := h.(*gateway.Session)
 	if !ok {

@@ -24,7 +24,7 @@ func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 func (c *Clients) EnterWatch(h presence.Holder, group string, enter func()) *wire.Error {
 	s, ok := h.(*gateway.Session)
 	if !ok {
-		return c.Policy.Guard.Enter(c.ctx, access.SeatOf(h.Client(), group), true, func(bool) { enter() })
+		return c.Policy.Guard.Enter(c.ctx, access.MembershipOf(h.Client(), group), true, func(bool) { enter() })
 	}
 	joined := func() bool { return stateOf(s).member.Has(groupOf(s, group)) }
 	why := c.Policy.EnterWatch(c.ctx, s, group, joined, func(bool) { enter() })

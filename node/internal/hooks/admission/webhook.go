@@ -34,7 +34,7 @@ type messageQuestion struct {
 	MQTT       *mqttDetails `json:"mqtt,omitempty"`
 }
 
-// mqttDetails are message.Details in a question.
+// mqttDetails are mqttmsg.Details in a question.
 type mqttDetails struct {
 	QoS                uint8       `json:"qos"`
 	Retain             bool        `json:"retain"`

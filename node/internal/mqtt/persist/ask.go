@@ -12,16 +12,16 @@ import (
 
 // question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.
 type question struct {
-	Head       *mqttstate.HeadQuestion     `cbor:"1,keyasint,omitempty"`
-	Wanted     []mqttstate.Topic           `cbor:"2,keyasint,omitempty"`
-	Retained   *mqttstate.RetainedQuestion `cbor:"3,keyasint,omitempty"`
-	News       *mqttstate.NewsQuestion     `cbor:"4,keyasint,omitempty"`
-	Fetch      []mqttstate.Cursor          `cbor:"5,keyasint,omitempty"`
-	Stats      bool                        `cbor:"6,keyasint,omitempty"`
-	HasMembers []mqttstate.ShareQuestion   `cbor:"10,keyasint,omitempty"`
-	List       *mqttstate.ListQuestion     `cbor:"11,keyasint,omitempty"`
-	Pins       []mqttstate.PinsQuestion    `cbor:"12,keyasint,omitempty"`
-	Doubted    []mqttstate.Doubt           `cbor:"30,keyasint,omitempty"`
+	Head        *mqttstate.HeadQuestion     `cbor:"1,keyasint,omitempty"`
+	Wanted      []mqttstate.Topic           `cbor:"2,keyasint,omitempty"`
+	Retained    *mqttstate.RetainedQuestion `cbor:"3,keyasint,omitempty"`
+	News        *mqttstate.NewsQuestion     `cbor:"4,keyasint,omitempty"`
+	Fetch       []mqttstate.Cursor          `cbor:"5,keyasint,omitempty"`
+	Stats       bool                        `cbor:"6,keyasint,omitempty"`
+	HasMembers  []mqttstate.ShareQuestion   `cbor:"10,keyasint,omitempty"`
+	List        *mqttstate.ListQuestion     `cbor:"11,keyasint,omitempty"`
+	Pins        []mqttstate.PinsQuestion    `cbor:"12,keyasint,omitempty"`
+	ToRepublish []mqttstate.Republish       `cbor:"30,keyasint,omitempty"`
 
 	Notice   *notice `cbor:"60,keyasint,omitempty"` // for any node, and without a reply
 	Stamp    bool    `cbor:"61,keyasint,omitempty"`
@@ -33,21 +33,21 @@ type question struct {
 	Search *mqttstate.Search         `cbor:"20,keyasint,omitempty"`
 	Export *mqttstate.ExportQuestion `cbor:"21,keyasint,omitempty"`
 
-	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
+	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see writerconn.Witness
 	Others []string `cbor:"51,keyasint,omitempty"` // further filters for Retained
 }
 
 type reply struct {
-	Head       mqttstate.Head         `cbor:"1,keyasint,omitzero"`
-	Wanted     []bool                 `cbor:"2,keyasint,omitempty"`
-	Retained   mqttstate.RetainedPage `cbor:"3,keyasint,omitzero"`
-	News       mqttstate.News         `cbor:"4,keyasint,omitzero"`
-	Fetch      *mqttstate.Fetched     `cbor:"5,keyasint,omitempty"`
-	Stats      mqttstate.Stats        `cbor:"6,keyasint,omitzero"`
-	HasMembers []bool                 `cbor:"10,keyasint,omitempty"`
-	List       []mqttstate.Listed     `cbor:"11,keyasint,omitempty"`
-	Pins       [][]filter.Pin         `cbor:"12,keyasint,omitempty"`
-	Doubted    [][]mqttstate.Encoded  `cbor:"30,keyasint,omitempty"`
+	Head        mqttstate.Head         `cbor:"1,keyasint,omitzero"`
+	Wanted      []bool                 `cbor:"2,keyasint,omitempty"`
+	Retained    mqttstate.RetainedPage `cbor:"3,keyasint,omitzero"`
+	News        mqttstate.News         `cbor:"4,keyasint,omitzero"`
+	Fetch       *mqttstate.Fetched     `cbor:"5,keyasint,omitempty"`
+	Stats       mqttstate.Stats        `cbor:"6,keyasint,omitzero"`
+	HasMembers  []bool                 `cbor:"10,keyasint,omitempty"`
+	List        []mqttstate.Listed     `cbor:"11,keyasint,omitempty"`
+	Pins        [][]filter.Pin         `cbor:"12,keyasint,omitempty"`
+	ToRepublish [][]mqttstate.Encoded  `cbor:"30,keyasint,omitempty"`
 
 	Stamp      mqttstate.Stamp `cbor:"61,keyasint,omitzero"`
 	Summary    filter.Summary  `cbor:"62,keyasint,omitempty"`
@@ -103,7 +103,7 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 	if q.News != nil {
 		r, err := st.awaitNews(ctx, q.News, q.Prefetch)
 		if err == nil {
-			r.Restored = microsOf(st.cfg.Keeper.Restored())
+			r.Restored = microsOf(st.cfg.Coordinator.Restored())
 		}
 		return r, err
 	}
@@ -111,8 +111,8 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 	if err != nil || q.Head == nil || !q.Head.Subscriptions || q.Head.Skip > 0 || r.Head.Number == 0 {
 		return r, err
 	}
-	if restored := microsOf(st.cfg.Keeper.Restored()); restored != 0 {
-		err = st.cfg.Keeper.ReadLedger(ctx, false, func(l *mqttstate.Ledger, _ mqttstate.Rows) error {
+	if restored := microsOf(st.cfg.Coordinator.Restored()); restored != 0 {
+		err = st.cfg.Coordinator.ReadMQTTState(ctx, false, func(l *mqttstate.State, _ mqttstate.Rows) error {
 			r.Stale = l.Unreleased(q.Head, restored)
 			return nil
 		})
@@ -123,7 +123,7 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 // look answers a question that does not wait.
 func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 	r := &reply{}
-	return r, st.cfg.Keeper.ReadLedger(ctx, q.proven(), func(l *mqttstate.Ledger, rows mqttstate.Rows) (err error) {
+	return r, st.cfg.Coordinator.ReadMQTTState(ctx, q.proven(), func(l *mqttstate.State, rows mqttstate.Rows) (err error) {
 		switch {
 		case q.Head != nil:
 			r.Head, err = l.Head(q.Head)
@@ -139,8 +139,8 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 			r.List, err = l.List(q.List)
 		case q.Pins != nil:
 			r.Pins, err = l.Pins(q.Pins)
-		case q.Doubted != nil:
-			r.Doubted, err = l.Doubted(rows, q.Doubted)
+		case q.ToRepublish != nil:
+			r.ToRepublish, err = l.ToRepublish(rows, q.ToRepublish)
 		case q.Search != nil:
 			r.Search, err = l.Search(rows, *q.Search)
 		case q.Export != nil:
@@ -162,7 +162,7 @@ func (st *Store) awaitNews(ctx context.Context, q *mqttstate.NewsQuestion, withM
 	defer over.Stop()
 	for r := (&reply{}); ; {
 		var more <-chan struct{}
-		err := st.cfg.Keeper.ReadLedger(ctx, false, func(l *mqttstate.Ledger, rows mqttstate.Rows) (err error) {
+		err := st.cfg.Coordinator.ReadMQTTState(ctx, false, func(l *mqttstate.State, rows mqttstate.Rows) (err error) {
 			r.News, more, err = l.News(q)
 			if withMessages {
 				r.Prefetched = prefetch(l, rows, q, &r.News)
@@ -187,21 +187,21 @@ func (st *Store) awaitNews(ctx context.Context, q *mqttstate.NewsQuestion, withM
 // answerer returns the node to ask. With a database the writer is the leader of the table. It ends all
 // lines when it loses the database, but still answers from its memory.
 func (st *Store) answerer() wire.NodeID {
-	if writer := st.cfg.Keeper.Writer(); writer != 0 {
+	if writer := st.cfg.Coordinator.Writer(); writer != 0 {
 		return writer
 	}
 	return st.cfg.Cluster.Leader()
 }
 
-// call is the line.Call for the ledger.
+// call is the writerconn.Call for the MQTT state.
 func (st *Store) call(ctx context.Context, writer wire.NodeID, q, r any) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	ctx, stop := st.cfg.Keeper.WhileWriter(ctx, writer)
+	ctx, stop := st.cfg.Coordinator.WhileWriter(ctx, writer)
 	defer stop()
 	if writer != st.cfg.Self {
 		witnessed := *q.(*question)
-		witnessed.Term = st.cfg.Keeper.Term()
+		witnessed.Term = st.cfg.Coordinator.Term()
 		return st.cfg.Cluster.Ask(ctx, writer, &witnessed, r)
 	}
 	own, err := st.answer(ctx, q.(*question))
@@ -242,7 +242,7 @@ func (st *Store) Head(ctx context.Context, client wire.ClientID) (mqttstate.Head
 }
 
 func (st *Store) head(ctx context.Context, reader *writerconn.Reader, client wire.ClientID) (mqttstate.Head, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return mqttstate.Head{}, nil
 	}
 	r, err := st.askThrough(ctx, reader, &question{Head: &mqttstate.HeadQuestion{Tenant: client.Tenant, ID: client.ID}})
@@ -255,11 +255,11 @@ func (st *Store) head(ctx context.Context, reader *writerconn.Reader, client wir
 // Discard deletes the stored sessions of all devices of a user, without their wills. Connections that
 // have a persistent one end.
 func (st *Store) Discard(ctx context.Context, user wire.ClientID) error {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return nil
 	}
 	r, err := st.ask(ctx, &question{Stats: true})
-	if err != nil || r.Stats.Sessions == 0 && r.Stats.Messages == 0 { // a command would bring the store to the format of the ledger
+	if err != nil || r.Stats.Sessions == 0 && r.Stats.Messages == 0 { // a command would bring the store to the format of the MQTT state
 		return err
 	}
 	_, err = st.do(ctx, user, &mqttstate.Command{Discard: &mqttstate.Discard{}})
@@ -268,7 +268,7 @@ func (st *Store) Discard(ctx context.Context, user wire.ClientID) error {
 
 // Stats counts what the cluster has stored. It makes one attempt.
 func (st *Store) Stats(ctx context.Context) (mqttstate.Stats, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return mqttstate.Stats{}, nil
 	}
 	r, err := st.askOnce(ctx, &question{Stats: true})

@@ -16,7 +16,7 @@ import (
 
 const (
 	// repeatWait is the time for a connected publisher to repeat its messages.
-	repeatWait = 2 * doubtTick
+	repeatWait = 2 * republishTick
 	// sessionWait is the time for a publisher with a persistent session to return. A node that is cut off may
 	// keep the connection for ten seconds beyond its lease.
 	sessionWait = 15 * time.Second
@@ -27,14 +27,14 @@ const (
 
 // correction is a doubt that waits for its publisher. Times are those of package clock.
 type correction struct {
-	mqttstate.Doubt
+	mqttstate.Republish
 	since     time.Duration
 	patience  time.Duration // with a publisher that is away
 	connected time.Duration // since when the publisher is; 0: it is away
 	settled   bool
 }
 
-// corrections has the doubts that wait, within doubtBytes. One goroutine owns it.
+// corrections has the doubts that wait, within republishBytes. One goroutine owns it.
 type corrections struct {
 	st      *Store
 	waiting []correction
@@ -42,15 +42,15 @@ type corrections struct {
 }
 
 // add lets doubts wait. Those that find no room are settled at once.
-func (cs *corrections) add(doubts []mqttstate.Doubt, patience time.Duration) error {
+func (cs *corrections) add(republishes []mqttstate.Republish, patience time.Duration) error {
 	now := clock.Now()
-	for i, d := range doubts {
-		if cs.bytes > doubtBytes {
-			_, err := cs.st.publishAgain(doubts[i:])
+	for i, d := range republishes {
+		if cs.bytes > republishBytes {
+			_, err := cs.st.publishAgain(republishes[i:])
 			return err
 		}
-		cs.waiting = append(cs.waiting, correction{Doubt: d, since: now, patience: patience})
-		cs.bytes += doubtCost(d)
+		cs.waiting = append(cs.waiting, correction{Republish: d, since: now, patience: patience})
+		cs.bytes += republishCost(d)
 	}
 	return nil
 }
@@ -60,13 +60,13 @@ func (cs *corrections) release() error {
 	now := clock.Now()
 	if cs.st.cfg.Cluster.Leased() == 0 { // the table may be old, and the publishers may be stuck at this node
 		for i, c := range cs.waiting {
-			cs.waiting[i] = correction{Doubt: c.Doubt, since: now, patience: cleanWait}
+			cs.waiting[i] = correction{Republish: c.Republish, since: now, patience: cleanWait}
 		}
 		return nil
 	}
 	defer cs.forgetSettled()
 	persistent := map[wire.ClientID]bool{}
-	for piece := range slices.Chunk(cs.waiting, doubtsAtOnce) {
+	for piece := range slices.Chunk(cs.waiting, republishesAtOnce) {
 		if err := cs.settle(piece, now, persistent); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (cs *corrections) release() error {
 
 // settle publishes and marks those of some corrections that are ready.
 func (cs *corrections) settle(some []correction, now time.Duration, persistent map[wire.ClientID]bool) error {
-	var due []mqttstate.Doubt
+	var due []mqttstate.Republish
 	var places []int
 	for i := range some {
 		ready, err := cs.ready(&some[i], now, persistent)
@@ -84,13 +84,13 @@ func (cs *corrections) settle(some []correction, now time.Duration, persistent m
 			return err
 		}
 		if ready {
-			due, places = append(due, some[i].Doubt), append(places, i)
+			due, places = append(due, some[i].Republish), append(places, i)
 		}
 	}
 	n, err := cs.st.publishAgain(due)
 	for _, i := range places[:n] {
 		some[i].settled = true
-		cs.bytes -= doubtCost(some[i].Doubt)
+		cs.bytes -= republishCost(some[i].Republish)
 	}
 	return err
 }
@@ -139,7 +139,7 @@ func (st *Store) flush(ctx context.Context) error {
 
 // flushEverywhere returns once each node has flushed or lost its incarnation, or no message can be that late.
 func (st *Store) flushEverywhere() {
-	ctx, cancel := context.WithTimeout(st.ctx, mqttstate.DoubtSpan)
+	ctx, cancel := context.WithTimeout(st.ctx, mqttstate.RepublishSpan)
 	defer cancel()
 	st.cfg.Cluster.Everywhere(ctx, func(ctx context.Context, node wire.NodeID) error {
 		return st.cfg.Cluster.Ask(ctx, node, &question{Notice: &notice{Flush: true}}, &reply{})

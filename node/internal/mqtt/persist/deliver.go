@@ -178,7 +178,7 @@ type delivery struct {
 
 func (d *delivery) withhold() { d.withheld, d.message = d.message.Topic, nil }
 
-// position returns that of the message among those of the ledger, or 0. Conversations have other numbers.
+// position returns that of the message among those of the MQTT state, or 0. Conversations have other numbers.
 func (d *delivery) position() uint64 {
 	if d.message == nil || d.message.Sender != 0 {
 		return 0

@@ -31,7 +31,7 @@ func (st *Store) export(ctx context.Context, q mqttstate.ExportQuestion, visit V
 
 // SessionsOf returns the ids of a user's clients that have a stored session or a will.
 func (st *Store) SessionsOf(ctx context.Context, user wire.ClientID) ([]string, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return nil, nil
 	}
 	e, err := st.export(ctx, mqttstate.ExportQuestion{Tenant: user.Tenant, User: user.ID}, nil)
@@ -80,7 +80,7 @@ func (st *Store) VisitQueue(ctx context.Context, client wire.ClientID, visit Vis
 // VisitPublished visits the messages that Purge would delete, each one once.
 func (st *Store) VisitPublished(ctx context.Context, user wire.ClientID, visit Visit) error {
 	visited := map[uint64]bool{}
-	for search := (&mqttstate.Search{Tenant: user.Tenant, User: user.ID}); search != nil && st.cfg.Keeper.Stores(); {
+	for search := (&mqttstate.Search{Tenant: user.Tenant, User: user.ID}); search != nil && st.cfg.Coordinator.Stores(); {
 		r, err := st.ask(ctx, &question{Search: search})
 		if err != nil {
 			return err

@@ -116,14 +116,14 @@ func (st *Store) unwanted(jobs []*job) map[mqttstate.Topic]bool {
 	return unwanted
 }
 
-// stream numbers the ops that must not take effect twice. See ledger.Op.
+// stream numbers the ops that must not take effect twice. See mqttstate.Op.
 type stream struct {
 	id, last uint64
 	used     time.Duration
 	broken   atomic.Bool // the writer may lack one of its ops, and then refuses all later ones
 }
 
-// streamIdle is far below ledger.StreamMemory.
+// streamIdle is far below mqttstate.StreamMemory.
 const streamIdle = time.Hour
 
 func (st *Store) currentStream() *stream {

@@ -20,7 +20,7 @@ type losses struct {
 }
 
 // noteLosses shows operators what full queues drop: in the log, in traces, and in the cluster's health.
-func (c *chores) noteLosses(list *mqttstate.Chores) {
+func (c *maintenance) noteLosses(list *mqttstate.Maintenance) {
 	st, before := c.st, c.losses
 	c.losses = losses{true, list.Stats.Dropped, list.Losing}
 	if n := list.Stats.Dropped - before.total; before.known && n > 0 {
@@ -42,12 +42,12 @@ func (c *chores) noteLosses(list *mqttstate.Chores) {
 	st.hint.Store(hint)
 }
 
-// limitsEvery is the time between two looks at the ledger's limits. Each reads all tenants and users.
+// limitsEvery is the time between two looks at the MQTT state's limits. Each reads all tenants and users.
 const limitsEvery = 3 * time.Second
 
-func (c *chores) noteLimits(l *mqttstate.Ledger) {
+func (c *maintenance) noteLimits(l *mqttstate.State) {
 	if now := clock.Now(); now >= c.nextLimits {
-		hints, _ := l.Hints() // a broken ledger fails the other chores too
+		hints, _ := l.Hints() // a broken MQTT state fails the other maintenance too
 		c.st.nearLimits.Store(&hints)
 		c.nextLimits = now + limitsEvery
 	}

@@ -37,7 +37,7 @@ type Will struct {
 const (
 	// Never is the expiry of a session that stays.
 	Never = mqttstate.Never
-	// DefaultQueueBytes limits the queue of a session. Each message counts with ledger.RowBytes more.
+	// DefaultQueueBytes limits the queue of a session. Each message counts with mqttstate.RowBytes more.
 	DefaultQueueBytes = 64 << 20
 )
 
@@ -47,7 +47,7 @@ func (o *Options) needStore() bool { return o.Expiry > 0 || o.Will != nil }
 // connection must call it, because a clean one discards what is stored. The session is nil if nothing
 // is stored for the connection. Errors are *wire.Error.
 func (st *Store) Open(ctx context.Context, client wire.ClientID, epoch wire.Epoch, o Options, to Receiver) (*Session, error) {
-	st.AwaitTaps(ctx)
+	st.AwaitWebhookQueues(ctx)
 	if !o.CleanStart || o.needStore() {
 		if err := st.settleCleanStart(ctx, client); err != nil {
 			return nil, err
@@ -95,7 +95,7 @@ func (st *Store) open(ctx context.Context, client wire.ClientID, epoch wire.Epoc
 		err = st.awaitWill(ctx, client)
 	}
 	if err != nil {
-		if s.number != 0 || s.inDoubt {
+		if s.number != 0 || s.republishing {
 			s.Close(false, o.Expiry)
 		}
 		return nil, err
@@ -166,7 +166,7 @@ func (s *Session) open(ctx context.Context, o *Options) error {
 		s.st.reportWill(s.client, o.Will.Message.Topic, wire.Errorf(wire.Full,
 			"the session is resumed without it: the store or the tenant has no room for its %d bytes", len(c.Will.Message)))
 	}
-	s.inDoubt = hasCode(err, wire.Timeout)
+	s.republishing = hasCode(err, wire.Timeout)
 	return err
 }
 

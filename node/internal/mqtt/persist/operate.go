@@ -13,7 +13,7 @@ import (
 
 // Sessions returns a page of a tenant's persistent sessions.
 func (st *Store) Sessions(ctx context.Context, q mqttstate.ListQuestion) ([]mqttstate.Listed, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return nil, nil
 	}
 	r, err := st.ask(ctx, &question{List: &q})
@@ -37,7 +37,7 @@ func (st *Store) DeleteSession(ctx context.Context, client wire.ClientID) (bool,
 
 // AllRetained is Retained for an operator, who may read everything. A page looks at limit topics at most.
 func (st *Store) AllRetained(ctx context.Context, tenant, filter, after string, limit int) (Page, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return Page{}, nil
 	}
 	r, err := st.ask(ctx, &question{Retained: &mqttstate.RetainedQuestion{Tenant: tenant, Filter: filter, After: []byte(after), Limit: limit}})
@@ -82,7 +82,7 @@ func (st *Store) DeleteRetainedMatching(ctx context.Context, tenant, filter stri
 	}
 }
 
-// unretain deletes retained messages as their senders would, because the ledger applies the rules of groups
+// unretain deletes retained messages as their senders would, because the MQTT state applies the rules of groups
 // to every publish. The message of a sender who may no longer publish is purged, so it also leaves the queues.
 func (st *Store) unretain(ctx context.Context, tenant string, all []*mqttmsg.Message) error {
 	var mu sync.Mutex

@@ -79,7 +79,7 @@ func TestLiveMessagesWaitForTheQueue(t *testing.T) {
 }
 
 func (w *world) republished() (all []string) {
-	time.Sleep(4 * doubtTick)
+	time.Sleep(4 * republishTick)
 	w.change(func() { all, w.again = w.again, nil })
 	return all
 }
@@ -92,7 +92,7 @@ func TestDoubtedValuesArePublishedAgain(t *testing.T) {
 		w.change(func() { w.fate = func(*mqttstate.Command) fate { return unanswered } })
 		w.store(1, value("a", "2"))
 		w.change(func() { w.fate = nil })
-		w.nodes[1].Doubt(wire.ClientID{ID: "pub"}, 1, "a")
+		w.nodes[1].Republish(wire.ClientID{ID: "pub"}, 1, "a")
 		w.want("after a failure", w.republished(), []string{"1", "2"})
 
 		w.store(2, value("a", "3"))
@@ -127,7 +127,7 @@ func TestCorrectionWaitsForLiveNode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.ledger.Store(loaded)
+		w.mqttState.Store(loaded)
 		time.Sleep(cleanWait)
 		w.want("while earlier messages are on their way", w.republished(), []string{})
 		w.stuck.Store(false)

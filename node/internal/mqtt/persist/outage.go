@@ -95,8 +95,8 @@ func (st *Store) AwaitStore(done <-chan struct{}) {
 
 // watchOutages counts its own ticks, so that a pause of the process is no outage.
 func (st *Store) watchOutages() {
-	for without := time.Duration(0); clock.Tick(st.ctx, choreTick); {
-		if without += choreTick; st.cfg.Keeper.Writer() != 0 {
+	for without := time.Duration(0); clock.Tick(st.ctx, maintenanceTick); {
+		if without += maintenanceTick; st.cfg.Coordinator.Writer() != 0 {
 			without = 0
 		}
 		away := without >= outageAfter
@@ -132,7 +132,7 @@ func (st *Store) settleCleanStarts() {
 	var all errgroup.Group
 	all.SetLimit(settledAtOnce)
 	for _, client := range st.outage.waiting() {
-		if st.cfg.Keeper.Writer() == 0 || st.ctx.Err() != nil {
+		if st.cfg.Coordinator.Writer() == 0 || st.ctx.Err() != nil {
 			break
 		}
 		all.Go(func() error { return st.settleCleanStart(st.ctx, client) })
@@ -151,7 +151,7 @@ func (o *outage) waiting() (clients []wire.ClientID) {
 	return clients
 }
 
-// settleCleanStart discards a client's session if a clean start of it was put off. The ledger spares a
+// settleCleanStart discards a client's session if a clean start of it was put off. The MQTT state spares a
 // session that a later connection has opened.
 func (st *Store) settleCleanStart(ctx context.Context, client wire.ClientID) error {
 	o := st.outage

@@ -9,12 +9,12 @@ import (
 	"imroute/mesh/wire"
 )
 
-// fail takes the store away until every node knows. With forget, no writer has the ledger in memory.
+// fail takes the store away until every node knows. With forget, no writer has the MQTT state in memory.
 func (w *world) fail(forget bool) {
 	w.nodes[1].Start()
 	w.down.Store(true)
 	w.forgot.Store(forget)
-	time.Sleep(outageAfter + choreTick)
+	time.Sleep(outageAfter + maintenanceTick)
 }
 
 func (w *world) repair() {
@@ -73,7 +73,7 @@ func TestLoginThatMeetsAnOutage(t *testing.T) {
 		w.forgot.Store(true)
 		began := time.Now()
 		w.connect(1, "clean", Options{CleanStart: true})
-		w.want("waited longer than it takes to notice", time.Since(began) > outageAfter+choreTick, false)
+		w.want("waited longer than it takes to notice", time.Since(began) > outageAfter+maintenanceTick, false)
 		w.repair()
 		time.Sleep(time.Second)
 		w.want("the former session", w.hasSession("clean"), false)

@@ -34,7 +34,7 @@ func (st *Store) sendWills() {
 	defer o.senders.Wait()
 	for st.ctx.Err() == nil {
 		if !st.writes() || o.step() != nil {
-			clock.Tick(st.ctx, choreTick)
+			clock.Tick(st.ctx, maintenanceTick)
 		}
 	}
 }
@@ -44,7 +44,7 @@ func (o *outbox) step() error {
 	st := o.st
 	var wills []*mqttstate.Outgoing
 	var more <-chan struct{}
-	err := st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *mqttstate.Ledger, _ mqttstate.Rows) (err error) {
+	err := st.cfg.Coordinator.ReadMQTTState(st.ctx, false, func(l *mqttstate.State, _ mqttstate.Rows) (err error) {
 		wills, more, err = l.Outbox(willsAtOnce)
 		return err
 	})
@@ -64,7 +64,7 @@ func (o *outbox) step() error {
 		return o.finish(first)
 	case <-more:
 	case <-st.ctx.Done():
-	case <-time.After(newsWait): // the ledger may have been replaced
+	case <-time.After(newsWait): // the MQTT state may have been replaced
 	}
 	return nil
 }
@@ -74,13 +74,13 @@ func (o *outbox) begin(w *mqttstate.Outgoing) {
 	o.senders.Go(func() {
 		err := o.st.sendWill(w)
 		if err != nil {
-			clock.Sleep(o.st.ctx, choreTick) // before the next attempt
+			clock.Sleep(o.st.ctx, maintenanceTick) // before the next attempt
 		}
 		o.ended <- attempt{at: w.At, sent: err == nil}
 	})
 }
 
-// finish deletes the wills that are sent from the ledger. If that fails, they stay under way, so that
+// finish deletes the wills that are sent from the MQTT state. If that fails, they stay under way, so that
 // only the deletion is repeated.
 func (o *outbox) finish(first attempt) error {
 	attempts := []attempt{first}

@@ -17,7 +17,7 @@ type prefetched struct {
 const maxPrefetchNews = 4096
 
 // prefetch returns what goes with news, or nil. It ignores errors, because the node's fetch meets them again.
-func prefetch(l *mqttstate.Ledger, rows mqttstate.Rows, q *mqttstate.NewsQuestion, n *mqttstate.News) *prefetched {
+func prefetch(l *mqttstate.State, rows mqttstate.Rows, q *mqttstate.NewsQuestion, n *mqttstate.News) *prefetched {
 	if len(n.Sessions) == 0 || len(n.Sessions) > maxPrefetchNews {
 		return nil
 	}

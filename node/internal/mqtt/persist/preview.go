@@ -10,8 +10,8 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// previewLife is how long a Preview may take, and how long after its start Open relies on it.
-const previewLife = time.Second
+// previewLifetime is how long a Preview may take, and how long after its start Open relies on it.
+const previewLifetime = time.Second
 
 // Preview is a session as it was shortly before its client was registered. A nil Preview knows nothing.
 type Preview struct {
@@ -25,7 +25,7 @@ func (st *Store) Preview(client wire.ClientID) *Preview {
 	p := &Preview{began: clock.Now(), done: make(chan struct{})}
 	read := func() {
 		defer close(p.done)
-		ctx, cancel := context.WithTimeout(st.ctx, previewLife)
+		ctx, cancel := context.WithTimeout(st.ctx, previewLifetime)
 		defer cancel()
 		q := &question{Head: &mqttstate.HeadQuestion{Tenant: client.Tenant, ID: client.ID, Subscriptions: true}}
 		var r reply
@@ -33,7 +33,7 @@ func (st *Store) Preview(client wire.ClientID) *Preview {
 			p.head = &r.Head
 		}
 	}
-	if !st.cfg.Keeper.Stores() || !st.group.Go(read) {
+	if !st.cfg.Coordinator.Stores() || !st.group.Go(read) {
 		return nil
 	}
 	return p
@@ -64,5 +64,5 @@ func (p *Preview) Subscriptions(ctx context.Context) (all []mqttmsg.Subscription
 // showsNoConnection reports whether the former connection had left the session a moment ago.
 func (p *Preview) showsNoConnection(ctx context.Context) bool {
 	h := p.await(ctx)
-	return h != nil && h.Owner == mqttstate.Owner{} && clock.Now() < p.began+previewLife
+	return h != nil && h.Owner == mqttstate.Owner{} && clock.Now() < p.began+previewLifetime
 }

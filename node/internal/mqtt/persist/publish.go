@@ -43,11 +43,11 @@ const MaxMixed = mqttstate.MaxMixed
 
 // Published is what the store has made of a message.
 type Published struct {
-	At      uint64 // 0: the message was not for the store
-	Matched bool   // some stored session has it
-	Dropped bool   // the queue of some session had no room for it
-	Tapped  bool   // that session may be a tap, whose full queue must refuse nothing
-	Repeat  bool   // it was stored before, with the same At
+	At         uint64 // 0: the message was not for the store
+	Matched    bool   // some stored session has it
+	Dropped    bool   // the queue of some session had no room for it
+	ForWebhook bool   // that session may be a webhook queue, whose full queue must refuse nothing
+	Repeat     bool   // it was stored before, with the same At
 	// Vacant has those of Publication.Mixed whose stored members have gone, so the caller must serve them.
 	Vacant []string
 }
@@ -86,7 +86,7 @@ type publishing struct {
 // Concerns reports whether a message must pass the store. It does not block.
 func (st *Store) Concerns(m *mqttmsg.Message) bool {
 	needsStore := m.Retain && len(m.Payload) > 0
-	return needsStore || (m.Retain || m.QoS > 0) && st.cfg.Keeper.Stores()
+	return needsStore || (m.Retain || m.QoS > 0) && st.cfg.Coordinator.Stores()
 }
 
 // Publish queues a message for the persistent sessions that match, and retains it if it says so. It
@@ -116,12 +116,12 @@ func (st *Store) Publish(p *Publisher, q Publication, done func(Published, *wire
 		client: wire.ClientID{Tenant: q.Tenant, ID: m.From}, command: c, message: m, publisher: p,
 		done: func(a mqttstate.Answer, why *wire.Error) {
 			result := published(a, q.Mixed)
-			result.Tapped = a.Dropped && len(st.cfg.Taps.matching(q.Tenant, m.Topic)) > 0
+			result.ForWebhook = a.Dropped && len(st.cfg.WebhookQueues.matching(q.Tenant, m.Topic)) > 0
 			p.end(one, result, why)
 		},
 	})
 	if q.Epoch != 0 { // now, so that the publisher's later messages follow the copy
-		st.tapFrom(q.Tenant, m, q.Epoch)
+		st.queueForWebhookFrom(q.Tenant, m, q.Epoch)
 	}
 }
 

@@ -16,8 +16,8 @@ func (st *Store) reportWill(client wire.ClientID, topic string, why *wire.Error)
 // electionLag allows for a node that writes a moment before it knows that.
 const electionLag = time.Second
 
-// reportWills reports the wills that the ledger has dropped, but not those of former writers.
-func (c *chores) reportWills(wills []mqttstate.RefusedWill) {
+// reportWills reports the wills that the MQTT state has dropped, but not those of former writers.
+func (c *maintenance) reportWills(wills []mqttstate.RefusedWill) {
 	for _, w := range wills {
 		switch {
 		case w.Time.Before(c.followed.Add(-electionLag)):

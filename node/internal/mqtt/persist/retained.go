@@ -30,7 +30,7 @@ func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, aft
 
 // RetainedAhead is Retained, and fills Page.Others for the filters that the caller will ask for next.
 func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter, after string, others []string) (Page, error) {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return Page{Others: make([]Page, len(others))}, nil
 	}
 	q := &question{Retained: &mqttstate.RetainedQuestion{Tenant: client.Tenant, Filter: filter, After: []byte(after)}, Others: others}
@@ -80,7 +80,7 @@ const (
 )
 
 // readRetained answers a question for retained messages. It stops at the first filter with a second page.
-func (r *reply) readRetained(l *mqttstate.Ledger, rows mqttstate.Rows, q *question, now time.Time, corrections walltime.Corrections) (err error) {
+func (r *reply) readRetained(l *mqttstate.State, rows mqttstate.Rows, q *question, now time.Time, corrections walltime.Corrections) (err error) {
 	began := time.Now()
 	r.Retained, err = mqttstate.RetainedPageOf(l, rows, q.Retained, now, corrections)
 	last, size := r.Retained, sizeOf(&r.Retained)

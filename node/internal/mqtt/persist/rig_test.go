@@ -34,7 +34,7 @@ const (
 	crowdedOut      // the line has no room for it
 )
 
-// world has a ledger in memory and two nodes, of which the first is the writer. Time is virtual.
+// world has a MQTT state in memory and two nodes, of which the first is the writer. Time is virtual.
 type world struct {
 	t     *testing.T
 	nodes [2]*Store
@@ -42,16 +42,16 @@ type world struct {
 	group work.Group
 	line  work.Queue[request]
 
-	ledger  atomic.Pointer[mqttstate.Ledger]
-	founded atomic.Bool
-	dead    atomic.Bool // the second node
-	stuck   atomic.Bool // its live messages do not arrive
-	deaf    atomic.Bool // it takes no notices
-	down    atomic.Bool // the store: no node has a line, and the writer has only its memory
-	forgot  atomic.Bool // and not even that
-	online  atomic.Bool // the table has every client
-	ops     atomic.Int64
-	epoch   atomic.Uint64
+	mqttState atomic.Pointer[mqttstate.State]
+	founded   atomic.Bool
+	dead      atomic.Bool // the second node
+	stuck     atomic.Bool // its live messages do not arrive
+	deaf      atomic.Bool // it takes no notices
+	down      atomic.Bool // the store: no node has a line, and the writer has only its memory
+	forgot    atomic.Bool // and not even that
+	online    atomic.Bool // the table has every client
+	ops       atomic.Int64
+	epoch     atomic.Uint64
 
 	mu       sync.Mutex
 	fate     func(*mqttstate.Command) fate
@@ -71,12 +71,12 @@ func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		w := &world{t: t}
-		w.ledger.Store(mqttstate.New())
+		w.mqttState.Store(mqttstate.New())
 		w.line = work.Queue[request]{Group: &w.group, Limit: 1 << 20, Batch: 1024, Do: w.write}
 		for i := range w.nodes {
 			v := view{w, wire.NodeID(i + 1)}
 			w.nodes[i] = New(ctx, Config{
-				Self: v.self, Log: slog.New(slog.DiscardHandler), Keeper: v, Cluster: v, Policy: v, Publish: w.sendWill,
+				Self: v.self, Log: slog.New(slog.DiscardHandler), Coordinator: v, Cluster: v, Policy: v, Publish: w.sendWill,
 				Republish: w.republish,
 			})
 		}
@@ -143,12 +143,12 @@ func (w *world) write(batch []request) {
 			places[i], ops = len(ops), append(ops, r.op)
 		}
 	}
-	ops = append(ops, store.FactsOp(&mqttstate.Facts{}))
+	ops = append(ops, store.DecisionsOp(&mqttstate.Decisions{}))
 	name := func(string, string) string { return "" }
-	d := store.NewDraft(ops, func(string, string, store.Address) string { return "" }, name)
+	d := store.NewTxn(ops, func(string, string, store.Address) string { return "" }, name)
 	d.Time = time.Now()
 	answers := make([]store.Answer, len(ops))
-	if err := d.ApplyLedger(w.ledger.Load(), &w.rows, answers, w.rows.Commit); err != nil {
+	if err := d.ApplyMQTTState(w.mqttState.Load(), &w.rows, answers, w.rows.Commit); err != nil {
 		w.t.Error(err)
 	}
 	for i, r := range batch {
@@ -236,11 +236,11 @@ func (v view) Do(op store.Op, _ time.Duration, answer func(store.Answer, *wire.E
 	}
 }
 
-func (v view) ReadLedger(_ context.Context, _ bool, read func(*mqttstate.Ledger, mqttstate.Rows) error) error {
+func (v view) ReadMQTTState(_ context.Context, _ bool, read func(*mqttstate.State, mqttstate.Rows) error) error {
 	if v.forgot.Load() {
 		return writerconn.ErrNoWriter
 	}
-	return read(v.ledger.Load(), &v.rows)
+	return read(v.mqttState.Load(), &v.rows)
 }
 
 func (v view) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {

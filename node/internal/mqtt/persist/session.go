@@ -31,25 +31,25 @@ type Receiver interface {
 // MaxPacketID is the highest packet id of a stored message. The others are for the Receiver's own use.
 const MaxPacketID = 1<<15 - 1
 
-// packetID is the same for every connection. ledger.Window keeps the ids in use apart.
+// packetID is the same for every connection. mqttstate.Window keeps the ids in use apart.
 func packetID(place uint64) uint16 { return uint16((place-1)%MaxPacketID) + 1 }
 
 // Session is a connection's hold on a stored session. Its methods are safe for concurrent use. Without
 // Persistent it has only a will, and Close is all that there is to do.
 type Session struct {
 	// Fixed once Open has returned.
-	st         *Store
-	client     wire.ClientID
-	epoch      wire.Epoch
-	owner      mqttstate.Owner
-	to         Receiver
-	number     uint64
-	seen       uint64 // an earlier connection may have got the places up to here
-	dropped    int64
-	persistent bool
-	present    bool
-	inDoubt    bool   // whether Open has taken effect
-	opened     uint64 // in microseconds since 1970
+	st           *Store
+	client       wire.ClientID
+	epoch        wire.Epoch
+	owner        mqttstate.Owner
+	to           Receiver
+	number       uint64
+	seen         uint64 // an earlier connection may have got the places up to here
+	dropped      int64
+	persistent   bool
+	present      bool
+	republishing bool   // whether Open has taken effect
+	opened       uint64 // in microseconds since 1970
 
 	behind behind
 
@@ -75,7 +75,7 @@ type Session struct {
 type flight struct {
 	place  uint64
 	qos    uint8
-	shared bool        // see ledger.Item
+	shared bool        // see mqttstate.Item
 	trace  *trace.Step // nil: the message is not traced
 }
 
@@ -173,7 +173,7 @@ func (s *Session) declineLocked(place uint64, shared bool, topic string) {
 
 func (s *Session) doneLocked(place uint64) {
 	if s.usesQoS2 && len(s.unsent.Received) == 0 {
-		// The next PUBREL waits for this op, so the writer must not hold it: see ledger.CanWait.
+		// The next PUBREL waits for this op, so the writer must not hold it: see mqttstate.CanWait.
 		s.unsent.Received = append(s.unsent.Received, place)
 	}
 	s.unsent.Done = append(s.unsent.Done, place)

@@ -1,9 +1,9 @@
 // Package persist is a node's part in what MQTT stores: persistent sessions, retained messages and
 // wills.
 //
-// Package ledger has the rules, and the writer of the store applies them. This package sends it the
+// Package mqttstate has the rules, and the writer of the store applies them. This package sends it the
 // commands of the node's connections, and brings their queues to them. On the writer's node it also
-// does the chores: it ends the connections of dead nodes, keeps deadlines, and sends wills.
+// does the maintenance: it ends the connections of dead nodes, keeps deadlines, and sends wills.
 // ../../store/mqttstate/DESIGN.md follows a message.
 package persist
 
@@ -34,16 +34,16 @@ import (
 	"imroute/node/internal/telemetry/trace"
 )
 
-// Keeper is the node's way to the store.
-type Keeper interface {
+// Coordinator is the node's way to the store.
+type Coordinator interface {
 	Stores() bool
 	Writer() wire.NodeID
 	// WhileWriter returns a context that ends once another node is known to write.
 	WhileWriter(ctx context.Context, writer wire.NodeID) (context.Context, context.CancelFunc)
-	Term() uint64 // see line.Witness
+	Term() uint64 // see writerconn.Witness
 	Restored() time.Time
 	Do(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error))
-	ReadLedger(ctx context.Context, proven bool, read func(*mqttstate.Ledger, mqttstate.Rows) error) error
+	ReadMQTTState(ctx context.Context, proven bool, read func(*mqttstate.State, mqttstate.Rows) error) error
 }
 
 // Policy decides who reads what is stored. *access.Policy implements it, and describes the methods.
@@ -59,7 +59,7 @@ type Cluster interface {
 	Incarnation() wire.Incarnation
 	// Leased is Incarnation while the node's lease is valid, and otherwise 0.
 	Leased() wire.Incarnation
-	// Everywhere is everywhere.Await, and reports whether no node has stayed silent.
+	// Everywhere is allnodes.Await, and reports whether no node has stayed silent.
 	Everywhere(ctx context.Context, ask allnodes.Ask) bool
 	// Leader returns the leader of the table, or 0.
 	Leader() wire.NodeID
@@ -67,7 +67,7 @@ type Cluster interface {
 	Alive(mqttstate.Owner) bool
 	// Online reports whether the table has a route for a client.
 	Online(wire.ClientID) bool
-	// Flush is route.Router.Flush.
+	// Flush is routing.Router.Flush.
 	Flush(ctx context.Context) error
 	// Refresh returns once the table has every change that was acknowledged before the call.
 	Refresh(ctx context.Context) error
@@ -75,18 +75,18 @@ type Cluster interface {
 	Ask(ctx context.Context, to wire.NodeID, question, reply any) error
 }
 
-// Config is what a Store works with. Every field but Trace, Refusals, Taps and ACL is required.
+// Config is what a Store works with. Every field but Trace, Refusals, WebhookQueues and ACL is required.
 type Config struct {
-	Self    wire.NodeID
-	Log     *slog.Logger
-	Keeper  Keeper
-	Cluster Cluster
-	Policy  Policy
-	Trace   *trace.Log
+	Self        wire.NodeID
+	Log         *slog.Logger
+	Coordinator Coordinator
+	Cluster     Cluster
+	Policy      Policy
+	Trace       *trace.Log
 
-	Refusals *refusal.Book
-	Taps     *Taps
-	ACL      ACL
+	Refusals      *refusal.Log
+	WebhookQueues *WebhookQueues
+	ACL           ACL
 
 	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
 	// node has it.
@@ -110,11 +110,11 @@ type Store struct {
 	// opens is for the logins that need the store. They may wait for a long batch, and must leave others a turn.
 	opens *writerconn.Reader
 
-	admission *admission
-	ahead     atomic.Int64 // see maxAhead
-	scans     scans
-	outage    *outage
-	doubts    doubts
+	admission   *admission
+	ahead       atomic.Int64 // see maxAhead
+	scans       scans
+	outage      *outage
+	republishes republishes
 
 	jobs       work.Queue[*job]
 	waiting    atomic.Int64 // bytes in jobs
@@ -157,7 +157,7 @@ const (
 
 // New returns a Store that ends with ctx. It has no goroutine before Start or its first use.
 func New(ctx context.Context, cfg Config) *Store {
-	cfg.Taps = cmp.Or(cfg.Taps, &Taps{})
+	cfg.WebhookQueues = cmp.Or(cfg.WebhookQueues, &WebhookQueues{})
 	st := &Store{
 		cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log),
 		seed: maphash.MakeSeed(), wanted: recent.Map[uint64, time.Duration]{Limit: 1 << 16}, sessions: map[uint64]*Session{},
@@ -179,14 +179,14 @@ func New(ctx context.Context, cfg Config) *Store {
 	return st
 }
 
-// Start makes this node do the chores whenever it is the writer. It does nothing while the cluster
+// Start makes this node do the maintenance whenever it is the writer. It does nothing while the cluster
 // has no store, and may be repeated.
 func (st *Store) Start() {
-	if st.cfg.Keeper.Stores() {
+	if st.cfg.Coordinator.Stores() {
 		st.start.Do(func() {
-			st.group.Go((&chores{st: st}).run)
+			st.group.Go((&maintenance{st: st}).run)
 			st.group.Go(st.watchOutages)
-			st.group.Go(st.settleDoubts)
+			st.group.Go(st.republishAll)
 			st.group.Go(st.compareACLs)
 			st.group.Go((&summaryLoader{st: st}).run)
 		})
@@ -228,7 +228,7 @@ func (st *Store) retry(all []func()) {
 // done gets the result of a command. Without an error, the answer's code is OK.
 type done func(mqttstate.Answer, *wire.Error)
 
-// reasons explain the ledger's refusals.
+// reasons explain the MQTT state's refusals.
 var reasons = map[wire.Code]string{
 	wire.NotOwner:   "another connection has the session, or the store has lost it",
 	wire.Forbidden:  "this client has just been banned, muted or removed from the group",
@@ -240,7 +240,7 @@ var reasons = map[wire.Code]string{
 
 // send brings an op to the writer. answered is called once, from any goroutine, and must not block.
 func (st *Store) send(op mqttstate.Op, answered done) {
-	st.cfg.Keeper.Do(store.CommandOf(op), opTimeout, func(a store.Answer, why *wire.Error) {
+	st.cfg.Coordinator.Do(store.CommandOf(op), opTimeout, func(a store.Answer, why *wire.Error) {
 		if why == nil && a.Code == wire.Full {
 			why, a.At = &wire.Error{Code: a.Code, Text: store.LimitOf(a)}, 0
 		} else if why == nil && a.Code != wire.OK {

@@ -264,7 +264,7 @@ func TestRestoredStoreEndsIdleConnections(t *testing.T) {
 	inWorld(t, func(w *world) {
 		c := w.subscriber("a", "t")
 		w.want("before", c.news(), "[]")
-		w.ledger.Store(mqttstate.New())
+		w.mqttState.Store(mqttstate.New())
 		time.Sleep(2 * newsWait)
 		w.want("after", c.news(), "[lost]")
 	})

@@ -83,16 +83,16 @@ func (s *summary) excludes(b basis, t mqttstate.Topic) bool {
 	return s.basis == b && s.filters.Excludes(t.Tenant, t.Name)
 }
 
-func (st *Store) basis() basis { return basis{st.cfg.Cluster.Leased(), st.cfg.Keeper.Writer()} }
+func (st *Store) basis() basis { return basis{st.cfg.Cluster.Leased(), st.cfg.Coordinator.Writer()} }
 
-// needless reports whether this node knows that a job would store nothing. Taps are left to the writer,
-// because AwaitTaps does not wait until their filters are announced.
+// needless reports whether this node knows that a job would store nothing. WebhookQueues are left to the writer,
+// because AwaitWebhookQueues does not wait until their filters are announced.
 func (st *Store) needless(j *job) bool {
 	if !j.optional() {
 		return false
 	}
 	t := j.topic()
-	return st.summary.excludes(st.basis(), t) && len(st.cfg.Taps.matching(t.Tenant, t.Name)) == 0
+	return st.summary.excludes(st.basis(), t) && len(st.cfg.WebhookQueues.matching(t.Tenant, t.Name)) == 0
 }
 
 // summaryLoader loads the node's summary, and renews it so that it forgets the subscriptions that have ended.
@@ -107,7 +107,7 @@ type summaryLoader struct {
 
 func (l *summaryLoader) run() {
 	st := l.st
-	for clock.Tick(st.ctx, choreTick) {
+	for clock.Tick(st.ctx, maintenanceTick) {
 		b := st.basis()
 		switch {
 		case b.incarnation == 0 || b.writer == 0:

@@ -41,7 +41,7 @@ func TestSummaryEndsWithItsBasis(t *testing.T) {
 	} {
 		inWorld(t, func(w *world) {
 			w.subscriber("a", "a")
-			time.Sleep(2*stampEvery + choreTick/2)
+			time.Sleep(2*stampEvery + maintenanceTick/2)
 			w.want("before "+name, w.excludes("t"), true)
 			fault(w)
 			w.want(name, w.excludes("t"), false)

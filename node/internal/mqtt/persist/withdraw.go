@@ -82,7 +82,7 @@ const resumeWithin = 5 * time.Minute
 // Purge deletes what a user has published from all queues, and the user's retained messages. After an
 // error, a call at the same node goes on where this one stopped.
 func (st *Store) Purge(ctx context.Context, user wire.ClientID) error {
-	if !st.cfg.Keeper.Stores() {
+	if !st.cfg.Coordinator.Stores() {
 		return nil
 	}
 	search := &mqttstate.Search{Tenant: user.Tenant, User: user.ID}

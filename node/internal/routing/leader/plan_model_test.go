@@ -14,7 +14,7 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
-// TestPlansOfAFleet gives the planner the events of nodetest.TestFleet, with a model in place of the nodes. That is
+// TestPlansOfAFleet gives the planner the events of faults.TestFleet, with a model in place of the nodes. That is
 // about a thousand times as fast, so it can try many more orders.
 func TestPlansOfAFleet(t *testing.T) { playFleets(t, 5) }
 

@@ -82,7 +82,7 @@ func (o *Owner) Describe(client wire.ClientID, epoch wire.Epoch, to *wire.ProbeR
 }
 
 func (o *Owner) find(client wire.ClientID, epoch wire.Epoch) Holder {
-	if l := o.Life(); l != nil {
+	if l := o.Current(); l != nil {
 		return l.Find(client, epoch)
 	}
 	return nil

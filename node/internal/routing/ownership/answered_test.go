@@ -29,7 +29,7 @@ func (h *tidyHolder) ID() wire.SessionID      { return h.id }
 func (h *tidyHolder) Fenced() <-chan struct{} { return h.fenced }
 
 func (h *tidyHolder) Deliver(*wire.Forward, Receipt, *Cork) wire.Code { return wire.NotOwner }
-func (h *tidyHolder) DeliverCast(*Cast) wire.Code                     { return wire.NotOwner }
+func (h *tidyHolder) DeliverMulticast(*Multicast) wire.Code           { return wire.NotOwner }
 
 func (h *tidyHolder) Open(e wire.Epoch) {
 	if !h.closed {
@@ -76,7 +76,7 @@ func TestAnswered(t *testing.T) {
 
 func answerBatch(open bool, revoke, end int, batch string) string {
 	o := &Owner{cfg: Config{Node: 1, Log: slog.New(slog.DiscardHandler), Lease: NewLease(2, 1)}}
-	l := o.newLife(context.Background(), 1)
+	l := o.newIncarnation(context.Background(), 1)
 	defer l.end(errEnded)
 	alice := wire.ClientID{ID: "alice"}
 	all := make([]*tidyHolder, 3)
@@ -84,7 +84,7 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 		all[i] = &tidyHolder{id: wire.SessionID{Instance: 1, Attempt: uint64(i + 1)}, fenced: make(chan struct{})}
 	}
 	if open {
-		l.seats.change(alice, func(c *Seat[Holder]) { c.Begin(all[0]); c.Learn(all[0], 1) })
+		l.entries.change(alice, func(c *Entry[Holder]) { c.Begin(all[0]); c.Learn(all[0], 1) })
 		all[0].Open(1)
 	}
 	var ops []operation
@@ -99,7 +99,7 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 			epoch++
 			res = raftfsm.OpResult{Code: raftfsm.OpOK, Epoch: epoch, Node: 1}
 		}
-		l.seats.change(alice, func(c *Seat[Holder]) { c.Begin(all[i]) })
+		l.entries.change(alice, func(c *Entry[Holder]) { c.Begin(all[i]) })
 		ops = append(ops, operation{
 			Op: raftfsm.Op{Kind: raftfsm.Register, Client: alice, Session: all[i].id}, holder: all[i], answer: make(chan answer, 1),
 		})
@@ -138,7 +138,7 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 func (*tidyHolder) Age() time.Duration        { return 0 }
 func (*tidyHolder) Describe(*wire.ProbeReply) {}
 func (*tidyHolder) Abandoned() bool           { return false }
-func (*tidyHolder) Forgetful() bool           { return false }
+func (*tidyHolder) LacksInstanceID() bool     { return false }
 func (*tidyHolder) InBackground() bool        { return false }
 func (*tidyHolder) HandsOver() bool           { return false }
 func (*tidyHolder) CloseCode() wire.Code      { return wire.None }

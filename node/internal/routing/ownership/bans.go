@@ -29,7 +29,7 @@ func (o *Owner) checkBan(ctx context.Context, id wire.ClientID) error {
 
 // enforceBans closes the holders of clients that are banned from now on. A holder that registered
 // before the ban may open after the event. So Hold checks once more after the opening.
-func (l *Life) enforceBans(events *raftfsm.Subscription) {
+func (l *Incarnation) enforceBans(events *raftfsm.Subscription) {
 	table := l.o.cfg.Table
 	for {
 		e, err := events.Next(l.ctx)
@@ -51,7 +51,7 @@ func (l *Life) enforceBans(events *raftfsm.Subscription) {
 }
 
 // closeBanned closes a holder if its client is banned.
-func (l *Life) closeBanned(h Holder) {
+func (l *Incarnation) closeBanned(h Holder) {
 	rules := access.TableRules{Table: l.o.cfg.Table}
 	if why := rules.MayConnect(h.Client()); why != nil {
 		h.Close(why.Code, why.Text)

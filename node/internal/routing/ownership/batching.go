@@ -103,10 +103,10 @@ func (p *proposer) awaitUrgent(done <-chan struct{}) (urgent bool) {
 
 // Gather announces several operations that should share a batch. The next batch waits for Flush or for
 // a registration, but only for a moment. It does not block.
-func (l *Life) Gather() { l.proposer.gather() }
+func (l *Incarnation) Gather() { l.proposer.gather() }
 
 // Flush ends the wait that Gather began. It does not block.
-func (l *Life) Flush() { l.proposer.flush() }
+func (l *Incarnation) Flush() { l.proposer.flush() }
 
 // Agreed returns an index of the log that covers every operation whose answer was handed out.
-func (l *Life) Agreed() uint64 { return l.proposer.agreed.Load() }
+func (l *Incarnation) Agreed() uint64 { return l.proposer.agreed.Load() }

@@ -64,7 +64,7 @@ func (o *Owner) CheckSoon() {
 }
 
 // keepInStep compares and repairs on demand and from time to time, until the incarnation ends.
-func (l *Life) keepInStep() {
+func (l *Incarnation) keepInStep() {
 	o := l.o
 	every := o.cfg.CheckEvery
 	regular := func() time.Duration { return every*3/4 + rand.N(every/2) } // not all nodes at once
@@ -104,7 +104,7 @@ func (l *Life) keepInStep() {
 // Check looks for differences and, with fix, repairs them. A suspect is compared with a table that
 // holds every change acknowledged before the suspect was found. No operation of its id may be in
 // flight meanwhile.
-func (l *Life) Check(ctx context.Context, fix bool) (Check, error) {
+func (l *Incarnation) Check(ctx context.Context, fix bool) (Check, error) {
 	select { // one at a time
 	case l.comparing <- struct{}{}:
 		defer func() { <-l.comparing }()
@@ -144,7 +144,7 @@ func (l *Life) Check(ctx context.Context, fix bool) (Check, error) {
 	return r, nil
 }
 
-func (l *Life) report(s suspect, repaired bool) {
+func (l *Incarnation) report(s suspect, repaired bool) {
 	kind, count := "row_without_session", &l.o.stats.RepairedRows
 	if s.holder != nil {
 		kind, count = "session_without_row", &l.o.stats.RepairedHolders
@@ -157,7 +157,7 @@ func (l *Life) report(s suspect, repaired bool) {
 }
 
 // suspects compares the present state. Changes in flight look like differences here, too.
-func (l *Life) suspects(ctx context.Context, r *Check) (out []suspect, err error) {
+func (l *Incarnation) suspects(ctx context.Context, r *Check) (out []suspect, err error) {
 	note := func(s suspect) {
 		if len(out) < checkKeep {
 			out = append(out, s)
@@ -182,9 +182,9 @@ func (l *Life) suspects(ctx context.Context, r *Check) (out []suspect, err error
 			return nil, context.Cause(ctx)
 		}
 	}
-	for shard := range l.seats.shards {
+	for shard := range l.entries.shards {
 		began := time.Now()
-		for _, s := range l.seats.opened(shard) {
+		for _, s := range l.entries.opened(shard) {
 			r.Holders++
 			if !l.hasRow(s.id, s.epoch) {
 				note(s)
@@ -198,7 +198,7 @@ func (l *Life) suspects(ctx context.Context, r *Check) (out []suspect, err error
 }
 
 // opened lists the open holders of one shard.
-func (c *seats) opened(shard int) (out []suspect) {
+func (c *entries) opened(shard int) (out []suspect) {
 	sh := &c.shards[shard]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -211,14 +211,14 @@ func (c *seats) opened(shard int) (out []suspect) {
 }
 
 // hasRow tells whether this node's table gives the id to this incarnation under that epoch.
-func (l *Life) hasRow(id wire.ClientID, epoch wire.Epoch) bool {
+func (l *Incarnation) hasRow(id wire.ClientID, epoch wire.Epoch) bool {
 	row, ok := l.o.cfg.Table.Lookup(id)
 	return ok && row.Node == l.o.cfg.Node && row.Incarnation == l.incarnation && row.Epoch == epoch
 }
 
 // judge returns the suspects that are differences and, with fix, repairs them. It waits a while for
 // suspects whose ids have operations in flight. The next comparison examines the rest.
-func (l *Life) judge(ctx context.Context, suspects []suspect, fix bool) (found []suspect) {
+func (l *Incarnation) judge(ctx context.Context, suspects []suspect, fix bool) (found []suspect) {
 	for deadline := clock.Now() + checkSettle; len(suspects) > 0; {
 		var busy []suspect
 		for _, s := range suspects {
@@ -251,17 +251,17 @@ func (l *Life) judge(ctx context.Context, suspects []suspect, fix bool) (found [
 
 // differs tells whether a suspect is a difference. Its id has no operation queued or in flight, and
 // the proposer is locked.
-func (l *Life) differs(s suspect) bool {
+func (l *Incarnation) differs(s suspect) bool {
 	if s.holder != nil {
 		return l.Find(s.id, s.epoch) == s.holder && !l.hasRow(s.id, s.epoch)
 	}
 	settling := false
-	l.seats.change(s.id, func(c *Seat[Holder]) { settling = len(c.Pending) > 0 || len(c.Closing) > 0 })
+	l.entries.change(s.id, func(c *Entry[Holder]) { settling = len(c.Pending) > 0 || len(c.Closing) > 0 })
 	return !settling && l.hasRow(s.id, s.epoch) && !l.vacancies.Covers(s.id, s.epoch) && l.Find(s.id, s.epoch) == nil
 }
 
 // unrepaired waits until the repairs have taken effect, and returns the differences that remain.
-func (l *Life) unrepaired(ctx context.Context, found []suspect) map[suspect]bool {
+func (l *Incarnation) unrepaired(ctx context.Context, found []suspect) map[suspect]bool {
 	left := map[suspect]bool{}
 	for _, s := range found {
 		left[s] = true

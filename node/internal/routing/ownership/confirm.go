@@ -19,7 +19,7 @@ func (o *Owner) ConfirmTable(ctx context.Context) error {
 }
 
 // noteConfirmed waits until the table has caught up with a renewal, for as long as its lease lasts.
-func (l *Life) noteConfirmed(r renewal) {
+func (l *Incarnation) noteConfirmed(r renewal) {
 	ctx, cancel := context.WithTimeout(l.ctx, r.until-clock.Now())
 	defer cancel()
 	if l.o.cfg.Table.WaitApplied(ctx, r.reply.Applied) == nil {

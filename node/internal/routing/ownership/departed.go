@@ -25,22 +25,22 @@ const (
 )
 
 var (
-	seatPauses  = backoff.Policy{First: time.Millisecond, Max: 20 * time.Millisecond}
+	entryPauses = backoff.Policy{First: time.Millisecond, Max: 20 * time.Millisecond}
 	tablePauses = backoff.Policy{First: 20 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: backoff.Around}
 )
 
 var errInUse = wire.Errorf(wire.AlreadyOnline,
 	"the client closed its connection during the login, and another connection has its id: what it had sent is dropped")
 
-// errNewcomer says that a registration was not proposed, because the seat has changed.
+// errNewcomer says that a registration was not proposed, because the entry has changed.
 var errNewcomer = errors.New("another login of this id has begun")
 
 func departed(h Holder) bool { return h != nil && h.Abandoned() && h.CloseCode() == wire.None }
 
 // neighbours returns the other holders of an id on this node: those that came before h, and those after
 // it. Without h, all came before.
-func (l *Life) neighbours(id wire.ClientID, h Holder) (before, after []Holder) {
-	l.seats.change(id, func(c *Seat[Holder]) {
+func (l *Incarnation) neighbours(id wire.ClientID, h Holder) (before, after []Holder) {
+	l.entries.change(id, func(c *Entry[Holder]) {
 		if c.Open != nil {
 			before = append(before, c.Open)
 		}
@@ -55,11 +55,11 @@ func (l *Life) neighbours(id wire.ClientID, h Holder) (before, after []Holder) {
 
 // letFinish gives the departed holders of an id a moment to process what their clients have sent. h is
 // the login that waits, or nil.
-func (l *Life) letFinish(ctx context.Context, id wire.ClientID, h Holder) {
+func (l *Incarnation) letFinish(ctx context.Context, id wire.ClientID, h Holder) {
 	before, _ := l.neighbours(id, h)
 	end := clock.Now() + finishWait
 	for n := 0; slices.ContainsFunc(before, departed) && clock.Now() < end; n++ {
-		if !clock.Sleep(ctx, seatPauses.Pause(n)) {
+		if !clock.Sleep(ctx, entryPauses.Pause(n)) {
 			return
 		}
 	}
@@ -67,7 +67,7 @@ func (l *Life) letFinish(ctx context.Context, id wire.ClientID, h Holder) {
 
 // holdIfFree continues Hold for a holder whose client has left. It fences nobody. fenced is an epoch
 // that the login has fenced before, or 0.
-func (l *Life) holdIfFree(ctx context.Context, h Holder, fenced wire.Epoch) (wire.Epoch, error) {
+func (l *Incarnation) holdIfFree(ctx context.Context, h Holder, fenced wire.Epoch) (wire.Epoch, error) {
 	end := clock.Now() + freeWait
 	for n := 0; ; n++ {
 		known, err := l.awaitTurn(ctx, h)
@@ -96,7 +96,7 @@ func (l *Life) holdIfFree(ctx context.Context, h Holder, fenced wire.Epoch) (wir
 
 // awaitTurn waits until the holders before a departed one have ended. It returns those after it, which
 // have all been abandoned too.
-func (l *Life) awaitTurn(ctx context.Context, h Holder) (after []Holder, err error) {
+func (l *Incarnation) awaitTurn(ctx context.Context, h Holder) (after []Holder, err error) {
 	living := func(x Holder) bool { return !abandoned(x) }
 	for n := 0; departed(h); n++ {
 		before, after := l.neighbours(h.Client(), h)
@@ -105,7 +105,7 @@ func (l *Life) awaitTurn(ctx context.Context, h Holder) (after []Holder, err err
 			return nil, errInUse
 		case len(before) == 0:
 			return after, nil
-		case !clock.Sleep(ctx, seatPauses.Pause(n)):
+		case !clock.Sleep(ctx, entryPauses.Pause(n)):
 			return nil, errInUse
 		}
 	}

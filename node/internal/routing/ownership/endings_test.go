@@ -44,7 +44,7 @@ func TestEndingsAreShared(t *testing.T) {
 	leaveOther()
 	want(0)
 
-	log := entries{t: t, fsm: fsm}
+	log := commandLog{t: t, fsm: fsm}
 	log.apply(&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 7})
 	log.apply(&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: 2, Name: "n2"})
 	log.apply(&raftfsm.Command{Kind: raftfsm.KindNodeUp, Node: 2, Boot: 1})
@@ -78,7 +78,7 @@ func TestEndingsArePaced(t *testing.T) {
 	for _, leave := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			fsm := raftfsm.NewFSM(raftfsm.FSMConfig{Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { t.Error(err) }})
-			log := entries{t: t, fsm: fsm}
+			log := commandLog{t: t, fsm: fsm}
 			log.apply(&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 7})
 			log.apply(&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: 2, Name: "n2"})
 			log.apply(&raftfsm.Command{Kind: raftfsm.KindNodeUp, Node: 2, Boot: 1})
@@ -131,14 +131,14 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// entries applies commands to a table without Raft.
-type entries struct {
+// commandLog applies commands to a table without Raft.
+type commandLog struct {
 	t     *testing.T
 	fsm   *raftfsm.FSM
 	index uint64
 }
 
-func (e *entries) apply(cmd *raftfsm.Command) {
+func (e *commandLog) apply(cmd *raftfsm.Command) {
 	e.t.Helper()
 	b, err := raftfsm.Encode(cmd)
 	if err != nil {

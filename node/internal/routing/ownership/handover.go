@@ -28,9 +28,9 @@ func (o *Owner) takerWaits(taker Holder) time.Duration {
 //
 // wait is the taker's time. handOver then returns after one step, and the taker calls it again until the holder
 // has finished. If ctx ends, the taker has given up. A wait of 0 means that no client waits, so the holder gets all of ctx.
-func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
+func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
 	cfg := &l.o.cfg
-	h, epoch := l.seats.open(id)
+	h, epoch := l.entries.open(id)
 	if h == nil || epoch > upTo || cfg.HandOver == nil {
 		return true, nil
 	}
@@ -49,7 +49,7 @@ func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, 
 }
 
 // handOverHere is handOver for a taker at the holder's own node.
-func (l *Life) handOverHere(ctx context.Context, taker Holder) error {
+func (l *Incarnation) handOverHere(ctx context.Context, taker Holder) error {
 	for {
 		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, l.o.takerWaits(taker))
 		if finished || err != nil {
@@ -75,8 +75,8 @@ func (o *Owner) withdraw(ctx context.Context, q wire.RevokeRequest, at wire.Node
 }
 
 // withdrawn is the other end of withdraw.
-func (l *Life) withdrawn(id wire.ClientID, upTo wire.Epoch) {
-	if h, epoch := l.seats.open(id); h != nil && epoch <= upTo && l.o.cfg.Wanted != nil {
+func (l *Incarnation) withdrawn(id wire.ClientID, upTo wire.Epoch) {
+	if h, epoch := l.entries.open(id); h != nil && epoch <= upTo && l.o.cfg.Wanted != nil {
 		l.o.cfg.Wanted(h, 0)
 	}
 }

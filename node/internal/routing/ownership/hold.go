@@ -19,24 +19,24 @@ import (
 // duration. A refusal is a *wire.Error.
 //
 // The caller must call Release once h is fenced, also after an error.
-func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, error) {
+func (l *Incarnation) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, error) {
 	return l.hold(ctx, h, ifFree, waiting, new(bool))
 }
 
 // HoldContended is Hold. It also reports whether the id may have had another holder during the call.
-func (l *Life) HoldContended(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, bool, error) {
+func (l *Incarnation) HoldContended(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, bool, error) {
 	var contended bool
 	epoch, err := l.hold(ctx, h, ifFree, waiting, &contended)
 	return epoch, contended, err
 }
 
 // hold is Hold. It sets met if the id may have had another holder meanwhile.
-func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration), met *bool) (wire.Epoch, error) {
+func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration), met *bool) (wire.Epoch, error) {
 	o := l.o
 	if err := o.checkBan(ctx, h.Client()); err != nil {
 		return 0, err
 	}
-	taking := takeovers{l: l, h: h, counted: forgetful(h)}
+	taking := takeovers{l: l, h: h, counted: lacksInstanceID(h)}
 	// with DuplicateReject, the refusal of the state machine is the better answer
 	replaces := !ifFree && o.cfg.Table.Settings().Duplicate != raftfsm.DuplicateReject
 	if replaces {
@@ -106,13 +106,13 @@ func abandoned(h Holder) bool { return h.Abandoned() }
 
 // forgetful reports whether h looks like another program after each reconnect. Its takeovers are
 // free, as those of one program are.
-func forgetful(h Holder) bool { return h.Forgetful() }
+func lacksInstanceID(h Holder) bool { return h.LacksInstanceID() }
 
 // begin notes that h is about to register. With ifFree it refuses h if another program holds the id
 // here, or is about to. The table cannot refuse h then, because a node may replace its own holders.
-func (l *Life) begin(h Holder, ifFree bool) (ok bool) {
+func (l *Incarnation) begin(h Holder, ifFree bool) (ok bool) {
 	another := func(x Holder) bool { return x != nil && x.ID().Instance != h.ID().Instance }
-	l.seats.change(h.Client(), func(c *Seat[Holder]) {
+	l.entries.change(h.Client(), func(c *Entry[Holder]) {
 		if ok = !ifFree || !another(c.Open) && !slices.ContainsFunc(c.Pending, another); ok {
 			c.Begin(h)
 		}
@@ -149,7 +149,7 @@ func refusal(r raftfsm.OpResult) error {
 
 // register proposes the registration of h and waits for the answer. fenced is the epoch of the
 // former owner that no longer delivers; 0: none. may is as for proposer.addIf.
-func (l *Life) register(ctx context.Context, h Holder, fenced wire.Epoch, may func() bool) (answer, error) {
+func (l *Incarnation) register(ctx context.Context, h Holder, fenced wire.Epoch, may func() bool) (answer, error) {
 	op := operation{
 		Op:     raftfsm.Op{Kind: raftfsm.Register, Client: h.Client(), Session: h.ID(), Fenced: fenced},
 		holder: h, answer: make(chan answer, 1),
@@ -167,12 +167,12 @@ func (l *Life) register(ctx context.Context, h Holder, fenced wire.Epoch, may fu
 
 // Release reports that h is fenced and will never be opened again. The cluster forgets its route,
 // unless another login has taken the id over.
-func (l *Life) Release(h Holder) {
+func (l *Incarnation) Release(h Holder) {
 	// Both changes happen in one step. Otherwise the row would have no holder for a moment and look
 	// like an error.
 	l.proposer.together(func() *operation {
 		var epoch wire.Epoch
-		l.seats.change(h.Client(), func(c *Seat[Holder]) { epoch = c.Ended(h) })
+		l.entries.change(h.Client(), func(c *Entry[Holder]) { epoch = c.Ended(h) })
 		if epoch == 0 {
 			return nil
 		}
@@ -182,7 +182,7 @@ func (l *Life) Release(h Holder) {
 
 // giveUp unregisters an epoch without deliveries, unless its row is left to a login elsewhere. The
 // proposer is locked.
-func (l *Life) giveUp(id wire.ClientID, epoch wire.Epoch) *operation {
+func (l *Incarnation) giveUp(id wire.ClientID, epoch wire.Epoch) *operation {
 	if l.vacancies.Covers(id, epoch) {
 		l.journal("fence", id, epoch, wire.SessionID{})
 		return nil
@@ -190,7 +190,7 @@ func (l *Life) giveUp(id wire.ClientID, epoch wire.Epoch) *operation {
 	return l.unregistration(id, epoch)
 }
 
-func (l *Life) unregistration(id wire.ClientID, epoch wire.Epoch) *operation {
+func (l *Incarnation) unregistration(id wire.ClientID, epoch wire.Epoch) *operation {
 	l.journal("fence", id, epoch, wire.SessionID{})
 	return &operation{Op: raftfsm.Op{Kind: raftfsm.Unregister, Client: id, Epoch: epoch}}
 }
@@ -202,7 +202,7 @@ const openTogether = 8
 // answered tells the holders of a batch the state machine's answers. First every epoch is learnt,
 // in the order of the batch. Then each winner is opened, after the holders that it replaces are
 // fenced.
-func (l *Life) answered(ops []operation, r raftfsm.Result) {
+func (l *Incarnation) answered(ops []operation, r raftfsm.Result) {
 	type registered struct {
 		op      *operation
 		res     raftfsm.OpResult
@@ -221,7 +221,7 @@ func (l *Life) answered(ops []operation, r raftfsm.Result) {
 		}
 		t := registered{op: op, res: res}
 		if res.Code == raftfsm.OpOK {
-			l.seats.change(op.Client, func(c *Seat[Holder]) { t.open, t.closing = c.Learn(op.holder, res.Epoch) })
+			l.entries.change(op.Client, func(c *Entry[Holder]) { t.open, t.closing = c.Learn(op.holder, res.Epoch) })
 			for _, h := range t.closing {
 				closeReplaced(h, op.Session, "")
 			}
@@ -260,9 +260,9 @@ func (l *Life) answered(ops []operation, r raftfsm.Result) {
 
 // forget drops the refusals that no answer can concern any more: every batch up to seq was
 // answered.
-func (l *Life) forget(seq uint64, ids []wire.ClientID) {
+func (l *Incarnation) forget(seq uint64, ids []wire.ClientID) {
 	for _, id := range ids {
-		l.seats.change(id, func(c *Seat[Holder]) { c.Answered(seq) })
+		l.entries.change(id, func(c *Entry[Holder]) { c.Answered(seq) })
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 // Holder owns an id on this node. It is a session of the gateway, also for an id that a Go program
 // holds.
 //
-// Life.Hold registers a holder, and Life.Release reports its end. In between the node opens the
+// Incarnation.Hold registers a holder, and Incarnation.Release reports its end. In between the node opens the
 // holder, delivers messages to it, and closes it when another holder takes the id over. All methods
 // may be called from several goroutines and must not block. Only the channel of Fenced is waited
 // for.
@@ -26,8 +26,8 @@ type Holder interface {
 	Describe(*wire.ProbeReply)
 	// Abandoned reports whether the client has closed its connection.
 	Abandoned() bool
-	// Forgetful reports whether the holder looks like another program after each reconnect.
-	Forgetful() bool
+	// LacksInstanceID reports whether the holder looks like another program after each reconnect.
+	LacksInstanceID() bool
 	// InBackground reports whether the client's application is out of its user's sight.
 	InBackground() bool
 	// HandsOver reports whether the holder finishes its work before its id moves.
@@ -50,8 +50,8 @@ type Holder interface {
 	// The holder refuses a message for another epoch with wire.NotOwner. With a cork, its output
 	// may wait for cork.Release.
 	Deliver(m *wire.Forward, receipt Receipt, cork *Cork) wire.Code
-	// DeliverCast is Deliver for a message that many holders share.
-	DeliverCast(c *Cast) wire.Code
+	// DeliverMulticast is Deliver for a message that many holders share.
+	DeliverMulticast(c *Multicast) wire.Code
 }
 
 // Receipt gets the outcomes of accepted messages.
@@ -85,8 +85,8 @@ func (c *Cork) Release() {
 	c.holders = c.holders[:0]
 }
 
-// Cast is one message to many holders. They share its bytes, which never change.
-type Cast struct {
+// Multicast is one message to many holders. They share its bytes, which never change.
+type Multicast struct {
 	Frame    *wire.Shared
 	Notice   *wire.Frame // in place of Frame, for a change of a stored conversation that is no message; holders get none
 	Ack      wire.AckMode
@@ -104,7 +104,7 @@ type Corking interface {
 }
 
 // Cork returns the cork for which holders may delay their output, or nil.
-func (c *Cast) Cork() *Cork {
+func (c *Multicast) Cork() *Cork {
 	if r, ok := c.Receipt.(Corking); ok {
 		return r.Cork()
 	}
@@ -112,28 +112,28 @@ func (c *Cast) Cork() *Cork {
 }
 
 // Content returns the frame or the notice, which the caller must not change.
-func (c *Cast) Content() *wire.Frame {
+func (c *Multicast) Content() *wire.Frame {
 	if c.Notice != nil {
 		return c.Notice
 	}
 	return c.Frame.Frame()
 }
 
-// CastOf copies a frame for which nobody awaits a receipt.
-func CastOf(f *wire.Frame) *Cast {
+// MulticastOf copies a frame for which nobody awaits a receipt.
+func MulticastOf(f *wire.Frame) *Multicast {
 	if f.Type != wire.TypeDeliver {
-		return &Cast{Notice: f.Clone()}
+		return &Multicast{Notice: f.Clone()}
 	}
-	return &Cast{Frame: wire.NewShared(f)}
+	return &Multicast{Frame: wire.NewShared(f)}
 }
 
-// NewCast copies m with its payload.
-func NewCast(m *wire.Forward, ref uint64, receipt Receipt) *Cast {
+// NewMulticast copies m with its payload.
+func NewMulticast(m *wire.Forward, ref uint64, receipt Receipt) *Multicast {
 	f := wire.Frame{
 		From: m.From, To: m.To, Kind: m.Kind, Instance: m.Instance, ID: m.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace,
 		Props: m.Props,
 	}
-	c := &Cast{Frame: wire.NewShared(&f), Ack: m.Ack, Receipt: receipt, Ref: ref}
+	c := &Multicast{Frame: wire.NewShared(&f), Ack: m.Ack, Receipt: receipt, Ref: ref}
 	if m.LeftMS > 0 {
 		c.Deadline = time.Now().Add(time.Duration(m.LeftMS) * time.Millisecond)
 	}

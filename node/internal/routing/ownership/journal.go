@@ -13,7 +13,7 @@ import (
 )
 
 // Journal is a file in which this node records how it uses its right to deliver. Tests check the
-// node's conduct by this file (package nodetest).
+// node's conduct by this file (package faults).
 //
 // The kernel has each line before the event, so a kill loses none. On Linux all processes of a
 // machine share the clock of the times. A nil Journal records nothing.

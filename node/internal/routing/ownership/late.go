@@ -20,7 +20,7 @@ func (o *Owner) lateMS(taker Holder) uint32 {
 
 // hasNewer reports whether another program's login at this node is newer than the late login by. taker is nil if
 // that is at another node.
-func (l *Life) hasNewer(id wire.ClientID, taker Holder, by wire.SessionID, ageMS uint32) bool {
+func (l *Incarnation) hasNewer(id wire.ClientID, taker Holder, by wire.SessionID, ageMS uint32) bool {
 	if ageMS == 0 || l.o.cfg.Newer == nil {
 		return false
 	}

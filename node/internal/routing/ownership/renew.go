@@ -31,7 +31,7 @@ func (o *Owner) Overdue() bool { return int64(clock.Now()) >= o.overdueAt.Load()
 
 // renew keeps the lease until the incarnation ends. A slow renewal is not abandoned, since its answer
 // may be the first to arrive. The next one is sent beside it.
-func (l *Life) renew() {
+func (l *Incarnation) renew() {
 	o := l.o
 	defer o.overdueAt.Store(0)
 	var state leaseState
@@ -72,7 +72,7 @@ func (l *Life) renew() {
 
 // startRenewal sends a renewal, and returns when it did so. The incarnation waits for the renewal, so
 // that no answer reaches the next incarnation.
-func (l *Life) startRenewal(outcomes chan<- renewal) time.Duration {
+func (l *Incarnation) startRenewal(outcomes chan<- renewal) time.Duration {
 	q := l.o.cfg.Host.Report()
 	q.Incarnation = l.incarnation
 	sent := clock.Now()
@@ -89,7 +89,7 @@ func (l *Life) startRenewal(outcomes chan<- renewal) time.Duration {
 
 // renewOnce asks the leader for a longer lease. The lease counts from sent, a moment before this
 // request left, so it ends before the leader considers it over.
-func (l *Life) renewOnce(q wire.RenewRequest, sent time.Duration) renewal {
+func (l *Incarnation) renewOnce(q wire.RenewRequest, sent time.Duration) renewal {
 	o := l.o
 	ctx, cancel := context.WithTimeout(l.ctx, o.cfg.Lease.length) // a later answer would grant nothing
 	defer cancel()
@@ -114,7 +114,7 @@ type leaseState struct {
 
 // followLease tells the node when the lease comes and goes. After Config.Quiet without one it closes
 // the holders, so that clients log in elsewhere, unless no other node can serve them either.
-func (l *Life) followLease(s *leaseState) {
+func (l *Incarnation) followLease(s *leaseState) {
 	o, now := l.o, clock.Now()
 	switch holds := o.cfg.Lease.Holds(now); {
 	case holds && !s.held:

@@ -57,7 +57,7 @@ func (r *renewRig) start(t *testing.T) {
 		TakeoverBurst: 1, TakeoverEvery: time.Second,
 	})
 	r.voters = func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil }
-	l := r.newLife(t.Context(), 1)
+	l := r.newIncarnation(t.Context(), 1)
 	l.wg.Go(l.renew)
 	t.Cleanup(l.wg.Wait)
 	time.Sleep(time.Second)

@@ -18,7 +18,7 @@ type survey struct {
 	leaderlessAt atomic.Int64 // when a majority of the voters last had no working leader; 0: never
 }
 
-func (l *Life) startSurvey() *survey {
+func (l *Incarnation) startSurvey() *survey {
 	o := l.o
 	ctx, stop := context.WithCancel(l.ctx)
 	s := &survey{stop: stop}

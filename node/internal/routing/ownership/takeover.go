@@ -90,7 +90,7 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 		// That incarnation is another process's, which may still run. The other node sees its end in the table.
 		return &wire.RevokeReply{Code: wire.Unavailable}, nil
 	}
-	l := o.Life()
+	l := o.Current()
 	if l == nil || l.incarnation != q.Incarnation {
 		// That incarnation is over. Either the table ended it before this process came up, or this
 		// process has closed all its holders.
@@ -124,7 +124,7 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 	}
 	// Other holders may still be closing, because of an earlier Revoke or a login here. None of
 	// them may write after the answer.
-	for _, h := range l.seats.closing(q.Client) {
+	for _, h := range l.entries.closing(q.Client) {
 		select {
 		case <-h.Fenced():
 		case <-ctx.Done(): // no answer: the other node repeats the request
@@ -142,10 +142,10 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 
 // revoke refuses the epoch and returns the holder to close, if there is one. Unless this is a kick,
 // the row is left to the login elsewhere.
-func (l *Life) revoke(q *wire.RevokeRequest, kick bool) (h Holder) {
+func (l *Incarnation) revoke(q *wire.RevokeRequest, kick bool) (h Holder) {
 	p := l.proposer
 	p.locked(func() {
-		l.seats.change(q.Client, func(c *Seat[Holder]) { h, _ = c.Revoke(q.Epoch, p.inflight) })
+		l.entries.change(q.Client, func(c *Entry[Holder]) { h, _ = c.Revoke(q.Epoch, p.inflight) })
 		if p.inflight != 0 { // an answer of this batch may still bring a refused epoch
 			p.refused = append(p.refused, q.Client)
 		}
@@ -161,7 +161,7 @@ func (l *Life) revoke(q *wire.RevokeRequest, kick bool) (h Holder) {
 
 // Probe returns wire.OK if this node delivers to an id under an epoch at this moment.
 func (o *Owner) Probe(id wire.ClientID, incarnation wire.Incarnation, epoch wire.Epoch) wire.Code {
-	l := o.Life()
+	l := o.Current()
 	switch {
 	case l == nil || l.incarnation != incarnation:
 		return wire.NotOwner

@@ -63,7 +63,7 @@ func EndVacancy(epoch wire.Epoch, closing bool, row wire.Epoch, found bool) (for
 const vacateTick = 250 * time.Millisecond
 
 // vacate removes the rows that no login elsewhere has replaced, until the incarnation ends.
-func (l *Life) vacate() {
+func (l *Incarnation) vacate() {
 	for {
 		select {
 		case <-l.vacated:
@@ -85,9 +85,9 @@ func (l *Life) vacate() {
 	}
 }
 
-func (l *Life) endVacancy(id wire.ClientID, epoch wire.Epoch) *operation {
+func (l *Incarnation) endVacancy(id wire.ClientID, epoch wire.Epoch) *operation {
 	row, found := l.o.cfg.Table.Lookup(id)
-	forget, unregister := EndVacancy(epoch, len(l.seats.closing(id)) > 0, row.Epoch, found)
+	forget, unregister := EndVacancy(epoch, len(l.entries.closing(id)) > 0, row.Epoch, found)
 	if forget {
 		l.vacancies.Forget(id, epoch)
 	}

@@ -17,7 +17,7 @@ func TestVacate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := raftfsm.NewFSM(raftfsm.FSMConfig{Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { t.Error(err) }})
 		o := &Owner{cfg: Config{Node: 3, Table: table, Log: slog.New(slog.DiscardHandler), Lease: NewLease(4*time.Second, time.Second)}}
-		l := o.newLife(t.Context(), 8)
+		l := o.newIncarnation(t.Context(), 8)
 		l.Go(func(context.Context) { l.vacate() })
 		q := &wire.RevokeRequest{Client: wire.ClientID{ID: "bob"}, Epoch: 5}
 		started := clock.Now()

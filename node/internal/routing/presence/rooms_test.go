@@ -135,7 +135,7 @@ func (s testSession) Client() wire.ClientID { return s.id }
 var lobby = wire.Topic{Tenant: "acme", Kind: wire.TopicGroup, Name: "lobby"}
 
 func (n *testNode) join(id string) {
-	m := (&routing.Life{Topics: n.topics}).NewMember(testSession{id: wire.ClientID{Tenant: "acme", ID: id}})
+	m := (&routing.Incarnation{Topics: n.topics}).NewMember(testSession{id: wire.ClientID{Tenant: "acme", ID: id}})
 	n.members[id] = m
 	m.Join(lobby, func(why *wire.Error) {
 		if why != nil {

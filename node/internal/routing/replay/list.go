@@ -42,7 +42,7 @@ type List struct {
 }
 
 // Add appends a message. A full list drops its oldest one.
-func (l *List) Add(c *ownership.Cast) {
+func (l *List) Add(c *ownership.Multicast) {
 	f := c.Content()
 	if f.At != 0 && f.Kind != wire.ToGroup {
 		return
@@ -69,7 +69,7 @@ func (l *List) Add(c *ownership.Cast) {
 }
 
 // Queued follows when the session has queued a message. It reports whether the client counts that, so that it must not expire.
-func (l *List) Queued(c *ownership.Cast) (counted bool) {
+func (l *List) Queued(c *ownership.Multicast) (counted bool) {
 	if counted = l.client.Resumes(); counted {
 		l.Add(c)
 	}
@@ -77,7 +77,7 @@ func (l *List) Queued(c *ownership.Cast) (counted bool) {
 }
 
 // Unwritten follows when the session has failed to write a message that it had queued.
-func (l *List) Unwritten(c *ownership.Cast) {
+func (l *List) Unwritten(c *ownership.Multicast) {
 	if !l.client.Resumes() {
 		l.Add(c)
 	} else if number := c.Number.Load(); isStored(uint32(number)) {
@@ -90,7 +90,7 @@ func (l *List) Unwritten(c *ownership.Cast) {
 func (l *List) Expected() bool { return !l.settled.Load() }
 
 // Has reports whether the list has a message. It is for rare cases, because it searches.
-func (l *List) Has(c *ownership.Cast) bool {
+func (l *List) Has(c *ownership.Multicast) bool {
 	number := l.client.sv.memory.number(l.ring, c)
 	l.mu.Lock()
 	defer l.mu.Unlock()

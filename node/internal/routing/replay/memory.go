@@ -64,7 +64,7 @@ type entry struct {
 	at       uint64 // the position of a stored change; 0: a live message
 	hash     uint64
 	added    time.Duration
-	deadline time.Time // see own.Cast
+	deadline time.Time // see ownership.Multicast
 }
 
 // encode returns the binary form without its length. That is the same at each node, and asks for no ack, because the
@@ -79,7 +79,7 @@ func encode(f wire.Frame) []byte {
 // encoded returns the frame, or nil.
 func (e *entry) encoded() []byte {
 	if e.pinned != nil {
-		return encode(*e.pinned.cast.Content())
+		return encode(*e.pinned.multicast.Content())
 	}
 	return e.frame
 }
@@ -108,11 +108,11 @@ func (m *memory) ringOf(tenant string) *ring {
 	return m.rings[tenant]
 }
 
-// numbered is set in own.Cast.Number, because 0 is a valid number.
+// numbered is set in ownership.Multicast.Number, because 0 is a valid number.
 const numbered = 1 << 32
 
 // number returns the number of a message. Only the first list that asks takes a lock.
-func (m *memory) number(r *ring, c *ownership.Cast) uint32 {
+func (m *memory) number(r *ring, c *ownership.Multicast) uint32 {
 	if c.Number.Load() == 0 {
 		c.Number.Store(numbered | uint64(m.add(r, c.Content(), c.Deadline)))
 	}
@@ -254,7 +254,7 @@ func (m *memory) withdraw(gone *purge.Set) {
 			case !gone.MayHave(tenant, e.seq):
 				continue
 			case e.pinned != nil:
-				f = e.pinned.cast.Content()
+				f = e.pinned.multicast.Content()
 			case wire.DecodeFrame(e.frame, f) != nil:
 				continue
 			}

@@ -12,9 +12,9 @@ import (
 // takes its memory once, and a holder's slots can get it in one bundle. It counts towards the memory's limit until the
 // last of them has written it, even if its entry is evicted meanwhile.
 type pinned struct {
-	cast     *ownership.Cast
-	bytes    int
-	sessions int // guarded by memory.mu
+	multicast *ownership.Multicast
+	bytes     int
+	sessions  int // guarded by memory.mu
 }
 
 // pinnedCost is the bytes that a pinned message takes in addition to its frame.
@@ -22,7 +22,7 @@ const pinnedCost = 1280
 
 // replayed has the messages that a session replays. The zero value has none.
 type replayed struct {
-	messages []*ownership.Cast
+	messages []*ownership.Multicast
 	gap      bool              // others may be missing
 	heard    map[string]uint64 // see Sync.Heard
 
@@ -39,8 +39,8 @@ func (m *replayed) pin(numbers []uint32, wanted func(*wire.Frame) bool) {
 		switch {
 		case p == nil:
 			m.gap = m.gap || !ok
-		case wanted(p.cast.Content()):
-			m.messages, m.pins = append(m.messages, p.cast), append(m.pins, p)
+		case wanted(p.multicast.Content()):
+			m.messages, m.pins = append(m.messages, p.multicast), append(m.pins, p)
 		default:
 			m.memory.unpin(m.ring, p)
 		}
@@ -77,9 +77,9 @@ func (m *memory) pin(r *ring, number uint32) (p *pinned, ok bool) {
 	if !limit.Fits(m.pinnedBytes, r.pinnedBytes, bytes) || !m.canMakeRoomLocked(bytes) {
 		return nil, false
 	}
-	p = &pinned{cast: ownership.CastOf(&f), bytes: bytes, sessions: 1}
-	p.cast.Deadline = e.deadline
-	p.cast.Number.Store(numbered | uint64(number))
+	p = &pinned{multicast: ownership.MulticastOf(&f), bytes: bytes, sessions: 1}
+	p.multicast.Deadline = e.deadline
+	p.multicast.Number.Store(numbered | uint64(number))
 	m.setFrameLocked(r, e, nil)
 	e.pinned = p
 	r.pinnedBytes += bytes
@@ -96,7 +96,7 @@ func (m *memory) unpin(r *ring, p *pinned) {
 	}
 	r.pinnedBytes -= p.bytes
 	m.pinnedBytes -= p.bytes
-	if e := r.atLocked(uint32(p.cast.Number.Load())); e != nil && e.pinned == p {
+	if e := r.atLocked(uint32(p.multicast.Number.Load())); e != nil && e.pinned == p {
 		m.setFrameLocked(r, e, e.encoded())
 	}
 }

@@ -17,14 +17,14 @@ import (
 	"imroute/node/internal/routing/purge"
 )
 
-func cast(counter uint64, size int) *ownership.Cast {
-	return ownership.NewCast(&wire.Forward{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, Counter: counter, Payload: make([]byte, size)}, 0, nil)
+func multicast(counter uint64, size int) *ownership.Multicast {
+	return ownership.NewMulticast(&wire.Forward{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, Counter: counter, Payload: make([]byte, size)}, 0, nil)
 }
 
-func storedCast(group string, seq uint64) *ownership.Cast {
-	f := *cast(seq, 10).Frame.Frame()
+func storedMulticast(group string, seq uint64) *ownership.Multicast {
+	f := *multicast(seq, 10).Frame.Frame()
 	f.To, f.Seq, f.At = group, seq, seq
-	return &ownership.Cast{Frame: wire.NewShared(&f)}
+	return &ownership.Multicast{Frame: wire.NewShared(&f)}
 }
 
 func newService(limit int) *Service {
@@ -49,7 +49,7 @@ func TestListIsCompleteOrSaysSo(t *testing.T) {
 		for _, burst := range rapid.SliceOfN(rapid.IntRange(0, 1500), 1, 4).Draw(t, "bursts") {
 			for range burst {
 				added++
-				l.Add(cast(added, 10))
+				l.Add(multicast(added, 10))
 			}
 			l.trim(clock.Now())
 			if used := sv.memory.bytes(); used > sv.memory.limit {
@@ -99,7 +99,7 @@ func TestListWithStoredMessages(t *testing.T) {
 			if stored {
 				f.Seq, f.At = f.ID, f.ID
 			}
-			c := &ownership.Cast{Frame: wire.NewShared(&f)}
+			c := &ownership.Multicast{Frame: wire.NewShared(&f)}
 			l.Add(c)
 			all = append(all, uint32(c.Number.Load()))
 			if i < read && !stored {
@@ -127,9 +127,9 @@ func TestListForAClientWithSync(t *testing.T) {
 		messages := rapid.Uint64Range(1, 20).Draw(t, "messages")
 		old, position := rapid.Uint64Range(0, messages).Draw(t, "old"), rapid.Uint64Range(0, messages).Draw(t, "position")
 		for at := uint64(1); at <= messages; at++ {
-			l.Add(storedCast("room", at))
+			l.Add(storedMulticast("room", at))
 		}
-		sv.memory.number(l.ring, storedCast("other", 100)) // its eviction says nothing about this list
+		sv.memory.number(l.ring, storedMulticast("other", 100)) // its eviction says nothing about this list
 		for i := range l.ring.entries {
 			if e := &l.ring.entries[i]; e.at <= old || old == messages {
 				e.added -= 2 * maxAge
@@ -147,7 +147,7 @@ func TestListForAClientWithSync(t *testing.T) {
 func TestNodeOfTheLastReleaseLearnsThePosition(t *testing.T) {
 	sv := newService(1 << 20)
 	l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
-	l.Add(storedCast("room", 7))
+	l.Add(storedMulticast("room", 7))
 	var r listReply
 	b := replyBuilder{memory: &sv.memory, indexes: map[messageKey]uint32{}}
 	if b.addMessages(&r, l, listKey{Stored: needsChanges}); len(r.Messages) != 0 || r.Visited != 7 {
@@ -161,11 +161,11 @@ func TestVanishedCrowdStaysWithinTheLimit(t *testing.T) {
 	lists := make([]*List, clients)
 	for i := range lists {
 		lists[i] = &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf(""), absent: true}
-		lists[i].Add(cast(1, 0))
+		lists[i].Add(multicast(1, 0))
 	}
 	before := heapBytes()
 	for i := range uint64(600) {
-		c := cast(i+2, 16<<10)
+		c := multicast(i+2, 16<<10)
 		for _, l := range lists {
 			l.Add(c)
 		}
@@ -197,7 +197,7 @@ func BenchmarkList(b *testing.B) {
 	}
 	idle := heapBytes() - before
 	for i := uint64(1); b.Loop(); i++ {
-		c := cast(i, 100)
+		c := multicast(i, 100)
 		for _, l := range lists {
 			l.Queued(c)
 		}
@@ -211,8 +211,8 @@ func TestEvictionOfAReadMessageIsNoGap(t *testing.T) {
 		sv := newService(1 << 20)
 		l := &List{client: &Client{sv: sv}, ring: sv.memory.ringOf("")}
 		l.storedLocked().readUntil = math.MaxInt64
-		l.Add(storedCast("room", 1))
-		sv.memory.number(l.ring, cast(2, 10)) // for another session of the tenant
+		l.Add(storedMulticast("room", 1))
+		sv.memory.number(l.ring, multicast(2, 10)) // for another session of the tenant
 		l.ring.entries[0].added, l.ring.entries[1].added = 10*time.Second, 30*time.Second
 		if l.limitRead(20 * time.Second); !wasRead {
 			l.limitRead(10 * time.Second)
@@ -229,7 +229,7 @@ func TestNoMoreRepeatsThanAnSDKRecognises(t *testing.T) {
 	sv := newService(64 << 20)
 	l := &List{client: &Client{sv: sv, resumes: true}, ring: sv.memory.ringOf("")}
 	for at := uint64(1); at <= 3*maxRepeats; at++ {
-		l.Add(&ownership.Cast{Frame: wire.NewShared(&wire.Frame{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, ID: at, Seq: at, At: at})})
+		l.Add(&ownership.Multicast{Frame: wire.NewShared(&wire.Frame{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, ID: at, Seq: at, At: at})})
 		if at == maxRepeats+10 {
 			l.Heard(0)
 		}
@@ -271,8 +271,8 @@ func TestSkippedChangesAreAGapWithoutSync(t *testing.T) {
 		}
 		present, _ := open()
 		absent, list := open()
-		list.Add(cast(1, 10))
-		list.Add(storedCast("room", 1))
+		list.Add(multicast(1, 10))
+		list.Add(storedMulticast("room", 1))
 		list.Close(1, wire.ConnectionLost)
 		if sv.StoreSkipped(); (present.gaps == 0) != syncs || absent.ended {
 			t.Errorf("sync: %t; %d gaps, and the absent client's list has ended: %t", syncs, present.gaps, absent.ended)
@@ -305,7 +305,7 @@ func TestSweepDecodesOnlyWhatItMayConcern(t *testing.T) {
 	m := &newService(1 << 20).memory
 	for _, tenant := range []string{"a", "b"} {
 		for seq := range uint64(5) {
-			m.number(m.ringOf(tenant), storedCast("room", seq))
+			m.number(m.ringOf(tenant), storedMulticast("room", seq))
 		}
 	}
 	gone := purge.SetOf(
@@ -328,7 +328,7 @@ func TestLaggingNodeLeavesStoredMessagesOut(t *testing.T) {
 	sv.cfg.Ask = func(_ context.Context, _ wire.NodeID, _ wire.CallKind, _, reply any) error {
 		*reply.(*Reply) = Reply{
 			Lists:    []listReply{{Complete: true, Messages: []uint32{0}}, {Complete: true, Messages: []uint32{0, 1}}},
-			Messages: []messageReply{{Frame: encode(*cast(1, 10).Frame.Frame())}, {Frame: encode(*storedCast("room", 2).Frame.Frame())}},
+			Messages: []messageReply{{Frame: encode(*multicast(1, 10).Frame.Frame())}, {Frame: encode(*storedMulticast("room", 2).Frame.Frame())}},
 		}
 		return nil
 	}
@@ -346,8 +346,8 @@ func TestLaggingNodeLeavesStoredMessagesOut(t *testing.T) {
 func TestSameIDIsNotTheSameMessage(t *testing.T) {
 	m := &newService(1 << 20).memory
 	r := m.ringOf("")
-	first := m.number(r, cast(1, 10))
-	if m.number(r, cast(1, 10)) != first || m.number(r, cast(1, 11)) == first {
+	first := m.number(r, multicast(1, 10))
+	if m.number(r, multicast(1, 10)) != first || m.number(r, multicast(1, 11)) == first {
 		t.Error("messages must share their number exactly if they are equal")
 	}
 }
@@ -359,7 +359,7 @@ func TestReplaysStayWithinTheLimit(t *testing.T) {
 		var replays []*replayed
 		for i := range rapid.IntRange(1, 100).Draw(t, "steps") {
 			missed := &replayed{memory: m, ring: m.ringOf(rapid.SampledFrom([]string{"a", "b"}).Draw(t, "tenant"))}
-			numbers := []uint32{m.number(missed.ring, cast(uint64(i%7+1), 9<<10)), m.number(missed.ring, cast(uint64(i+10), 100))}
+			numbers := []uint32{m.number(missed.ring, multicast(uint64(i%7+1), 9<<10)), m.number(missed.ring, multicast(uint64(i+10), 100))}
 			missed.pin(numbers, func(*wire.Frame) bool { return true })
 			if missed.gap == (len(missed.messages) == 2) {
 				t.Fatalf("%d of 2 messages, gap: %t", len(missed.messages), missed.gap)
@@ -368,7 +368,7 @@ func TestReplaysStayWithinTheLimit(t *testing.T) {
 			if rapid.Bool().Draw(t, "free") {
 				rapid.SampledFrom(replays).Draw(t, "replay").free()
 			}
-			queued, bytes := map[*ownership.Cast]bool{}, m.messageBytes
+			queued, bytes := map[*ownership.Multicast]bool{}, m.messageBytes
 			for _, r := range replays {
 				for _, c := range r.messages {
 					if !queued[c] {
@@ -402,7 +402,7 @@ func TestOpenSessionsGetEqualShares(t *testing.T) {
 			l.trim(clock.Now())
 		}
 		for i := range maxMessages {
-			c := cast(uint64(i+1), 0)
+			c := multicast(uint64(i+1), 0)
 			for _, l := range lists {
 				l.Add(c)
 			}
@@ -419,7 +419,7 @@ var (
 	}
 	sampleReply = Reply{
 		[]listReply{{true, true, []string{"room"}, []string{"club"}, []uint32{0}, 0, nil}},
-		[]messageReply{{cast(1, 2).Frame.Append(nil, 1)[wire.LengthBytes:], -1}},
+		[]messageReply{{multicast(1, 2).Frame.Append(nil, 1)[wire.LengthBytes:], -1}},
 	}
 )
 

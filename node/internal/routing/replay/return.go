@@ -207,8 +207,8 @@ func (c *Client) pin(m *replayed, list answer) {
 
 // Forbids reports whether the session may not get a missed message now. It requires that the session is in the message's
 // group, so every check of the new join counts. The session must not be locked.
-func (c *Client) Forbids(cast *ownership.Cast) bool {
-	f := cast.Content()
+func (c *Client) Forbids(multicast *ownership.Multicast) bool {
+	f := multicast.Content()
 	if f.Kind == wire.ToGroup {
 		return !c.member.Has(c.group(f.To))
 	}
@@ -219,7 +219,7 @@ func (c *Client) Forbids(cast *ownership.Cast) bool {
 func (c *Client) release(q Queue, m *replayed) (taken bool) {
 	m.messages = slices.DeleteFunc(m.messages, c.Forbids)
 	c.sv.cfg.Stats.Messages.Add(uint64(len(m.messages)))
-	var stored []*ownership.Cast
+	var stored []*ownership.Multicast
 	if c.syncing() != nil {
 		m.messages, stored = splitStored(m.messages)
 	}
@@ -233,7 +233,7 @@ func (c *Client) release(q Queue, m *replayed) (taken bool) {
 	return taken
 }
 
-func splitStored(all []*ownership.Cast) (live, stored []*ownership.Cast) {
+func splitStored(all []*ownership.Multicast) (live, stored []*ownership.Multicast) {
 	for _, c := range all {
 		if c.Content().At == 0 {
 			live = append(live, c)

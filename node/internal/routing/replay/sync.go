@@ -8,7 +8,7 @@ import (
 )
 
 // Sync gives a session its stored changes in the order of their positions. The replay has those of the groups that sync
-// does not cover, and Sync must queue them between its own. *keep.Reader implements it.
+// does not cover, and Sync must queue them between its own. *coordinator.Reader implements it.
 type Sync interface {
 	// AwaitsGroups reports whether the session has yet to follow its user's persistent groups.
 	AwaitsGroups() bool
@@ -19,7 +19,7 @@ type Sync interface {
 	Heard() map[string]uint64
 	// Merge follows the end of the hold, and takes the stored changes of the replay and Heard of the former session.
 	// It adds what waits to the session's list. The channel is closed once Sync keeps none of the changes.
-	Merge(missed []*ownership.Cast, heard map[string]uint64) <-chan struct{}
+	Merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{}
 	// DropMissed drops what is left of these changes, and reports a gap.
 	DropMissed()
 	// End follows when the session has ended, and has no list that collects.
@@ -54,7 +54,7 @@ func (c *Client) visitsGroups() bool {
 }
 
 // merge is Sync.Merge. It returns nil if the session does not use sync.
-func (c *Client) merge(missed []*ownership.Cast, heard map[string]uint64) <-chan struct{} {
+func (c *Client) merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{} {
 	defer c.returning.Store(false)
 	if s := c.syncing(); s != nil {
 		return s.Merge(missed, heard)

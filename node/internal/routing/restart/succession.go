@@ -1,6 +1,6 @@
 // Package restart decides whether a process may take the place of a node's former one: see MayReplace. It also
 // spreads the proof that the former process is gone, so that nobody waits for its lease or for an election
-// time-out. The proof comes from the next process, or from a process that stops itself. DESIGN.md of package own
+// time-out. The proof comes from the next process, or from a process that stops itself. DESIGN.md of package ownership
 // has the rules.
 //
 // A notice only saves time. If it is lost, the incarnation ends with its lease or with the node's next one.
@@ -66,7 +66,7 @@ type Config struct {
 	Boot func(wire.NodeID) wire.Boot
 	// Elections has store.Store.ReplaceLeader of each Raft group.
 	Elections []func(ctx context.Context, gone wire.NodeID)
-	// Expire is lead.Leader.Gone.
+	// Expire is leader.Leader.Gone.
 	Expire func(wire.NodeID, wire.Boot)
 }
 

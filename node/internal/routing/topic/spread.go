@@ -38,9 +38,9 @@ type JoinsConfig struct {
 const (
 	// roundTimeout is longer than it takes to end a dead node's incarnation.
 	roundTimeout = 30 * time.Second
-	// groupPatience limits the wait of a group's join, which must not depend on other nodes.
-	groupPatience = 250 * time.Millisecond
-	maxWaiting    = 1 << 20
+	// groupTimeout limits the wait of a group's join, which must not depend on other nodes.
+	groupTimeout = 250 * time.Millisecond
+	maxWaiting   = 1 << 20
 )
 
 // Joins follows the joins of one incarnation. Its Run must run too. All methods are safe for
@@ -82,7 +82,7 @@ func (j *Joins) Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 			return
 		}
 		answer := sync.OnceFunc(func() { answered(res, nil) })
-		late := time.AfterFunc(groupPatience, answer)
+		late := time.AfterFunc(groupTimeout, answer)
 		j.Await(func(*wire.Error) {
 			late.Stop()
 			answer()

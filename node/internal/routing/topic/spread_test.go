@@ -94,7 +94,7 @@ func TestGroupsWaitOnlyAMomentAndOnlyForPublishers(t *testing.T) {
 		rounds <- nil
 		<-answered
 		<-join(j, wire.TopicGroup) // a node does not answer
-		if took := time.Since(start); took != groupPatience {
+		if took := time.Since(start); took != groupTimeout {
 			t.Errorf("took %v of virtual time", took)
 		}
 	})

@@ -30,7 +30,7 @@ const (
 	linger = 2 * time.Second
 
 	// maxMemberships bounds the memory of one node. A membership takes about 100 bytes. Sessions with
-	// very many topics are stopped earlier, by package session.
+	// very many topics are stopped earlier, by package handler.
 	maxMemberships quota.Limit = 5_000_000
 )
 

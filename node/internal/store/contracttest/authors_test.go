@@ -101,7 +101,7 @@ func TestSuccessors(t *testing.T) {
 const authorSample = sample("../../../../testdata/formats/7/authors")
 
 func TestFrozenAuthors(t *testing.T) {
-	if *freezeLedger {
+	if *freezeMQTTState {
 		authorSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, store.Op{Kind: store.Upgrade})
 			appendOps(t, s, inRoom(store.Join, "bob", 0, 0, ""), byAuthor(1, store.Send, 1, 0, "stopped"),
@@ -111,7 +111,7 @@ func TestFrozenAuthors(t *testing.T) {
 			appendOps(t, s, byAuthor(4, store.Claim, 3, 0, "ag"), byAuthor(4, store.Append, 3, 2, "ain"))
 		})
 	}
-	authorSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	authorSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		if got := fmt.Sprint(roomPage(t, s, "bob")); got != `["stopped"[][] "stalled"[open][] "again"[open][]]` {
 			t.Errorf("the sample has %s", got)
 		}
@@ -131,7 +131,7 @@ func TestFrozenAuthors(t *testing.T) {
 
 // TestFormat6TakesAStop migrates what the last format has written.
 func TestFormat6TakesAStop(t *testing.T) {
-	revisionSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	revisionSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		expectCodes(t, s, "[not_author ok ok]",
 			byAuthor(1, store.Claim, 3, 0, ""), inRoom(store.Stop, "ann", 3, 0, ""), inRoom(store.SetData, "ann", 1, 0, "1"))
 		if got := fmt.Sprint(roomPage(t, s, "bob")); got != `["hello"[edited][{+1 1 true}] "whole"[][] "so far"[][]]` {

@@ -19,7 +19,7 @@ func TestFrozenDeletions(t *testing.T) {
 	op := func(kind store.Kind, user string) store.Op { return inRoom(kind, user, 0, 0, "") }
 	deleteEve := withStamp(7, 5, store.DeletionOfUser(wire.ClientID{Tenant: "t", ID: "eve"}))
 	eveJoins := withStamp(8, 3, op(store.Join, "eve"))
-	if *freezeLedger {
+	if *freezeMQTTState {
 		deletionSample.freeze(t, func(t *testing.T, s testStore) {
 			finished, piece := deleteEve, byAuthor(1, store.Append, 1, 2, "tp")
 			finished.ID, piece.Screened = store.DeletionFinished, true
@@ -29,7 +29,7 @@ func TestFrozenDeletions(t *testing.T) {
 			appendOps(t, s, byAuthor(1, store.Send, 1, 0, "ht"), piece)
 		})
 	}
-	deletionSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	deletionSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		for name, c := range map[string]struct {
 			op     store.Op
 			code   wire.Code

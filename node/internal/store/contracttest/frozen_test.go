@@ -108,7 +108,7 @@ func (sample) member(t *testing.T, dir string) wire.NodeID {
 
 func TestFrozenBackup(t *testing.T) {
 	eachSample(t, func(t *testing.T, s sample) {
-		const headLength, head = 10, 18 // offsets; package ops tests that part
+		const headLength, head = 10, 18 // offsets; package api tests that part
 		backup := s.read(t, "backup")
 		conversations := backup[head+binary.BigEndian.Uint32(backup[headLength:]):]
 		g := openGroup(t, t.TempDir())

@@ -45,12 +45,12 @@ func tellJobsStory(t *testing.T, s testStore) {
 }
 
 func TestFrozenJobs(t *testing.T) {
-	if *freezeLedger {
+	if *freezeMQTTState {
 		jobsSample.freeze(t, tellJobsStory)
 	}
-	jobsSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	jobsSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		appendOps(t, s, publishOp("all", "second", false, 0), reopenOp("bob"), questionOp(131))
-		if got := showLedger(t, s); !strings.Contains(got, "after 0: all=first all=second;") {
+		if got := showMQTTState(t, s); !strings.Contains(got, "after 0: all=first all=second;") {
 			t.Errorf("the session has %s", got)
 		}
 		ask := func(q store.Query) store.Reply { return askStore(t, s, store.QuestionOf(q)) }

@@ -112,7 +112,7 @@ func (l *longRun) do(ops ...store.Op) []store.Answer {
 	})
 }
 
-// reply is a history.Reply without what may differ: times, and the order of lists.
+// reply is a store.Reply without what may differ: times, and the order of lists.
 type reply struct {
 	Heads   []store.Head
 	Members []string

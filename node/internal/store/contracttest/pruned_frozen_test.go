@@ -12,7 +12,7 @@ import (
 const prunedSample = sample("../../../../testdata/formats/8/pruned")
 
 func TestFrozenPrunedRows(t *testing.T) {
-	if *freezeLedger {
+	if *freezeMQTTState {
 		prunedSample.freezeEmbedded(t, func(t *testing.T, s testStore) {
 			join, leave := inRoom(store.Join, "bob", 0, 0, ""), inRoom(store.Leave, "bob", 0, 0, "")
 			appendOps(t, s, store.Op{Kind: store.Upgrade})

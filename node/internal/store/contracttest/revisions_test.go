@@ -358,7 +358,7 @@ func TestBackupHasNoFormerText(t *testing.T) {
 const revisionSample = sample("../../../../testdata/formats/6/revisions")
 
 func TestFrozenRevisions(t *testing.T) {
-	if *freezeLedger {
+	if *freezeMQTTState {
 		revisionSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, history.Op{Kind: history.Upgrade})
 			for _, op := range []history.Op{
@@ -372,7 +372,7 @@ func TestFrozenRevisions(t *testing.T) {
 			}
 		})
 	}
-	revisionSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	revisionSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		if got := fmt.Sprint(roomPage(t, s, "bob")); got != `["hello"[edited][{+1 1 true}] "whole"[][] "so far"[open][]]` {
 			t.Errorf("the sample has %s", got)
 		}
@@ -385,15 +385,15 @@ func TestFrozenRevisions(t *testing.T) {
 
 // TestFormat5TakesRevisions migrates what the last format has written.
 func TestFormat5TakesRevisions(t *testing.T) {
-	purgeSample.inEachStore(t, func(t *testing.T, s withLedger) {
-		before := showLedger(t, s)
+	purgeSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
+		before := showMQTTState(t, s)
 		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""))
 		seq := appendOps(t, s, sayInRoom("ann", 1<<40, "helo", false))[0].Seq
 		appendOps(t, s, inRoom(history.Edit, "ann", seq, 0, "hello"))
 		if got := fmt.Sprint(roomPage(t, s, "ann")); got != `["hello"[edited][]]` {
 			t.Errorf("the room has %s", got)
 		}
-		if after := showLedger(t, s); !strings.Contains(after, "b=later c=queued room=hello; retained b=later;") {
+		if after := showMQTTState(t, s); !strings.Contains(after, "b=later c=queued room=hello; retained b=later;") {
 			t.Errorf("the ledger had %s, and has %s", before, after)
 		}
 	})

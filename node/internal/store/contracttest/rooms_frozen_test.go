@@ -9,13 +9,13 @@ import (
 	"imroute/node/internal/store"
 )
 
-// roomSample has the notes of a room and of a user, and an imported message.
+// roomSample has the attributes of a room and of a user, and an imported message.
 const roomSample = sample("../../../../testdata/formats/6/rooms")
 
 func TestFrozenRooms(t *testing.T) {
 	bob, written := wire.ClientID{Tenant: "t", ID: "bob"}, time.Date(2024, 5, 1, 12, 0, 0, 0, time.UTC)
 	imported := store.ImportOf(inRoom(store.Send, "ann", 0, 0, "old"), "k1", written)
-	if *freezeLedger {
+	if *freezeMQTTState {
 		roomSample.freeze(t, func(t *testing.T, s testStore) {
 			appendOps(t, s, store.Op{Kind: store.Upgrade})
 			for _, op := range []store.Op{
@@ -30,7 +30,7 @@ func TestFrozenRooms(t *testing.T) {
 			}
 		})
 	}
-	roomSample.inEachStore(t, func(t *testing.T, s withLedger) {
+	roomSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		ask := func(q store.Query) (store.Reply, error) {
 			return s.Ask(t.Context(), store.QuestionOf(q), s.Last())
 		}

@@ -15,7 +15,7 @@ import (
 
 func setRoom(s store.RoomSetting) store.Op { return s.Op("t", "room") }
 
-// seat is a membership as the model has it.
+// membership is a membership as the model has it.
 type seat struct{ joined, read int }
 
 // roomModel is one group in which only the host speaks. It makes random ops.

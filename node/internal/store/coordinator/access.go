@@ -9,15 +9,15 @@ import (
 	"imroute/node/internal/store"
 )
 
-// rules is the part of the policy that the keeper asks.
-func (k *Keeper) rules() access.TableRules {
+// rules is the part of the policy that the coordinator asks.
+func (k *Coordinator) rules() access.TableRules {
 	return access.TableRules{Table: k.cfg.Table, Dev: k.cfg.Dev}
 }
 
 // IsMember reports whether a user is a persistent member of a group. The answer reflects every op
 // that any node answered before the call.
-func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (bool, error) {
-	if !k.home.Exists() { // the first member may have founded the store a moment ago
+func (k *Coordinator) IsMember(ctx context.Context, group wire.Topic, user string) (bool, error) {
+	if !k.driver.Exists() { // the first member may have founded the store a moment ago
 		if err := k.cfg.Quorum.Refresh(ctx); err != nil {
 			return false, err
 		}
@@ -27,7 +27,7 @@ func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (b
 }
 
 // Flush returns once the ops that this node has taken so far are answered.
-func (k *Keeper) Flush(ctx context.Context) error {
+func (k *Coordinator) Flush(ctx context.Context) error {
 	if k.line.Waiting() == 0 {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (k *Keeper) Flush(ctx context.Context) error {
 func (r *Reader) followReply(reply *store.Reply) (news bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.ContainsFunc(reply.Members, r.doubtsLocked) {
+	if slices.ContainsFunc(reply.Members, r.unconfirmedLocked) {
 		return true
 	}
 	r.sight.noteReply(reply)
@@ -56,6 +56,6 @@ func (r *Reader) withheld(reply *store.Reply, c *store.Change) bool {
 // joinsPrivateGroup reports whether a client makes itself a member of a private group. Its node
 // refuses that, but the op may have waited on a node that was cut off when the group became private.
 // The ops of back ends have no Sender.
-func (k *Keeper) joinsPrivateGroup(op *store.Op) bool {
+func (k *Coordinator) joinsPrivateGroup(op *store.Op) bool {
 	return op.Kind == store.Join && op.Sender != 0 && !k.rules().MayAddItself(op.Tenant, op.To.Name)
 }

@@ -11,7 +11,7 @@ import (
 const requestsAtOnce = 64
 
 // admission is where a crowd of clients waits. A request may need several reads. It waits here once, and
-// its reads then find the queue of line.Reader short. Syncs have their own queue, so that returning devices
+// its reads then find the queue of writerconn.Reader short. Syncs have their own queue, so that returning devices
 // do not hold up the connected ones.
 type admission struct{ syncs, queries store.Turns }
 
@@ -21,7 +21,7 @@ func newAdmission() admission {
 
 // admit waits for one of some turns, and returns the context for a request's reads. done may be called
 // repeatedly. It must be called before anything waits for the client.
-func (k *Keeper) admit(turns store.Turns) (_ context.Context, done func(), _ error) {
+func (k *Coordinator) admit(turns store.Turns) (_ context.Context, done func(), _ error) {
 	ctx, release, err := turns.TakeWithin(k.ctx, defaultTimeout)
 	if err != nil {
 		return nil, nil, notCurrent(err)

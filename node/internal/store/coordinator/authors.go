@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// This file has the second steps of streams: see history.Reopens and history.Overlaps.
+// This file has the second steps of streams: see store.Reopens and store.Overlaps.
 
 // comparesAtOnce bounds the pieces that are being compared. Each has its whole message in memory.
 const comparesAtOnce = 16
@@ -20,7 +20,7 @@ const comparesAtOnce = 16
 var errStopping = wire.Errorf(wire.Timeout, "this node is stopping")
 
 // open stores an open message, and finds out whether its sender is the author.
-func (k *Keeper) open(op store.Op, timeout time.Duration, end func(wire.Outcome)) {
+func (k *Coordinator) open(op store.Op, timeout time.Duration, end func(wire.Outcome)) {
 	deadline := clock.Now() + timeout
 	op.Author = cmp.Or(op.Author, rand.Uint64()|1) // the line may repeat the op
 	op.MostOpen = k.cfg.MaxOpenStreams
@@ -40,7 +40,7 @@ func (k *Keeper) open(op store.Op, timeout time.Duration, end func(wire.Outcome)
 }
 
 // claim follows an open message that was stored before.
-func (k *Keeper) claim(op store.Op, stored store.Answer, timeout time.Duration) wire.Outcome {
+func (k *Coordinator) claim(op store.Op, stored store.Answer, timeout time.Duration) wire.Outcome {
 	op.Kind, op.Seq, op.Refs = store.Claim, stored.Seq, nil
 	answers, err := k.DoAll(k.ctx, max(timeout, time.Millisecond), op)
 	if err != nil { // any other code would say that the message is not stored
@@ -54,7 +54,7 @@ func (k *Keeper) claim(op store.Op, stored store.Answer, timeout time.Duration) 
 }
 
 // addPiece brings an Append or End to the writer, and refuses it if it differs from the stored text.
-func (k *Keeper) addPiece(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error)) {
+func (k *Coordinator) addPiece(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error)) {
 	deadline := clock.Now() + timeout
 	op.Strict = true
 	compare := func() {
@@ -77,7 +77,7 @@ func (k *Keeper) addPiece(op store.Op, timeout time.Duration, answer func(store.
 
 // withoutStored takes from a piece the bytes that its message has already. Those change only with the
 // author, whom the store checks again.
-func (k *Keeper) withoutStored(ctx context.Context, op store.Op) (store.Op, *wire.Error) {
+func (k *Coordinator) withoutStored(ctx context.Context, op store.Op) (store.Op, *wire.Error) {
 	k.compares <- struct{}{}
 	defer func() { <-k.compares }()
 	reply, err := k.read(ctx, store.OneMessageQuery(&op))

@@ -33,9 +33,9 @@ const (
 	backgroundWait    = 500 * time.Millisecond
 )
 
-func (k *Keeper) handleBackground(_ context.Context, _ wire.NodeID, q *backgroundRequest) (*backgroundReply, error) {
+func (k *Coordinator) handleBackground(_ context.Context, _ wire.NodeID, q *backgroundRequest) (*backgroundReply, error) {
 	r := &backgroundReply{}
-	l := k.cfg.Life()
+	l := k.cfg.Timeline()
 	if l == nil {
 		return r, nil
 	}
@@ -50,7 +50,7 @@ func (k *Keeper) handleBackground(_ context.Context, _ wire.NodeID, q *backgroun
 // inBackground returns those users who are connected, but only with devices in the background. A
 // device whose node does not answer counts as in the foreground. Its messages are then in doubt, so
 // the pusher asks again.
-func (k *Keeper) inBackground(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool {
+func (k *Coordinator) inBackground(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool {
 	devices := map[wire.ClientID]int{}
 	byNode := map[wire.NodeID][]sessionName{}
 	var buf []raftfsm.Device
@@ -84,7 +84,7 @@ func (k *Keeper) inBackground(ctx context.Context, users []wire.ClientID) map[wi
 }
 
 // askBackground returns the epochs of those sessions that a node reports in time.
-func (k *Keeper) askBackground(ctx context.Context, node wire.NodeID, sessions []sessionName) map[wire.Epoch]bool {
+func (k *Coordinator) askBackground(ctx context.Context, node wire.NodeID, sessions []sessionName) map[wire.Epoch]bool {
 	found := map[wire.Epoch]bool{}
 	for some := range slices.Chunk(sessions, backgroundsAtOnce) {
 		var r backgroundReply

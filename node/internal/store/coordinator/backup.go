@@ -15,11 +15,11 @@ import (
 
 // Backup returns everything that is stored as one stream, and its size. The stream ends with ctx.
 // It is nil if the nodes store nothing.
-func (k *Keeper) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
-	if wrong := k.home.Mismatch(); wrong != nil { // the backup would lack the messages
+func (k *Coordinator) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
+	if wrong := k.driver.Mismatch(); wrong != nil { // the backup would lack the messages
 		return nil, 0, wrong
 	}
-	if !k.home.OnNodes() {
+	if !k.driver.OnNodes() {
 		return nil, 0, nil
 	}
 	if err := k.awaitWriter(ctx, 0); err != nil {
@@ -31,7 +31,7 @@ func (k *Keeper) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 // Restore replaces everything that is stored by a backup of that size. It makes the store in a
 // cluster where no message was stored yet. After an error that is no *wire.Error, the backup may
 // still be restored.
-func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) error {
+func (k *Coordinator) Restore(ctx context.Context, backup io.Reader, size int64) error {
 	if err := k.awaitWriter(ctx, 0); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) erro
 }
 
 // awaitWriter waits some seconds for a writer other than except. It makes the store if necessary.
-func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
+func (k *Coordinator) awaitWriter(ctx context.Context, except wire.NodeID) error {
 	for end := clock.Now() + defaultTimeout; k.line.Writer() == 0 || k.line.Writer() == except; {
 		if why := k.found(); why != nil {
 			return why
@@ -53,7 +53,7 @@ func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
 
 var errNewWriter = wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
 
-// Backup implements line.Writer.
+// Backup implements writerconn.Writer.
 func (w *writer) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	c := w.k.elected()
 	if c == nil {
@@ -62,16 +62,16 @@ func (w *writer) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	return c.Backup(ctx)
 }
 
-// Restore implements line.Writer.
+// Restore implements writerconn.Writer.
 func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
 	c := w.k.elected()
 	if c == nil {
 		return errNewWriter
 	}
-	if _, err := w.lead(c); err != nil { // the store may not have its first life yet
+	if _, err := w.lead(c); err != nil { // the store may not have its first timeline yet
 		return errNewWriter
 	}
-	if w.k.home.OnNodes() { // unlike a transaction, a snapshot cannot be taken back when the caller has gone
+	if w.k.driver.OnNodes() { // unlike a transaction, a snapshot cannot be taken back when the caller has gone
 		err := c.RestoreBackup(w.k.ctx, backup)
 		if errors.Is(err, raftgroup.ErrNotLeader) {
 			return errNewWriter

@@ -12,7 +12,7 @@ import (
 const feedSteps = 16
 
 // Changes returns a page of the feed. It reflects every op that was answered before the call.
-func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.ChangePage, err error) {
+func (k *Coordinator) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.ChangePage, err error) {
 	if q.Now {
 		r, err := k.read(ctx, store.FeedQuery{Since: math.MaxInt64})
 		return admin.ChangePage{Next: uint64(r.At)}, err

@@ -18,7 +18,7 @@ import (
 const lookAhead = 256
 
 // Recall carries out a recall, also for the continuations of its message. The timeout applies to each step.
-func (k *Keeper) Recall(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
+func (k *Coordinator) Recall(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
 	message, err := k.ownMessage(ctx, timeout, op)
 	if err != nil {
 		return store.Answer{}, err
@@ -40,7 +40,7 @@ func (k *Keeper) Recall(ctx context.Context, timeout time.Duration, op store.Op)
 }
 
 // ownMessage returns message op.Seq if op's user has sent it, and otherwise nil.
-func (k *Keeper) ownMessage(ctx context.Context, timeout time.Duration, op store.Op) (*store.Change, error) {
+func (k *Coordinator) ownMessage(ctx context.Context, timeout time.Duration, op store.Op) (*store.Change, error) {
 	if err := op.Check(); err != nil {
 		return nil, wire.Errorf(wire.BadRequest, "%v", err)
 	}
@@ -51,7 +51,7 @@ func (k *Keeper) ownMessage(ctx context.Context, timeout time.Duration, op store
 	return &found[0], nil
 }
 
-func (k *Keeper) readMessages(ctx context.Context, timeout time.Duration, q store.FormerQuery) ([]store.Change, error) {
+func (k *Coordinator) readMessages(ctx context.Context, timeout time.Duration, q store.FormerQuery) ([]store.Change, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r, err := k.read(ctx, q)
@@ -60,7 +60,7 @@ func (k *Keeper) readMessages(ctx context.Context, timeout time.Duration, q stor
 
 // recallContinuations searches the messages after an answer, because the answer names neither the
 // continuations of a former author nor those that are being written.
-func (k *Keeper) recallContinuations(ctx context.Context, timeout time.Duration, op store.Op, answer *store.Change) error {
+func (k *Coordinator) recallContinuations(ctx context.Context, timeout time.Duration, op store.Op, answer *store.Change) error {
 	user, last := store.UserOf(op.From), lastContinuation(answer.Data)
 	q := store.FormerQuery{Tenant: op.Tenant, User: user, With: op.To, Forward: true, After: answer.Seq, Limit: lookAhead}
 	for beyond := 0; beyond < lookAhead; {
@@ -92,7 +92,7 @@ func wasOpenAt(message *store.Change, at store.At) bool {
 
 // fillContinuation carries out a SetData that makes a continuation, unless the answer is recalled. Either its
 // second check sees a concurrent recall, or the second search of that recall finds the continuation.
-func (k *Keeper) fillContinuation(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
+func (k *Coordinator) fillContinuation(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
 	recall := store.Op{Kind: store.Recall, Tenant: op.Tenant, From: op.From, To: op.To, Seq: op.Seq}
 	ofAnswer := recall
 	ofAnswer.Seq = answerOf(string(op.Payload))
@@ -111,7 +111,7 @@ func (k *Keeper) fillContinuation(ctx context.Context, timeout time.Duration, op
 	return store.Answer{Code: wire.Gone}, err
 }
 
-func (k *Keeper) addAndWait(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
+func (k *Coordinator) addAndWait(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
 	var answer store.Answer
 	done := make(chan *wire.Error, 1)
 	k.line.Add(op, timeout, func(a store.Answer, why *wire.Error) {
@@ -130,7 +130,7 @@ func (k *Keeper) addAndWait(ctx context.Context, timeout time.Duration, op store
 }
 
 // inSteps carries out an op that needs several requests, and does not block.
-func (k *Keeper) inSteps(
+func (k *Coordinator) inSteps(
 	steps func(context.Context, time.Duration, store.Op) (store.Answer, error), op store.Op, timeout time.Duration, answer answerFunc,
 ) {
 	started := k.group.Go(func() {

@@ -17,7 +17,7 @@ import (
 // prover finds out what a reply must contain, so that no node serves a text whose recall or
 // deletion was answered before the question. Questions share a proof that begins after them.
 type prover struct {
-	k       *Keeper
+	k       *Coordinator
 	waiting work.Queue[chan<- proof]
 	confirm *quorum.Confirmer // used while this node writes
 }
@@ -31,15 +31,15 @@ type proof struct {
 // proofWait bounds one attempt. The next one may find another writer.
 const proofWait = time.Second
 
-func (p *prover) init(k *Keeper) {
+func (p *prover) init(k *Coordinator) {
 	p.k = k
 	p.waiting = work.Queue[chan<- proof]{Group: &k.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: p.round}
 	p.confirm = quorum.NewConfirmer(k.ctx, quorum.ConfirmConfig{
 		Self: k.cfg.Self, Timeout: proofWait, Took: func(time.Duration) {},
 		// Only writing asks for a confirmation, and it has found a copy.
-		Voters: func() ([]wire.NodeID, error) { return k.home.Election().Voters() },
+		Voters: func() ([]wire.NodeID, error) { return k.driver.Election().Voters() },
 		Leading: func() (uint64, bool) {
-			now := k.home.Election().Leadership()
+			now := k.driver.Election().Leadership()
 			return now.Term, now.Leading
 		},
 		Ask: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
@@ -54,25 +54,25 @@ func (p *prover) init(k *Keeper) {
 
 // Read answers a question. The reply reflects every op that any node answered before the call. If
 // this node cannot prove that within some seconds, the error is wire.Unavailable.
-func (k *Keeper) Read(ctx context.Context, q store.Question) (store.Reply, error) {
+func (k *Coordinator) Read(ctx context.Context, q store.Question) (store.Reply, error) {
 	return k.read(ctx, store.QueryOf(q))
 }
 
 // read is Read for a query.
-func (k *Keeper) read(ctx context.Context, q store.Query) (store.Reply, error) {
+func (k *Coordinator) read(ctx context.Context, q store.Query) (store.Reply, error) {
 	r, _, err := k.readProven(ctx, q)
 	return r, err
 }
 
 // readProven is Read. It also returns the writer's last change at some moment during the call,
 // which the reply's state has.
-func (k *Keeper) readProven(ctx context.Context, q store.Query) (r store.Reply, last store.At, err error) {
+func (k *Coordinator) readProven(ctx context.Context, q store.Query) (r store.Reply, last store.At, err error) {
 	err = k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
 		r, last, err = k.readOnce(ctx, q)
-		return err != nil && k.home.Mismatch() != nil, err
+		return err != nil && k.driver.Mismatch() != nil, err
 	})
 	if err != nil {
-		return store.Reply{}, 0, cmp.Or(k.home.Mismatch(), notCurrent(err))
+		return store.Reply{}, 0, cmp.Or(k.driver.Mismatch(), notCurrent(err))
 	}
 	return r, last, nil
 }
@@ -85,9 +85,9 @@ func notCurrent(cause error) *wire.Error {
 	return wire.Errorf(wire.Unavailable, "this node cannot read the current state of the stored conversations: %.500s", text)
 }
 
-func (k *Keeper) readOnce(ctx context.Context, q store.Query) (store.Reply, store.At, error) {
+func (k *Coordinator) readOnce(ctx context.Context, q store.Query) (store.Reply, store.At, error) {
 	var p proof
-	if k.home.Mismatch() == nil && k.home.Exists() { // otherwise ask has the answer
+	if k.driver.Mismatch() == nil && k.driver.Exists() { // otherwise ask has the answer
 		p = k.prover.prove(ctx)
 	}
 	if p.err != nil {
@@ -144,7 +144,7 @@ func (p *prover) handleLast(ctx context.Context, from wire.NodeID, q *lastCall) 
 
 // writing returns this node's copy if the node writes. With proven, a majority must confirm that.
 func (p *prover) writing(ctx context.Context, proven bool) (store.Storage, error) {
-	c := p.k.home.Storage()
+	c := p.k.driver.Storage()
 	if c == nil {
 		return nil, errNoWriter
 	}
@@ -160,7 +160,7 @@ func (p *prover) writing(ctx context.Context, proven bool) (store.Storage, error
 
 // handleTerm returns this voter's term in the Raft group that elects the writer.
 func (p *prover) handleTerm(_ context.Context, _ wire.NodeID, q *wire.ConfirmRequest) (*wire.ConfirmReply, error) {
-	group := p.k.home.Election()
+	group := p.k.driver.Election()
 	if group == nil {
 		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
 	}

@@ -20,7 +20,7 @@ const rulesPause = 50 * time.Millisecond
 
 // AwaitRules waits until the routing table has every rule that was in force before the call, and returns the rest of the
 // timeout. Call it before Send or Do, unless you have checked the lease.
-func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
+func (k *Coordinator) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
 	if k.cfg.HasLease == nil || k.cfg.HasLease() {
 		return timeout, nil
 	}
@@ -36,7 +36,7 @@ func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left ti
 }
 
 // hasRules is AwaitRules for the writer's own work, which is tried again. It gives up before a line would count as silent.
-func (k *Keeper) hasRules(ctx context.Context) bool {
+func (k *Coordinator) hasRules(ctx context.Context) bool {
 	_, why := k.AwaitRules(ctx, writerconn.Silence/2)
 	return why == nil
 }

@@ -68,7 +68,7 @@ func (*appended) Ask(context.Context, store.Query, store.At) (store.Reply, error
 
 // lateWriter is a writer whose table lacks that the club is private, and that eve is muted in the lobby.
 type lateWriter struct {
-	Keeper
+	Coordinator
 	cluster lateRules
 	stored  appended
 }
@@ -83,9 +83,9 @@ func withLateWriter(t *testing.T, hasLease bool, test func(*testing.T, *lateWrit
 		w.log = guard.NewLog(slog.New(slog.DiscardHandler))
 		w.cfg.HasLease = func() bool { return hasLease }
 		w.cfg.Quorum = quorum.New(w.ctx, quorum.Config{Self: 1, Mesh: &w.cluster, Raft: &w.cluster, Table: &w.cluster, ReadTimeout: defaultTimeout})
-		w.stored.ledger = mqttstate.New()
-		w.home = openHome{storage: &w.stored}
-		w.writer.init(&w.Keeper)
+		w.stored.mqttState = mqttstate.New()
+		w.driver = openDriver{storage: &w.stored}
+		w.writer.init(&w.Coordinator)
 		test(t, w)
 	})
 }
@@ -113,7 +113,7 @@ func TestWriterWithoutALeaseFetchesTheRules(t *testing.T) {
 		if _, err := w.write(evesPublish); err != nil {
 			t.Fatal(err)
 		}
-		want := mqttstate.FactsOf(w.rules(), []mqttstate.Speech{{Client: wire.ClientID{ID: "eve"}, Topic: "lobby"}})
+		want := mqttstate.DecisionsOf(w.rules(), []mqttstate.Speech{{Client: wire.ClientID{ID: "eve"}, Topic: "lobby"}})
 		if len(want.Barred) != 1 || !bytes.Contains(w.stored.ops[1].Payload, want.Barred[0]) {
 			t.Errorf("the facts of the batch %+v do not bar a muted user", w.stored.ops)
 		}

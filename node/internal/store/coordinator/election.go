@@ -12,29 +12,29 @@ import (
 )
 
 // ReplaceWriter is store.Store.ReplaceLeader for the Raft group of the store, if it has its own.
-func (k *Keeper) ReplaceWriter(ctx context.Context, gone wire.NodeID) {
-	if group := k.home.Election(); group != nil && group != k.cfg.Routing {
+func (k *Coordinator) ReplaceWriter(ctx context.Context, gone wire.NodeID) {
+	if group := k.driver.Election(); group != nil && group != k.cfg.Routing {
 		group.ReplaceLeader(ctx, gone)
 	}
 }
 
 // WhileWriter returns a context that ends once a node other than writer is known to write.
-func (k *Keeper) WhileWriter(ctx context.Context, writer wire.NodeID) (context.Context, context.CancelFunc) {
+func (k *Coordinator) WhileWriter(ctx context.Context, writer wire.NodeID) (context.Context, context.CancelFunc) {
 	return k.line.WhileWriter(ctx, writer)
 }
 
 // callWriter is callHistory for the node that this one takes for the writer.
-func (k *Keeper) callWriter(ctx context.Context, writer wire.NodeID, query, reply any) error {
+func (k *Coordinator) callWriter(ctx context.Context, writer wire.NodeID, query, reply any) error {
 	ctx, cancel := k.WhileWriter(ctx, writer)
 	defer cancel()
 	return k.callHistory(ctx, writer, query, reply)
 }
 
 // followElections reports each new writer to the line, until the node ends.
-func (k *Keeper) followElections() {
+func (k *Coordinator) followElections() {
 	var followed *raftgroup.Store
 	for running := true; running; running = clock.Tick(k.ctx, store.Tick) {
-		if group := k.home.Election(); group != nil && group != followed { // a replaced copy has a new one
+		if group := k.driver.Election(); group != nil && group != followed { // a replaced copy has a new one
 			k.followGroup(group)
 			followed = group
 		}
@@ -42,7 +42,7 @@ func (k *Keeper) followElections() {
 }
 
 // followGroup returns when the group is closed or the node ends.
-func (k *Keeper) followGroup(group *raftgroup.Store) {
+func (k *Coordinator) followGroup(group *raftgroup.Store) {
 	var seen raftgroup.Leadership
 	for {
 		var err error
@@ -59,7 +59,7 @@ func (k *Keeper) followGroup(group *raftgroup.Store) {
 }
 
 // announceElection tells the nodes without a copy that this one writes. Raft tells the others.
-func (k *Keeper) announceElection(group *raftgroup.Store) {
+func (k *Coordinator) announceElection(group *raftgroup.Store) {
 	copies, _, _ := group.Members() // none after an error
 	for _, node := range k.cfg.Table.Nodes() {
 		hasCopy := slices.ContainsFunc(copies, func(m raftgroup.Member) bool { return m.ID == node.ID })
@@ -74,7 +74,7 @@ func (k *Keeper) announceElection(group *raftgroup.Store) {
 	}
 }
 
-func (k *Keeper) handleElected(_ context.Context, from wire.NodeID, _ []byte) ([]byte, error) {
+func (k *Coordinator) handleElected(_ context.Context, from wire.NodeID, _ []byte) ([]byte, error) {
 	k.line.Elected(from)
 	return nil, nil
 }

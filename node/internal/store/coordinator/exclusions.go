@@ -9,23 +9,23 @@ import (
 	"imroute/node/internal/access"
 )
 
-// maxExclusions bounds the seats that a node remembers. Beyond it, all count as excluded once.
+// maxExclusions bounds the memberships that a node remembers. Beyond it, all count as excluded once.
 const maxExclusions = 4096
 
 // exclusions numbers the removals from groups. What a session has learnt of the store before one may
-// still show its user as a member. A seat without a user stands for all members. The zero value is ready.
+// still show its user as a member. A membership without a user stands for all members. The zero value is ready.
 type exclusions struct {
 	mu      sync.Mutex
 	count   uint64
-	last    map[access.Seat]uint64
+	last    map[access.Membership]uint64
 	dropped uint64 // last lacks the removals up to here
 }
 
-func (e *exclusions) note(seat access.Seat) {
+func (e *exclusions) note(seat access.Membership) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.last == nil || len(e.last) == maxExclusions {
-		e.last, e.dropped = map[access.Seat]uint64{}, e.count
+		e.last, e.dropped = map[access.Membership]uint64{}, e.count
 	}
 	e.count++
 	e.last[seat] = e.count
@@ -37,10 +37,10 @@ func (e *exclusions) soFar() uint64 {
 	return e.count
 }
 
-func (e *exclusions) since(count uint64, seat access.Seat) bool {
+func (e *exclusions) since(count uint64, seat access.Membership) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return max(e.last[seat], e.last[access.Seat{Group: seat.Group}], e.dropped) > count
+	return max(e.last[seat], e.last[access.Membership{Group: seat.Group}], e.dropped) > count
 }
 
 // Exclude stops the sessions of a user from following a group. What they have read of the store so
@@ -48,8 +48,8 @@ func (e *exclusions) since(count uint64, seat access.Seat) bool {
 // follow the group again only if a new read says so. Exclude does not block.
 //
 // Without a user, it concerns all sessions that are about to follow the group, and none that does already.
-func (k *Keeper) Exclude(group wire.Topic, user string) {
-	k.expelled.note(access.Seat{Group: group, User: user})
+func (k *Coordinator) Exclude(group wire.Topic, user string) {
+	k.expelled.note(access.Membership{Group: group, User: user})
 	readers := k.readersOf(wire.ClientID{Tenant: group.Tenant, ID: user})
 	if user == "" {
 		readers = k.allReaders()
@@ -66,15 +66,15 @@ func (k *Keeper) Exclude(group wire.Topic, user string) {
 	}
 }
 
-func (k *Keeper) allReaders() []*Reader {
+func (k *Coordinator) allReaders() []*Reader {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Concat(slices.Collect(maps.Values(k.readers))...)
 }
 
-// doubtsLocked reports whether the user was excluded from a group after the reader last began to ask the store.
-func (r *Reader) doubtsLocked(group string) bool {
-	return r.k.expelled.since(r.exclusions, access.Seat{Group: r.group(group), User: r.s.Client().User()})
+// unconfirmedLocked reports whether the user was excluded from a group after the reader last began to ask the store.
+func (r *Reader) unconfirmedLocked(group string) bool {
+	return r.k.expelled.since(r.exclusions, access.Membership{Group: r.group(group), User: r.s.Client().User()})
 }
 
 // beginRead notes that the reply to come knows of all exclusions so far.

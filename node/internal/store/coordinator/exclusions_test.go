@@ -26,7 +26,7 @@ func TestExcludedFollowOnlyAfterANewRead(t *testing.T) {
 
 func excludeAndRead(t *testing.T, user string) {
 	groups := followedGroups{names: map[string]bool{}}
-	r := &Reader{k: &Keeper{}, s: &notingSession{}, groups: groups}
+	r := &Reader{k: &Coordinator{}, s: &notingSession{}, groups: groups}
 	reply := &store.Reply{Members: []string{"room"}}
 	r.beginRead()
 	r.k.Exclude(r.group("room"), user)
@@ -47,9 +47,9 @@ func excludeAndRead(t *testing.T, user string) {
 func TestExclusionsAreBounded(t *testing.T) {
 	var e exclusions
 	for i := range maxExclusions + 1 {
-		e.note(access.Seat{User: fmt.Sprint(i)})
+		e.note(access.Membership{User: fmt.Sprint(i)})
 	}
-	first := access.Seat{User: "0"}
+	first := access.Membership{User: "0"}
 	if len(e.last) > maxExclusions || !e.since(0, first) || e.since(e.soFar(), first) {
 		t.Errorf("it has %d seats, and has dropped %d", len(e.last), e.dropped)
 	}

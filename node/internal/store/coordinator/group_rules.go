@@ -35,16 +35,16 @@ type recording struct {
 // recordState changes whenever somebody else may have written the record.
 type recordState struct {
 	term       uint64
-	life       store.At
+	timeline   store.At
 	generation uint16
 }
 
-// recordPause follows history.ErrNoNotes.
+// recordPause follows store.ErrNoAttributes.
 const recordPause = time.Second
 
 // AwaitRecord returns once the database has the rules that were agreed before the call. Rules can be changed
 // while the database is away, so it gives up after some seconds, and the writer records them later.
-func (k *Keeper) AwaitRecord(ctx context.Context) {
+func (k *Coordinator) AwaitRecord(ctx context.Context) {
 	if !k.InDatabase() || k.cutOff() != nil {
 		return
 	}
@@ -55,7 +55,7 @@ func (k *Keeper) AwaitRecord(ctx context.Context) {
 
 // InheritsRules reports whether the table has no other rules for groups than those that an earlier cluster
 // has left in the database.
-func (k *Keeper) InheritsRules(ctx context.Context) (bool, error) {
+func (k *Coordinator) InheritsRules(ctx context.Context) (bool, error) {
 	if !k.InDatabase() {
 		return false, nil
 	}
@@ -64,8 +64,8 @@ func (k *Keeper) InheritsRules(ctx context.Context) (bool, error) {
 }
 
 // GroupsBegunSince returns the groups of which a database has nothing older than a time.
-func (k *Keeper) GroupsBegunSince(ctx context.Context, since time.Time) ([]wire.Topic, error) {
-	c := k.home.Storage()
+func (k *Coordinator) GroupsBegunSince(ctx context.Context, since time.Time) ([]wire.Topic, error) {
+	c := k.driver.Storage()
 	if c == nil {
 		return nil, wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log says why")
 	}
@@ -80,7 +80,7 @@ func (w *writer) recordRules(c store.Storage) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	state := recordState{w.term.Load(), c.Life().From, k.cfg.Table.Generation()}
+	state := recordState{w.term.Load(), c.Timeline().From, k.cfg.Table.Generation()}
 	head := store.RecordHead{Cluster: k.cfg.Table.ClusterID(), Generation: state.generation}
 	rules := k.cfg.Table.GroupRules()
 	var err error
@@ -90,13 +90,13 @@ func (w *writer) recordRules(c store.Storage) error {
 	case state != r.current || !known:
 		rules, err = w.compareRecord(c, head)
 	case len(changed) > 0:
-		err = c.Record(store.RecordNotes(head, changed))
+		err = c.Record(store.RecordAttributes(head, changed))
 	}
 	r.current, r.rules = state, rules
 	if err != nil {
 		r.current = recordState{}
 	}
-	if errors.Is(err, store.ErrNoNotes) { // the writer reports why the tables are not migrated
+	if errors.Is(err, store.ErrNoAttributes) { // the writer reports why the tables are not migrated
 		r.retryAt = clock.Now() + recordPause
 		return nil
 	}
@@ -133,11 +133,11 @@ func (w *writer) compareRecord(c store.Storage, own store.RecordHead) (*raftfsm.
 	if len(changed) == 0 && !foreign {
 		return rules, nil
 	}
-	return rules, c.Record(store.RecordNotes(own, changed))
+	return rules, c.Record(store.RecordAttributes(own, changed))
 }
 
 // adoptRules merges saved rules into the table.
-func (k *Keeper) adoptRules(saved access.SavedRules) error {
+func (k *Coordinator) adoptRules(saved access.SavedRules) error {
 	unset := access.Unset{Saved: k.rules().UnsetAt(k.cfg.Table.FeatureLevel())}
 	changes := saved.Changes(k.cfg.Table.GroupRules(), unset, true)
 	for part := range raftfsm.SplitGroupRules(slices.Values(changes)) {
@@ -152,7 +152,7 @@ func (k *Keeper) adoptRules(saved access.SavedRules) error {
 	return nil
 }
 
-func (k *Keeper) proposeRules(rules []raftfsm.GroupRule) error {
+func (k *Coordinator) proposeRules(rules []raftfsm.GroupRule) error {
 	ctx, cancel := context.WithTimeout(k.ctx, quorum.ProposeTimeout)
 	defer cancel()
 	r, err := k.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: rules, Scopes: wire.ScopeAdmin})

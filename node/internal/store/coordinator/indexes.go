@@ -15,10 +15,10 @@ const indexPause = time.Minute
 // indexing is the writer's knowledge of the store's indexes.
 type indexing struct {
 	running sync.Mutex // held during an attempt; guards the fields below
-	// The indexes were complete in this term and life. A new life may come from a backup without them.
-	term    uint64
-	life    store.At
-	retryAt time.Duration // by clock.Now
+	// The indexes were complete in this term and life. A new timeline may come from a backup without them.
+	term     uint64
+	timeline store.At
+	retryAt  time.Duration // by clock.Now
 }
 
 // indexIfSmall gives a new store its indexes before its first message.
@@ -34,12 +34,12 @@ func (w *writer) startIndexing(c store.Storage) {
 	if w.mustBegin() || !x.running.TryLock() {
 		return
 	}
-	term, life := w.k.home.Election().Term(), c.Life().From
-	due := (term != x.term || life != x.life) && clock.Now() >= x.retryAt
+	term, timeline := w.k.driver.Election().Term(), c.Timeline().From
+	due := (term != x.term || timeline != x.timeline) && clock.Now() >= x.retryAt
 	attempt := func() {
 		defer x.running.Unlock()
 		if w.buildIndexes(c) {
-			x.term, x.life = term, life
+			x.term, x.timeline = term, timeline
 		}
 	}
 	if !due || !w.k.group.Go(attempt) {

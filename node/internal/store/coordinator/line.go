@@ -12,41 +12,41 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// This file joins the Keeper to both ends of the line.
+// This file joins the Coordinator to both ends of the line.
 
-func (k *Keeper) newLine() *writerconn.Client {
+func (k *Coordinator) newLine() *writerconn.Client {
 	return writerconn.NewClient(k.ctx, writerconn.ClientConfig{
 		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
 		Local: k.writer.lines, Receiver: &receiver{k: k},
 		Leader: k.leaderOfCopy, Voters: k.storeVoters,
-		Full: k.home.Full, Cause: k.cause,
+		Full: k.driver.Full, Cause: k.cause,
 	})
 }
 
-func (k *Keeper) leaderOfCopy() wire.NodeID {
-	if k.home.Storage() != nil {
-		if id, ok := k.home.Election().Leader(); ok {
+func (k *Coordinator) leaderOfCopy() wire.NodeID {
+	if k.driver.Storage() != nil {
+		if id, ok := k.driver.Election().Leader(); ok {
 			return id
 		}
 	}
 	return 0
 }
 
-// callHistory is the line.Call for conversations.
-func (k *Keeper) callHistory(ctx context.Context, to wire.NodeID, query, reply any) error {
+// callHistory is the writerconn.Call for conversations.
+func (k *Coordinator) callHistory(ctx context.Context, to wire.NodeID, query, reply any) error {
 	return k.cfg.Quorum.Ask(ctx, to, wire.CallHistory, query, reply)
 }
 
 // Opened makes the writer send this node the messages for a session. Call it before the session
 // is registered, and Closed after its end.
-func (k *Keeper) Opened(s Session) {
+func (k *Coordinator) Opened(s Session) {
 	k.devices.count(s.Client(), 1)
 	k.line.Want(writerconn.InboxOf(s.Client()))
 }
 
 // Occupied notes that a topic has got its first member on this node, or has lost its last one. It
 // does not block.
-func (k *Keeper) Occupied(t wire.Topic, occupied bool) {
+func (k *Coordinator) Occupied(t wire.Topic, occupied bool) {
 	wanted := writerconn.MessagesOf(t)
 	if t.Kind == wire.TopicFilter {
 		wanted = writerconn.GroupsOf(t.Tenant)
@@ -61,7 +61,7 @@ func (k *Keeper) Occupied(t wire.Topic, occupied bool) {
 }
 
 // positionAt returns a position before every change that was stored after m.
-func (k *Keeper) positionAt(m writerconn.Moment) store.At {
+func (k *Coordinator) positionAt(m writerconn.Moment) store.At {
 	return k.line.PositionAt(m, func(when time.Duration) (store.At, error) {
 		ctx, cancel := context.WithTimeout(k.ctx, proofWait)
 		defer cancel()
@@ -73,21 +73,21 @@ func (k *Keeper) positionAt(m writerconn.Moment) store.At {
 
 // FollowsStore reports whether this node gets the messages that are stored from now on. That is false between its start and its
 // first connection to the writer.
-func (k *Keeper) FollowsStore() bool { return k.followsStore.Load() || !k.home.Exists() }
+func (k *Coordinator) FollowsStore() bool { return k.followsStore.Load() || !k.driver.Exists() }
 
 var changePauses = backoff.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
 
 // AwaitChanges returns nil when the sessions here have got the changes up to a position. 0 stands for the last change
 // that any node answered before the call.
-func (k *Keeper) AwaitChanges(ctx context.Context, position uint64) error {
-	if !k.home.Exists() {
+func (k *Coordinator) AwaitChanges(ctx context.Context, position uint64) error {
+	if !k.driver.Exists() {
 		return nil
 	}
 	if position == 0 {
 		err := k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) {
 			found := k.prover.prove(ctx)
 			position = uint64(found.last)
-			return k.home.Mismatch() != nil, found.err
+			return k.driver.Mismatch() != nil, found.err
 		})
 		if err != nil {
 			return err
@@ -104,9 +104,9 @@ func (k *Keeper) AwaitChanges(ctx context.Context, position uint64) error {
 	return nil
 }
 
-// receiver implements line.Receiver.
+// receiver implements writerconn.Receiver.
 type receiver struct {
-	k       *Keeper
+	k       *Coordinator
 	current live
 }
 
@@ -131,9 +131,9 @@ func (r *receiver) Dispatch(c *store.Change) {
 	r.k.dispatch(&r.current)
 }
 
-// Lead implements line.Writer, as do the following methods.
+// Lead implements writerconn.Writer, as do the following methods.
 func (w *writer) Lead() *writerconn.Term {
-	c := w.k.home.Storage()
+	c := w.k.driver.Storage()
 	if c == nil {
 		return nil
 	}
@@ -169,7 +169,7 @@ func (w *writer) Rejection(err error) (cause string, rejected bool) {
 func (w *writer) awaitEnd(ctx context.Context, term uint64) error {
 	for l := (raftgroup.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
 		var err error
-		if l, err = w.k.home.Election().WaitLeadership(ctx, l); err != nil {
+		if l, err = w.k.driver.Election().WaitLeadership(ctx, l); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // This file deals with nodes that are built without the store, see package nostore.
 
 // storeVoters returns the voters of the routing table that can have a copy.
-func (k *Keeper) storeVoters() ([]wire.NodeID, error) {
+func (k *Coordinator) storeVoters() ([]wire.NodeID, error) {
 	voters, err := k.cfg.Routing.Voters()
 	return nostore.Able(k.cfg.Table, voters), err
 }
@@ -21,7 +21,7 @@ func refusedHere(op *store.Op) bool {
 }
 
 // cannotFound returns why the present nodes cannot found a store, or nil.
-func (k *Keeper) cannotFound() *wire.Error {
+func (k *Coordinator) cannotFound() *wire.Error {
 	if nostore.Built {
 		return nostore.ErrRefused
 	}

@@ -45,15 +45,15 @@ type pusher struct {
 	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
 	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
 
-	at     store.At                 // the last change that follow has handled
-	doubts map[wire.ClientID]*doubt // of users who are connected, or were a moment ago
-	events []webhook.Event          // wait for flush
+	at          store.At                       // the last change that follow has handled
+	unconfirmed map[wire.ClientID]*unconfirmed // of users who are connected, or were a moment ago
+	events      []webhook.Event                // wait for flush
 
 	backlog pushBacklog
 }
 
 // doubt has the messages that may not have reached a user: those behind since, up to last.
-type doubt struct {
+type unconfirmed struct {
 	since, last store.At
 	next        store.At      // becomes since if the user still has a route at the time due
 	due         time.Duration // by the clock of push
@@ -62,10 +62,10 @@ type doubt struct {
 
 // keepPushing calls push while this node writes, if a back end wants to hear of messages or
 // changes.
-func (k *Keeper) keepPushing() {
+func (k *Coordinator) keepPushing() {
 	wanted := k.cfg.Webhook.Wants(webhook.Kept) || k.cfg.Webhook.Wants(webhook.Change)
 	for wanted && clock.Sleep(k.ctx, time.Second) {
-		c := k.home.Storage()
+		c := k.driver.Storage()
 		if c == nil {
 			continue
 		}
@@ -76,21 +76,21 @@ func (k *Keeper) keepPushing() {
 }
 
 // push runs a pusher until something fails, or another node writes.
-func (k *Keeper) push(ctx context.Context, c store.Storage) error {
+func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 	term, err := k.writer.lead(c)
 	if err != nil {
 		return err
 	}
-	life := c.Life()
+	timeline := c.Timeline()
 	noted, err := c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
 	leads := func() bool {
-		l := k.home.Election().Leadership()
+		l := k.driver.Election().Leadership()
 		return l.Leading && l.Term == term
 	}
 	var changes *feeder
 	if err == nil && k.cfg.Webhook.Wants(webhook.Change) {
 		var stop func()
-		if changes, stop, err = k.startFeeder(ctx, c, life, noted, leads); err == nil {
+		if changes, stop, err = k.startFeeder(ctx, c, timeline, noted, leads); err == nil {
 			defer stop()
 		}
 	}
@@ -98,7 +98,7 @@ func (k *Keeper) push(ctx context.Context, c store.Storage) error {
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
 		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Now,
-		at: noted, doubts: map[wire.ClientID]*doubt{},
+		at: noted, unconfirmed: map[wire.ClientID]*unconfirmed{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
 	var sent store.At
@@ -109,11 +109,11 @@ func (k *Keeper) push(ctx context.Context, c store.Storage) error {
 		case !leads():
 			return store.ErrNotWriter
 		case k.cfg.Webhook.Wants(webhook.Kept) && !k.hasRules(ctx): // a block that was lifted would drop an event for good
-		case c.Life() != life: // a restored backup may have due messages below the pusher's position
-			life, settled = c.Life(), nil
+		case c.Timeline() != timeline: // a restored backup may have due messages below the pusher's position
+			timeline, settled = c.Timeline(), nil
 			noted, err = c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
 			p.at, p.backlog = noted, pushBacklog{}
-			clear(p.doubts)
+			clear(p.unconfirmed)
 		case clock.Now()-reviewed >= reviewTick:
 			if _, led := k.cfg.Routing.Leader(); led {
 				now += reviewTick
@@ -125,7 +125,7 @@ func (k *Keeper) push(ctx context.Context, c store.Storage) error {
 			}
 			if err == nil && settled != nil && settled() && ctx.Err() == nil { // see stillDue
 				noted, settled = sent, nil
-				err = k.writer.markPushed(c, life, noted)
+				err = k.writer.markPushed(c, timeline, noted)
 			}
 			reviewed = clock.Now()
 		case !k.cfg.Webhook.Wants(webhook.Kept):
@@ -140,12 +140,12 @@ func (k *Keeper) push(ctx context.Context, c store.Storage) error {
 	return err
 }
 
-// markPushed stores a position, unless its life has ended. A mark that waited in the database for a restore
+// markPushed stores a position, unless its timeline has ended. A mark that waited in the database for a restore
 // would skip the messages of the backup.
-func (w *writer) markPushed(c store.Storage, life store.Life, upTo store.At) error {
+func (w *writer) markPushed(c store.Storage, timeline store.Timeline, upTo store.At) error {
 	w.marking.Lock()
 	defer w.marking.Unlock()
-	if c.Life() != life {
+	if c.Timeline() != timeline {
 		return nil
 	}
 	return store.AppendAndWait(c, store.PushMark{UpTo: upTo}.Op())
@@ -172,7 +172,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 		var absent []wire.ClientID
 		for _, name := range users {
 			user := wire.ClientID{Tenant: m.Tenant, ID: name}
-			switch d := p.doubts[user]; {
+			switch d := p.unconfirmed[user]; {
 			case name == store.UserOf(m.From):
 			case d != nil:
 				d.last = m.At
@@ -195,7 +195,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 			continue
 		}
 		first, last := messages[0].At, messages[len(messages)-1].At
-		p.doubts[user] = &doubt{since: first - 1, last: last, next: first, due: now + p.unnoticed, seen: now}
+		p.unconfirmed[user] = &unconfirmed{since: first - 1, last: last, next: first, due: now + p.unnoticed, seen: now}
 	}
 	for user, messages := range away {
 		if err := p.tell(ctx, user, messages); err != nil {
@@ -233,8 +233,8 @@ func (p *pusher) recipients(ctx context.Context, m *store.Change) ([]string, err
 // background. No message up to done needs an event any more.
 func (p *pusher) review(ctx context.Context, now time.Duration) (done store.At, err error) {
 	done = p.backlog.limit(p.at)
-	hidden := p.hiddenOf(ctx, maps.Keys(p.doubts))
-	for user, d := range p.doubts {
+	hidden := p.hiddenOf(ctx, maps.Keys(p.unconfirmed))
+	for user, d := range p.unconfirmed {
 		if p.connected(user) && !hidden[user] {
 			if d.seen = now; now >= d.due {
 				d.since, d.next, d.due = d.next, d.last, now+p.unnoticed
@@ -247,14 +247,14 @@ func (p *pusher) review(ctx context.Context, now time.Duration) (done store.At, 
 		if d.since < d.last {
 			done = min(done, d.since)
 		} else {
-			delete(p.doubts, user)
+			delete(p.unconfirmed, user)
 		}
 	}
 	return done, p.flush()
 }
 
 // missed tells of the messages in doubt, because their recipient has left.
-func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error {
+func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed) error {
 	for d.since < d.last {
 		q := store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: d.since, Limit: store.MaxPage, Whole: 1}
 		r, err := p.store.Ask(ctx, q, d.last)

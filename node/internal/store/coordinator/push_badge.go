@@ -7,7 +7,7 @@ import (
 	history "imroute/node/internal/store"
 )
 
-// fewHeads is how many heads cost less one by one than history.BadgeHeads do at once.
+// fewHeads is how many heads cost less one by one than store.BadgeHeads do at once.
 const fewHeads = 8
 
 // badge is what the events of one user need from the store.

@@ -18,7 +18,7 @@ import (
 // feeder posts all changes to the back end, in their order. It runs beside the pusher, which notes
 // no position beyond the feeder's. So the next writer repeats some changes, and leaves out none.
 type feeder struct {
-	k     *Keeper
+	k     *Coordinator
 	c     store.Storage
 	leads func() bool
 
@@ -30,14 +30,14 @@ type feeder struct {
 const feedTick = 25 * time.Millisecond
 
 // startFeeder begins to post the changes after a position. stop returns when that has ended.
-func (k *Keeper) startFeeder(
-	ctx context.Context, c store.Storage, life store.Life, from store.At, leads func() bool,
+func (k *Coordinator) startFeeder(
+	ctx context.Context, c store.Storage, timeline store.Timeline, from store.At, leads func() bool,
 ) (f *feeder, stop func(), err error) {
-	if life.After == 0 {
-		from = max(from, life.From)
+	if timeline.After == 0 {
+		from = max(from, timeline.From)
 	}
 	// Without a noted position, the next writer would begin with the changes of its last hour.
-	if err := k.writer.markPushed(c, life, from); err != nil {
+	if err := k.writer.markPushed(c, timeline, from); err != nil {
 		return nil, nil, err
 	}
 	f = &feeder{k: k, c: c, leads: leads}
@@ -68,7 +68,7 @@ func (f *feeder) limit(at store.At) store.At {
 const feedWait = 5 * time.Second
 
 // feedLacks reports whether the webhook has not accepted the changes up to a position, even after a while.
-func (k *Keeper) feedLacks(ctx context.Context, upTo store.At) bool {
+func (k *Coordinator) feedLacks(ctx context.Context, upTo store.At) bool {
 	if !k.cfg.Webhook.Wants(webhook.Change) {
 		return false
 	}
@@ -83,7 +83,7 @@ func (k *Keeper) feedLacks(ctx context.Context, upTo store.At) bool {
 }
 
 // FeedLag returns how many changes wait for the webhook. It is 0 unless this node writes.
-func (k *Keeper) FeedLag() uint64 {
+func (k *Coordinator) FeedLag() uint64 {
 	f := k.feeder.Load()
 	if f == nil || !f.leads() {
 		return 0

@@ -13,7 +13,7 @@ import (
 // was recalled or deleted, a ban or block has come, or the user has left a private group. The webhook
 // asks before each attempt, and may do so long after this node has stopped writing. The others get the
 // present text of their message.
-func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []webhook.Event, err error) {
+func (k *Coordinator) stillDue(ctx context.Context, events []webhook.Event) (due []webhook.Event, err error) {
 	if k.ctx.Err() != nil {
 		return nil, sender.ErrGivenUp // the next writer repeats the events
 	}
@@ -48,7 +48,7 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 
 // excluded tells whether an event is for a user who is not in its private group after the change
 // last. The event of a large group names no user.
-func (k *Keeper) excluded(ctx context.Context, e *webhook.Event, last store.At) (bool, error) {
+func (k *Coordinator) excluded(ctx context.Context, e *webhook.Event, last store.At) (bool, error) {
 	if e.Group == "" || e.Client == "" || !k.rules().Private(e.Tenant, e.Group) {
 		return false, nil
 	}
@@ -58,7 +58,7 @@ func (k *Keeper) excluded(ctx context.Context, e *webhook.Event, last store.At) 
 }
 
 // intact returns the message of an event if it still has a payload after the change last, or nil.
-func (k *Keeper) intact(ctx context.Context, e *webhook.Event, last store.At) (*store.Change, error) {
+func (k *Coordinator) intact(ctx context.Context, e *webhook.Event, last store.At) (*store.Change, error) {
 	with := store.Address{Name: e.Client}
 	if e.Group != "" {
 		with = store.Address{Kind: wire.ToGroup, Name: e.Group}

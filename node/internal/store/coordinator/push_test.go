@@ -39,7 +39,7 @@ func newPhones(t *testing.T) *phones {
 	t.Cleanup(func() { _ = s.Close() })
 	p := &phones{t: t, state: s, online: map[string]bool{}}
 	p.pusher = pusher{
-		store: p, unnoticed: time.Minute, doubts: map[wire.ClientID]*doubt{},
+		store: p, unnoticed: time.Minute, unconfirmed: map[wire.ClientID]*unconfirmed{},
 		connected: func(user wire.ClientID) bool { return p.online[user.ID] },
 		deliver:   func(e []webhook.Event) bool { p.events = append(p.events, e...); return true },
 	}
@@ -104,7 +104,7 @@ func TestDoubtsEnd(t *testing.T) {
 	p.online["bob"] = false
 	p.after(time.Second, 2)               // he may be moving to another node
 	p.after(time.Second, 3, "bob lost 3") // the badge counts the old conversation, too
-	if len(p.pusher.doubts) > 0 {
+	if len(p.pusher.unconfirmed) > 0 {
 		t.Error("a user who is away takes memory")
 	}
 }

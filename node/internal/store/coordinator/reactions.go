@@ -31,7 +31,7 @@ func (r *Reader) passReactors(f *wire.Frame) error {
 		return err
 	}
 	q := store.ReactorsQuery{
-		Shelf: store.Shelf{Tenant: id.Tenant, User: id.User(), With: with}, Seq: store.Seq(f.Seq),
+		Namespace: store.Namespace{Tenant: id.Tenant, User: id.User(), With: with}, Seq: store.Seq(f.Seq),
 		Key: f.Key, After: store.Reactor{Key: f.Key, User: f.Client}, Limit: cmp.Or(int(f.Limit), maxReactors),
 	}
 	page, found, err := q.Ask(func(q store.Query) (store.Reply, error) { return r.k.read(ctx, q) })

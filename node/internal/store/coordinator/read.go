@@ -109,8 +109,8 @@ func (r *Reader) noteFailure(err error) error {
 
 // readSince is readProven for a query that continues at since, a position that a client has saved.
 // Reply.Void is also set if the position is ahead of the store. The reply's At is then below since.
-func (k *Keeper) readSince(ctx context.Context, q store.Query, since store.At) (store.Reply, store.At, error) {
-	if since > 0 && !k.home.Exists() {
+func (k *Coordinator) readSince(ctx context.Context, q store.Query, since store.At) (store.Reply, store.At, error) {
+	if since > 0 && !k.driver.Exists() {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
 		if _, err := k.DoAll(ctx, defaultTimeout, store.Renewal{}.Op()); err != nil {
 			if nostore.Built {

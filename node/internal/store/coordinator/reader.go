@@ -15,7 +15,7 @@ import (
 	"imroute/node/internal/store/writerconn"
 )
 
-// Groups are the groups of a session. *route.Member implements it.
+// Groups are the groups of a session. *routing.Member implements it.
 type Groups interface {
 	Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool)
 	Leave(t wire.Topic)
@@ -31,11 +31,11 @@ type Groups interface {
 // live is a change that was stored a moment ago. It and its payload are valid during dispatch only.
 type live struct {
 	store.Change
-	shared *wire.Shared    // see encoded
-	whole  *wire.Shared    // see plain
-	cast   *ownership.Cast // see asCast
-	visit  *visit          // see asVisit
-	gather *gathering      // of a group's message that it has taken; otherwise nil
+	shared    *wire.Shared         // see encoded
+	whole     *wire.Shared         // see plain
+	multicast *ownership.Multicast // see asMulticast
+	visit     *visit               // see asVisit
+	gather    *gathering           // of a group's message that it has taken; otherwise nil
 }
 
 // encoded encodes a message for all its recipients here, before the first one gets it. Most
@@ -55,7 +55,7 @@ func senderOf(s Session) uint64 { return wire.Sender(s.Client(), s.ID().Instance
 // user's conversations once, in order. A client that reads slowly, or was away, first gets what it
 // missed from the store. Nothing is queued for it meanwhile.
 type Reader struct {
-	k      *Keeper
+	k      *Coordinator
 	s      Session
 	sender uint64 // see senderOf
 	groups Groups
@@ -72,7 +72,7 @@ type Reader struct {
 	upsets atomic.Uint64
 
 	// Owned by the goroutine that has the turn.
-	whole         store.At // see history.SyncQuery
+	whole         store.At // see store.SyncQuery
 	resets        resets
 	fresh         bool // the device had nothing when it sent sync
 	visitedAtSync bool // the session was in a group that it did not follow when the sync came
@@ -108,7 +108,7 @@ const (
 )
 
 // ReaderOf returns the Reader of a session, and makes it if necessary.
-func (k *Keeper) ReaderOf(s Session, groups Groups) *Reader {
+func (k *Coordinator) ReaderOf(s Session, groups Groups) *Reader {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -125,7 +125,7 @@ func (k *Keeper) ReaderOf(s Session, groups Groups) *Reader {
 
 // Expect prepares for a client that will use sync. Until then it gets no stored messages. If the client has had a
 // session before, Merge must follow.
-func (k *Keeper) Expect(s Session, groups Groups) *Reader {
+func (k *Coordinator) Expect(s Session, groups Groups) *Reader {
 	r := k.ReaderOf(s, groups)
 	r.mu.Lock()
 	r.behind = true
@@ -141,7 +141,7 @@ func (k *Keeper) Expect(s Session, groups Groups) *Reader {
 func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 
 // Closed notes the end of a session. It must follow Opened. The Reader of a session that uses sync stays until its End.
-func (k *Keeper) Closed(s Session) {
+func (k *Coordinator) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
 	k.line.Unwant(writerconn.InboxOf(user))
 	k.devices.count(s.Client(), -1)
@@ -149,7 +149,7 @@ func (k *Keeper) Closed(s Session) {
 		if r.s != s {
 			continue
 		}
-		k.formers.close(r)
+		k.formerMembers.close(r)
 		k.line.Unwant(writerconn.ChangesOf(user))
 		r.mu.Lock()
 		r.ended, r.wantsRecounts, r.later, r.size = true, false, nil, 0
@@ -182,7 +182,7 @@ func (r *Reader) End() {
 
 // begins notes from where on the writer's changes come. If some are left out, all readers ask the
 // store for what they missed.
-func (k *Keeper) begins(at store.At) {
+func (k *Coordinator) begins(at store.At) {
 	switch was := store.At(k.position.Swap(uint64(at))); {
 	case at == was:
 		return
@@ -196,7 +196,7 @@ func (k *Keeper) begins(at store.At) {
 
 // Regranted makes a session that uses sync read its user's groups from the store again, so that it
 // follows those that it may now join. Regranted does not block.
-func (k *Keeper) Regranted(s Session) {
+func (k *Coordinator) Regranted(s Session) {
 	for _, r := range k.readersOf(wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}) {
 		if r.s == s {
 			r.askAgain()
@@ -235,7 +235,7 @@ func (r *Reader) offer(c *live) {
 	}
 	switch {
 	case c.At <= r.at, r.ended:
-	case r.mustAskLocked(&c.Change), r.sight.widens(&c.Change), c.Kind == store.Join && r.doubtsLocked(c.To.Name):
+	case r.mustAskLocked(&c.Change), r.sight.widens(&c.Change), c.Kind == store.Join && r.unconfirmedLocked(c.To.Name):
 		r.askAgainLocked()
 	case r.endsCountedLocked(&c.Change):
 		r.askAgainLocked()

@@ -32,9 +32,9 @@ func (r *Reader) noteRecountLocked(c *store.Change) {
 	r.planRecountLocked(c.Seen(user), false)
 }
 
-// noteDeletedUser plans a head whose client is history.Nobody. The recalls of a deleted user's messages in a group
+// noteDeletedUser plans a head whose client is store.Nobody. The recalls of a deleted user's messages in a group
 // come before the store removes the name from them, so only this head makes a view read them again.
-func (k *Keeper) noteDeletedUser(h ownership.Holder, group store.Address) {
+func (k *Coordinator) noteDeletedUser(h ownership.Holder, group store.Address) {
 	s, ok := h.(Session)
 	if !ok {
 		return

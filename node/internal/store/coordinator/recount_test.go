@@ -15,7 +15,7 @@ func (memberOfAll) Lasting(wire.Topic) bool { return true }
 
 // recountingReader returns a Reader whose recounts stay in its map, as they do while one is being read.
 func recountingReader(t *testing.T) *Reader {
-	k := &Keeper{cfg: atLevel(t, raftfsm.RevisionFeatureLevel)}
+	k := &Coordinator{cfg: atLevel(t, raftfsm.RevisionFeatureLevel)}
 	return &Reader{k: k, s: &notingSession{}, groups: memberOfAll{}, wantsRecounts: true, recounts: map[store.Address]bool{}}
 }
 

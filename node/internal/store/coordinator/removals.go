@@ -15,7 +15,7 @@ func removes(c *store.Change) bool {
 }
 
 // withdraw takes the texts that a change removes out of the queues of all sessions here.
-func (k *Keeper) withdraw(c *store.Change) {
+func (k *Coordinator) withdraw(c *store.Change) {
 	group := c.To.Kind == wire.ToGroup
 	if k.cfg.Withdraw == nil || group && c.Kind == store.Erase { // each of the user's messages has a recall
 		return

@@ -17,7 +17,7 @@ var queries = map[wire.Type]func(*Reader, *wire.Frame){
 
 // Handle answers every frame about stored conversations but send. groups are those of the session.
 // f is valid during the call only. Handle does not block.
-func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
+func (k *Coordinator) Handle(s Session, groups Groups, f *wire.Frame) {
 	if op, isOp := store.OpOfFrame(f, s.Client(), senderOf(s)); isOp {
 		op.Screened = op.Kind == store.Append && k.screens(s, f.Kind)
 		k.handleChange(s, groups, f.ID, op)
@@ -28,7 +28,7 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	}
 }
 
-func (k *Keeper) handleChange(s Session, groups Groups, id uint64, op store.Op) {
+func (k *Coordinator) handleChange(s Session, groups Groups, id uint64, op store.Op) {
 	group := wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}
 	answer := func(a store.Answer, why *wire.Error) {
 		if op.Kind == store.Join && a.Code == wire.Superseded { // the user has left since
@@ -60,7 +60,7 @@ func (k *Keeper) handleChange(s Session, groups Groups, id uint64, op store.Op) 
 	k.Do(op, defaultTimeout, answer)
 }
 
-func (k *Keeper) handleQuery(s Session, groups Groups, f *wire.Frame) {
+func (k *Coordinator) handleQuery(s Session, groups Groups, f *wire.Frame) {
 	if f.Type != wire.TypeSync && f.Kind != wire.ToGroup && store.UserOf(f.To) != f.To {
 		s.Answer(f.ID, wire.Outcome{Code: wire.BadRequest, Text: "to names a device, but conversations are between users"})
 		return

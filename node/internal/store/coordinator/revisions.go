@@ -90,7 +90,7 @@ func (s *sight) covered(c *store.Change) bool {
 	})
 }
 
-// knows tells whether the client can read the frames of history.Format6.
+// knows tells whether the client can read the frames of store.Format6.
 func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 
 // getsLocked tells whether a change is for this session, as far as that depends on its kind.

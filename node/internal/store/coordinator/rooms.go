@@ -52,7 +52,7 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 
 // rosterFor returns a page as a client may see it. Like a watch of the group, it lacks the users who block the
 // client. Later members take their places, because clients take a short page for the last one.
-func (k *Keeper) rosterFor(ctx context.Context, client wire.ClientID, q store.RosterQuery) (page []store.RosterRow, _ error) {
+func (k *Coordinator) rosterFor(ctx context.Context, client wire.ClientID, q store.RosterQuery) (page []store.RosterRow, _ error) {
 	rules, limit := k.rules(), q.Limit
 	for {
 		reply, err := k.read(ctx, q)

@@ -25,7 +25,7 @@ type Session interface {
 	QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code
 	Drained() <-chan struct{}
 	// ListStored keeps a change for the client's next session, and ReportLoss reports a gap: see package replay.
-	ListStored(c *ownership.Cast)
+	ListStored(c *ownership.Multicast)
 	ReportLoss()
 
 	// Ended tells how a message or another op ended. Answer answers any other frame with an id.
@@ -35,7 +35,7 @@ type Session interface {
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
 // only. Recipients see id, and the store recognises a repeated message by it.
-func (k *Keeper) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
+func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
 	counter := m.Counter
 	op := sendOf(m, id)
 	op.Refs = slices.Clone(refs)
@@ -58,11 +58,11 @@ func (k *Keeper) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, re
 	k.Do(op, timeout, answer)
 }
 
-func (k *Keeper) mayReachShares(op *store.Op) bool {
+func (k *Coordinator) mayReachShares(op *store.Op) bool {
 	return op.To.Kind == wire.ToGroup && k.cfg.ToShares != nil && k.cfg.Table.Filters() != nil
 }
 
-func (k *Keeper) alsoToShares(op store.Op, answer func(store.Answer, *wire.Error)) func(store.Answer, *wire.Error) {
+func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.Error)) func(store.Answer, *wire.Error) {
 	return func(a store.Answer, why *wire.Error) {
 		if why == nil && a.Code == wire.Stored {
 			k.cfg.ToShares(&op)
@@ -107,9 +107,9 @@ var reasons = map[wire.Code]string{
 const maxContent = 1<<20 + 256<<10
 
 // Do brings an op to the writer. answer is called once, from any goroutine. With wire.Timeout the
-// op may have taken effect, and may be repeated. The Keeper keeps op. A recall here leaves the message's
+// op may have taken effect, and may be repeated. The Coordinator keeps op. A recall here leaves the message's
 // continuations: see Recall.
-func (k *Keeper) Do(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error)) {
+func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error)) {
 	if err := op.Check(); err != nil {
 		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "%v", err))
 		return
@@ -149,7 +149,7 @@ func (k *Keeper) Do(op store.Op, timeout time.Duration, answer func(store.Answer
 }
 
 // withholds reports whether a block keeps an op from the other user.
-func (k *Keeper) withholds(op *store.Op) bool {
+func (k *Coordinator) withholds(op *store.Op) bool {
 	if !mayBeBlocked(op) {
 		return false
 	}
@@ -166,7 +166,7 @@ func mayBeBlocked(op *store.Op) bool {
 
 // DoAll carries out ops, and returns their answers. It returns after the first error. Up to 250 ops are on
 // their way at the same time, and the timeout applies to each, and to a wait for the blocks: see AwaitRules.
-func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...store.Op) ([]store.Answer, error) {
+func (k *Coordinator) DoAll(ctx context.Context, timeout time.Duration, ops ...store.Op) ([]store.Answer, error) {
 	if slices.ContainsFunc(ops, func(op store.Op) bool { return mayBeBlocked(&op) }) {
 		if _, why := k.AwaitRules(ctx, timeout); why != nil {
 			return nil, why
@@ -183,7 +183,7 @@ func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...store.
 	return all, nil
 }
 
-func (k *Keeper) doTogether(ctx context.Context, timeout time.Duration, ops []store.Op) ([]store.Answer, error) {
+func (k *Coordinator) doTogether(ctx context.Context, timeout time.Duration, ops []store.Op) ([]store.Answer, error) {
 	answers, done := make([]store.Answer, len(ops)), make(chan *wire.Error, len(ops))
 	for i, op := range ops {
 		k.Do(op, timeout, func(a store.Answer, why *wire.Error) {
@@ -205,7 +205,7 @@ func (k *Keeper) doTogether(ctx context.Context, timeout time.Duration, ops []st
 }
 
 // dispatch gives a change to the sessions here that it concerns.
-func (k *Keeper) dispatch(c *live) {
+func (k *Coordinator) dispatch(c *live) {
 	k.gathered.before(c)
 	if uint64(c.At) != k.position.Load()+1 {
 		k.gathered.endRun()
@@ -216,7 +216,7 @@ func (k *Keeper) dispatch(c *live) {
 	if audience == store.Unheard || c.Kind == store.Erase && c.Seq == 0 { // that group had no messages
 		return
 	}
-	l := k.cfg.Life()
+	l := k.cfg.Timeline()
 	if l != nil && removes(&c.Change) {
 		defer k.withdraw(&c.Change) // after the readers, which may add what waits in them to replay lists
 	}
@@ -243,7 +243,7 @@ func (k *Keeper) dispatch(c *live) {
 		if audience == store.Readers {
 			return
 		}
-		for _, r := range k.formers.concerned(group, &c.Change) {
+		for _, r := range k.formerMembers.concerned(group, &c.Change) {
 			if r.may(c.To) { // a renewed token may have taken the group away
 				r.offer(c)
 			}
@@ -274,7 +274,7 @@ func (k *Keeper) dispatch(c *live) {
 
 // give passes changes to a session. One that does not use sync gets messages only while it has
 // room.
-func (k *Keeper) give(h ownership.Holder, changes ...*live) {
+func (k *Coordinator) give(h ownership.Holder, changes ...*live) {
 	s, ok := h.(Session)
 	if !ok {
 		return
@@ -286,13 +286,13 @@ func (k *Keeper) give(h ownership.Holder, changes ...*live) {
 	sender := senderOf(s)
 	for _, c := range changes {
 		if isPlainMessage(&c.Change) && c.Sender != sender && !forOtherDevice(s, &c.Change) {
-			_ = k.cfg.QueueStored(s, c.asCast(), c.gather.corkOrNil()) // a client that wants to miss nothing uses sync
+			_ = k.cfg.QueueStored(s, c.asMulticast(), c.gather.corkOrNil()) // a client that wants to miss nothing uses sync
 		}
 	}
 }
 
 // syncedReader returns the Reader of a session that uses sync, or nil.
-func (k *Keeper) syncedReader(s Session) *Reader {
+func (k *Coordinator) syncedReader(s Session) *Reader {
 	for _, r := range k.readersOf(wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}) {
 		if r.s == s && r.synced.Load() {
 			return r
@@ -301,7 +301,7 @@ func (k *Keeper) syncedReader(s Session) *Reader {
 	return nil
 }
 
-func (k *Keeper) readersOf(user wire.ClientID) []*Reader {
+func (k *Coordinator) readersOf(user wire.ClientID) []*Reader {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.readers[user] // replaced at each change

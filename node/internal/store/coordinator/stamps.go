@@ -27,8 +27,8 @@ func (s *stamper) next() wire.Stamp {
 type answerFunc = func(store.Answer, *wire.Error)
 
 // stamp gives a checked op the stamp with which it goes to the writer, and returns what takes the answer.
-// Only a caller that has set a stamp gets wire.Superseded, and must pass it to history.Settle.
-func (k *Keeper) stamp(op *store.Op, answer answerFunc) answerFunc {
+// Only a caller that has set a stamp gets wire.Superseded, and must pass it to store.Settle.
+func (k *Coordinator) stamp(op *store.Op, answer answerFunc) answerFunc {
 	if !store.Overwrites(op.Kind) {
 		op.Stamp = wire.Stamp{}
 		return answer

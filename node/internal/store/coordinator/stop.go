@@ -13,16 +13,16 @@ import (
 type Reviewer interface {
 	// Screens tells whether the hook sees a session's messages to a kind of recipient.
 	Screens(s Session, kind wire.Kind) bool
-	// ReviewStop follows history.Unreviewed. It makes stop name the text that the hook allows, if any.
+	// ReviewStop follows store.Unreviewed. It makes stop name the text that the hook allows, if any.
 	ReviewStop(ctx context.Context, stop *store.Op) *wire.Error
 }
 
-func (k *Keeper) screens(s Session, kind wire.Kind) bool {
+func (k *Coordinator) screens(s Session, kind wire.Kind) bool {
 	return k.cfg.Reviewer != nil && k.cfg.Reviewer.Screens(s, kind)
 }
 
 // stopStream brings a Stop to the writer, and has the text reviewed if the store asks for that.
-func (k *Keeper) stopStream(op store.Op, timeout time.Duration, answer answerFunc) {
+func (k *Coordinator) stopStream(op store.Op, timeout time.Duration, answer answerFunc) {
 	deadline := clock.Now() + timeout
 	k.line.Add(op, timeout, func(a store.Answer, why *wire.Error) {
 		switch {
@@ -36,7 +36,7 @@ func (k *Keeper) stopStream(op store.Op, timeout time.Duration, answer answerFun
 	})
 }
 
-func (k *Keeper) reviewAndStop(op store.Op, deadline time.Duration, answer answerFunc) {
+func (k *Coordinator) reviewAndStop(op store.Op, deadline time.Duration, answer answerFunc) {
 	ctx, cancel := context.WithTimeout(k.ctx, deadline-clock.Now())
 	defer cancel()
 	why := k.cfg.Reviewer.ReviewStop(ctx, &op)

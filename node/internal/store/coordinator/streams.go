@@ -13,7 +13,7 @@ import (
 const silenceTick = time.Second
 
 // keepEnding stalls and ends the streamed messages whose authors have fallen silent, while this node is elected.
-func (k *Keeper) keepEnding() {
+func (k *Coordinator) keepEnding() {
 	var silence store.Silence
 	var now time.Duration // stands still while the store or this node hangs, because no author is heard then
 	for clock.Sleep(k.ctx, silenceTick) {

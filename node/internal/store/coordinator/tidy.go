@@ -15,7 +15,7 @@ const tidyEvery = 10 * time.Minute
 
 // keepWriting does the writer's own work while this node is elected: it follows an upgrade of the
 // cluster, builds indexes, and deletes outdated messages.
-func (k *Keeper) keepWriting() {
+func (k *Coordinator) keepWriting() {
 	w := &k.writer
 	for clock.Tick(k.ctx, store.Tick) {
 		if c := k.elected(); c != nil && w.mustBegin() {

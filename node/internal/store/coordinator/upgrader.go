@@ -16,9 +16,9 @@ import (
 // This file answers `imctl cluster upgrade`. The writer's part is in format.go.
 
 // upgradeProblem returns Copy.Problem for a node that may have to migrate the store.
-func (k *Keeper) upgradeProblem(ctx context.Context) string {
-	c := k.home.Storage()
-	if c == nil || k.home.Mismatch() != nil {
+func (k *Coordinator) upgradeProblem(ctx context.Context) string {
+	c := k.driver.Storage()
+	if c == nil || k.driver.Mismatch() != nil {
 		return k.problem(ctx)
 	}
 	if err := c.CheckUpgrade(ctx); err != nil {
@@ -28,31 +28,31 @@ func (k *Keeper) upgradeProblem(ctx context.Context) string {
 }
 
 // CheckUpgrade returns why the store could not follow a higher feature level. It changes nothing.
-func (k *Keeper) CheckUpgrade(ctx context.Context) error {
-	if err := k.askNodes(ctx); err != nil || !k.home.Exists() {
+func (k *Coordinator) CheckUpgrade(ctx context.Context) error {
+	if err := k.askNodes(ctx); err != nil || !k.driver.Exists() {
 		return err
 	}
 	// This op changes nothing, but only a store that works can take it.
 	if _, err := k.DoAll(ctx, defaultTimeout, store.PushMark{}.Op()); err != nil {
 		return fmt.Errorf("the store takes no writes, see `imctl cluster health`: %w", err)
 	}
-	if c := k.home.Storage(); c != nil {
+	if c := k.driver.Storage(); c != nil {
 		return c.Rehearse(ctx)
 	}
 	return nil
 }
 
 // RehearseUpgrade is CheckUpgrade for a node whose store has not started, and that therefore checks only itself.
-func (k *Keeper) RehearseUpgrade(ctx context.Context) error {
-	if wrong := k.home.Mismatch(); wrong != nil {
+func (k *Coordinator) RehearseUpgrade(ctx context.Context) error {
+	if wrong := k.driver.Mismatch(); wrong != nil {
 		return wrong
 	}
-	return k.home.RehearseUpgrade(ctx)
+	return k.driver.RehearseUpgrade(ctx)
 }
 
 // askNodes returns the problem of the first running node that has one. Each may become the writer.
-func (k *Keeper) askNodes(ctx context.Context) error {
-	for _, c := range k.askAll(ctx, careRequest{Upgrade: true}) {
+func (k *Coordinator) askNodes(ctx context.Context) error {
+	for _, c := range k.askAll(ctx, maintenanceRequest{Upgrade: true}) {
 		switch {
 		case c.Node.State == raftfsm.Down:
 		case c.Err != nil:
@@ -65,8 +65,8 @@ func (k *Keeper) askNodes(ctx context.Context) error {
 }
 
 // AwaitUpgrade returns when the store has the format of the agreed level, or with what prevents that.
-func (k *Keeper) AwaitUpgrade(ctx context.Context) error {
-	if !k.home.Exists() {
+func (k *Coordinator) AwaitUpgrade(ctx context.Context) error {
+	if !k.driver.Exists() {
 		return nil
 	}
 	// After a failure, the writer may have to be elected, or to notice that an obstacle is gone.
@@ -89,7 +89,7 @@ func (k *Keeper) AwaitUpgrade(ctx context.Context) error {
 }
 
 // UpgradeObstacle returns why this node, as the writer, has failed to migrate the store, or nil.
-func (k *Keeper) UpgradeObstacle() error {
+func (k *Coordinator) UpgradeObstacle() error {
 	c := k.elected()
 	if c == nil {
 		return nil
@@ -101,10 +101,10 @@ func (k *Keeper) UpgradeObstacle() error {
 }
 
 // Restored returns when the store was last restored or recovered, or the zero time. Only the writer is
-// sure to know. It must not be called while the ledger is being read.
-func (k *Keeper) Restored() time.Time {
-	if c := k.home.Storage(); c != nil {
-		return c.Life().Restored(walltime.Read(k.cfg.Now))
+// sure to know. It must not be called while the MQTT state is being read.
+func (k *Coordinator) Restored() time.Time {
+	if c := k.driver.Storage(); c != nil {
+		return c.Timeline().Restored(walltime.Read(k.cfg.Now))
 	}
 	return time.Time{}
 }

@@ -34,10 +34,10 @@ const (
 
 // visit is a change as all visitors of its group share it. It never changes.
 type visit struct {
-	store.Change                 // without its payload
-	frame        *ownership.Cast // the change itself
-	message      *ownership.Cast // see Reader.takesAsMessage; nil unless the change ends a stream
-	gone         *purge.Set      // nil unless the change takes texts away
+	store.Change                      // without its payload
+	frame        *ownership.Multicast // the change itself
+	message      *ownership.Multicast // see Reader.takesAsMessage; nil unless the change ends a stream
+	gone         *purge.Set           // nil unless the change takes texts away
 }
 
 func (l *live) asVisit() *visit {
@@ -47,12 +47,12 @@ func (l *live) asVisit() *visit {
 	v := &visit{Change: l.Change}
 	v.Payload = nil
 	if l.Kind == store.Send {
-		v.frame = l.asCast()
+		v.frame = l.asMulticast()
 	} else {
-		v.frame = ownership.CastOf(store.FrameOf(&l.Change, ""))
+		v.frame = ownership.MulticastOf(store.FrameOf(&l.Change, ""))
 	}
 	if store.Ends(l.Kind) {
-		v.message = l.asCast()
+		v.message = l.asMulticast()
 	}
 	if removes(&l.Change) {
 		v.gone = purge.SetOf(noticeOf(&l.Change))
@@ -72,15 +72,15 @@ type visits struct {
 	replayed chan struct{}
 	early    []*visit
 
-	waiting      []*ownership.Cast // by position
-	count, bytes int               // of both; it may be too low while a replay waits
-	emptied      chan struct{}     // see Merge; nil: nobody waits
+	waiting      []*ownership.Multicast // by position
+	count, bytes int                    // of both; it may be too low while a replay waits
+	emptied      chan struct{}          // see Merge; nil: nobody waits
 }
 
-func positionOf(c *ownership.Cast) store.At { return store.At(c.Content().At) }
+func positionOf(c *ownership.Multicast) store.At { return store.At(c.Content().At) }
 
-func (v *visits) insert(c *ownership.Cast) {
-	byPosition := func(c *ownership.Cast, at store.At) int { return cmp.Compare(positionOf(c), at) }
+func (v *visits) insert(c *ownership.Multicast) {
+	byPosition := func(c *ownership.Multicast, at store.At) int { return cmp.Compare(positionOf(c), at) }
 	if i, known := slices.BinarySearchFunc(v.waiting, positionOf(c), byPosition); !known {
 		v.waiting = slices.Insert(v.waiting, i, c)
 	}
@@ -108,7 +108,7 @@ func (v *visits) withdraw(by *visit) {
 		if f == c.Content() {
 			rest = append(rest, c)
 		} else if f != nil {
-			rest = append(rest, ownership.CastOf(f))
+			rest = append(rest, ownership.MulticastOf(f))
 		}
 	}
 	clear(v.waiting[len(rest):])
@@ -143,20 +143,20 @@ func (r *Reader) offerVisit(c *live) {
 		v.early = append(v.early, change)
 		return
 	}
-	cast := r.chooseLocked(change)
-	if cast == nil {
+	multicast := r.chooseLocked(change)
+	if multicast == nil {
 		return
 	}
-	r.s.ListStored(cast)
+	r.s.ListStored(multicast)
 	switch {
 	case r.ended, c.At <= v.before:
 	case c.At <= v.passed:
 		r.s.ReportLoss()
-	case !r.behind && r.queueVisit(cast, c.gather) != wire.Overloaded:
+	case !r.behind && r.queueVisit(multicast, c.gather) != wire.Overloaded:
 		r.at, v.passed = max(r.at, c.At), c.At
 	default:
-		r.reserveVisitLocked(cast)
-		v.insert(cast)
+		r.reserveVisitLocked(multicast)
+		v.insert(multicast)
 		if !r.behind {
 			r.fallBehindLocked()
 		}
@@ -164,7 +164,7 @@ func (r *Reader) offerVisit(c *live) {
 }
 
 // reserveVisitLocked counts a change that is about to wait. If there is no room, the earlier ones become a gap.
-func (r *Reader) reserveVisitLocked(c *ownership.Cast) {
+func (r *Reader) reserveVisitLocked(c *ownership.Multicast) {
 	v, size := &r.visits, len(c.Content().Payload)
 	if v.count >= maxVisits || v.count > 0 && v.bytes+size > maxVisitBytes {
 		v.early = nil
@@ -175,7 +175,7 @@ func (r *Reader) reserveVisitLocked(c *ownership.Cast) {
 }
 
 // chooseLocked takes the changes in their order, and returns the form in which the client gets one, or nil.
-func (r *Reader) chooseLocked(c *visit) *ownership.Cast {
+func (r *Reader) chooseLocked(c *visit) *ownership.Multicast {
 	if c.gone != nil {
 		r.visits.withdraw(c)
 	}
@@ -190,7 +190,7 @@ func (r *Reader) chooseLocked(c *visit) *ownership.Cast {
 }
 
 // queueVisit queues a change for the client. gather may be nil.
-func (r *Reader) queueVisit(c *ownership.Cast, gather *gathering) wire.Code {
+func (r *Reader) queueVisit(c *ownership.Multicast, gather *gathering) wire.Code {
 	if c.Notice != nil {
 		return r.s.Queue(c.Notice)
 	}
@@ -270,7 +270,7 @@ func (r *Reader) awaitVisits(upTo store.At) {
 		r.visits.before = upTo
 	}
 	r.endReplayWaitLocked()
-	r.visits.waiting = slices.DeleteFunc(r.visits.waiting, func(c *ownership.Cast) bool { // the reply has those of a membership
+	r.visits.waiting = slices.DeleteFunc(r.visits.waiting, func(c *ownership.Multicast) bool { // the reply has those of a membership
 		f := c.Content()
 		joined, member := r.sight.joined[f.To]
 		return member && store.Seq(f.Seq) > joined && positionOf(c) <= upTo
@@ -306,7 +306,7 @@ func (r *Reader) endReplayWaitLocked() {
 }
 
 // Merge implements replay.Sync, as do the following methods.
-func (r *Reader) Merge(missed []*ownership.Cast, heard map[string]uint64) <-chan struct{} {
+func (r *Reader) Merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v, emptied := &r.visits, make(chan struct{})

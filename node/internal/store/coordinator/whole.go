@@ -35,12 +35,12 @@ func (l *live) plain() *wire.Shared {
 	return l.whole
 }
 
-// asCast returns the plain frame in the form in which the replay lists of all sessions here share it.
-func (l *live) asCast() *ownership.Cast {
-	if l.cast == nil {
-		l.cast = &ownership.Cast{Frame: l.plain()}
+// asMulticast returns the plain frame in the form in which the replay lists of all sessions here share it.
+func (l *live) asMulticast() *ownership.Multicast {
+	if l.multicast == nil {
+		l.multicast = &ownership.Multicast{Frame: l.plain()}
 	}
-	return l.cast
+	return l.multicast
 }
 
 // takesAsMessage reports whether c is an end that the client gets as a message.
@@ -49,7 +49,7 @@ func (r *Reader) takesAsMessage(c *store.Change) bool {
 }
 
 // endToShares returns an answer that also gives an ended message to the shared subscriptions.
-func (k *Keeper) endToShares(end store.Op, answer func(store.Answer, *wire.Error)) func(store.Answer, *wire.Error) {
+func (k *Coordinator) endToShares(end store.Op, answer func(store.Answer, *wire.Error)) func(store.Answer, *wire.Error) {
 	return func(a store.Answer, why *wire.Error) {
 		if why != nil || a.Code != wire.OK || a.Seq == 0 {
 			answer(a, why)

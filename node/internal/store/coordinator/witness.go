@@ -11,12 +11,12 @@ import (
 
 // lastCall is a wire.CallStoreLast.
 type lastCall struct {
-	Term uint64 `cbor:"1,keyasint,omitempty"` // see line.Witness
+	Term uint64 `cbor:"1,keyasint,omitempty"` // see writerconn.Witness
 }
 
 // Term returns this node's term in the Raft group that elects the writer, or 0.
-func (k *Keeper) Term() uint64 {
-	if group := k.home.Election(); group != nil {
+func (k *Coordinator) Term() uint64 {
+	if group := k.driver.Election(); group != nil {
 		return group.Term()
 	}
 	return 0
@@ -24,7 +24,7 @@ func (k *Keeper) Term() uint64 {
 
 // witnessed reports whether the node that asks proves the term in which this node writes.
 func (p *prover) witnessed(ctx context.Context, term uint64) bool {
-	w, group := writerconn.WitnessOf(ctx), p.k.home.Election()
+	w, group := writerconn.WitnessOf(ctx), p.k.driver.Election()
 	if w.Term == 0 || group == nil {
 		return false
 	}

@@ -19,19 +19,19 @@ import (
 
 // writer stores the ops of all lines in batches, while this node is elected.
 type writer struct {
-	k     *Keeper
+	k     *Coordinator
 	queue work.Queue[written]
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
-	slots    chan struct{}
-	previous <-chan struct{}    // closed when the last batch is stored; owned by append
-	wills    []mqttstate.Speech // that the last batch has brought; owned by append
-	waiting  atomic.Int64       // the weight of the ops in queue
-	awaited  atomic.Uint64      // senders of the last batch who have sent nothing since; see bit
-	enough   chan struct{}      // gets a token when a pause may end early; capacity 1
-	lines    *writerconn.Server
-	riders   riders
-	indexing indexing
+	slots       chan struct{}
+	previous    <-chan struct{}    // closed when the last batch is stored; owned by append
+	wills       []mqttstate.Speech // that the last batch has brought; owned by append
+	waiting     atomic.Int64       // the weight of the ops in queue
+	awaited     atomic.Uint64      // senders of the last batch who have sent nothing since; see bit
+	enough      chan struct{}      // gets a token when a pause may end early; capacity 1
+	lines       *writerconn.Server
+	deferredOps deferredOps
+	indexing    indexing
 
 	recording recording
 
@@ -39,7 +39,7 @@ type writer struct {
 	retention store.Retention // owned by tidy
 	marking   sync.Mutex      // held during markPushed and during such a restore
 
-	begun atomic.Bool // this node has sent the store a history.Begin
+	begun atomic.Bool // this node has sent the store a store.Begin
 
 	leads  chan struct{} // full while lead runs, which takes time
 	term   atomic.Uint64 // set by lead: this node writes in it
@@ -71,10 +71,10 @@ const (
 // weight is an op's part of a large batch. Most of the work does not depend on the op's size.
 func weight(op *store.Op) int64 { return int64(200 + (len(op.Payload)+wire.RefBytes(op.Refs))/3) }
 
-func (w *writer) init(k *Keeper) {
+func (w *writer) init(k *Coordinator) {
 	w.enough, w.tidying = make(chan struct{}, 1), make(chan struct{}, 1)
 	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
-	w.riders.overdue = w.queueRiders
+	w.deferredOps.overdue = w.queueDeferred
 	w.retention.Unsent = k.feedLacks
 	w.lines = writerconn.NewServer(k.ctx, k.cfg.Self, &k.group, w)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * writerconn.MaxOps, Batch: batchOps, Do: w.append}
@@ -84,13 +84,13 @@ func (w *writer) init(k *Keeper) {
 func (w *writer) append(all []written) {
 	began, alone, senders := time.Now(), len(all) == 1, uint64(0)
 	others := len(all)
-	all = w.withRiders(all)
+	all = w.withDeferred(all)
 	var stored <-chan struct{}
 	for len(all) > 0 {
 		size, n := 0, 0
 		for ; n < min(len(all), batchOps) && size < batchBytes; n++ {
 			size += len(all[n].op.Payload) + len(all[n].op.Data) + wire.RefBytes(all[n].op.Refs)
-			if len(all)-n <= others { // no pause waits for the sender of a rider
+			if len(all)-n <= others { // no pause waits for the sender of a deferred op
 				senders |= bit(&all[n].op)
 			}
 			if store.Ends(all[n].op.Kind) {
@@ -104,7 +104,7 @@ func (w *writer) append(all []written) {
 	if !await(w, stored, false) {
 		return
 	}
-	w.riders.lastBatch.Store(int64(time.Since(began)))
+	w.deferredOps.lastBatch.Store(int64(time.Since(began)))
 	if alone {
 		return
 	}
@@ -145,7 +145,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		return stored
 	}
-	c := w.k.home.Storage()
+	c := w.k.driver.Storage()
 	unrecorded := w.recordRules(c) // first, because refuse needs the rules that it takes over
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
 	done := func(answers []store.Answer, err error) {
@@ -165,7 +165,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	}
 	err := cmp.Or(unrecorded, store.ErrNotWriter)
 	if c != nil && len(ops) > 0 && unrecorded == nil {
-		ops, err = w.withFacts(c, ops)
+		ops, err = w.withDecisions(c, ops)
 	}
 	if err != nil {
 		done(nil, err)
@@ -179,10 +179,10 @@ func (w *writer) store(batch []written) <-chan struct{} {
 // screen returns the part of a batch that the store takes now, and its ops. It answers the others, or
 // moves them to the end of the queue. c may be nil.
 func (w *writer) screen(c store.Storage, batch []written) ([]written, []store.Op) {
-	ops := make([]store.Op, len(batch), len(batch)+1) // see withFacts
+	ops := make([]store.Op, len(batch), len(batch)+1) // see withDecisions
 	for i := range batch {
 		ops[i] = batch[i].op
-		if store.TraitsOf(ops[i].Kind).Room == store.LedgerDecides && w.lines.Full() {
+		if store.TraitsOf(ops[i].Kind).Room == store.MQTTStateDecides && w.lines.Full() {
 			store.WithoutRoom(&ops[i])
 		}
 	}
@@ -210,7 +210,7 @@ func (w *writer) screen(c store.Storage, batch []written) ([]written, []store.Op
 
 // add queues an op for the next batch.
 func (w *writer) add(r written) error {
-	if mayRide(&r.op) && w.riders.add(r) {
+	if mayRide(&r.op) && w.deferredOps.add(r) {
 		return nil
 	}
 	return w.enqueue(r)
@@ -234,7 +234,7 @@ func (w *writer) refuse(r written) bool {
 	switch {
 	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
 		r.done(store.Answer{}, context.Cause(r.line))
-	case !store.Known(r.op.Kind), r.op.Kind == store.Facts:
+	case !store.Known(r.op.Kind), r.op.Kind == store.Decisions:
 		r.done(store.Answer{Code: wire.BadRequest}, nil)
 	case w.k.joinsPrivateGroup(&r.op):
 		r.done(store.Answer{Code: wire.Forbidden}, nil)
@@ -249,7 +249,7 @@ func (w *writer) refuse(r written) bool {
 // repeats tells whether a message was sent before. It needs no room, and its sender must learn that
 // it is stored.
 func (w *writer) repeats(op *store.Op) bool {
-	c := w.k.home.Storage()
+	c := w.k.driver.Storage()
 	return c != nil && c.Repeats(op)
 }
 
@@ -265,7 +265,7 @@ func (w *writer) lead(c store.Storage) (term uint64, err error) {
 	case <-time.After(writerconn.Silence / 2): // callers come again, and must not pile up
 		return 0, store.ErrNotWriter
 	}
-	now := w.k.home.Election().Leadership()
+	now := w.k.driver.Election().Leadership()
 	switch {
 	case !now.Leading:
 		return 0, store.ErrNotWriter

@@ -44,10 +44,10 @@ func TestBrokenConnectionIsPlain(t *testing.T) {
 // TestNoOvertaking: after a failure the node sends the ops of its line again, in their order. Until
 // then the writer must store no later one. Other lines go on.
 func TestNoOvertaking(t *testing.T) {
-	k := Keeper{cfg: withTable()}
+	k := Coordinator{cfg: withTable()}
 	k.writer.init(&k)
 	s := &flaky{err: errors.New("no majority")}
-	k.home = openHome{storage: s}
+	k.driver = openDriver{storage: s}
 	line, end := context.WithCancelCause(t.Context())
 	defer end(nil)
 	failed := 0
@@ -90,10 +90,10 @@ func TestPauses(t *testing.T) {
 		"1 at 0s, 2 at 4ms, 2 at 14ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 4, 1}, {14, 5, 3 * largeBatch}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			k := Keeper{cfg: withTable()}
+			k := Coordinator{cfg: withTable()}
 			k.writer.init(&k)
 			s := &slowDisk{began: time.Now()}
-			k.home = openHome{storage: s}
+			k.driver = openDriver{storage: s}
 			for _, o := range ops {
 				<-time.After(time.Duration(o.ms)*time.Millisecond - time.Since(s.began))
 				op := store.Op{Kind: store.Send, From: fmt.Sprint("sender", o.sender), Payload: make([]byte, o.size)}
@@ -122,7 +122,7 @@ func (*picky) Screen(ops []store.Op) (verdicts []error) {
 // TestOpsFailAlone: an op that is slow, refused or unknown does not hold up its batch.
 func TestOpsFailAlone(t *testing.T) {
 	s := &picky{}
-	k := Keeper{cfg: withTable(), home: openHome{storage: s}}
+	k := Coordinator{cfg: withTable(), driver: openDriver{storage: s}}
 	k.writer.init(&k)
 	var failed, deferred []uint64
 	k.writer.queue.Do = func(all []written) { deferred = append(deferred, all[0].op.ID) }

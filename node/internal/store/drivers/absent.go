@@ -13,7 +13,7 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// Choose returns a home that never opens. The node reads through the writer, if the others have one.
+// Choose returns a driver that never opens. The node reads through the writer, if the others have one.
 func Choose(host store.Host) store.Home { return &absent{host} }
 
 // Recover does nothing, because the node has no copy.
@@ -24,7 +24,7 @@ func BackupScratch(context.Context, string, raftgroup.Config) (io.ReadCloser, in
 	return nil, 0, nostore.ErrRefused
 }
 
-// absent implements history.Home for a node without a store. It takes the cluster's choice from the
+// absent implements store.Driver for a node without a store. It takes the cluster's choice from the
 // routing table.
 type absent struct{ store.Host }
 

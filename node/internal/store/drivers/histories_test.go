@@ -184,10 +184,10 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.Trim:       (*story).bare,
 	store.Upgrade:    (*story).bare,
 
-	store.Facts:   func(*story, store.Kind) store.Op { return store.FactsOp(&mqttstate.Facts{}) },
-	store.Sight:   func(s *story, _ store.Kind) store.Op { return store.SightOf(s.user(), int64(s.nextID())) },
-	store.Unsight: func(s *story, _ store.Kind) store.Op { return store.UnsightOf(s.user()) },
-	store.Stay:    (*story).inGroup,
+	store.Decisions: func(*story, store.Kind) store.Op { return store.DecisionsOp(&mqttstate.Decisions{}) },
+	store.Sight:     func(s *story, _ store.Kind) store.Op { return store.SightOf(s.user(), int64(s.nextID())) },
+	store.Unsight:   func(s *story, _ store.Kind) store.Op { return store.UnsightOf(s.user()) },
+	store.Stay:      (*story).inGroup,
 	store.MarkDeletion: func(s *story, _ store.Kind) store.Op {
 		o := store.DeletionOfUser(s.user())
 		o.ID = store.DeletionFinished

@@ -19,13 +19,13 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-func allNotes(shelf history.Shelf) history.Query {
-	return history.NotesQuery{Ranges: []history.NoteRange{{Shelf: shelf, Keys: history.Keys{To: []byte{0xff}}}}}
+func allNotes(namespace history.Namespace) history.Query {
+	return history.AttributesQuery{Ranges: []history.AttributeRange{{Namespace: namespace, Keys: history.Keys{To: []byte{0xff}}}}}
 }
 
 // queriesFor returns every type of query, about all users and conversations. changes are those of the store.
 func queriesFor(users, groups []string, changes []history.Change) []history.Query {
-	all := []history.Query{history.RulesQuery{}, history.UsageQuery{}, allNotes(history.Shelf{})}
+	all := []history.Query{history.RulesQuery{}, history.UsageQuery{}, allNotes(history.Namespace{})}
 	var numbers []history.At
 	for _, c := range changes {
 		numbers = append(numbers, c.At)
@@ -57,7 +57,7 @@ func queriesFor(users, groups []string, changes []history.Change) []history.Quer
 
 func aboutUser(tenant, user string, positions []history.At) []history.Query {
 	all := []history.Query{
-		allNotes(history.Shelf{Tenant: tenant, User: user}),
+		allNotes(history.Namespace{Tenant: tenant, User: user}),
 		history.ListQuery{Tenant: tenant, User: user, Most: 10},
 		history.TopsQuery{Tenant: tenant, User: user},
 		history.WrittenQuery{Tenant: tenant, User: user},
@@ -78,7 +78,7 @@ func aboutConversations(tenant, user string, users, groups []string) (all []hist
 			page.With = group(name)
 			all = append(all, history.FormerQuery(page), history.OwnQuery(page))
 		}
-		all = append(all, page, allNotes(history.Shelf{Tenant: tenant, User: user, With: page.With}))
+		all = append(all, page, allNotes(history.Namespace{Tenant: tenant, User: user, With: page.With}))
 	}
 	return all
 }
@@ -104,11 +104,11 @@ func replyOf(t *testing.T, store history.Reading, q history.Query) history.Reply
 	t.Helper()
 	r, err := store.Ask(t.Context(), q, 0)
 	must(t, err)
-	r.At, r.Life = 0, 0
+	r.At, r.Timeline = 0, 0
 	switch q := q.(type) {
 	case history.ListQuery:
 		return r
-	case history.FeedQuery: // the new life follows
+	case history.FeedQuery: // the new timeline follows
 		r.More = false
 	case history.WrittenQuery: // the embedded store also lists groups whose messages are deleted
 		r.Members = slices.DeleteFunc(r.Members, func(name string) bool {
@@ -136,10 +136,10 @@ func changesOf(t *testing.T, store history.Reading) (all []history.Change) {
 	return slices.DeleteFunc(all, func(c history.Change) bool { return c.Kind == 0 })
 }
 
-// ledgerOf returns the ledger's rows, and what it has loaded of them.
-func ledgerOf(t *testing.T, store history.Reading) (rows [][]mqttstate.Row, stats mqttstate.Stats) {
+// mqttStateOf returns the MQTT state's rows, and what it has loaded of them.
+func mqttStateOf(t *testing.T, store history.Reading) (rows [][]mqttstate.Row, stats mqttstate.Stats) {
 	t.Helper()
-	must(t, store.ReadLedger(t.Context(), func(l *mqttstate.Ledger, stored mqttstate.Rows) (err error) {
+	must(t, store.ReadMQTTState(t.Context(), func(l *mqttstate.State, stored mqttstate.Rows) (err error) {
 		if stats, err = l.Stats(); err == nil {
 			rows, err = stored.Scan([]mqttstate.Range{{From: []byte{0}, To: []byte{0xff}, Limit: 1 << 20}})
 		}
@@ -173,8 +173,8 @@ func sameAnswers(t *testing.T, from, to history.Reading, users, groups []string)
 // sameUpkeep compares what only the writer reads.
 func sameUpkeep(t *testing.T, from, to history.Reading) {
 	t.Helper()
-	rows, stats := ledgerOf(t, from)
-	movedRows, movedStats := ledgerOf(t, to)
+	rows, stats := mqttStateOf(t, from)
+	movedRows, movedStats := mqttStateOf(t, to)
 	same(t, "the ledger", rows, movedRows)
 	same(t, "the sessions", stats, movedStats)
 	pushed, err := from.Pushed(t.Context(), time.Time{})

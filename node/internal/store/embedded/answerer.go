@@ -2,7 +2,7 @@ package embedded
 
 import "imroute/node/internal/store"
 
-// Ask answers a query. A state that lags behind known returns history.ErrBehind.
+// Ask answers a query. A state that lags behind known returns store.ErrBehind.
 func (s *State) Ask(q store.Query, known store.At) (store.Reply, error) {
 	if last := s.Last(); last < known {
 		return store.Reply{At: last}, store.ErrBehind
@@ -10,7 +10,7 @@ func (s *State) Ask(q store.Query, known store.At) (store.Reply, error) {
 	return store.AskOf(answerer{s}, q)
 }
 
-// answerer implements history.Answerer.
+// answerer implements store.Answerer.
 type answerer struct{ s *State }
 
 // begin starts a reply. Rows may change while it is made, so it leaves out later changes.
@@ -100,7 +100,7 @@ func (a answerer) Feed(q store.FeedQuery) (store.Reply, error) {
 
 func (a answerer) Rules(store.RulesQuery) (r store.Reply, err error) {
 	r = a.begin()
-	r.Life = a.s.now().life.From
+	r.Timeline = a.s.now().timeline.From
 	r.Changes, err = a.s.allRules()
 	return r, err
 }

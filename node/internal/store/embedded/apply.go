@@ -15,7 +15,7 @@ import (
 
 // batch is what one entry of the log changes.
 type batch struct {
-	*store.Draft[hash]
+	*store.Txn[hash]
 	ops []store.Op
 	s   *State
 	b   *pebble.Batch
@@ -26,7 +26,7 @@ type batch struct {
 	repeats repeats
 	check   bool
 	renewed uint16             // the generation from the next entry on
-	begins  bool               // a life begins after this entry
+	begins  bool               // a timeline begins after this entry
 	lost    bool               // the cluster was recovered, so it may have lost messages
 	gone    map[store.At]bool  // earlier messages that lose their payload; true: they are deleted
 	renamed []store.At         // changes whose author is Nobody now
@@ -55,7 +55,7 @@ func (b *batch) load() error {
 	b.repeats.b = b
 	return errors.Join(
 		b.loadUsage(),
-		b.loadNotes(),
+		b.loadAttributes(),
 		fill(b.Tops, s.top),
 		fill(b.Senders, s.latest),
 		fill(b.Members, func(k [2]hash) (*store.Membership, error) { return s.membership(k[0], k[1]) }),
@@ -64,7 +64,7 @@ func (b *batch) load() error {
 	)
 }
 
-// named returns the reader for Draft.Named. A small frame can name 100 large messages. So a message
+// named returns the reader for Txn.Named. A small frame can name 100 large messages. So a message
 // is read only if it was recalled or withheld, if its author recalls or revises it now, or if it is being
 // stopped. Any other is an empty Change.
 func (b *batch) named() func(store.Place[hash]) (*store.Change, error) {
@@ -178,7 +178,7 @@ func (b *batch) finish() error {
 			b.set(key(rowChange, nil, uint64(c.At)), row)
 		}
 	}
-	if err := errors.Join(store.WriteChanges(b, b.Fresh), b.writeNotes()); err != nil {
+	if err := errors.Join(store.WriteChanges(b, b.Fresh), b.writeAttributes()); err != nil {
 		return err
 	}
 	for _, c := range b.Recalled {
@@ -211,7 +211,7 @@ func (b *batch) finish() error {
 	}
 	b.last, b.generation = b.Last, max(b.generation, b.renewed)
 	if b.begins {
-		b.begin(b.life.Next(b.last, 0, b.generation, b.Time, b.lost))
+		b.begin(b.timeline.Next(b.last, 0, b.generation, b.Time, b.lost))
 	}
 	return b.commit()
 }

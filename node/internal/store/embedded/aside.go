@@ -31,7 +31,7 @@ const (
 
 // setAside moves the closed copy into a new folder. If the process ends before a new copy has begun,
 // the next one misses the log, and repeats all steps.
-func (h *home) setAside() error {
+func (h *driver) setAside() error {
 	if !h.WasMember() { // a full disk would refuse a second note
 		if err := h.NoteMember(); err != nil {
 			return err
@@ -111,13 +111,13 @@ func listAside(dir, prefix string) []string {
 }
 
 // noteAside sets Status.Replaced, which keeps the nodes from founding an empty store.
-func (h *home) noteAside() {
+func (h *driver) noteAside() {
 	h.replaced.Store(len(listAside(h.Dir, asidePrefix))+len(listAside(h.Dir, keptPrefix)) > 0)
 }
 
 // tidyAside deletes the folders of setAside after asideLasts, or when the disk is short of space. That
 // needs a majority of sound copies, as setting them aside did. It deletes nothing that a recovery has kept.
-func (h *home) tidyAside(ctx context.Context) {
+func (h *driver) tidyAside(ctx context.Context) {
 	h.noteAside()
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
 	due := clock.Now()-h.soundSince >= asideLasts || !h.HasRoom(0)
@@ -126,11 +126,11 @@ func (h *home) tidyAside(ctx context.Context) {
 	}
 }
 
-func (h *home) deletableAside() []string {
+func (h *driver) deletableAside() []string {
 	return slices.DeleteFunc(listAside(h.Dir, asidePrefix), hasDamagedSegment)
 }
 
-func (h *home) deleteAside() {
+func (h *driver) deleteAside() {
 	for _, folder := range h.deletableAside() {
 		if err := os.RemoveAll(folder); err != nil {
 			h.Seldom.Write(slog.LevelWarn, "aside", "the files of a damaged copy cannot be deleted", "err", err)

@@ -270,7 +270,7 @@ func (s *State) headFor(user, conv hash, m *store.Membership, last store.At) (h 
 	return h, err
 }
 
-// Feed returns changes in their order, see history.Reading.
+// Feed returns changes in their order, see store.Reading.
 func (s *State) Feed(after store.At) ([]store.Change, error) {
 	some, fromDisk, err := s.changesAfter(after)
 	if err == nil && fromDisk {

@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Pick implements history.Answerer.
+// Pick implements store.Answerer.
 func (a answerer) Pick(q store.PickQuery) (store.Reply, error) {
 	r := a.begin()
 	numbers := store.Picked(q)

@@ -99,8 +99,8 @@ func (s *State) renumber(index uint64, before progress, now time.Time) error {
 	b := &batch{b: s.db.NewBatch(), progress: s.progress}
 	defer b.b.Close()
 	b.index, b.generation, b.renewal = index, max(s.generation, before.generation), before.renewal
-	if s.life.From != 0 || before.life.From != 0 {
-		b.begin(s.life.Next(s.last, before.last, b.generation, now, true))
+	if s.timeline.From != 0 || before.timeline.From != 0 {
+		b.begin(s.timeline.Next(s.last, before.last, b.generation, now, true))
 	} else { // the cluster may have members that know no lives
 		b.generation++
 		b.last = store.At(wire.MakeEpoch(b.generation, wire.Epoch(s.last).Counter()))

@@ -19,7 +19,7 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// dump implements history.Dump.
+// dump implements store.Dump.
 type dump struct {
 	ctx  context.Context
 	stop context.CancelCauseFunc
@@ -28,26 +28,26 @@ type dump struct {
 	to   store.Loader
 
 	// See dump_names.go.
-	tenants map[string]bool
-	shelves recent.Map[hash, store.Shelf]
+	tenants    map[string]bool
+	namespaces recent.Map[hash, store.Namespace]
 }
 
-// dumpedRows says how each kind of row reaches a history.Loader, and in which order. Those without a
+// dumpedRows says how each kind of row reaches a store.Loader, and in which order. Those without a
 // function are part of others, or are indexes that the Loader has in its own form.
 var dumpedRows = []struct {
 	kind byte
 	copy func(d *dump, k, v []byte) error
 }{
 	{rowChange, (*dump).copyChange},
-	{scratchShelf, (*dump).copyTop},
+	{scratchNamespace, (*dump).copyTop},
 	{rowMembership, (*dump).copyMember},
 	{rowSpan, (*dump).copySpan},
 	{rowDeletion, (*dump).copyDeletion},
 	{rowSender, (*dump).copySender},
 	{rowRules, (*dump).copyRule},
-	{rowLife, (*dump).copyLife},
-	{rowLedger, (*dump).copyLedgerRow},
-	{rowNote, (*dump).copyNote},
+	{rowTimeline, (*dump).copyTimeline},
+	{rowMQTTState, (*dump).copyMQTTStateRow},
+	{rowAttribute, (*dump).copyAttribute},
 	{rowUsage, (*dump).copyUsage},
 	{kind: rowIndex},
 	{kind: rowMember},
@@ -64,11 +64,11 @@ var dumpedRows = []struct {
 	{kind: rowFormat},
 }
 
-// OpenDump implements history.OpenDump.
+// OpenDump implements store.OpenDump.
 func OpenDump(ctx context.Context, dir string, backup io.Reader) (store.Dump, error) {
 	d := &dump{dir: dir, s: &State{}, tenants: map[string]bool{"": true}}
 	d.ctx, d.stop = context.WithCancelCause(ctx)
-	d.shelves.Limit = 1 << 15
+	d.namespaces.Limit = 1 << 15
 	if err := unpackBackup(vfs.Default, dir, backup); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -112,7 +112,7 @@ func (d *dump) Close() (err error) {
 
 func (d *dump) Progress() store.DumpProgress {
 	p := d.s.progress
-	return store.DumpProgress{Last: p.last, Expired: p.first, Pushed: p.pushed, Generation: p.generation, Life: p.life}
+	return store.DumpProgress{Last: p.last, Expired: p.first, Pushed: p.pushed, Generation: p.generation, Timeline: p.timeline}
 }
 
 func (d *dump) CopyTo(to store.Loader) error {
@@ -168,15 +168,15 @@ func (d *dump) copyChange(k, v []byte) error {
 
 // copyTop also lists a placeholder without messages, so that the Loader finds all of them in one place.
 func (d *dump) copyTop(k, v []byte) error {
-	var shelf store.Shelf
-	if err := wire.Unmarshal(v, &shelf); err != nil || shelf.With.Name == "" {
+	var namespace store.Namespace
+	if err := wire.Unmarshal(v, &namespace); err != nil || namespace.With.Name == "" {
 		return err
 	}
 	top, err := d.s.findHead(hash(k[1:]))
-	if err != nil || top.Seq == 0 && d.tenants[shelf.Tenant] {
+	if err != nil || top.Seq == 0 && d.tenants[namespace.Tenant] {
 		return err
 	}
-	return d.to.Top(shelf, top)
+	return d.to.Top(namespace, top)
 }
 
 func (d *dump) copyMember(k, v []byte) error {
@@ -192,11 +192,11 @@ func (d *dump) copySpan(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	user, _, err := d.shelf(hash(k[1:]))
+	user, _, err := d.namespace(hash(k[1:]))
 	if err != nil {
 		return err
 	}
-	group, _, err := d.shelf(hash(k[17:]))
+	group, _, err := d.namespace(hash(k[17:]))
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (d *dump) copySpan(k, v []byte) error {
 }
 
 func (d *dump) copyDeletion(k, v []byte) error {
-	conv, _, err := d.shelf(hash(k[1:]))
+	conv, _, err := d.namespace(hash(k[1:]))
 	if err != nil {
 		return err
 	}
@@ -219,22 +219,22 @@ func (d *dump) copySender(k, v []byte) error {
 	return d.to.Sender(number(k, 0), number(v, 1), sent)
 }
 
-func (d *dump) copyNote(k, v []byte) error {
-	note, err := decodeNote(k, v)
+func (d *dump) copyAttribute(k, v []byte) error {
+	note, err := decodeAttribute(k, v)
 	if err != nil {
 		return err
 	}
-	shelf, _, err := d.shelf(hash(k[1:]))
+	namespace, _, err := d.namespace(hash(k[1:]))
 	if err != nil {
 		return err
 	}
-	return d.to.Note(shelf, note)
+	return d.to.Attribute(namespace, note)
 }
 
-func (d *dump) copyRule(k, v []byte) error  { return d.to.Rule(string(k[1:]), v) }
-func (d *dump) copyLife(k, v []byte) error  { return d.to.Life(decodeLife(k, v)) }
-func (d *dump) copyUsage(k, v []byte) error { return d.to.Usage(decodeUsage(string(k[1:]), v)) }
+func (d *dump) copyRule(k, v []byte) error     { return d.to.Rule(string(k[1:]), v) }
+func (d *dump) copyTimeline(k, v []byte) error { return d.to.Timeline(decodeTimeline(k, v)) }
+func (d *dump) copyUsage(k, v []byte) error    { return d.to.Usage(decodeUsage(string(k[1:]), v)) }
 
-func (d *dump) copyLedgerRow(k, v []byte) error {
-	return d.to.LedgerRow(mqttstate.Row{Key: k[1:], Value: v})
+func (d *dump) copyMQTTStateRow(k, v []byte) error {
+	return d.to.MQTTStateRow(mqttstate.Row{Key: k[1:], Value: v})
 }

@@ -9,17 +9,17 @@ import (
 	"imroute/node/internal/store"
 )
 
-// The keys of a state are hashes, and a history.Loader needs names. Most of them stand in changes. Once
+// The keys of a state are hashes, and a store.Loader needs names. Most of them stand in changes. Once
 // retention has deleted those, other rows still have a conversation's address, and its hash tells the tenant.
 //
 // What a dump finds out may not fit into memory, so it adds these rows to its copy of the state.
 const (
-	scratchShelf   = 0xf0 // hash → history.Shelf
-	scratchAddress = 0xf1 // conversation → history.Shelf, whose tenant is a guess
-	scratchPlace   = 0xf2 // at → place
+	scratchNamespace = 0xf0 // hash → store.Namespace
+	scratchAddress   = 0xf1 // conversation → store.Namespace, whose tenant is a guess
+	scratchPlace     = 0xf2 // at → place
 )
 
-// findNames writes a scratchShelf for each conversation, and for each user whose name the state has.
+// findNames writes a scratchNamespace for each conversation, and for each user whose name the state has.
 func (d *dump) findNames() error {
 	for _, step := range []struct {
 		prefix []byte
@@ -27,7 +27,7 @@ func (d *dump) findNames() error {
 	}{
 		{[]byte{rowChange}, d.learnFromChange},
 		{[]byte{rowUsage}, d.learnFromUsage},
-		{noteKey(hash{}, nil), d.learnFromStoreNote},
+		{attributeKey(hash{}, nil), d.learnFromStoreAttribute},
 		{[]byte{rowMembership}, d.addressFromMembership},
 		{[]byte{rowSpan}, d.addressFromSpan},
 		{[]byte{rowWritten}, d.addressFromWritten},
@@ -38,45 +38,45 @@ func (d *dump) findNames() error {
 			return err
 		}
 	}
-	return d.name(hash{}, store.Shelf{})
+	return d.name(hash{}, store.Namespace{})
 }
 
-// shelf returns the user or conversation that has a hash, or else a placeholder.
-func (d *dump) shelf(h hash) (shelf store.Shelf, named bool, err error) {
-	if shelf, named = d.shelves.Get(h); named {
-		return shelf, true, nil
+// namespace returns the user or conversation that has a hash, or else a placeholder.
+func (d *dump) namespace(h hash) (namespace store.Namespace, named bool, err error) {
+	if namespace, named = d.namespaces.Get(h); named {
+		return namespace, true, nil
 	}
-	if named, err = d.readScratch(scratchShelf, h, &shelf); !named || err != nil {
+	if named, err = d.readScratch(scratchNamespace, h, &namespace); !named || err != nil {
 		return store.PlaceholderUser(h), false, err
 	}
-	d.shelves.Put(h, shelf)
-	return shelf, true, nil
+	d.namespaces.Put(h, namespace)
+	return namespace, true, nil
 }
 
-func (d *dump) name(h hash, shelf store.Shelf) error {
-	if _, named := d.shelves.Get(h); named {
+func (d *dump) name(h hash, namespace store.Namespace) error {
+	if _, named := d.namespaces.Get(h); named {
 		return nil
 	}
-	d.shelves.Put(h, shelf)
-	return d.writeScratch(scratchShelf, h, shelf)
+	d.namespaces.Put(h, namespace)
+	return d.writeScratch(scratchNamespace, h, namespace)
 }
 
-func (d *dump) readScratch(kind byte, h hash, shelf *store.Shelf) (found bool, err error) {
+func (d *dump) readScratch(kind byte, h hash, namespace *store.Namespace) (found bool, err error) {
 	v, err := d.s.get(key(kind, []hash{h}))
 	if v == nil || err != nil {
 		return false, err
 	}
-	return true, wire.Unmarshal(v, shelf)
+	return true, wire.Unmarshal(v, namespace)
 }
 
-func (d *dump) writeScratch(kind byte, h hash, shelf store.Shelf) error {
-	v, _ := wire.Marshal(shelf) // every field has a form in CBOR
+func (d *dump) writeScratch(kind byte, h hash, namespace store.Namespace) error {
+	v, _ := wire.Marshal(namespace) // every field has a form in CBOR
 	return d.s.db.Set(key(kind, []hash{h}), v, pebble.NoSync)
 }
 
-func (d *dump) learn(shelf store.Shelf) error {
-	d.tenants[shelf.Tenant] = true
-	return d.name(store.KeyOfShelf(shelf, conversation, hashOfUser), shelf)
+func (d *dump) learn(namespace store.Namespace) error {
+	d.tenants[namespace.Tenant] = true
+	return d.name(store.KeyOfNamespace(namespace, conversation, hashOfUser), namespace)
 }
 
 func (d *dump) learnFromChange(_, v []byte) error {
@@ -84,8 +84,8 @@ func (d *dump) learnFromChange(_, v []byte) error {
 	if err := store.DecodeChange(&c, v); err != nil {
 		return err
 	}
-	conv := store.ShelfOf(&c.Op)
-	return errors.Join(d.learn(conv), d.learn(store.Shelf{Tenant: conv.Tenant, User: conv.User}))
+	conv := store.NamespaceOf(&c.Op)
+	return errors.Join(d.learn(conv), d.learn(store.Namespace{Tenant: conv.Tenant, User: conv.User}))
 }
 
 func (d *dump) learnFromUsage(k, _ []byte) error {
@@ -93,7 +93,7 @@ func (d *dump) learnFromUsage(k, _ []byte) error {
 	return nil
 }
 
-func (d *dump) learnFromStoreNote(k, _ []byte) error {
+func (d *dump) learnFromStoreAttribute(k, _ []byte) error {
 	if room, listed := store.ListedRoom(k[1+len(hash{}):]); listed {
 		return d.learn(room)
 	}
@@ -105,16 +105,16 @@ func (d *dump) learnFromMembership(k, v []byte) error {
 	if m == nil || err != nil || !d.tenants[conv.Tenant] {
 		return err
 	}
-	return d.learn(store.Shelf{Tenant: conv.Tenant, User: conv.User})
+	return d.learn(store.Namespace{Tenant: conv.Tenant, User: conv.User})
 }
 
 // memberOf reads a membership, and returns the conversation as that member sees it. m is nil if the user
 // has left.
-func (d *dump) memberOf(k, v []byte) (conv store.Shelf, m *store.Membership, err error) {
+func (d *dump) memberOf(k, v []byte) (conv store.Namespace, m *store.Membership, err error) {
 	if m, err = decodeMembership(v); err != nil || m.To.Kind&leftBit != 0 {
 		return conv, nil, err
 	}
-	if conv, _, err = d.shelf(hash(k[17:])); err != nil {
+	if conv, _, err = d.namespace(hash(k[17:])); err != nil {
 		return conv, nil, err
 	}
 	switch {
@@ -134,7 +134,7 @@ func (d *dump) addressFromMembership(k, v []byte) error {
 		return err
 	}
 	m.To.Kind &^= leftBit
-	return d.noteAddress(k, m.To)
+	return d.attributeAddress(k, m.To)
 }
 
 func (d *dump) addressFromSpan(k, v []byte) error {
@@ -142,45 +142,45 @@ func (d *dump) addressFromSpan(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	return d.noteAddress(k, store.AddressOf(wire.ToGroup, span.Group))
+	return d.attributeAddress(k, store.AddressOf(wire.ToGroup, span.Group))
 }
 
 func (d *dump) addressFromWritten(k, v []byte) error {
-	return d.noteAddress(k, store.AddressOf(wire.ToGroup, string(v)))
+	return d.attributeAddress(k, store.AddressOf(wire.ToGroup, string(v)))
 }
 
-// noteAddress takes a key that has a user and a conversation, and the address at which that user sees it.
+// attributeAddress takes a key that has a user and a conversation, and the address at which that user sees it.
 // Each user of a direct conversation supplies the name of the other.
-func (d *dump) noteAddress(k []byte, with store.Address) error {
+func (d *dump) attributeAddress(k []byte, with store.Address) error {
 	conv := hash(k[17:])
-	if _, named, err := d.shelf(conv); named || err != nil {
+	if _, named, err := d.namespace(conv); named || err != nil {
 		return err
 	}
-	shelf := store.Shelf{With: with}
-	if _, err := d.readScratch(scratchAddress, conv, &shelf); err != nil {
+	namespace := store.Namespace{With: with}
+	if _, err := d.readScratch(scratchAddress, conv, &namespace); err != nil {
 		return err
 	}
 	if with.Kind != wire.ToGroup {
-		shelf.User = with.Name
+		namespace.User = with.Name
 	}
-	user, named, err := d.shelf(hash(k[1:]))
+	user, named, err := d.namespace(hash(k[1:]))
 	if named {
-		shelf.Tenant = user.Tenant
+		namespace.Tenant = user.Tenant
 	}
-	return errors.Join(err, d.writeScratch(scratchAddress, conv, shelf))
+	return errors.Join(err, d.writeScratch(scratchAddress, conv, namespace))
 }
 
 func (d *dump) findTenant(k, v []byte) error {
-	var shelf store.Shelf
-	if err := wire.Unmarshal(v, &shelf); err != nil {
+	var namespace store.Namespace
+	if err := wire.Unmarshal(v, &namespace); err != nil {
 		return err
 	}
 	conv := hash(k[1:])
-	shelf.Tenant = d.tenantOf(conv, shelf)
-	return d.name(conv, shelf)
+	namespace.Tenant = d.tenantOf(conv, namespace)
+	return d.name(conv, namespace)
 }
 
-func (d *dump) tenantOf(conv hash, guess store.Shelf) string {
+func (d *dump) tenantOf(conv hash, guess store.Namespace) string {
 	if conversation(guess.Tenant, guess.User, guess.With) == conv {
 		return guess.Tenant
 	}

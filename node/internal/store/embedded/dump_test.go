@@ -8,7 +8,7 @@ func TestDumpKnowsEveryRow(t *testing.T) {
 		dumped[rows.kind] = true
 	}
 	for kind, format := range rowFormats {
-		if format != 0 && (!dumped[kind] || kind >= scratchShelf) {
+		if format != 0 && (!dumped[kind] || kind >= scratchNamespace) {
 			t.Errorf("a move to PostgreSQL would lose the rows %q: see dumpedRows", rune(kind))
 		}
 	}

@@ -2,7 +2,7 @@ package embedded
 
 import "imroute/node/internal/store"
 
-// feed answers a history.FeedQuery.
+// feed answers a store.FeedQuery.
 func (s *State) feed(q *store.FeedQuery, r *store.Reply) (err error) {
 	if r.Void, err = s.skipped(q.Since); err != nil {
 		return err
@@ -25,8 +25,8 @@ func (s *State) addData(changes []store.Change) error {
 	if s.now().format < store.Format7 {
 		return nil
 	}
-	return store.AddData(func(q store.NotesQuery) (r store.Reply, err error) {
-		r.Notes, err = s.notesIn(q.Ranges)
+	return store.AddData(func(q store.AttributesQuery) (r store.Reply, err error) {
+		r.Attributes, err = s.attributesIn(q.Ranges)
 		return r, err
 	}, changes)
 }

@@ -13,8 +13,8 @@ import (
 	"imroute/node/internal/store"
 )
 
-// A state keeps its format until the log has an entry of a later one, see history.FormatOf. States and
-// entries of history.Format2 may lack a version.
+// A state keeps its format until the log has an entry of a later one, see store.FormatOf. States and
+// entries of store.Format2 may lack a version.
 //
 // To add a row, list it in rowFormats. To change what an existing op writes, make that depend on
 // batch.format. A change of an existing row needs a new format and a migration.
@@ -35,9 +35,9 @@ var rowFormats = [256]uint8{
 	rowOpenSpan:   store.Format3,
 	rowUsage:      store.Format3,
 	rowUpgraded:   store.Format3,
-	rowLife:       store.Format3,
-	rowLedger:     store.Format4,
-	rowNote:       store.Format6,
+	rowTimeline:   store.Format3,
+	rowMQTTState:  store.Format4,
+	rowAttribute:  store.Format6,
 	rowList:       store.Format7,
 	rowListEntry:  store.Format7,
 	rowRank:       store.Format7,

@@ -25,9 +25,9 @@ import (
 type Group struct {
 	*raftgroup.Store
 	machine *machine
-	now     func() time.Time // see history.Host.Now
+	now     func() time.Time // see store.Host.Now
 
-	corrections func() []walltime.Correction // see history.Host.Corrections
+	corrections func() []walltime.Correction // see store.Host.Corrections
 }
 
 // GroupConfig says how to open a Group. The zero value of a time means the default of package
@@ -112,7 +112,7 @@ func (m *machine) closeState() error {
 // closeWait bounds a flush at the end. A disk may hang.
 const closeWait = 5 * time.Second
 
-// Append implements history.Storage.
+// Append implements store.Storage.
 func (g *Group) Append(ops []store.Op, done func([]store.Answer, error)) {
 	g.ProposeNext(encodeOps(walltime.Read(g.now), ops), func(result any, err error) {
 		answers, _ := result.([]store.Answer)
@@ -128,7 +128,7 @@ func (g *Group) Append(ops []store.Op, done func([]store.Answer, error)) {
 	})
 }
 
-// Ask implements history.Storage.
+// Ask implements store.Storage.
 func (g *Group) Ask(_ context.Context, q store.Query, known store.At) (r store.Reply, err error) {
 	if err := g.machine.enter(); err != nil {
 		return r, err
@@ -137,7 +137,7 @@ func (g *Group) Ask(_ context.Context, q store.Query, known store.At) (r store.R
 	return g.machine.state.Ask(q, known)
 }
 
-// Feed implements history.Storage.
+// Feed implements store.Storage.
 func (g *Group) Feed(_ context.Context, after store.At) (some []store.Change, err error) {
 	if err := g.machine.enter(); err != nil {
 		return some, err
@@ -146,7 +146,7 @@ func (g *Group) Feed(_ context.Context, after store.At) (some []store.Change, er
 	return g.machine.state.Feed(after)
 }
 
-// Last implements history.Storage.
+// Last implements store.Storage.
 func (g *Group) Last() store.At {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
@@ -299,7 +299,7 @@ func (g *Group) Free(ctx context.Context) (err error) {
 	return g.machine.state.Free(ctx)
 }
 
-// Outdated implements history.Storage.
+// Outdated implements store.Storage.
 func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []store.Op, next []byte, err error) {
 	if err := g.machine.enter(); err != nil {
 		return ops, next, err
@@ -308,7 +308,7 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []s
 	return g.machine.state.outdated(now, walltime.ReadCorrections(g.corrections), from)
 }
 
-// Pushed implements history.Storage.
+// Pushed implements store.Storage.
 func (g *Group) Pushed(_ context.Context, since time.Time) (at store.At, err error) {
 	if err := g.machine.enter(); err != nil {
 		return at, err

@@ -30,9 +30,9 @@ type phase int
 const (
 	sound    phase = iota
 	suspect        // a check found damage, and the copy still works
-	unusable       // Tend closes the copy
+	unusable       // Reconcile closes the copy
 	closed         // resume opens an intact copy again; for any other, heal has the writer dismiss it, and sets its files aside
-	filling        // Tend opens an empty copy, which joins as a new member does
+	filling        // Reconcile opens an empty copy, which joins as a new member does
 )
 
 // condition is what a node knows about its copy and its disk.
@@ -83,7 +83,7 @@ func causeOf(err error) string {
 }
 
 // found notes damage with which the copy can continue. It returns the error for users.
-func (h *home) found(err error) error {
+func (h *driver) found(err error) error {
 	cause := causeOf(err)
 	if h.repair.in(func(c *condition) { *c = condition{phase: suspect, cause: cause} }, sound, filling) {
 		h.Log.Error("this node's copy of the stored conversations is damaged", "err", cause,
@@ -94,7 +94,7 @@ func (h *home) found(err error) error {
 
 // failed gets each failure after which the copy must not be used. The node continues without the
 // copy if the disk is to blame and there are other voters.
-func (h *home) failed(err error) {
+func (h *driver) failed(err error) {
 	if p := h.repair.now().phase; p == unusable || p == closed {
 		return // a consequence of the first failure
 	}
@@ -111,8 +111,8 @@ func (h *home) failed(err error) {
 	h.repair.advance(suspect, unusable)
 }
 
-// suspend has Tend close an intact copy of this size.
-func (h *home) suspend(cause string, size uint64) {
+// suspend has Reconcile close an intact copy of this size.
+func (h *driver) suspend(cause string, size uint64) {
 	if h.repair.in(func(c *condition) {
 		*c = condition{phase: unusable, cause: cause, floor: c.floor, intact: true, size: size}
 	}, sound, filling) {
@@ -121,10 +121,10 @@ func (h *home) suspend(cause string, size uint64) {
 	}
 }
 
-// noteRoom decides what a lack of room means. It stops the store if the copy has reached --store-max, or
+// attributeRoom decides what a lack of room means. It stops the store if the copy has reached --store-max, or
 // if too few other copies have room. Otherwise the copy continues on half of the reserve, so that it can
 // still compact, and is then closed. The other half belongs to the routing log.
-func (h *home) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
+func (h *driver) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
 	short := slices.Contains(voters, h.Self) && !h.HasRoom(c.Size()) // the majority does not need other copies
 	h.short.Store(short)                                             // first, so that two nodes do not rely on each other
 	spared := !h.HasRoom(0) && h.othersSuffice(h.Survey(ctx))
@@ -135,7 +135,7 @@ func (h *home) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
 	h.setFull(short && !spared)
 }
 
-func (h *home) setFull(full bool) {
+func (h *driver) setFull(full bool) {
 	if h.full.Swap(full) == full {
 		return
 	}
@@ -148,7 +148,7 @@ func (h *home) setFull(full bool) {
 }
 
 // othersSuffice tells whether a majority is sound and has room.
-func (h *home) othersSuffice(all []store.Copy) bool {
+func (h *driver) othersSuffice(all []store.Copy) bool {
 	others := slices.DeleteFunc(slices.Clone(all), func(c store.Copy) bool { return c.Full || c.Node.ID == h.Self })
 	return h.CopiesSuffice(others)
 }
@@ -156,10 +156,10 @@ func (h *home) othersSuffice(all []store.Copy) bool {
 // resumePauses spaces the attempts to use a disk that keeps failing.
 var resumePauses = backoff.Policy{First: healEvery, Max: time.Minute}
 
-// resume lets Tend open an intact copy again once the disk has room for what the copy has missed. A copy
+// resume lets Reconcile open an intact copy again once the disk has room for what the copy has missed. A copy
 // that the others need may use the reserve. A closed copy applies no deletions, so one that lacks the room
 // is replaced as soon as the writer's fits in its place. The error says why it stays closed.
-func (h *home) resume(ctx context.Context, now condition) error {
+func (h *driver) resume(ctx context.Context, now condition) error {
 	all := h.Survey(ctx)
 	spared, size := h.othersSuffice(all), incomingSize(all)
 	h.spared.Store(spared)
@@ -189,7 +189,7 @@ func (h *home) resume(ctx context.Context, now condition) error {
 }
 
 // noteRefusedCopy closes an open copy if the writer's does not fit beside it, but would in its place.
-func (h *home) noteRefusedCopy(ctx context.Context) {
+func (h *driver) noteRefusedCopy(ctx context.Context) {
 	c := h.copy.Load()
 	if c == nil || c.machine.incoming.progress().ShortBy == 0 {
 		return
@@ -200,8 +200,8 @@ func (h *home) noteRefusedCopy(ctx context.Context) {
 	}
 }
 
-// tendRepair does the steps that belong to Tend. It tells whether the node may have an open copy.
-func (h *home) tendRepair(voters []wire.NodeID) bool {
+// reconcileRepair does the steps that belong to Reconcile. It tells whether the node may have an open copy.
+func (h *driver) reconcileRepair(voters []wire.NodeID) bool {
 	switch now, c := h.repair.now(), h.copy.Load(); {
 	case now.phase == unusable:
 		h.closeUnusable()
@@ -221,7 +221,7 @@ func (h *home) tendRepair(voters []wire.NodeID) bool {
 }
 
 // closeUnusable first takes the copy from its readers, because a hung disk may keep it from closing.
-func (h *home) closeUnusable() {
+func (h *driver) closeUnusable() {
 	c := h.copy.Swap(nil)
 	h.short.Store(false)
 	h.setFull(false)
@@ -247,7 +247,7 @@ const (
 )
 
 // keepHealing runs until ctx ends.
-func (h *home) keepHealing(ctx context.Context) {
+func (h *driver) keepHealing(ctx context.Context) {
 	for clock.Tick(ctx, healEvery) {
 		if c := h.copy.Load(); c != nil {
 			if err := c.checkPresent(); err != nil {
@@ -283,7 +283,7 @@ var errNoMajority = errors.New("no majority of sound copies is up, so nothing is
 var errOthersBehind = errors.New("it stays in use until a majority of sound copies has caught up")
 
 // heal takes the next step towards a new copy.
-func (h *home) heal(ctx context.Context, now phase) error {
+func (h *driver) heal(ctx context.Context, now phase) error {
 	changes := h.Status().Changes
 	if !clock.Sleep(ctx, store.Tick) { // see caughtUp
 		return ctx.Err()
@@ -327,7 +327,7 @@ func (h *home) heal(ctx context.Context, now phase) error {
 
 // successors returns those sound copies that have a number of changes and can dismiss this one. The
 // error says why a copy that still works must stay open.
-func (h *home) successors(others []store.Copy, changes uint64) (current []store.Copy, err error) {
+func (h *driver) successors(others []store.Copy, changes uint64) (current []store.Copy, err error) {
 	for _, c := range others {
 		switch {
 		case c.Err != nil || !c.Votes || c.Damaged:
@@ -344,7 +344,7 @@ func (h *home) successors(others []store.Copy, changes uint64) (current []store.
 }
 
 // stopWriting hands over to a successor, because a member that is behind needs a sound writer.
-func (h *home) stopWriting(successors []store.Copy) {
+func (h *driver) stopWriting(successors []store.Copy) {
 	if c := h.copy.Load(); c != nil && c.IsLeader() && len(successors) > 0 && clock.Now() >= h.nextHandOver {
 		h.handOver(c, successors[0].Node.ID)
 		h.nextHandOver = clock.Now() + handOverEvery
@@ -352,7 +352,7 @@ func (h *home) stopWriting(successors []store.Copy) {
 }
 
 // checkMajority fails unless the store continues without the copies that are damaged or closed, such as this one.
-func (h *home) checkMajority(all []store.Copy) error {
+func (h *driver) checkMajority(all []store.Copy) error {
 	if !h.CopiesSuffice(all) {
 		return errNoMajority
 	}
@@ -360,7 +360,7 @@ func (h *home) checkMajority(all []store.Copy) error {
 }
 
 // inspectOthers requires a sound majority after all nodes have read their files. They may have the same fault.
-func (h *home) inspectOthers(ctx context.Context) error {
+func (h *driver) inspectOthers(ctx context.Context) error {
 	h.repair.in(func(c *condition) { c.obstacle = "" }, suspect, closed)
 	ctx, cancel := context.WithTimeout(ctx, inspectWait)
 	defer cancel()
@@ -373,18 +373,18 @@ func (h *home) inspectOthers(ctx context.Context) error {
 }
 
 // passedInspection leaves out the copies that were away or damaged during the last inspection.
-func (h *home) passedInspection(all []store.Copy) []store.Copy {
+func (h *driver) passedInspection(all []store.Copy) []store.Copy {
 	return slices.DeleteFunc(slices.Clone(all), func(c store.Copy) bool {
 		return !slices.ContainsFunc(h.inspected, func(was store.Copy) bool { return was.Node.ID == c.Node.ID && was.Err == nil && !was.Damaged })
 	})
 }
 
-// Inspect implements history.Home.
-func (h *home) Inspect(ctx context.Context) error {
+// Inspect implements store.Driver.
+func (h *driver) Inspect(ctx context.Context) error {
 	return h.checkFiles(ctx, func(int) error { return ctx.Err() })
 }
 
-func (h *home) checkFiles(ctx context.Context, pace func(int) error) error {
+func (h *driver) checkFiles(ctx context.Context, pace func(int) error) error {
 	if c := h.copy.Load(); c != nil && h.repair.now().phase == sound {
 		return c.checkFiles(ctx, pace)
 	}
@@ -392,7 +392,7 @@ func (h *home) checkFiles(ctx context.Context, pace func(int) error) error {
 }
 
 // resign has the writer dismiss this node, and returns the entry that did it.
-func (h *home) resign(ctx context.Context, others []store.Copy) (uint64, error) {
+func (h *driver) resign(ctx context.Context, others []store.Copy) (uint64, error) {
 	i := slices.IndexFunc(others, func(c store.Copy) bool { return c.Writes && !c.Damaged })
 	if i < 0 {
 		return 0, errors.New("the other nodes have not elected a writer yet")
@@ -410,8 +410,8 @@ func (h *home) resign(ctx context.Context, others []store.Copy) (uint64, error) 
 	return floor, nil
 }
 
-// Problem implements history.Home.
-func (h *home) Problem(context.Context) string {
+// Problem implements store.Driver.
+func (h *driver) Problem(context.Context) string {
 	switch now, c := h.repair.now(), h.copy.Load(); {
 	case now.intact && now.phase == filling:
 		return fmt.Sprintf("its copy was closed (%s), and is being replaced", now.cause)

@@ -32,7 +32,7 @@ func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 		"a check finds damage":    {50 * mib, 100 * mib, 2, 1, closed},
 	} {
 		others := []store.Copy{{Status: store.Status{Writes: true, Bytes: c.writer}}, {Status: store.Status{Bytes: 900 * mib}}}
-		h := &home{Host: store.Host{
+		h := &driver{Host: store.Host{
 			Self: 3, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Reserve: 256 * mib,
 			FreeDisk:      func() (uint64, error) { return c.free, nil },
 			Survey:        func(context.Context) []store.Copy { return others[:c.sound] },
@@ -60,7 +60,7 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 	g, storeBatch := loneGroup(t, nil)
 	defer g.Close()
 	storeBatch()
-	current := store.Copy{Heals: true, Status: store.Status{Votes: true, Changes: g.Life().Count(g.Last())}}
+	current := store.Copy{Heals: true, Status: store.Status{Votes: true, Changes: g.Timeline().Count(g.Last())}}
 	older, stale, large := current, current, current
 	older.Heals = false
 	stale.Changes--
@@ -77,7 +77,7 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 		{current, 1 << 60, "disk space"},
 	} {
 		survey := func(context.Context) []store.Copy { return []store.Copy{current, c.third} }
-		h := &home{Host: store.Host{
+		h := &driver{Host: store.Host{
 			Dir: t.TempDir(), Log: g.machine.Log, Reserve: c.reserve, Survey: survey, InspectAll: survey,
 			Voters:   func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
 			Position: g.Last, FreeDisk: gigabyte,
@@ -110,7 +110,7 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 		{syscall.ENOSPC, []wire.NodeID{1}, true, false},
 	} {
 		stopped := false
-		h := &home{Host: store.Host{
+		h := &driver{Host: store.Host{
 			Self: 1, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
 			Voters:   func() ([]wire.NodeID, error) { return c.voters, nil },
 			Survey:   func(context.Context) []store.Copy { return nil },
@@ -118,7 +118,7 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 		}}
 		h.Raft.Fatal = func(error) { stopped = true }
 		h.failed(fmt.Errorf("append: %w", c.err))
-		h.tendRepair(c.voters)
+		h.reconcileRepair(c.voters)
 		now := h.repair.now()
 		if stopped != c.stops || (now.phase == closed) == c.stops || now.intact != c.intact {
 			t.Errorf("%v among %v: stopped %v, %+v", c.err, c.voters, stopped, now)

@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// From history.Format7 on, each batch keeps the indexes of lists.go and rooms.go current. Ops of kind Index
+// From store.Format7 on, each batch keeps the indexes of lists.go and rooms.go current. Ops of kind Index
 // add what was stored before, and queries use the indexes once that is complete.
 
 // allIndexed is the last value of rowIndexed. It sorts after all keys.
@@ -23,7 +23,7 @@ type indexer struct {
 	totals  map[hash]int                 // what each of their users gains
 }
 
-// Index implements history.Upkeep.
+// Index implements store.Upkeep.
 func (b *batch) Index() error {
 	b.indexes = true
 	return nil
@@ -132,7 +132,7 @@ func (s *State) indexesBuilt() (bool, error) {
 	return string(cursor) == allIndexed, err
 }
 
-// BuildIndexes implements history.Storage.
+// BuildIndexes implements store.Storage.
 func (m *member) BuildIndexes(ctx context.Context) error {
 	return store.IndexUntil(ctx, m, func() (built bool, err error) {
 		if err := m.machine.enter(); err != nil {

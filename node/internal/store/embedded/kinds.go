@@ -5,7 +5,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// A batch implements history.Rows and history.Upkeep. The methods that are not here stand beside the
+// A batch implements store.Rows and store.Upkeep. The methods that are not here stand beside the
 // rows that they write.
 
 func authorOf(c *store.Change) hash { return hashOfUser(c.Tenant, store.UserOf(c.From)) }
@@ -22,7 +22,7 @@ func (b *batch) AddMessage(c *store.Change, i int) error {
 // AddRecall lists the recall like a message. finish rewrites the message itself.
 func (b *batch) AddRecall(c *store.Change, i int) error { return b.AddMessage(c, i) }
 
-// AddMark has nothing to add to the Draft's memberships.
+// AddMark has nothing to add to the Txn's memberships.
 func (b *batch) AddMark(*store.Change, int) error { return nil }
 
 func (b *batch) AddJoin(c *store.Change, i int) error {

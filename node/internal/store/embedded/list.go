@@ -17,7 +17,7 @@ type listed struct {
 	message bool     // at is that of a message
 }
 
-// list answers a history.ListQuery. Without a shortlist, it reads one row of each of the user's conversations.
+// list answers a store.ListQuery. Without a shortlist, it reads one row of each of the user's conversations.
 func (s *State) list(q *store.ListQuery, r *store.Reply) error {
 	user := hashOfUser(q.Tenant, q.User)
 	if q.With != (store.Address{}) {

@@ -9,11 +9,11 @@ import (
 	"imroute/node/internal/store"
 )
 
-// This file keeps and reads the indexes of long lists, see history.IndexedList.
+// This file keeps and reads the indexes of long lists, see store.IndexedList.
 
 // listEntry is a direct conversation in such an index. The zero value is none.
 type listEntry struct {
-	at     store.At // see history.Head.At
+	at     store.At // see store.Head.At
 	unread int
 	muted  bool
 }
@@ -64,7 +64,7 @@ func (x *indexer) plan(user, conv hash, u store.ListUpdate) {
 // followLists plans what the ops of the batch mean for direct conversations.
 func (x *indexer) followLists() error {
 	grown := map[hash]bool{}
-	for in, u := range store.ListUpdates(x.b.Draft) {
+	for in, u := range store.ListUpdates(x.b.Txn) {
 		if len(x.b.s.longLists) == 0 && !u.Grown {
 			continue
 		}
@@ -174,9 +174,9 @@ func (x *indexer) recount(user, conv hash) (e listEntry, _ error) {
 	if err != nil {
 		return e, err
 	}
-	k, muted := store.MutedNote(m.To)
-	note, err := s.get(noteKey(user, k))
-	e.unread, e.muted = head.Unread, len(note) > noteNumbers && note[noteNumbers] == muted
+	k, muted := store.MutedAttribute(m.To)
+	note, err := s.get(attributeKey(user, k))
+	e.unread, e.muted = head.Unread, len(note) > attributeNumbers && note[attributeNumbers] == muted
 	return e, err
 }
 
@@ -217,7 +217,7 @@ func (s *State) indexedShortlist(user hash, q *store.ListQuery, r *store.Reply) 
 	return short, err
 }
 
-// sumUnread answers a history.SyncQuery with Summed for a user who isListed.
+// sumUnread answers a store.SyncQuery with Summed for a user who isListed.
 func (s *State) sumUnread(user hash, r *store.Reply) error {
 	s.publishing.Lock()
 	total, err := s.get(key(rowList, []hash{user}))

@@ -12,7 +12,7 @@ import (
 // lead up to such a change, so the last one of each membership stays. A Prune does the same for all that
 // precedes a leave.
 
-// DropMarks implements history.Storage.
+// DropMarks implements store.Storage.
 func (m *member) DropMarks(ctx context.Context, old []store.OldMarks) error {
 	var ends []store.At
 	err := m.withState(func(s *State) (err error) {

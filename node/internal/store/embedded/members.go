@@ -16,14 +16,14 @@ import (
 
 // This file decides which nodes have copies.
 
-// minCopies is lead.MinVoters for the store.
+// minCopies is leader.MinVoters for the store.
 const minCopies = 3
 
 // follow makes one change that brings the members of the store's group closer to the voters of the
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
 // stays up loses its vote: there would be fewer copies. A member whose copy is needed always keeps its vote.
 // Spares are members without a vote, and nothing waits for them.
-func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
+func (h *driver) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
 	h.changing <- struct{}{} // Dismiss frees it within its own deadline
 	defer func() { <-h.changing }()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -98,8 +98,8 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 	return nil
 }
 
-// Dismiss implements history.Home.
-func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
+// Dismiss implements store.Driver.
+func (h *driver) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	c := h.copy.Load()
 	if c == nil {
 		return 0, store.ErrNotWriter
@@ -132,14 +132,14 @@ func named(what string, id wire.NodeID, err error) error {
 // caughtUp tells whether a member has everything that was stored before the call. It waits a
 // moment, because a follower learns of each commit only with the next entry. So the follower of a
 // busy store never has the latest change.
-func (h *home) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
+func (h *driver) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
 	last := c.Last()
 	return clock.Sleep(ctx, store.Tick) && h.Reached(ctx, id, last)
 }
 
 // lost tells whether no copy is left, because a cluster was recovered from nodes that had none. All
 // nodes must say so. Until each founder has opened its copy, the store may be about to be founded.
-func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.NodeID) bool {
+func (h *driver) lost(ctx context.Context, c *member, founders, voters []wire.NodeID) bool {
 	if c.HasState() {
 		return false
 	}
@@ -149,9 +149,9 @@ func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.Node
 	})
 }
 
-// Filling implements history.Home. The founders of the store had a copy from the start. A node with
+// Filling implements store.Driver. The founders of the store had a copy from the start. A node with
 // a damaged copy stays ready for clients, because all nodes may have one.
-func (h *home) Filling() bool {
+func (h *driver) Filling() bool {
 	if !h.Exists() || slices.Contains(h.founders(), h.Self) || h.repair.now().phase != sound {
 		return false
 	}

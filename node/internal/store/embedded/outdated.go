@@ -11,7 +11,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// limits implements history.Retaining.Limits.
+// limits implements store.Retaining.Limits.
 func (s *State) limits(now time.Time, corrections walltime.Corrections) (store.Limits, error) {
 	list, err := s.allRules()
 	all := store.Limits{}
@@ -68,7 +68,7 @@ func (m *member) withState(use func(*State) error) (err error) {
 	return use(m.machine.state)
 }
 
-// Limits implements history.Storage.
+// Limits implements store.Storage.
 func (m *member) Limits(_ context.Context, now time.Time) (limits store.Limits, err error) {
 	err = m.withState(func(s *State) (err error) {
 		limits, err = s.limits(now, walltime.ReadCorrections(m.corrections))
@@ -77,7 +77,7 @@ func (m *member) Limits(_ context.Context, now time.Time) (limits store.Limits, 
 	return limits, err
 }
 
-// Headers implements history.Storage.
+// Headers implements store.Storage.
 func (m *member) Headers(_ context.Context, after, upTo store.At) (list []store.Change, err error) {
 	err = m.withState(func(s *State) (err error) {
 		for k, v := range s.rows(key(rowChange, nil, uint64(after)+1), key(rowChange, nil, uint64(upTo)+1), false, &err) {
@@ -95,7 +95,7 @@ func (m *member) Headers(_ context.Context, after, upTo store.At) (list []store.
 	return list, err
 }
 
-// Shorten implements history.Storage.
+// Shorten implements store.Storage.
 func (m *member) Shorten(_ context.Context, conversations []store.Op, limits store.Limits) (ops []store.Op, err error) {
 	err = m.withState(func(s *State) (err error) {
 		for i := 0; i < len(conversations) && err == nil; i++ {
@@ -106,7 +106,7 @@ func (m *member) Shorten(_ context.Context, conversations []store.Op, limits sto
 	return ops, err
 }
 
-// times implements history.Times.
+// times implements store.Times.
 func (s *State) times(after store.At, visit func(store.At, time.Time) bool) (err error) {
 	p := s.now()
 	if after = max(after, p.first); after >= p.last {
@@ -162,7 +162,7 @@ func (s *State) shorten(ops []store.Op, conv hash, limits store.Limits) (_ []sto
 		return nil, err
 	}
 	r := store.RuleFor(limits, &oldest.Op)
-	cut, known := r.Cut(store.Top{Seq: oldest.Seq, At: oldest.At}, top.Seq, s.now().life)
+	cut, known := r.Cut(store.Top{Seq: oldest.Seq, At: oldest.At}, top.Seq, s.now().timeline)
 	if !known {
 		cut, err = s.findCut(in, oldest.Seq, r)
 	}
@@ -172,7 +172,7 @@ func (s *State) shorten(ops []store.Op, conv hash, limits store.Limits) (_ []sto
 	return ops, err
 }
 
-// findCut is history.Limit.Cut by a look at each message that stays. The conversation's rows begin with in.
+// findCut is store.Limit.Cut by a look at each message that stays. The conversation's rows begin with in.
 func (s *State) findCut(in []byte, oldest store.Seq, r store.Limit) (_ store.Seq, err error) {
 	var count, bytes uint64
 	for k, v := range s.rows(in, after(in), true, &err) {

@@ -35,7 +35,7 @@ func (r *reach) begin() store.Seq {
 	return seq
 }
 
-// past answers a history.PastQuery.
+// past answers a store.PastQuery.
 func (s *State) past(q *store.PastQuery, r *store.Reply) error {
 	changed, err := s.reaches(q, r)
 	if err != nil {

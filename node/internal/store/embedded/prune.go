@@ -7,7 +7,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Prune implements history.Upkeep. Like a Trim, it deletes a bounded part of the chain that leads up to the leave.
+// Prune implements store.Upkeep. Like a Trim, it deletes a bounded part of the chain that leads up to the leave.
 func (b *batch) Prune(p store.Pruning) error {
 	leave, err := b.s.change(p.Leave)
 	if leave == nil || leave.Kind != store.Leave || leave.To.Kind != wire.ToGroup || b.gone[p.Leave] {

@@ -34,7 +34,7 @@ func TestRecoveryKeepsWhatIsSetAside(t *testing.T) {
 			succeed(t, Recover(cfg, two)) // as after an interruption
 
 			voter := store.Copy{Status: store.Status{Votes: true}}
-			h := &home{Host: store.Host{
+			h := &driver{Host: store.Host{
 				Dir: dir, Log: log,
 				Voters: func() ([]wire.NodeID, error) { return two, nil },
 				Survey: func(context.Context) []store.Copy { return []store.Copy{voter, voter} },

@@ -11,7 +11,7 @@ import (
 
 // The methods for removals, like forget, do not see the rows of their own batch.
 
-// AddLeave implements history.Rows.
+// AddLeave implements store.Rows.
 func (b *batch) AddLeave(c *store.Change, i int) error {
 	conv, user := b.Places[i].Conversation, authorOf(c)
 	b.delete(key(rowMember, []hash{conv, user}))
@@ -39,14 +39,14 @@ func (b *batch) followLeave(join *store.Change, conv hash) error {
 	return nil
 }
 
-// AddForget implements history.Rows.
+// AddForget implements store.Rows.
 func (b *batch) AddForget(c *store.Change, i int) error {
 	conv := b.Places[i].Conversation
 	b.list(b.Places[i], c.At, indexValue(c.Kind, hash{}, 0))
 	return errors.Join(b.forget(conv, c.Seq), b.noteDeletion(c, conv), b.clearSpans(c, conv))
 }
 
-// AddErase implements history.Rows.
+// AddErase implements store.Rows.
 func (b *batch) AddErase(c *store.Change, i int) error {
 	conv, user := b.Places[i].Conversation, authorOf(c)
 	if c.To.Kind == wire.ToGroup {

@@ -2,7 +2,7 @@ package embedded
 
 import "imroute/node/internal/store"
 
-// AddRevision implements history.Rows.
+// AddRevision implements store.Rows.
 func (b *batch) AddRevision(c *store.Change, i int) error {
 	b.list(b.Places[i], c.At, withRecipient(indexValue(c.Kind, authorOf(c), 0), c))
 	return nil

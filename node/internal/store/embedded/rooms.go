@@ -67,7 +67,7 @@ func (s *State) room(conv hash, most int, last store.At) (members int, exists bo
 	return 0, at != 0, err
 }
 
-// indexedRooms answers a history.RoomsQuery from the index.
+// indexedRooms answers a store.RoomsQuery from the index.
 func (s *State) indexedRooms(q store.RoomsQuery, last store.At) (rooms []store.RoomRow, err error) {
 	for _, tenant := range []hash{hashOfTenant(q.Tenant), anyTenant} {
 		in, end := roomKey(tenant, ""), len(rooms)+q.Limit

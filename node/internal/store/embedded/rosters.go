@@ -8,7 +8,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Roster implements history.Answerer. The rows are in the order of hashes, so it reads all names.
+// Roster implements store.Answerer. The rows are in the order of hashes, so it reads all names.
 func (a answerer) Roster(q store.RosterQuery) (store.Reply, error) {
 	r, conv := a.begin(), conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, q.Group))
 	users, err := a.s.names(rowMember, conv, 0)
@@ -32,7 +32,7 @@ func (a answerer) Roster(q store.RosterQuery) (store.Reply, error) {
 	return r, nil
 }
 
-// Rooms implements history.Answerer.
+// Rooms implements store.Answerer.
 func (a answerer) Rooms(q store.RoomsQuery) (store.Reply, error) {
 	r := a.begin()
 	built, err := a.s.indexesBuilt()

@@ -19,7 +19,7 @@ func (b *batch) senderValue(l store.Latest) []byte {
 	return numbers(uint64(b.Time.UnixMilli()), l.ID, uint64(l.At))
 }
 
-// Retire implements history.Upkeep. It keeps the row of a sender that has stored a message since the search.
+// Retire implements store.Upkeep. It keeps the row of a sender that has stored a message since the search.
 func (b *batch) Retire(r store.Retirement) error {
 	l, err := b.s.latest(r.Sender)
 	if err == nil && l.ID == r.ID {

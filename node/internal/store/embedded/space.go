@@ -15,7 +15,7 @@ import (
 // This file works out whether a disk has space for a new copy.
 
 // freeSpace counts a disk that cannot be measured as large enough.
-func (h *home) freeSpace() uint64 {
+func (h *driver) freeSpace() uint64 {
 	if free, err := h.FreeDisk(); err == nil {
 		return free
 	}
@@ -34,14 +34,14 @@ func incomingSize(all []store.Copy) (size uint64) {
 }
 
 // spaceNeeded returns the free space with which a new copy passes machine.checkSpaceFor, and leaves the reserve.
-func (h *home) spaceNeeded(all []store.Copy) uint64 {
+func (h *driver) spaceNeeded(all []store.Copy) uint64 {
 	size := incomingSize(all)
 	return size + max(h.Reserve, min(size, spaceAfterCopy)+h.Reserve/2)
 }
 
 // checkSpace refuses a new copy that would not even fit in place of the old one. The writer's files may still have
 // deleted messages, so it is asked to compact them.
-func (h *home) checkSpace(ctx context.Context, all []store.Copy) error {
+func (h *driver) checkSpace(ctx context.Context, all []store.Copy) error {
 	need, free := h.spaceNeeded(all), h.freeSpace()
 	if free >= need {
 		return nil
@@ -61,7 +61,7 @@ func (h *home) checkSpace(ctx context.Context, all []store.Copy) error {
 }
 
 // oldBytes returns the disk space that the node gains if it gives up its copy.
-func (h *home) oldBytes() (size uint64) {
+func (h *driver) oldBytes() (size uint64) {
 	for _, folder := range append(h.deletableAside(), filepath.Join(h.Dir, logDir), filepath.Join(h.Dir, stateDir)) {
 		_ = filepath.WalkDir(folder, func(_ string, entry fs.DirEntry, err error) error { // what cannot be read gains nothing
 			if err == nil {

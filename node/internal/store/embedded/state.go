@@ -31,13 +31,13 @@ import (
 // The state does not sync its writes, because the log has them. After a crash it goes on from
 // Index, and gets the later entries once more. One goroutine may apply. Any goroutine may read.
 type State struct {
-	db     *pebble.DB
-	fs     *guardedFS
-	cache  *pebble.Cache
-	heads  heads
-	orders store.Orders[hash]
-	ages   store.Ages
-	ledger *mqttstate.Ledger
+	db        *pebble.DB
+	fs        *guardedFS
+	cache     *pebble.Cache
+	heads     heads
+	orders    store.Orders[hash]
+	ages      store.Ages
+	mqttState *mqttstate.State
 
 	skips     *skips
 	trimmer   trimmer
@@ -74,9 +74,9 @@ type progress struct {
 	first      store.At // every change up to here has expired
 	pushed     store.At // the webhook has heard of everything up to here
 	generation uint16
-	renewal    uint16     // the highest Seq of a Renew
-	format     uint8      // has a row of its own, see format.go
-	life       store.Life // has a row of its own, too
+	renewal    uint16         // the highest Seq of a Renew
+	format     uint8          // has a row of its own, see format.go
+	timeline   store.Timeline // has a row of its own, too
 }
 
 // Rows of the state:
@@ -114,14 +114,14 @@ const (
 	rowMember     = 'g'
 	rowWritten    = 'w'
 	rowRules      = 'r'
-	rowLife       = 'f'
+	rowTimeline   = 'f'
 	rowDeletion   = 'd'
 	rowSpan       = 'p'
 	rowOpenSpan   = 'q'
 	rowUsage      = 'n'
 	rowUpgraded   = 't'
-	rowLedger     = 'x'
-	rowNote       = 'o'
+	rowMQTTState  = 'x'
+	rowAttribute  = 'o'
 	rowList       = 'h'
 	rowListEntry  = 'k'
 	rowRank       = 'i'
@@ -191,7 +191,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	if s.progress, err = s.readProgress(); err != nil {
 		return nil, errors.Join(unusable(err), s.Close())
 	}
-	if s.ledger, err = mqttstate.Load(ledgerRows{s}); err != nil {
+	if s.mqttState, err = mqttstate.Load(mqttStateRows{s}); err != nil {
 		return nil, errors.Join(unusable(err), s.Close())
 	}
 	if err := s.loadLongLists(); err != nil {
@@ -207,7 +207,7 @@ func (s *State) readProgress() (progress, error) {
 	if err != nil {
 		return progress{}, err
 	}
-	life, err := s.readLife(0, true)
+	timeline, err := s.readTimeline(0, true)
 	if err != nil {
 		return progress{}, err
 	}
@@ -217,7 +217,7 @@ func (s *State) readProgress() (progress, error) {
 	}
 	return progress{
 		index: number(b, 4), last: store.At(number(b, 3)), first: store.At(number(b, 2)), pushed: store.At(number(b, 1)),
-		generation: uint16(number(b, 0)), renewal: uint16(number(b, 0) >> 16), format: format, life: life,
+		generation: uint16(number(b, 0)), renewal: uint16(number(b, 0) >> 16), format: format, timeline: timeline,
 	}, err
 }
 
@@ -314,12 +314,12 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	if index <= s.index {
 		return nil, nil
 	}
-	b := &batch{Draft: store.NewDraft(ops, conversation, hashOfUser), ops: ops, s: s, b: s.db.NewBatch(), progress: s.progress, gone: map[store.At]bool{}}
+	b := &batch{Txn: store.NewTxn(ops, conversation, hashOfUser), ops: ops, s: s, b: s.db.NewBatch(), progress: s.progress, gone: map[store.At]bool{}}
 	defer b.b.Close()
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
 	b.format = max(b.format, store.FormatOf(ops))
 	b.Remembers, b.Defers = b.format >= store.Format3, b.format >= store.Format7
-	b.Floor = s.life.Seq
+	b.Floor = s.timeline.Seq
 	if err := b.load(); err != nil {
 		return nil, err
 	}
@@ -334,7 +334,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	s.begun.Store(index)
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
-	if err := b.ApplyLedger(s.ledger, ledgerRows{s}, answers, b.finishWith); err != nil {
+	if err := b.ApplyMQTTState(s.mqttState, mqttStateRows{s}, answers, b.finishWith); err != nil {
 		return nil, err
 	}
 	s.unflushed.Add(uint64(b.b.Len()))

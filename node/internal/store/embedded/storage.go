@@ -7,7 +7,7 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// member completes a Group to a history.Storage.
+// member completes a Group to a store.Storage.
 type member struct{ *Group }
 
 // The leader of the group is its writer, and Raft refuses any other.
@@ -28,10 +28,10 @@ func (*member) Rehearse(context.Context) error     { return nil }
 func (*member) Obstacle() *store.Failure           { return nil }
 func (*member) Unmigrated() bool                   { return false }
 
-// hasSessions reports whether the ledger of a copy has anything.
+// hasSessions reports whether the MQTT state of a copy has anything.
 func (m *member) hasSessions() bool {
 	var st mqttstate.Stats
-	err := m.ReadLedger(context.Background(), func(l *mqttstate.Ledger, _ mqttstate.Rows) (err error) {
+	err := m.ReadMQTTState(context.Background(), func(l *mqttstate.State, _ mqttstate.Rows) (err error) {
 		st, err = l.Stats()
 		return err
 	})

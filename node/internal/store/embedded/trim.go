@@ -54,7 +54,7 @@ type trimmer struct {
 	marksCut recent.Map[hash, store.Seq] // by conversation, see marksDue
 }
 
-// Screen implements history.Storage. After an error it defers nothing, and Append meets that again.
+// Screen implements store.Storage. After an error it defers nothing, and Append meets that again.
 func (m *member) Screen(ops []store.Op) []error {
 	if !slices.ContainsFunc(ops, func(o store.Op) bool { return store.TraitsOf(o.Kind).Bulk }) {
 		return nil
@@ -122,7 +122,7 @@ func (z *sizing) fits(o *store.Op) bool {
 	}
 	m, err := z.s.membership(user, conv)
 	top, topErr := z.s.top(conv)
-	if z.err = cmp.Or(err, topErr); o.To.Kind == wire.ToGroup { // see Draft.erase for when it takes effect
+	if z.err = cmp.Or(err, topErr); o.To.Kind == wire.ToGroup { // see Txn.erase for when it takes effect
 		return m != nil || z.spansFit(user, conv) && z.recallsFit(o, user, conv)
 	}
 	return z.messagesFit(o, conv) && (m == nil || o.Seq != top.Seq || z.marksFit(m.Changed))
@@ -222,7 +222,7 @@ func (s *State) chainBefore(last store.At, inChain func(store.Kind) bool) (marks
 	return marks, rest, err
 }
 
-// Trim implements history.Upkeep.
+// Trim implements store.Upkeep.
 func (b *batch) Trim(o *store.Op) error {
 	var step trimStep
 	switch err := wire.UnmarshalLong(o.Payload, &step); {
@@ -243,7 +243,7 @@ func (b *batch) trimMessages(step *trimStep) (err error) {
 		b.deleteIndexed(conv, k, v)
 	}
 	_ = b.b.DeleteRange(from, to, nil) // the next step would have to pass a tombstone for each row
-	store.DropNotesBefore(b.Draft, step.Tenant, conv, step.Before)
+	store.DropAttributesBefore(b.Txn, step.Tenant, conv, step.Before)
 	return err
 }
 

@@ -96,7 +96,7 @@ func TestDeletionsTakeSteps(t *testing.T) {
 			if whole.most < 2*trimRows || steps.most > trimRows*5/4 {
 				t.Errorf("the largest step has %d of %d changes", steps.most, whole.most)
 			}
-			kinds := []byte{rowChange, rowNote, rowUsage, rowSpan, rowDeletion, rowMembership, rowWritten}
+			kinds := []byte{rowChange, rowAttribute, rowUsage, rowSpan, rowDeletion, rowMembership, rowWritten}
 			got, want := steps.rowsOf(kinds...), whole.rowsOf(kinds...)
 			if name == "member" { // the leave names another deleted mark
 				leave := string(key(rowChange, nil, uint64(whole.s.Last()-1)))

@@ -29,7 +29,7 @@ func decodeUsage(tenant string, v []byte) store.Usage { // no row counts as zero
 	return store.Usage{Tenant: tenant, Bytes: int64(number(v, 2)), Messages: int64(number(v, 1)), Quota: int64(number(v, 0))}
 }
 
-// allUsage answers a history.UsageQuery.
+// allUsage answers a store.UsageQuery.
 func (s *State) allUsage() (all []store.Usage, err error) {
 	for k, v := range s.rows([]byte{rowUsage}, []byte{rowUsage + 1}, false, &err) {
 		all = append(all, decodeUsage(string(k[1:]), v))
@@ -74,7 +74,7 @@ func (b *batch) count(tenant string, messages, payload int64) error {
 	return err
 }
 
-// loadUsage gives the Draft its quotas. The first batch of format 3 counts what is stored.
+// loadUsage gives the Txn its quotas. The first batch of format 3 counts what is stored.
 func (b *batch) loadUsage() error {
 	if b.format < store.Format3 {
 		return nil
@@ -140,7 +140,7 @@ func (b *batch) noteDeleted(conv hash, at store.At, indexValue []byte) {
 	}
 }
 
-// SetQuota implements history.Upkeep.
+// SetQuota implements store.Upkeep.
 func (b *batch) SetQuota(q store.QuotaSetting) error {
 	u, err := b.usageOf(q.Tenant)
 	u.Quota = q.Bytes

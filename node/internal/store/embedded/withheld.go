@@ -22,17 +22,17 @@ func withRecipient(indexValue []byte, c *store.Change) []byte {
 	return indexValue
 }
 
-// isImported is history.Op.Imported for a value of the index.
+// isImported is store.Op.Imported for a value of the index.
 func isImported(indexValue []byte) bool {
 	return len(indexValue) == indexBytes+1 || len(indexValue) == indexBytes+4+1
 }
 
-// hiddenFrom is history.WithheldFrom for a value of the index.
+// hiddenFrom is store.WithheldFrom for a value of the index.
 func hiddenFrom(indexValue []byte, user hash) bool {
 	return len(indexValue) > indexBytes && bytes.HasPrefix(indexValue[indexBytes:], user[:4])
 }
 
-// tops answers a history.TopsQuery.
+// tops answers a store.TopsQuery.
 func (s *State) tops(q *store.TopsQuery) (heads []store.Head, err error) {
 	in := key(rowMembership, []hash{hashOfUser(q.Tenant, q.User)})
 	for k, v := range s.rows(in, after(in), false, &err) {

@@ -30,15 +30,15 @@ const (
 	readWait   = time.Second // presence goes on without the times
 )
 
-// Store has the times. *keep.Keeper implements it.
+// Store has the times. *coordinator.Coordinator implements it.
 type Store interface {
 	Do(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error))
 	Read(ctx context.Context, q store.Question) (store.Reply, error)
 }
 
-// Book is a node's part in the times. A nil Book notes and knows nothing. All methods are safe for
+// Tracker is a node's part in the times. A nil Tracker notes and knows nothing. All methods are safe for
 // concurrent use.
-type Book struct {
+type Tracker struct {
 	store Store
 	now   func() time.Time
 	log   *guard.Log
@@ -49,9 +49,9 @@ type Book struct {
 	due      map[wire.ClientID]int64 // times that the store lacks, in milliseconds since 1970
 }
 
-// New returns a Book whose Run must run, too.
-func New(store Store, now func() time.Time, log *slog.Logger) *Book {
-	return &Book{
+// New returns a Tracker whose Run must run, too.
+func New(store Store, now func() time.Time, log *slog.Logger) *Tracker {
+	return &Tracker{
 		store: store, now: now, log: guard.NewLog(log), wake: make(chan struct{}, 1),
 		sessions: map[wire.ClientID]int{}, due: map[wire.ClientID]int64{},
 	}
@@ -59,7 +59,7 @@ func New(store Store, now func() time.Time, log *slog.Logger) *Book {
 
 // Count notes that a client's session has begun (1) or ended (-1). It does not block. It ignores generated
 // ids, each of which would leave a row that nobody asks for.
-func (b *Book) Count(client wire.ClientID, change int) {
+func (b *Tracker) Count(client wire.ClientID, change int) {
 	if b == nil || accounts.Generated(client.ID) {
 		return
 	}
@@ -72,7 +72,7 @@ func (b *Book) Count(client wire.ClientID, change int) {
 	b.noteLocked(user)
 }
 
-func (b *Book) noteLocked(user wire.ClientID) {
+func (b *Tracker) noteLocked(user wire.ClientID) {
 	if _, waits := b.due[user]; waits || len(b.due) < mostDue+len(b.sessions) {
 		b.due[user] = b.now().UnixMilli()
 		work.Wake(b.wake)
@@ -80,7 +80,7 @@ func (b *Book) noteLocked(user wire.ClientID) {
 }
 
 // Withdraw forgets deleted users. Its op follows the writes that this node has under way.
-func (b *Book) Withdraw(set *purge.Set) {
+func (b *Tracker) Withdraw(set *purge.Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for user := range set.Users() {
@@ -90,7 +90,7 @@ func (b *Book) Withdraw(set *purge.Set) {
 }
 
 // Run writes the times until ctx ends.
-func (b *Book) Run(ctx context.Context) {
+func (b *Tracker) Run(ctx context.Context) {
 	renew := time.NewTicker(renewEvery)
 	defer renew.Stop()
 	for {
@@ -106,7 +106,7 @@ func (b *Book) Run(ctx context.Context) {
 	}
 }
 
-func (b *Book) noteConnected() {
+func (b *Tracker) noteConnected() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for user := range b.sessions {
@@ -122,7 +122,7 @@ type written struct {
 }
 
 // write makes one round. A time that a full store has refused is dropped, and one without an answer stays due.
-func (b *Book) write(ctx context.Context) {
+func (b *Tracker) write(ctx context.Context) {
 	outcomes, begun := make(chan written, perRound), 0
 	b.mu.Lock() // so that no write follows the op of Withdraw
 	for user, ms := range b.due {
@@ -147,7 +147,7 @@ func (b *Book) write(ctx context.Context) {
 	}
 }
 
-func (b *Book) settle(w written) {
+func (b *Tracker) settle(w written) {
 	if w.why != nil {
 		b.log.Write(slog.LevelWarn, "last-seen", "when users were last seen is not stored; trying again", "err", w.why)
 		return
@@ -161,7 +161,7 @@ func (b *Book) settle(w written) {
 
 // LastSeen returns when users were last seen, in milliseconds since 1970. It has 0 for a user who never
 // was, and no entry for a device, or if the store does not answer in time.
-func (b *Book) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.ClientID]int64 {
+func (b *Tracker) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.ClientID]int64 {
 	if b == nil {
 		return nil
 	}
@@ -184,7 +184,7 @@ func (b *Book) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.Clien
 
 // corrected replaces a time in the future, which a wrong clock has left. The store keeps the latest time, so
 // no session would replace it.
-func (b *Book) corrected(user wire.ClientID, ms int64) int64 {
+func (b *Tracker) corrected(user wire.ClientID, ms int64) int64 {
 	now := b.now()
 	if ms <= now.Add(time.Minute).UnixMilli() {
 		return ms

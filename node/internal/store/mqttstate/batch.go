@@ -16,8 +16,8 @@ type Input struct {
 	Time time.Time
 	Ops  []Op
 	Kept []Kept // that the same entry has stored
-	// Facts is the result of Facts.Encode, or nil.
-	Facts []byte
+	// Decisions is the result of Decisions.Encode, or nil.
+	Decisions []byte
 	// Take counts bytes against the quota of a tenant, and returns false if they do not fit.
 	Take func(tenant string, bytes int) bool
 	// Defers says that the format of the store has rows for broadcasts.
@@ -34,24 +34,24 @@ type Effects struct {
 // Usage is what a tenant has gained. Negative numbers are what it has freed.
 type Usage struct{ Messages, Bytes int64 }
 
-// batch is an Apply in progress. It changes the Ledger at once and the rows at its end. So commands
+// batch is an Apply in progress. It changes the State at once and the rows at its end. So commands
 // that need the result of an earlier one find it in memory, and rows are read in few round trips.
 type batch struct {
-	*Ledger
-	rows  Rows
-	take  func(string, int) bool
-	facts *facts // may be nil
-	now   int64  // in milliseconds since 1970
-	began uint64 // the last number before the batch
-	err   error  // of the rows; it ends the batch
+	*State
+	rows      Rows
+	take      func(string, int) bool
+	decisions *decisions // may be nil
+	now       int64      // in milliseconds since 1970
+	began     uint64     // the last number before the batch
+	err       error      // of the rows; it ends the batch
 
-	corrections walltime.Corrections // of the facts
+	corrections walltime.Corrections // of the decisions
 
 	ops       []Op
-	searched  Rows          // see retainedRows
-	op        *Op           // the one in hand
-	reached   Limit         // by that op; see explained
-	members   map[Seat]bool // see learn
+	searched  Rows                // see retainedRows
+	op        *Op                 // the one in hand
+	reached   Limit               // by that op; see explained
+	members   map[Membership]bool // see learn
 	writes    map[string][]byte
 	usage     map[string]Usage
 	touched   []*session
@@ -74,15 +74,15 @@ type batch struct {
 }
 
 // Apply carries out commands. commit must write the rows, all or none. Readers of what has changed wait
-// until it has returned, so they never see what a store then fails to keep. After an error, the Ledger
+// until it has returned, so they never see what a store then fails to keep. After an error, the State
 // must be loaded again.
-func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error {
+func (l *State) Apply(rows Rows, in *Input, commit func(*Effects) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.broken {
 		return ErrBroken
 	}
-	facts, err := readFacts(in.Facts)
+	decisions, err := readDecisions(in.Decisions)
 	if err != nil {
 		return err
 	}
@@ -90,13 +90,13 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 	l.meanwhile.begin(l.totals)
 	defer l.meanwhile.claim(allParts)
 	b := &batch{
-		Ledger: l, rows: rows, take: in.Take, facts: facts, now: in.Time.UnixMilli(), began: l.Last, ops: in.Ops,
+		State: l, rows: rows, take: in.Take, decisions: decisions, now: in.Time.UnixMilli(), began: l.Last, ops: in.Ops,
 		writes: map[string][]byte{}, usage: map[string]Usage{}, turned: map[*subscription]struct{}{},
 		used: map[uint64]struct{}{}, held: map[uint64]*held{}, retains: map[string]*retained{},
 		defers: in.Defers,
 	}
-	if facts != nil {
-		b.corrections = facts.corrections
+	if decisions != nil {
+		b.corrections = decisions.corrections
 	}
 	effects := &Effects{Answers: make([]Answer, len(in.Ops)), Usage: b.usage}
 	b.learnAhead()

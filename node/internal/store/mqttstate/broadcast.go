@@ -14,7 +14,7 @@ const (
 	minBroadcast = 256
 	// writtenAtOnce is how many sessions a Sweep writes.
 	writtenAtOnce = 512
-	// Beyond maxDeferred entries for each session of the ledger, broadcasts come faster than sweeps. A batch then
+	// Beyond maxDeferred entries for each session of the MQTT state, broadcasts come faster than sweeps. A batch then
 	// writes one session for every catchUpShare entries that it defers, which bounds the memory.
 	maxDeferred  = 32
 	catchUpShare = 16
@@ -85,7 +85,7 @@ func (b *batch) broadcast(to *cohort, e entry) (queued int) {
 }
 
 // deferEntry does to a session's record what enqueue does.
-func (l *Ledger) deferEntry(s *session, c *broadcast) (queued bool) {
+func (l *State) deferEntry(s *session, c *broadcast) (queued bool) {
 	if queued = s.hasRoom(c.Entry.Size); queued {
 		s.countEntry(&c.Entry)
 	} else {
@@ -101,7 +101,7 @@ func (l *Ledger) deferEntry(s *session, c *broadcast) (queued bool) {
 }
 
 // loadBroadcast takes a row. All sessions are loaded by then.
-func (l *Ledger) loadBroadcast(number uint64, value []byte) error {
+func (l *State) loadBroadcast(number uint64, value []byte) error {
 	c := &broadcast{number: number}
 	if err := decode(value, c); err != nil {
 		return err

@@ -44,7 +44,7 @@ func TestRowsOfABroadcast(t *testing.T) {
 	r, _ := fleet(t, 3000, true)
 	r.want("rows of the publish", r.rowsWrittenBy(r.broadcastOp("hello")), 5)
 	steps := 0
-	for ; must(r.l.Chores(r.now)).Sweep != nil; steps++ {
+	for ; must(r.l.Maintenance(r.now)).Sweep != nil; steps++ {
 		if rows := r.rowsWrittenBy(r.op("", Command{Sweep: &Sweep{}})); rows > 1030 {
 			t.Errorf("a step writes %d rows", rows)
 		}
@@ -116,7 +116,7 @@ func (r *rig) fleetOps(random *rand.Rand) (ops []Op) {
 	return ops
 }
 
-// TestDeferringChangesNoQueue also loads the ledger anew for each batch, see rig.
+// TestDeferringChangesNoQueue also loads the MQTT state anew for each batch, see rig.
 func TestDeferringChangesNoQueue(t *testing.T) {
 	from := seed.Of(t)
 	story := func(defers bool) (seen []string) {

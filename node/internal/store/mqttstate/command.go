@@ -20,7 +20,7 @@ type Op struct {
 
 // Command has exactly one of its pointers.
 type Command struct {
-	// Epoch is that of the connection that has the session. It is 0 for chores, and for the Publish
+	// Epoch is that of the connection that has the session. It is 0 for maintenance, and for the Publish
 	// of a client without a stored session.
 	Epoch wire.Epoch `cbor:"1,keyasint,omitempty"`
 
@@ -66,10 +66,10 @@ const Never = math.MaxUint32
 
 // Will is published when a connection ends without a goodbye.
 type Will struct {
-	Message []byte `cbor:"1,keyasint"`           // an encoded message.Message
+	Message []byte `cbor:"1,keyasint"`           // an encoded mqttmsg.Message
 	Delay   uint32 `cbor:"2,keyasint,omitempty"` // in seconds
 	Expiry  uint32 `cbor:"3,keyasint,omitempty"` // of the message, in seconds from its publication; 0: never
-	// Unpaid is set by the ledger, if it had no room for the will. See admitWill.
+	// Unpaid is set by the MQTT state, if it had no room for the will. See admitWill.
 	Unpaid bool `cbor:"4,keyasint,omitempty"`
 	// OfMember says that the client has no grant for the topic, from raftfsm.PrivateFeatureLevel on.
 	OfMember bool `cbor:"5,keyasint,omitempty"`
@@ -87,7 +87,7 @@ type Close struct {
 	Refused bool `cbor:"6,keyasint,omitempty"`
 }
 
-// Subscription is a message.Subscription in a row.
+// Subscription is a mqttmsg.Subscription in a row.
 type Subscription struct {
 	Filter            string `cbor:"1,keyasint"`
 	Share             string `cbor:"2,keyasint,omitempty"`
@@ -111,7 +111,7 @@ type Subscribe struct {
 // Publish queues a message for the sessions that match, and retains it if it says so. The answer
 // has its At. Found says that some session has it.
 type Publish struct {
-	Message  []byte `cbor:"1,keyasint"`           // an encoded message.Message
+	Message  []byte `cbor:"1,keyasint"`           // an encoded mqttmsg.Message
 	PacketID uint16 `cbor:"2,keyasint,omitempty"` // with QoS 2, until its Release
 	// Shares have the names of their rows in the routing table. Those in Served get nothing. If there
 	// are any in Only, nobody else does.
@@ -156,7 +156,7 @@ type HandOver struct {
 	Subscription string `cbor:"1,keyasint"` // $share/G/F
 }
 
-// Sweep is for chores that belong to no session. It also frees a part of the queues of ended ones, and
+// Sweep is for maintenance that belong to no session. It also frees a part of the queues of ended ones, and
 // writes a part of the broadcasts.
 type Sweep struct {
 	Sent     []uint64 `cbor:"1,keyasint,omitempty"` // wills that have reached all nodes, by At

@@ -11,10 +11,10 @@ import (
 
 func TestFrozenCorrectionWithItsFirstStamp(t *testing.T) {
 	const hour = 3_600_000
-	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-agreed-time/facts"))
+	decisions, err := readDecisions(readAll(t, "../../../../testdata/formats/8/ledger-agreed-time/facts"))
 	if want := (walltime.Corrections{{From: 10 * hour, To: 100 * hour, Since: 9 * hour, Attested: true}}); err != nil ||
-		!slices.Equal(facts.corrections, want) {
-		t.Errorf("the facts are %+v: %v", facts, err)
+		!slices.Equal(decisions.corrections, want) {
+		t.Errorf("the facts are %+v: %v", decisions, err)
 	}
 }
 

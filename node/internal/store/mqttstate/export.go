@@ -24,7 +24,7 @@ type Exported struct {
 }
 
 // Export answers a question.
-func (l *Ledger) Export(rows Rows, q *ExportQuestion) (e Exported, err error) {
+func (l *State) Export(rows Rows, q *ExportQuestion) (e Exported, err error) {
 	client := wire.ClientID{Tenant: q.Tenant, ID: q.ID}
 	switch {
 	case q.User != "":
@@ -39,7 +39,7 @@ func (l *Ledger) Export(rows Rows, q *ExportQuestion) (e Exported, err error) {
 	return e, err
 }
 
-func (l *Ledger) sessionsOf(tenant, user string) (ids []string, err error) {
+func (l *State) sessionsOf(tenant, user string) (ids []string, err error) {
 	err = l.read(func() error {
 		for client := range l.sessions {
 			if client.Tenant == tenant && client.User() == user {
@@ -52,7 +52,7 @@ func (l *Ledger) sessionsOf(tenant, user string) (ids []string, err error) {
 	return ids, err
 }
 
-func (l *Ledger) willOf(client wire.ClientID) (will []Encoded, err error) {
+func (l *State) willOf(client wire.ClientID) (will []Encoded, err error) {
 	err = l.read(func() error {
 		if s := l.sessions[client]; s != nil && s.will != nil {
 			will = []Encoded{{Message: s.will.Message}}
@@ -63,7 +63,7 @@ func (l *Ledger) willOf(client wire.ClientID) (will []Encoded, err error) {
 }
 
 // queuePage is Fetch for a session that need not be connected, and without its Window.
-func (l *Ledger) queuePage(rows Rows, client wire.ClientID, after uint64) (Exported, error) {
+func (l *State) queuePage(rows Rows, client wire.ClientID, after uint64) (Exported, error) {
 	var part Part
 	var open []reading
 	var deferred []entry // of the page

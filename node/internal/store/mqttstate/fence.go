@@ -64,13 +64,13 @@ func (f *fence) shutsOut(c *Connection) bool {
 	return f != nil && f.Cluster == c.Cluster && (f.Epoch > c.Epoch || f.Epoch == c.Epoch && f.Halted)
 }
 
-// hasOpened reports whether an Open with a will is a repeat. It is false without Facts.OpensOnce. f may be nil.
+// hasOpened reports whether an Open with a will is a repeat. It is false without Decisions.OpensOnce. f may be nil.
 //
 // A node repeats an Open whose answer is lost. By then the writer may have sent the will and deleted the session,
 // but the fence of the first Open still stands. A publish raises the same fence, but a connection with a will
 // publishes nothing before its Open.
 func (b *batch) hasOpened(f *fence, c *Connection) bool {
-	return b.revised() && b.facts.opensOnce && f != nil && f.Cluster == c.Cluster && f.Epoch == c.Epoch
+	return b.revised() && b.decisions.opensOnce && f != nil && f.Cluster == c.Cluster && f.Epoch == c.Epoch
 }
 
 // raise lets a fence reach up to a connection.

@@ -12,7 +12,7 @@ import (
 )
 
 // A log may have commands that the program before an upgrade wrote. This one has every field. The
-// frozen rows are tested in package history.
+// frozen rows are tested in package store.
 func everyField() Command {
 	s := Subscription{Filter: "a/#", Share: "g", QoS: 2, NoLocal: true, RetainAsPublished: true, ID: 3}
 	ack := Ack{Done: []uint64{4}, Received: []uint64{5}}

@@ -14,7 +14,7 @@ const (
 
 // Growth returns, by session number, the cursors that a node will probably fetch after the News for q. It leaves
 // out the sessions that have not kept up.
-func (l *Ledger) Growth(q *NewsQuestion) (numbers []uint64, cursors []Cursor, err error) {
+func (l *State) Growth(q *NewsQuestion) (numbers []uint64, cursors []Cursor, err error) {
 	err = l.read(func() error {
 		o := l.owners[q.Owner]
 		if o == nil {

@@ -81,7 +81,7 @@ type Backlog struct {
 }
 
 // backlogs returns one member of each share whose messages others can take now.
-func (l *Ledger) backlogs(now int64) (list []Backlog) {
+func (l *State) backlogs(now int64) (list []Backlog) {
 	for _, x := range l.tenants {
 		for _, g := range x.shares {
 			if sub := g.behind(now); sub != nil && g.taker(nil) != nil && len(list) < backlogsAtOnce {

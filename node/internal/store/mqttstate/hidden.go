@@ -17,7 +17,7 @@ func (t Topic) digest() []byte { return digest(t.Tenant + "\x00" + t.Name) }
 
 // HiddenOf asks hides about the subscribers of each speech's topic. It names at most BatchEntries sessions.
 // Further ones queue the message, and their nodes drop it at delivery.
-func HiddenOf(l *Ledger, speeches []Speech, hides func(client wire.ClientID, topic string) bool) (all []Hidden) {
+func HiddenOf(l *State, speeches []Speech, hides func(client wire.ClientID, topic string) bool) (all []Hidden) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	asked, capacity := map[Topic]bool{}, BatchEntries
@@ -44,12 +44,12 @@ func HiddenOf(l *Ledger, speeches []Speech, hides func(client wire.ClientID, top
 	return all
 }
 
-// readersOf returns the sessions from which the facts do not hide a topic.
+// readersOf returns the sessions from which the decisions do not hide a topic.
 func (b *batch) readersOf(topic Topic) eligible {
-	if !b.revised() || len(b.facts.hidden) == 0 {
+	if !b.revised() || len(b.decisions.hidden) == 0 {
 		return nil
 	}
-	hidden := b.facts.hidden[string(topic.digest())]
+	hidden := b.decisions.hidden[string(topic.digest())]
 	return func(s *session) bool {
 		_, listed := slices.BinarySearch(hidden, s.number)
 		return !listed

@@ -3,11 +3,11 @@ package mqttstate
 import "testing"
 
 func TestFrozenHiddenSessions(t *testing.T) {
-	facts, err := readFacts(readAll(t, "../../../../testdata/formats/6/ledger-hidden/facts"))
+	decisions, err := readDecisions(readAll(t, "../../../../testdata/formats/6/ledger-hidden/facts"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &batch{facts: facts}
+	b := &batch{decisions: decisions}
 	for number, reads := range map[uint64]bool{7: false, 8: true, 9: false} {
 		s := &session{number: number}
 		if b.readersOf(Topic{"t", "plant/power"}).has(s) != reads || !b.readersOf(Topic{"u", "plant/power"}).has(s) {

@@ -28,7 +28,7 @@ func (s *session) isAddressedBy(m *mqttmsg.Message) bool { return m.Topic == "" 
 
 // queues reports whether k is the change with which its message enters the queues.
 func (b *batch) queues(k *Kept) bool {
-	if b.revised() && b.facts.wholeStreams {
+	if b.revised() && b.decisions.wholeStreams {
 		return !k.Open
 	}
 	return !k.End

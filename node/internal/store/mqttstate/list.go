@@ -25,7 +25,7 @@ type Listed struct {
 }
 
 // List answers a question. It looks at all sessions, because it is rare.
-func (l *Ledger) List(q *ListQuestion) (page []Listed, err error) {
+func (l *State) List(q *ListQuestion) (page []Listed, err error) {
 	err = l.read(func() error {
 		for _, s := range l.firstSessions(q.Tenant, q.After, min(max(q.Limit, 1), pageRows)) {
 			page = append(page, Listed{s.ID, s.Owner, s.Left, s.Expiry, len(s.subscriptions), s.Tail - s.Mark, s.Bytes, s.Dropped})
@@ -36,7 +36,7 @@ func (l *Ledger) List(q *ListQuestion) (page []Listed, err error) {
 }
 
 // firstSessions sorts few sessions, however many there are.
-func (l *Ledger) firstSessions(tenant, after string, limit int) (first []*session) {
+func (l *State) firstSessions(tenant, after string, limit int) (first []*session) {
 	byID := func(s *session, id string) int { return strings.Compare(s.ID, id) }
 	for client, s := range l.sessions {
 		if client.Tenant != tenant || client.ID <= after || len(first) == limit && client.ID > first[limit-1].ID || !s.Persistent {

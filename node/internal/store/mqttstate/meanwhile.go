@@ -7,10 +7,10 @@ import (
 )
 
 // A batch with a broadcast to connected sessions may take seconds, but changes only queues. Clients that store nothing
-// need other parts of the Ledger to connect and subscribe, and may read those meanwhile. Nobody has the answers of
+// need other parts of the State to connect and subscribe, and may read those meanwhile. Nobody has the answers of
 // that batch yet, so such a read counts as one before it.
 
-// parts is a set of parts of the Ledger.
+// parts is a set of parts of the State.
 type parts uint8
 
 const (
@@ -24,7 +24,7 @@ const (
 
 // meanwhile knows what the batch in progress has not changed so far.
 type meanwhile struct {
-	mu     sync.RWMutex // Apply takes it after Ledger.mu
+	mu     sync.RWMutex // Apply takes it after State.mu
 	intact parts        // none between batches; only Apply writes it
 	before totals
 }
@@ -56,8 +56,8 @@ func (m *meanwhile) read(p parts, f func(*totals)) bool {
 	return true
 }
 
-// readPart is Ledger.read for an f that needs only one part, and the totals.
-func (l *Ledger) readPart(p parts, f func(*totals)) error {
+// readPart is State.read for an f that needs only one part, and the totals.
+func (l *State) readPart(p parts, f func(*totals)) error {
 	if l.meanwhile.read(p, f) {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (l *Ledger) readPart(p parts, f func(*totals)) error {
 }
 
 // unknownMeanwhile reports whether a batch is in progress, before which a client had neither session nor will.
-func (l *Ledger) unknownMeanwhile(client wire.ClientID) (unknown bool) {
+func (l *State) unknownMeanwhile(client wire.ClientID) (unknown bool) {
 	l.meanwhile.read(roster, func(*totals) { unknown = l.sessions[client] == nil && l.sending[client] == 0 })
 	return unknown
 }

@@ -132,12 +132,12 @@ func TestRefusedConnectionKeepsTheDelayedWill(t *testing.T) {
 }
 
 // doubted shows what must be published again for a node that has ended.
-func (r *rig) doubted(l *Ledger, o Owner) string {
-	doubts, unknown, err := l.DoubtsOf(o)
-	doubts = must(doubts, err)
-	more, _, err := DoubtsIn(&r.rows, unknown, nil)
+func (r *rig) doubted(l *State, o Owner) string {
+	republishes, unknown, err := l.RepublishesOf(o)
+	republishes = must(republishes, err)
+	more, _, err := RepublishesIn(&r.rows, unknown, nil)
 	var shown []string
-	for _, run := range must(l.Doubted(&r.rows, append(doubts, must(more, err)...))) {
+	for _, run := range must(l.ToRepublish(&r.rows, append(republishes, must(more, err)...))) {
 		for _, e := range run {
 			m := must(e.Decode())
 			shown = append(shown, m.Topic+"="+string(m.Payload))
@@ -150,7 +150,7 @@ func TestDoubts(t *testing.T) {
 	r := newRig(t)
 	c := Connection{Epoch: 1}
 	r.batch([]Op{r.from(c, "old", "0")})
-	r.pass(2 * DoubtSpan)
+	r.pass(2 * RepublishSpan)
 	r.batch([]Op{r.from(c, "a", "1"), r.from(c, "a", "2"), r.from(c, "b", "3"), r.from(c, "b", ""), r.from(c, "c", "4")})
 	other := retain("c", "5")
 	other.From = "other"

@@ -9,34 +9,34 @@ import (
 	"imroute/node/internal/base/mqttmsg"
 )
 
-// This file applies the Facts of a batch: who may publish, and whose queue may take a message. The
+// This file applies the Decisions of a batch: who may publish, and whose queue may take a message. The
 // members of groups are those before the batch, because no join or leave in it is acknowledged yet.
 
-// Seat is a user in a group.
-type Seat struct {
+// Membership is a user in a group.
+type Membership struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
 	Group  string `cbor:"2,keyasint"`
 	User   string `cbor:"3,keyasint,omitempty"`
 }
 
-func seatOf(client wire.ClientID, group string) Seat {
-	return Seat{client.Tenant, group, client.User()}
+func membershipOf(client wire.ClientID, group string) Membership {
+	return Membership{client.Tenant, group, client.User()}
 }
 
 // privateGroup returns topic if it is a private group, and otherwise "".
 func (b *batch) privateGroup(tenant, topic string) string {
-	if b.revised() && b.facts.private[Topic{tenant, topic}] {
+	if b.revised() && b.decisions.private[Topic{tenant, topic}] {
 		return topic
 	}
 	return ""
 }
 
-// learn reads in one round trip which of these seats are taken, unless the batch knows it.
-func (b *batch) learn(seats []Seat) {
+// learn reads in one round trip which of these memberships are taken, unless the batch knows it.
+func (b *batch) learn(seats []Membership) {
 	if b.members == nil {
-		b.members = map[Seat]bool{}
+		b.members = map[Membership]bool{}
 	}
-	var asked []Seat
+	var asked []Membership
 	for _, seat := range seats {
 		if _, known := b.members[seat]; !known {
 			b.members[seat], asked = false, append(asked, seat)
@@ -55,14 +55,14 @@ func (b *batch) learn(seats []Seat) {
 	}
 }
 
-// learnAhead reads the seats that the messages of the batch will need, so that PostgreSQL is not asked
+// learnAhead reads the memberships that the messages of the batch will need, so that PostgreSQL is not asked
 // once for each of them.
 func (b *batch) learnAhead() {
-	if !b.revised() || len(b.facts.speakers) == 0 {
+	if !b.revised() || len(b.decisions.speakers) == 0 {
 		return
 	}
-	seats := slices.Clone(b.facts.speakers)
-	for group := range b.facts.private {
+	seats := slices.Clone(b.decisions.speakers)
+	for group := range b.decisions.private {
 		if len(seats) < BatchEntries {
 			seats = b.appendListeners(seats, group.Tenant, group.Name)
 		}
@@ -70,29 +70,29 @@ func (b *batch) learnAhead() {
 	b.learn(seats)
 }
 
-// appendListeners appends a seat for each subscription that matches a group.
-func (l *Ledger) appendListeners(seats []Seat, tenant, group string) []Seat {
+// appendListeners appends a membership for each subscription that matches a group.
+func (l *State) appendListeners(seats []Membership, tenant, group string) []Membership {
 	for _, a := range l.audiences(tenant, group) {
 		for _, sub := range a.plain {
-			seats = append(seats, seatOf(sub.session.client(), group))
+			seats = append(seats, membershipOf(sub.session.client(), group))
 		}
 		for _, g := range a.shares {
-			seats = g.appendSeats(seats, group)
+			seats = g.appendMemberships(seats, group)
 		}
 	}
 	return seats
 }
 
-func (g *share) appendSeats(seats []Seat, group string) []Seat {
+func (g *share) appendMemberships(seats []Membership, group string) []Membership {
 	for sub := range g.members {
-		seats = append(seats, seatOf(sub.session.client(), group))
+		seats = append(seats, membershipOf(sub.session.client(), group))
 	}
 	return seats
 }
 
-func (b *batch) isMember(seat Seat) bool {
+func (b *batch) isMember(seat Membership) bool {
 	if _, known := b.members[seat]; !known {
-		b.learn([]Seat{seat})
+		b.learn([]Membership{seat})
 	}
 	return b.members[seat]
 }
@@ -107,7 +107,7 @@ func (b *batch) membersOf(group string) eligible {
 	if group == "" {
 		return nil
 	}
-	return func(s *session) bool { return b.isMember(seatOf(s.client(), group)) }
+	return func(s *session) bool { return b.isMember(membershipOf(s.client(), group)) }
 }
 
 // maySpeak reports whether the policy lets a client publish to a topic now.
@@ -115,11 +115,11 @@ func (b *batch) maySpeak(client wire.ClientID, topic string) bool {
 	if !b.revised() {
 		return true
 	}
-	if len(b.facts.barred) > 0 && b.facts.barred[string(Speech{client, topic}.digest())] {
+	if len(b.decisions.barred) > 0 && b.decisions.barred[string(Speech{client, topic}.digest())] {
 		return false
 	}
 	group := b.privateGroup(client.Tenant, topic)
-	return group == "" || b.isMember(seatOf(client, group))
+	return group == "" || b.isMember(membershipOf(client, group))
 }
 
 // listenersFor returns who may get a Publish.
@@ -168,14 +168,14 @@ func (b *batch) maySendWill(s *session, w *Will, m *mqttmsg.Message) bool {
 // mayQueueRetained reports whether a subscriber is a member of each private group whose message matches.
 // Otherwise its node must sort the messages, because only that can tell whether a group is open by now.
 func (b *batch) mayQueueRetained(sub *subscription, found []*retained) bool {
-	var seats []Seat
+	var seats []Membership
 	for _, r := range found {
 		if r.Private && filter.Match(sub.Filter, r.Topic) {
-			seats = append(seats, seatOf(sub.session.client(), r.Topic))
+			seats = append(seats, membershipOf(sub.session.client(), r.Topic))
 		}
 	}
 	b.learn(seats)
-	return !slices.ContainsFunc(seats, func(seat Seat) bool { return !b.members[seat] })
+	return !slices.ContainsFunc(seats, func(seat Membership) bool { return !b.members[seat] })
 }
 
 // maxDeclines ends the way of a message that the members of a share give back to each other.
@@ -183,7 +183,7 @@ const maxDeclines = 16
 
 // decline finishes places that a client may not get, and gives their messages to other members of
 // their shares. Clean members are unknown here, so they get none. A batch in the log of an
-// earlier release may lack Facts.
+// earlier release may lack Decisions.
 func (b *batch) decline(s *session, declined []Declined) {
 	if len(declined) == 0 {
 		return

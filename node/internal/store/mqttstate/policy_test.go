@@ -34,7 +34,7 @@ func withTeam(t *testing.T) (*rig, rules) {
 }
 
 func (r *rig) seat(user string, member bool) {
-	r.rows.SetMember(Seat{Group: "team", User: user}, member)
+	r.rows.SetMember(Membership{Group: "team", User: user}, member)
 }
 
 func asWill(m mqttmsg.Message, delay uint32) *Will {
@@ -119,14 +119,14 @@ func TestDeclinedJobsGoToAnotherMember(t *testing.T) {
 }
 
 func TestDeclinedJobLeavesItsQueue(t *testing.T) {
-	for name, story := range map[string]struct{ withoutFacts, persistentPeer bool }{
+	for name, story := range map[string]struct{ withoutDecisions, persistentPeer bool }{
 		"no other persistent member": {},
-		"without facts":              {withoutFacts: true, persistentPeer: true},
-		"alone and without facts":    {withoutFacts: true},
+		"without facts":              {withoutDecisions: true, persistentPeer: true},
+		"alone and without facts":    {withoutDecisions: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
-			r.old = story.withoutFacts
+			r.old = story.withoutDecisions
 			r.join("a", "$share/w/job")
 			r.publish(text("job", "x"))
 			if story.persistentPeer {
@@ -211,8 +211,8 @@ func TestWillsInAFullStore(t *testing.T) {
 	r.want("sent", r.wills(), "paid live later")
 }
 
-// A log from before the facts must give the rows that it gave then.
-func TestBatchesWithoutFactsKnowNoPolicy(t *testing.T) {
+// A log from before the decisions must give the rows that it gave then.
+func TestBatchesWithoutDecisionsKnowNoPolicy(t *testing.T) {
 	r, j := withTeam(t)
 	r.old, r.quota, j.barred["pub"] = true, 500, true
 	r.join("eve", "#")

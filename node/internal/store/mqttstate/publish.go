@@ -99,7 +99,7 @@ type recipient struct {
 }
 
 // audiences yields those of the filters that match a topic.
-func (l *Ledger) audiences(tenant, topic string) iter.Seq2[string, *audience] {
+func (l *State) audiences(tenant, topic string) iter.Seq2[string, *audience] {
 	x := l.tenants[tenant]
 	if x == nil || strings.HasPrefix(topic, inboxPrefix) {
 		return func(func(string, *audience) bool) {}

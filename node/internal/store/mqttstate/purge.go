@@ -66,7 +66,7 @@ const (
 func (q *Search) wrote(from string) bool { return wire.ClientID{ID: from}.User() == q.User }
 
 // Search answers a question.
-func (l *Ledger) Search(rows Rows, q Search) (found Found, err error) {
+func (l *State) Search(rows Rows, q Search) (found Found, err error) {
 	if !l.Used() { // a database may not have the table
 		return found, nil
 	}
@@ -93,7 +93,7 @@ func (l *Ledger) Search(rows Rows, q Search) (found Found, err error) {
 }
 
 // inBroadcasts must precede the pass over the queues, into whose rows these messages move.
-func (q *Search) inBroadcasts(l *Ledger, rows Rows, to *Purge) error {
+func (q *Search) inBroadcasts(l *State, rows Rows, to *Purge) error {
 	var wanted []uint64
 	size := 0
 	err := l.read(func() error {

@@ -14,7 +14,7 @@ import (
 const replyBytes = 2 << 20
 
 // read calls f while no batch is applied.
-func (l *Ledger) read(f func() error) error {
+func (l *State) read(f func() error) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.broken {
@@ -23,7 +23,7 @@ func (l *Ledger) read(f func() error) error {
 	return f()
 }
 
-// Stats counts what the ledger has.
+// Stats counts what the MQTT state has.
 type Stats struct {
 	Sessions  int   `cbor:"1,keyasint,omitempty"` // also those that have only a will
 	Connected int   `cbor:"2,keyasint,omitempty"`
@@ -34,7 +34,7 @@ type Stats struct {
 }
 
 // Stats returns the present counts.
-func (l *Ledger) Stats() (st Stats, err error) {
+func (l *State) Stats() (st Stats, err error) {
 	err = l.read(func() error {
 		st = l.stats()
 		return nil
@@ -42,7 +42,7 @@ func (l *Ledger) Stats() (st Stats, err error) {
 	return st, err
 }
 
-func (l *Ledger) stats() Stats {
+func (l *State) stats() Stats {
 	st := Stats{Sessions: len(l.sessions), Messages: l.Messages, Retained: l.Retained, Dropped: l.Dropped, Losing: len(l.losing)}
 	for _, o := range l.owners {
 		st.Connected += len(o.all)
@@ -78,7 +78,7 @@ type Head struct {
 }
 
 // Head answers a question.
-func (l *Ledger) Head(q *HeadQuestion) (h Head, err error) {
+func (l *State) Head(q *HeadQuestion) (h Head, err error) {
 	client := wire.ClientID{Tenant: q.Tenant, ID: q.ID}
 	if l.unknownMeanwhile(client) {
 		return Head{}, nil
@@ -100,7 +100,7 @@ func (l *Ledger) Head(q *HeadQuestion) (h Head, err error) {
 }
 
 // Unreleased returns the packet ids of a client's QoS 2 messages before a position that await their PUBREL.
-func (l *Ledger) Unreleased(q *HeadQuestion, before uint64) (packetIDs []uint16) {
+func (l *State) Unreleased(q *HeadQuestion, before uint64) (packetIDs []uint16) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if s := l.sessions[wire.ClientID{Tenant: q.Tenant, ID: q.ID}]; s != nil {
@@ -129,7 +129,7 @@ type Topic struct {
 }
 
 // Wanted reports for each topic whether a Publish might queue anything.
-func (l *Ledger) Wanted(topics []Topic) (wanted []bool, err error) {
+func (l *State) Wanted(topics []Topic) (wanted []bool, err error) {
 	if l.meanwhile.read(roster, func(*totals) { wanted = l.wanted(topics) }) {
 		return wanted, nil
 	}
@@ -141,7 +141,7 @@ func (l *Ledger) Wanted(topics []Topic) (wanted []bool, err error) {
 	return l.wanted(topics), nil
 }
 
-func (l *Ledger) wanted(topics []Topic) []bool {
+func (l *State) wanted(topics []Topic) []bool {
 	wanted := make([]bool, len(topics))
 	for i, t := range topics {
 		for _, a := range l.audiences(t.Tenant, t.Name) {
@@ -159,10 +159,10 @@ type ShareQuestion struct {
 }
 
 // HasMembers answers questions.
-func (l *Ledger) HasMembers(rows Rows, shares []ShareQuestion) ([]bool, error) {
+func (l *State) HasMembers(rows Rows, shares []ShareQuestion) ([]bool, error) {
 	found := make([]bool, len(shares))
-	var seats []Seat
-	var askedBy []int // for each seat
+	var seats []Membership
+	var askedBy []int // for each membership
 	err := l.read(func() error {
 		for i, q := range shares {
 			x := l.tenants[q.Tenant]
@@ -171,7 +171,7 @@ func (l *Ledger) HasMembers(rows Rows, shares []ShareQuestion) ([]bool, error) {
 			case q.Group == "":
 				found[i] = true
 			default:
-				seats = x.shares[q.Row].appendSeats(seats, q.Group)
+				seats = x.shares[q.Row].appendMemberships(seats, q.Group)
 				askedBy = append(askedBy, slices.Repeat([]int{i}, len(seats)-len(askedBy))...)
 			}
 		}
@@ -195,7 +195,7 @@ type PinsQuestion struct {
 }
 
 // Pins returns the Publish.Pins of each message.
-func (l *Ledger) Pins(messages []PinsQuestion) ([][]filter.Pin, error) {
+func (l *State) Pins(messages []PinsQuestion) ([][]filter.Pin, error) {
 	pins := make([][]filter.Pin, len(messages))
 	return pins, l.read(func() error {
 		for i, q := range messages {
@@ -219,7 +219,7 @@ type News struct {
 	Now      uint64   `cbor:"1,keyasint,omitempty"`
 	Sessions []uint64 `cbor:"2,keyasint,omitempty"` // their numbers
 	// All says that each session must look for itself. Too many have grown, or one was discarded,
-	// or another Copy of the ledger answers, which may be from a backup that lacks the session.
+	// or another Copy of the MQTT state answers, which may be from a backup that lacks the session.
 	All  bool   `cbor:"3,keyasint,omitempty"`
 	Copy uint64 `cbor:"4,keyasint,omitempty"`
 }
@@ -228,7 +228,7 @@ type News struct {
 const maxNews = replyBytes / 9
 
 // News answers a question. The channel is closed when there is more.
-func (l *Ledger) News(q *NewsQuestion) (n News, more <-chan struct{}, err error) {
+func (l *State) News(q *NewsQuestion) (n News, more <-chan struct{}, err error) {
 	err = l.read(func() error {
 		n, more = News{Now: l.Last, Copy: l.copy, All: q.Copy != l.copy || q.Since < l.discarded}, l.waiters.of(q.Owner)
 		if n.All || l.owners[q.Owner] == nil {

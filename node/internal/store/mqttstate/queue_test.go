@@ -106,7 +106,7 @@ func TestFullQueueDropsOnlyItsOwnMessages(t *testing.T) {
 	r.open("small", Open{Expiry: Never, QueueBytes: 2 * int64(RowBytes+len(m.Append(nil)))})
 	answers := r.publish(text("t", "1"), text("t", "2"), text("t", "3"))
 	r.want("told", []bool{answers[1].Dropped, answers[2].Dropped, answers[2].Found}, "[false true true]")
-	r.want("losing", must(r.l.Chores(r.now)).Losing, map[wire.ClientID]int64{{ID: "small"}: 1})
+	r.want("losing", must(r.l.Maintenance(r.now)).Losing, map[wire.ClientID]int64{{ID: "small"}: 1})
 	r.want("small", r.queue("small"), "1 2")
 	r.want("large", r.queue("large"), "1 2 3")
 	r.ack("small", 1)

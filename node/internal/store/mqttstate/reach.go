@@ -41,13 +41,13 @@ func Fitting(n int, reachOf func(int) Reach) int {
 }
 
 // Subscribers estimates the entries that a message to a topic adds. The result is never too low.
-func (l *Ledger) Subscribers(tenant, topic string) int {
+func (l *State) Subscribers(tenant, topic string) int {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.subscribersLocked(tenant, topic)
 }
 
-func (l *Ledger) subscribersLocked(tenant, topic string) (n int) {
+func (l *State) subscribersLocked(tenant, topic string) (n int) {
 	for _, a := range l.audiences(tenant, topic) {
 		n += min(a.queued, len(a.plain)+len(a.shares))
 	}
@@ -55,12 +55,12 @@ func (l *Ledger) subscribersLocked(tenant, topic string) (n int) {
 }
 
 // Entries returns those of Reach. It stays for programs written against a release.
-func (l *Ledger) Entries(client wire.ClientID, command []byte) int {
+func (l *State) Entries(client wire.ClientID, command []byte) int {
 	return l.Reach(client, command).Entries
 }
 
 // Reach returns that of the message that a command may publish: its own, or the client's will.
-func (l *Ledger) Reach(client wire.ClientID, command []byte) Reach {
+func (l *State) Reach(client wire.ClientID, command []byte) Reach {
 	var c Command
 	if wire.UnmarshalLong(command, &c) != nil {
 		return Reach{}
@@ -82,7 +82,7 @@ func (l *Ledger) Reach(client wire.ClientID, command []byte) Reach {
 }
 
 // Subscriptions counts those of all sessions. No message adds more entries.
-func (l *Ledger) Subscriptions() int {
+func (l *State) Subscriptions() int {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.subscribed

@@ -37,7 +37,7 @@ func (r *refusedWills) add(more []RefusedWill) {
 }
 
 // TakeRefusedWills returns the latest ones that no call has returned yet.
-func (l *Ledger) TakeRefusedWills() (wills []RefusedWill) {
+func (l *State) TakeRefusedWills() (wills []RefusedWill) {
 	l.refused.mu.Lock()
 	defer l.refused.mu.Unlock()
 	wills, l.refused.latest = l.refused.latest, nil

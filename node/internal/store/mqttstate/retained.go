@@ -186,7 +186,7 @@ func (b *batch) searchRetained(name string, in Range) (rows []Row, visited int, 
 		return nil, 0, err
 	}
 	terms := filterTerms(name)
-	if len(terms) == 0 || !b.revised() || !b.facts.indexed || b.Retained > maxIndexed {
+	if len(terms) == 0 || !b.revised() || !b.decisions.indexed || b.Retained > maxIndexed {
 		rows, err = scan(from, in)
 		return rows, len(rows), err
 	}
@@ -219,13 +219,13 @@ type RetainedPage struct {
 const pageRows = 1000
 
 // RetainedPage is RetainedPageOf without corrections of the time.
-func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (RetainedPage, error) {
+func (l *State) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (RetainedPage, error) {
 	return RetainedPageOf(l, rows, q, now, nil)
 }
 
 // RetainedPageOf answers a question. A message that is replaced during the call may be gone. Its
 // successor is later than the page's At, so a subscriber gets that one live.
-func RetainedPageOf(l *Ledger, rows Rows, q *RetainedQuestion, now time.Time, corrections walltime.Corrections) (page RetainedPage, err error) {
+func RetainedPageOf(l *State, rows Rows, q *RetainedQuestion, now time.Time, corrections walltime.Corrections) (page RetainedPage, err error) {
 	in := retainedRange(q.Tenant, cmp.Or(q.Filter, "#"), min(cmp.Or(q.Limit, pageRows), pageRows))
 	if bytes.Compare(q.After, in.From) >= 0 {
 		in.From = successor(q.After)

@@ -126,7 +126,7 @@ func (b *batch) retainedRows() (_ Rows, err error) {
 
 // ReadAhead returns rows from which RetainedPage reads the first pages of these filters in few round trips. The At
 // of such a page is too high: the caller must replace it with one from before this call.
-func (l *Ledger) ReadAhead(rows Rows, tenant string, filters []string) (Rows, error) {
+func (l *State) ReadAhead(rows Rows, tenant string, filters []string) (Rows, error) {
 	var all searches
 	err := l.readPart(retainedTopics, func(t *totals) {
 		for i := 0; i < len(filters) && t.Retained > 0; i++ {

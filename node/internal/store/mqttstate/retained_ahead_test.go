@@ -40,7 +40,7 @@ func TestManyFiltersShareTheirReads(t *testing.T) {
 
 	rows := &tripCounter{Rows: &r.rows}
 	ahead := must(r.l.ReadAhead(rows, "", filters))
-	in := &Input{Time: r.now, Facts: (&Facts{Indexed: true}).Encode(), Take: func(string, int) bool { return true }}
+	in := &Input{Time: r.now, Decisions: (&Decisions{Indexed: true}).Encode(), Take: func(string, int) bool { return true }}
 	for _, f := range filters {
 		q := &RetainedQuestion{Filter: f}
 		got, want := must(r.l.RetainedPage(ahead, q, r.now)), must(r.l.RetainedPage(&r.rows, q, r.now))

@@ -9,7 +9,7 @@ import (
 
 // The order of the rows serves a filter only up to its first wildcard. An index in memory serves the
 // levels after it. What a search finds, and how many keys it visits, follows from the rows alone, so
-// all copies agree. A change to either, or to these limits, needs a new field in Facts.
+// all copies agree. A change to either, or to these limits, needs a new field in Decisions.
 const (
 	// maxIndexed bounds the memory of the index. A store with more retained topics reads ranges of rows.
 	maxIndexed = 1 << 20
@@ -78,7 +78,7 @@ func comparePostings(a, b posting) int {
 	return strings.Compare(*a.key, *b.key)
 }
 
-// retainedIndex has the keys of the retained rows for each term, in their order. Ledger.mu guards it.
+// retainedIndex has the keys of the retained rows for each term, in their order. State.mu guards it.
 type retainedIndex struct {
 	postings *btreemap.BTreeMap[posting, struct{}] // nil: the topics are too many
 }
@@ -164,7 +164,7 @@ func (c *candidates) read(rows Rows) (found []Row, err error) {
 
 // fitIndex makes sure that the index exists up to maxIndexed topics. It frees the index only well above
 // that, so that a store near the limit does not build it again and again.
-func (l *Ledger) fitIndex(rows Rows) (err error) {
+func (l *State) fitIndex(rows Rows) (err error) {
 	switch {
 	case l.Retained > maxIndexed+maxIndexed/8:
 		l.byLevel = retainedIndex{}

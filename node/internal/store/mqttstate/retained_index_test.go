@@ -62,7 +62,7 @@ func TestInnerWildcardsReadOnlyTheirMatches(t *testing.T) {
 
 			rows.read = 0
 			in := &Input{
-				Time: r.now, Ops: []Op{r.subscribeRetained("a", name)}, Facts: (&Facts{Indexed: true}).Encode(),
+				Time: r.now, Ops: []Op{r.subscribeRetained("a", name)}, Decisions: (&Decisions{Indexed: true}).Encode(),
 				Take: func(string, int) bool { return true },
 			}
 			err := r.l.Apply(rows, in, func(e *Effects) error {
@@ -76,7 +76,7 @@ func TestInnerWildcardsReadOnlyTheirMatches(t *testing.T) {
 	}
 }
 
-// A batch without Facts.Indexed must have the answers that a copy without the index gives.
+// A batch without Decisions.Indexed must have the answers that a copy without the index gives.
 func TestCrowdWithInnerWildcards(t *testing.T) {
 	const topics, crowd = 2000, 600
 	for unindexed, want := range map[bool]int{false: crowd, true: MaxRetainedScan/topics + 1} {
@@ -156,7 +156,7 @@ func TestIndexAgreesWithMatch(t *testing.T) {
 	}
 }
 
-// The test sets the ledger's count of topics, because a million rows would take minutes.
+// The test sets the MQTT state's count of topics, because a million rows would take minutes.
 func TestLimitOfTheRetainedIndex(t *testing.T) {
 	const limit, devices = 1_048_576, 100
 	r := newPlant(t, devices, 10)

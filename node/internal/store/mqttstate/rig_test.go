@@ -17,24 +17,24 @@ import (
 	"imroute/node/internal/store/mqttstate/mqttstatetest"
 )
 
-// rig applies each batch twice: to a ledger that stays in memory, and to one that is loaded from the
+// rig applies each batch twice: to a MQTT state that stays in memory, and to one that is loaded from the
 // rows anew. Both must have the same effects, as the copies of a store must.
 type rig struct {
 	openGroups map[string]bool // "" stands for the default
 
 	t      testing.TB
 	rows   mqttstatetest.Memory
-	l      *Ledger
+	l      *State
 	now    time.Time
 	quota  int64 // 0: none
 	judge  Judge // nil: there are no rules
-	old    bool  // batches have no Facts
-	once   bool  // no second ledger, for large tests
+	old    bool  // batches have no Decisions
+	once   bool  // no second MQTT state, for large tests
 	epochs map[string]wire.Epoch
 	epoch  wire.Epoch
 
-	unindexed bool // see Facts.Indexed
-	reopens   bool // see Facts.OpensOnce
+	unindexed bool // see Decisions.Indexed
+	reopens   bool // see Decisions.OpensOnce
 	defers    bool // see Input.Defers
 
 	corrections walltime.Corrections
@@ -53,7 +53,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
+func (r *rig) effects(l *State, ops []Op, kept []Kept) (e *Effects) {
 	r.t.Helper()
 	used := r.rows.Usage("").Bytes
 	in := &Input{Time: r.now, Ops: ops, Kept: kept, Defers: r.defers, Take: func(_ string, bytes int) bool {
@@ -64,11 +64,11 @@ func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 		return true
 	}}
 	if !r.old {
-		facts := r.facts(l, ops, kept)
-		facts.Corrections = r.corrections
-		facts.Indexed = !r.unindexed
-		facts.OpensOnce = !r.reopens
-		in.Facts = facts.Encode()
+		decisions := r.decisions(l, ops, kept)
+		decisions.Corrections = r.corrections
+		decisions.Indexed = !r.unindexed
+		decisions.OpensOnce = !r.reopens
+		in.Decisions = decisions.Encode()
 	}
 	if err := l.Apply(&r.rows, in, func(effects *Effects) error { e = effects; return nil }); err != nil {
 		r.t.Fatal(err)
@@ -76,18 +76,18 @@ func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 	return e
 }
 
-// facts asks the judge about a batch, as the writer does.
-func (r *rig) facts(l *Ledger, ops []Op, kept []Kept) *Facts {
+// decisions asks the judge about a batch, as the writer does.
+func (r *rig) decisions(l *State, ops []Op, kept []Kept) *Decisions {
 	if r.judge == nil {
-		return &Facts{}
+		return &Decisions{}
 	}
 	speeches, _, err := l.Speeches(ops)
 	for _, k := range kept {
 		speeches = append(speeches, Speech{Client: wire.ClientID{Tenant: k.Tenant, ID: k.From}, Topic: k.To})
 	}
-	facts := FactsOf(r.judge, must(speeches, err))
-	facts.Open = OpenOf(speeches, func(_, group string) bool { return r.openGroups[group] })
-	return facts
+	decisions := DecisionsOf(r.judge, must(speeches, err))
+	decisions.Open = OpenOf(speeches, func(_, group string) bool { return r.openGroups[group] })
+	return decisions
 }
 
 func (r *rig) batch(ops []Op, kept ...Kept) []Answer {
@@ -256,7 +256,7 @@ func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	r.now = r.now.Add(d)
 	for range 1000 {
-		c := must(ChoresOf(r.l, r.now, r.corrections))
+		c := must(MaintenanceOf(r.l, r.now, r.corrections))
 		var ops []Op
 		for _, client := range c.Due {
 			ops = append(ops, r.op(client.ID, Command{Expire: &Expire{}}))

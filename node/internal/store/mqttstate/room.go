@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/base/quota"
 )
 
-// Limits of all devices of a user together. They hold in batches with Facts.
+// Limits of all devices of a user together. They hold in batches with Decisions.
 const (
 	MaxUserSessions      = 10_000
 	MaxUserSubscriptions = 1_000_000
@@ -77,7 +77,7 @@ func (b *batch) room() Limit {
 type holdings struct{ sessions, subscriptions int }
 
 // countUser counts for the user of a client. An id without a device has one session, and needs no count.
-func (l *Ledger) countUser(client wire.ClientID, sessions, subscriptions int) {
+func (l *State) countUser(client wire.ClientID, sessions, subscriptions int) {
 	user := userOf(client)
 	if user == client {
 		return
@@ -149,7 +149,7 @@ func addTo[K comparable](counts map[K]int, k K, change int) {
 }
 
 // Hints warns of the limits that are nearly reached, each with its fullest holder.
-func (l *Ledger) Hints() (hints []string, err error) {
+func (l *State) Hints() (hints []string, err error) {
 	err = l.read(func() error {
 		var shapes, sessions, subscriptions fullest
 		for tenant, x := range l.tenants {

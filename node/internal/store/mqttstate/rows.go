@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Rows reads what a store keeps for the ledger. Each call may cost a round trip, so it takes many
+// Rows reads what a store keeps for the MQTT state. Each call may cost a round trip, so it takes many
 // keys. The caller owns the results.
 type Rows interface {
 	// Get returns a value for each key, or nil.
@@ -20,8 +20,8 @@ type Rows interface {
 	// Unread returns the positions of the latest direct messages to a user that follow a position, and
 	// that the user has not read. The latest comes first. It looks at MaxUnreadConversations at most.
 	Unread(tenant, user string, after uint64, limit int) ([]uint64, error)
-	// Members reports for each seat whether the user is a persistent member of the group.
-	Members(seats []Seat) ([]bool, error)
+	// Members reports for each membership whether the user is a persistent member of the group.
+	Members(seats []Membership) ([]bool, error)
 }
 
 // Row is a key with its value. In Effects, a nil value deletes the row.
@@ -42,7 +42,7 @@ type Kept struct {
 	Sender, ID   uint64
 	Seq          uint64
 	Time         int64  // when it was stored, in milliseconds since 1970; 0: unknown
-	Props        []byte // an encoded message.Message without sender and payload; nil: QoS 1, no properties
+	Props        []byte // an encoded mqttmsg.Message without sender and payload; nil: QoS 1, no properties
 	Payload      []byte
 	Open         bool // a streamed message that has not ended
 	End          bool // the end of one, with its whole text
@@ -68,7 +68,7 @@ type Kept struct {
 //	r tenant 0 topic          → retained
 //	u tenant 0 user           → the At of the last direct message that a session of the user was given
 //
-// A change of a row, or of what a command does, needs a new format of package history.
+// A change of a row, or of what a command does, needs a new format of package store.
 const (
 	rowTotals   = 'a'
 	rowStream   = 'b'

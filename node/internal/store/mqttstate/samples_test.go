@@ -55,7 +55,7 @@ func noteFields(filled map[string]bool, v reflect.Value) {
 	}
 }
 
-// The dumps stand for both stores, which package history compares. See there for writing a sample.
+// The dumps stand for both stores, which package store compares. See there for writing a sample.
 func TestSamplesHaveEveryRowAndField(t *testing.T) {
 	const samples = "../../../../testdata/formats/*/"
 	filled, kinds := map[string]bool{}, map[string]string{}
@@ -83,7 +83,7 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 		}
 		noteFields(filled, v)
 	}
-	for name, of := range map[string]any{"command": Command{}, "facts": Facts{}, "session": record{}} {
+	for name, of := range map[string]any{"command": Command{}, "facts": Decisions{}, "session": record{}} {
 		files, _ := filepath.Glob(samples + "ledger*/" + name)
 		for _, file := range files {
 			v, frozen := reflect.New(reflect.TypeOf(of)), readAll(t, file)
@@ -108,10 +108,10 @@ func TestFrozenDiscardOfOneSession(t *testing.T) {
 	}
 }
 
-func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
-	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
-	if err != nil || facts == nil || !facts.opensOnce {
-		t.Errorf("%+v, %v", facts, err)
+func TestFrozenDecisionsAboutRepeatedOpens(t *testing.T) {
+	decisions, err := readDecisions(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
+	if err != nil || decisions == nil || !decisions.opensOnce {
+		t.Errorf("%+v, %v", decisions, err)
 	}
 }
 
@@ -125,8 +125,8 @@ func TestFrozenGrants(t *testing.T) {
 	if err := decode(readAll(t, sample+"session"), &r); err != nil || r.Grant != mqttmsg.GrantOfDevices {
 		t.Errorf("%+v, %v", r, err)
 	}
-	facts, err := readFacts(readAll(t, sample+"facts"))
-	if b := (&batch{facts: facts}); err != nil || !b.isOpen("", "lobby") || !b.isOpen("demo", "board") || b.isOpen("", "board") {
-		t.Errorf("%+v, %v", facts, err)
+	decisions, err := readDecisions(readAll(t, sample+"facts"))
+	if b := (&batch{decisions: decisions}); err != nil || !b.isOpen("", "lobby") || !b.isOpen("demo", "board") || b.isOpen("", "board") {
+		t.Errorf("%+v, %v", decisions, err)
 	}
 }

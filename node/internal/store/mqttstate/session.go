@@ -51,8 +51,8 @@ type session struct {
 	pins          map[uint16]pinned        // of those that have any
 
 	grown uint64 // the last batch that has added to the queue
-	due   int64  // see agenda
-	slot  int    // in the agenda, from 1 on; 0: nothing is due
+	due   int64  // see heap of deadlines
+	slot  int    // in the heap of deadlines, from 1 on; 0: nothing is due
 
 	before   growth
 	deferred *deferral // only while the session is absent
@@ -88,7 +88,7 @@ func (s *session) packetKey(part byte, packetID uint16) []byte {
 }
 
 // loadPart takes a row that belongs to a session. part is the rest of its key.
-func (l *Ledger) loadPart(s *session, part, value []byte) error {
+func (l *State) loadPart(s *session, part, value []byte) error {
 	switch {
 	case part[0] == partWill:
 		return decode(value, &s.will)
@@ -193,7 +193,7 @@ func (b *batch) takeOver(s *session, cleanStart bool) *session {
 	case s.connected():
 		b.close(s, &Close{Unseen: true})
 	default:
-		b.keepDeadlines(s) // the writer's chores may be late
+		b.keepDeadlines(s) // the writer's maintenance may be late
 	}
 	if cleanStart && !s.over {
 		b.end(s)
@@ -309,7 +309,7 @@ func (b *batch) end(s *session) {
 	}
 	b.sendWill(s)
 	s.over = true
-	b.agenda.remove(s)
+	b.deadlines.remove(s)
 	delete(b.losing, s)
 	delete(b.sessions, s.client())
 	delete(b.numbered, s.number)

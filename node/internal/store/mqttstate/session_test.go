@@ -188,7 +188,7 @@ func TestRetainedExpire(t *testing.T) {
 	m := retain("t", "1")
 	m.Expires = r.now.UnixMilli() + 1000
 	r.publish(m)
-	r.want("chores", must(r.l.Chores(r.now)).Expiring, true)
+	r.want("chores", must(r.l.Maintenance(r.now)).Expiring, true)
 	r.now = r.now.Add(time.Second)
 	r.want("expired", r.retained("t"), "")
 	keys, _, _ := ExpiredRetained(&r.rows, nil, r.now, nil)

@@ -23,7 +23,7 @@ type subscription struct {
 
 	session    *session
 	slot       int   // in audience.plain
-	stuckUntil int64 // see mayOffer; only Chores reads it, so no row depends on it
+	stuckUntil int64 // see mayOffer; only Maintenance reads it, so no row depends on it
 }
 
 // name is the subscription as a client writes it.
@@ -67,7 +67,7 @@ type share struct {
 	members map[*subscription]struct{}
 }
 
-func (l *Ledger) addSubscription(sub *subscription) {
+func (l *State) addSubscription(sub *subscription) {
 	s := sub.session
 	if s.subscriptions == nil {
 		s.subscriptions = map[string]*subscription{}
@@ -98,7 +98,7 @@ func (l *Ledger) addSubscription(sub *subscription) {
 }
 
 // audienceOf adds a filter to the index, unless that has it.
-func (l *Ledger) audienceOf(tenant, name string) *audience {
+func (l *State) audienceOf(tenant, name string) *audience {
 	x := l.tenants[tenant]
 	if x == nil {
 		x = &index{
@@ -119,7 +119,7 @@ func (l *Ledger) audienceOf(tenant, name string) *audience {
 	return a
 }
 
-func (l *Ledger) removeSubscription(sub *subscription) {
+func (l *State) removeSubscription(sub *subscription) {
 	delete(sub.session.subscriptions, sub.name())
 	l.countUser(sub.session.client(), 0, -1)
 	if sub.Share != "" && sub.QoS == 0 {

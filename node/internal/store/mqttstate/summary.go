@@ -13,7 +13,7 @@ type Stamp struct {
 }
 
 // Stamp returns the present one.
-func (l *Ledger) Stamp() (stamp Stamp, err error) {
+func (l *State) Stamp() (stamp Stamp, err error) {
 	err = l.readPart(roster, func(*totals) {
 		stamp = Stamp{l.copy, l.refiltered}
 	})
@@ -21,7 +21,7 @@ func (l *Ledger) Stamp() (stamp Stamp, err error) {
 }
 
 // Summary returns a summary that excludes no topic that is Wanted.
-func (l *Ledger) Summary() (summary filter.Summary, stamp Stamp, err error) {
+func (l *State) Summary() (summary filter.Summary, stamp Stamp, err error) {
 	filters := map[string][]string{}
 	err = l.readPart(roster, func(*totals) {
 		stamp = Stamp{l.copy, l.refiltered}
@@ -55,7 +55,7 @@ func (x *index) queueing() []string {
 }
 
 // countQueued changes audience.queued.
-func (l *Ledger) countQueued(a *audience, change int) {
+func (l *State) countQueued(a *audience, change int) {
 	if a.queued == 0 || a.queued+change == 0 {
 		l.refiltered++
 	}

@@ -12,7 +12,7 @@ type Outgoing struct {
 	At      uint64   `cbor:"-"`
 	Tenant  string   `cbor:"1,keyasint,omitempty"`
 	Client  string   `cbor:"2,keyasint"`
-	Message []byte   `cbor:"3,keyasint"`           // an encoded message.Message, without its At
+	Message []byte   `cbor:"3,keyasint"`           // an encoded mqttmsg.Message, without its At
 	Served  []string `cbor:"4,keyasint,omitempty"` // the shares of which a stored session has it
 }
 
@@ -79,7 +79,7 @@ func (b *batch) sendWill(s *session) {
 	b.wills = true
 }
 
-func (l *Ledger) addOutgoing(out *Outgoing) {
+func (l *State) addOutgoing(out *Outgoing) {
 	l.outbox[out.At] = out
 	l.sending[out.client()]++
 }

@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Ask implements history.Storage. A query waits for a connection once, however many transactions it takes.
+// Ask implements store.Storage. A query waits for a connection once, however many transactions it takes.
 func (s *Store) Ask(ctx context.Context, q store.Query, known store.At) (store.Reply, error) {
 	release, err := s.turns.Take(ctx)
 	if err != nil {
@@ -34,7 +34,7 @@ func (s *Store) Ask(ctx context.Context, q store.Query, known store.At) (store.R
 	}
 }
 
-// answerer implements history.Answerer.
+// answerer implements store.Answerer.
 type answerer struct {
 	s     *Store
 	ctx   context.Context
@@ -135,9 +135,9 @@ func (a *answerer) Usage(store.UsageQuery) (store.Reply, error) {
 	return a.current(a.s.allUsage(a.ctx))
 }
 
-func (a *answerer) Notes(q store.NotesQuery) (store.Reply, error) {
+func (a *answerer) Attributes(q store.AttributesQuery) (store.Reply, error) {
 	if r, found := a.ahead.answer(&q); found {
 		return r, nil
 	}
-	return a.current(a.s.notes(a.ctx, &q, a.known))
+	return a.current(a.s.attributes(a.ctx, &q, a.known))
 }

@@ -21,14 +21,14 @@ import (
 // batch applies ops in one transaction. After the begin it needs two round trips: load reads and
 // locks what the ops concern, and finish writes.
 type batch struct {
-	*store.Draft[string]
+	*store.Txn[string]
 	ctx  context.Context
 	conn *pgxpool.Conn
 	progress
 	totals *[]byte // see loadTotals; nil: they were not read
-	booked bool    // the ledger has written rows
+	booked bool    // the MQTT state has written rows
 
-	dropped []store.At // earlier changes that were deleted with their notes
+	dropped []store.At // earlier changes that were deleted with their attributes
 
 	longLists map[string]bool // see loadLists; nil: they were not read
 	indexes   bool            // the batch has an op of kind Index
@@ -42,8 +42,8 @@ type progress struct {
 	Pushed store.At
 	Next   uint16 // the generation of the next batch
 
-	Version int // of the tables, see migrations
-	Life    life
+	Version  int // of the tables, see migrations
+	Timeline timeline
 }
 
 type head struct {
@@ -77,7 +77,7 @@ func (s *Store) apply(ops []store.Op) (answers []store.Answer, err error) {
 	return answers, err
 }
 
-// attemptLocked prepares the tables and the ledger for ops, and applies them.
+// attemptLocked prepares the tables and the MQTT state for ops, and applies them.
 func (s *Store) attemptLocked(ops []store.Op) (answers []store.Answer, err error) {
 	if needed := s.versionFor(ops); needed != 0 {
 		if err := s.migrateLocked(needed); err != nil {
@@ -89,8 +89,8 @@ func (s *Store) attemptLocked(ops []store.Op) (answers []store.Answer, err error
 			return nil, err
 		}
 	}
-	if s.hasLedger { // outside the transaction, whose time is short
-		if _, err := s.ledgerLocked(s.ctx); err != nil {
+	if s.hasMQTTState { // outside the transaction, whose time is short
+		if _, err := s.mqttStateLocked(s.ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -103,7 +103,7 @@ func (s *Store) attemptLocked(ops []store.Op) (answers []store.Answer, err error
 
 // applyLocked applies ops in a transaction that has begun, and commits it.
 func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []store.Op) ([]store.Answer, error) {
-	b := &batch{Draft: store.NewDraft(ops, conversation, who), ctx: ctx, conn: conn}
+	b := &batch{Txn: store.NewTxn(ops, conversation, who), ctx: ctx, conn: conn}
 	known := s.Last()
 	if err := s.loadAll(b); err != nil {
 		return nil, err
@@ -119,19 +119,19 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []store
 	if err := s.renew(b, ops, known); err != nil {
 		return nil, err
 	}
-	b.Generation, b.Floor = b.Next, b.Life.Seq
+	b.Generation, b.Floor = b.Next, b.Timeline.Seq
 	b.Remembers, b.Defers = b.Version >= version2, b.Version >= version6
 	answers := make([]store.Answer, len(ops))
 	for i := range ops {
 		answers[i] = b.Apply(i)
 	}
-	if err := s.applyLedger(b, ops, answers); err != nil {
+	if err := s.applyMQTTState(b, ops, answers); err != nil {
 		return nil, err
 	}
 	if len(b.Fresh) > 0 || b.booked {
 		s.health.stored()
 	}
-	s.noteLife(b.Life)
+	s.noteTimeline(b.Timeline)
 	s.committed(b, ops)
 	return answers, nil
 }
@@ -148,7 +148,7 @@ var (
 // transaction write at a time.
 func (b *batch) load(q *pgx.Batch) {
 	q.Queue(byIndex)
-	q.Queue("select term, last, pushed, generation, version, " + lifeColumn + progressRow + " for update").
+	q.Queue("select term, last, pushed, generation, version, " + timelineColumn + progressRow + " for update").
 		Query(each(func(p *progress) { b.progress = *p }))
 	q.Queue(selectTops, slices.Collect(maps.Keys(b.Tops))).
 		Query(each(func(h *head) { b.Tops[h.Name] = h.Top }))
@@ -228,7 +228,7 @@ func (b *batch) finish(q *pgx.Batch, ops []store.Op) error {
 		}
 	}
 	upsert(q, memberRows, "joined, read, seen, changed", members)
-	b.writeNotes(q)
+	b.writeAttributes(q)
 	if err := (statements{b, q, &forgets{}}).add(ops); err != nil {
 		return err
 	}

@@ -34,9 +34,9 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last store.
 	b := &pgx.Batch{}
 	b.Queue("begin isolation level repeatable read read only")
 	b.Queue(byIndex)
-	var present life
+	var present timeline
 	var found int
-	b.Queue("select last, version, " + lifeColumn + progressRow).
+	b.Queue("select last, version, " + timelineColumn + progressRow).
 		QueryRow(func(r pgx.Row) error { return r.Scan(&last, &found, &present) })
 	add(b)
 	b.Queue("commit")
@@ -46,7 +46,7 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last store.
 		}
 		return 0, s.explain(err)
 	}
-	s.noteLife(present)
+	s.noteTimeline(present)
 	s.seen.Store(&sighting{last, found})
 	s.reached(last, false)
 	return last, nil

@@ -41,7 +41,7 @@ func setBacklog(r *store.Reply, user string, rows []backlogRow) {
 	store.SetBacklog(r, missed)
 }
 
-// Pick implements history.Answerer.
+// Pick implements store.Answerer.
 func (a *answerer) Pick(q store.PickQuery) (r store.Reply, err error) {
 	if p := a.ahead; p != nil && p.short { // a DeviceQuery picks only its whole backlog
 		return a.picked(p.at, p.picked, nil)
@@ -58,7 +58,7 @@ func (a *answerer) Pick(q store.PickQuery) (r store.Reply, err error) {
 	return a.picked(at, rows, err)
 }
 
-// picked makes the reply to a history.PickQuery of its rows, and the result of their snapshot.
+// picked makes the reply to a store.PickQuery of its rows, and the result of their snapshot.
 func (a *answerer) picked(at store.At, rows []row, err error) (store.Reply, error) {
 	r, err := a.current(store.Reply{At: at}, err)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 // The row of imroute.deletion without a name stands for all conversations: every change up to its
 // number has expired.
 const (
-	noteExpired = `insert into imroute.deletion values ('', 0, $1) on conflict (conversation) do update set at = greatest(deletion.at, excluded.at)`
-	lastExpired = `coalesce((select at from imroute.deletion where conversation = ''), 0)`
+	attributeExpired = `insert into imroute.deletion values ('', 0, $1) on conflict (conversation) do update set at = greatest(deletion.at, excluded.at)`
+	lastExpired      = `coalesce((select at from imroute.deletion where conversation = ''), 0)`
 )
 
-// feed answers a history.FeedQuery. It does not use the tail, which learns nothing of the recalls
+// feed answers a store.FeedQuery. It does not use the tail, which learns nothing of the recalls
 // that another writer makes.
 func (s *Store) feed(ctx context.Context, q *store.FeedQuery, known store.At) (r store.Reply, err error) {
 	remembers, err := s.remembers(ctx)
@@ -57,7 +57,7 @@ func (s *Store) addData(ctx context.Context, list []store.Change, last store.At)
 	if seen := s.seen.Load(); seen != nil && seen.last >= last && seen.version < version6 {
 		return nil
 	}
-	return store.AddData(func(q store.NotesQuery) (store.Reply, error) { return s.notes(ctx, &q, last) }, list)
+	return store.AddData(func(q store.AttributesQuery) (store.Reply, error) { return s.attributes(ctx, &q, last) }, list)
 }
 
 // expiredBy returns the change up to which ops delete everything, or 0.

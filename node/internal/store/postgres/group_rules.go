@@ -11,10 +11,10 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Record implements history.Storage.
-func (s *storage) Record(notes []store.Note) error {
+// Record implements store.Storage.
+func (s *storage) Record(attributes []store.Attribute) error {
 	var keys, values [][]byte
-	for _, n := range notes {
+	for _, n := range attributes {
 		keys, values = append(keys, n.Key), append(values, n.Value)
 	}
 	s.writing.Lock()
@@ -32,7 +32,7 @@ func (s *storage) Record(notes []store.Note) error {
 			s.fenced.Store(true)
 			refusal = store.ErrNotWriter
 		case found < version5:
-			refusal = store.ErrNoNotes
+			refusal = store.ErrNoAttributes
 		default:
 			q.Queue("delete from imroute.note where conversation = '' and key = any($1::bytea[])", keys)
 			q.Queue(`insert into imroute.note (conversation, key, value, size, at, place)
@@ -65,7 +65,7 @@ const begunSince = `
 // begunPage is how many conversations one query looks at.
 const begunPage = 500
 
-// GroupsBegunSince implements history.Storage.
+// GroupsBegunSince implements store.Storage.
 func (s *storage) GroupsBegunSince(ctx context.Context, since time.Time) (groups []wire.Topic, _ error) {
 	type row struct {
 		Conversation string

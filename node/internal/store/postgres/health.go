@@ -32,9 +32,9 @@ type health struct {
 	logged  string // the Cause in the last line of the log
 }
 
-// Trouble returns why this node cannot store messages, or nil. It does not block: the Store checks
+// Failure returns why this node cannot store messages, or nil. It does not block: the Store checks
 // the database once per second, and notes each write that fails.
-func (s *Store) Trouble() *store.Failure {
+func (s *Store) Failure() *store.Failure {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
 	return cmp.Or(s.health.probe, s.health.write)

@@ -37,15 +37,15 @@ const dropLists = `delete from imroute.list; delete from imroute.list_entry;
 const unreadIndex = `change_unread on imroute.change (conversation, place) include (author)
 	where kind = 1 and not gone and ` + mayBeUnread
 
-// Index implements history.Upkeep.
+// Index implements store.Upkeep.
 func (s statements) Index() error {
 	s.b.indexes = true
 	return nil
 }
 
-// BuildIndexes implements history.Storage.
+// BuildIndexes implements store.Storage.
 func (s *storage) BuildIndexes(ctx context.Context) error {
-	// Messages are stored without the indexes too, so missing rights must not count as Trouble.
+	// Messages are stored without the indexes too, so missing rights must not count as Failure.
 	if err := s.obstacle(ctx, version6); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"imroute/node/internal/store"
 )
 
-// statements queues what each kind of op needs beyond the rows of the Draft. It implements
-// history.Rows and history.Upkeep.
+// statements queues what each kind of op needs beyond the rows of the Txn. It implements
+// store.Rows and store.Upkeep.
 type statements struct {
 	b *batch
 	q *pgx.Batch
@@ -103,7 +103,7 @@ func (s statements) Expire(e store.Expiry) error {
 	}
 	s.q.Queue("delete from imroute.change where at <= $1", num(e.UpTo))
 	if s.b.Remembers {
-		s.q.Queue(noteExpired, num(e.UpTo))
+		s.q.Queue(attributeExpired, num(e.UpTo))
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (s statements) NotePushed(p store.PushMark) error {
 
 // Renew raises the generation of a store without lives. For any other, see Store.renew.
 func (s statements) Renew(r store.Renewal) error {
-	if !r.Begins && s.b.Life.From == 0 {
+	if !r.Begins && s.b.Timeline.From == 0 {
 		s.b.Next = max(s.b.Next, r.Recoveries)
 	}
 	return nil

@@ -20,7 +20,7 @@ const (
 		cross join lateral (select * from imroute.member where who = $1 and conversation = short.name limit 1) as one`
 )
 
-// rank selects the names of the conversations of some memberships, and the history.Head.At of each. It
+// rank selects the names of the conversations of some memberships, and the store.Head.At of each. It
 // leaves the first $3 below $2 in a setting that ends with the transaction, where listPage finds them.
 func rank(memberships string) string {
 	return `with ranked as materialized (
@@ -37,7 +37,7 @@ func rank(memberships string) string {
 
 const listPage = `json_to_recordset(current_setting('imroute.page')::json) as page (name text, at bigint, message bigint)`
 
-// list answers a history.ListQuery. The database is known to have a change.
+// list answers a store.ListQuery. The database is known to have a change.
 func (s *Store) list(ctx context.Context, q *store.ListQuery, known store.At) (store.Reply, error) {
 	if q.With != (store.Address{}) {
 		return s.listAmong(ctx, q, &store.Shortlist[string]{Conversations: []string{conversation(q.Tenant, q.User, q.With)}})

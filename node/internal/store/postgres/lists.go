@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// This file keeps and reads the indexes of long lists, see history.IndexedList.
+// This file keeps and reads the indexes of long lists, see store.IndexedList.
 
 // listTables are derived from the other tables. The restore of an older dump may have left some behind.
 const listTables = `
@@ -39,7 +39,7 @@ insert into imroute.indexed values ('', '', false)`
 
 // updateLists makes a statement of a query for listUpdates. It adds the lists that are missing.
 func updateLists(updates string) string {
-	mutedKey, muted := store.MutedNote(store.Address{})
+	mutedKey, muted := store.MutedAttribute(store.Address{})
 	entries := listEntryRows.upsertParts("select who, conversation, at, unread, muted from fresh where at is not null",
 		"who, conversation, at, unread, muted", replacing("at, unread, muted"))
 	totals := listRows.upsertParts(`select * from (
@@ -85,7 +85,7 @@ var (
 		cross join lateral (select * from imroute.member where who = candidate and not ` + isGroup + ` offset 0) as m`)
 )
 
-// listUpdate is a history.ListUpdate with its place.
+// listUpdate is a store.ListUpdate with its place.
 type listUpdate struct {
 	Who          string   `json:"who"`
 	Conversation string   `json:"conversation"`
@@ -99,7 +99,7 @@ var selectLists = "select who from unnest($1::text[]) as k, lateral " + listRows
 // loadLists adds the query that tells which users of the batch have an index.
 func (b *batch) loadLists(q *pgx.Batch) {
 	b.longLists = map[string]bool{}
-	if users := store.ListUsers(b.Draft); len(users) > 0 {
+	if users := store.ListUsers(b.Txn); len(users) > 0 {
 		slices.Sort(users)
 		q.Queue(selectLists, slices.Compact(users)).
 			Query(each(func(l *struct{ Who string }) { b.longLists[l.Who] = true }))
@@ -112,7 +112,7 @@ func (b *batch) writeLists(q *pgx.Batch) {
 		return
 	}
 	updates, grown := map[[2]string]store.ListUpdate{}, map[string]bool{}
-	for in, u := range store.ListUpdates(b.Draft) {
+	for in, u := range store.ListUpdates(b.Txn) {
 		if user := who(in.Tenant, in.User); b.longLists[user] {
 			k := [2]string{user, conversation(in.Tenant, in.User, in.With)}
 			updates[k] = u.Merge(updates[k])
@@ -173,7 +173,7 @@ func (s *Store) indexedShortlist(ctx context.Context, q *store.ListQuery) (*stor
 	return store.ShortlistOf(q, at, lists[0].Direct, lists[0].Groups), nil
 }
 
-// sumUnread answers a history.SyncQuery with Summed.
+// sumUnread answers a store.SyncQuery with Summed.
 func (s *Store) sumUnread(ctx context.Context, q *store.SyncQuery) (r store.Reply, err error) {
 	unsummed := " and m.conversation > coalesce((select " + firstGroup + " from (" + listTotal + ") as list), '')"
 	me := who(q.Tenant, q.User)

@@ -33,7 +33,7 @@ const (
 	rowBytes  = 512
 )
 
-// loader implements history.Loader within a transaction. flush must follow its last row.
+// loader implements store.Loader within a transaction. flush must follow its last row.
 type loader struct {
 	ctx  context.Context
 	conn *pgxpool.Conn
@@ -69,31 +69,31 @@ func (l *loader) flush() error {
 	return err
 }
 
-func (l *loader) name(s store.Shelf) string {
+func (l *loader) name(s store.Namespace) string {
 	l.placeholders = l.placeholders || strings.HasPrefix(s.Tenant, store.PlaceholderPrefix)
-	return store.KeyOfShelf(s, conversation, who)
+	return store.KeyOfNamespace(s, conversation, who)
 }
 
 func (l *loader) Change(c *store.Change, place store.Seq) error {
 	return l.add("change", store.Size(c),
-		num(c.At), l.name(store.ShelfOf(&c.Op)), num(place), int16(c.Kind), authorOf(c), num(c.Seq),
+		num(c.At), l.name(store.NamespaceOf(&c.Op)), num(place), int16(c.Kind), authorOf(c), num(c.Seq),
 		int64(c.Sender), int64(c.ID), c.Time, c.Gone, c.Refs, c.Payload)
 }
 
-func (l *loader) Top(conv store.Shelf, top store.Top) error {
+func (l *loader) Top(conv store.Namespace, top store.Top) error {
 	return l.add("conversation", 0, l.name(conv), num(top.Seq), num(top.At))
 }
 
-func (l *loader) Deletion(conv store.Shelf, d store.Deletion) error {
+func (l *loader) Deletion(conv store.Namespace, d store.Deletion) error {
 	return l.add("deletion", 0, l.name(conv), num(d.Seq), num(d.At))
 }
 
-func (l *loader) Member(conv store.Shelf, m *store.Membership) error {
+func (l *loader) Member(conv store.Namespace, m *store.Membership) error {
 	user := who(conv.Tenant, conv.User)
 	return l.add("member", 0, user, l.name(conv), num(m.Joined), num(m.Read), num(m.Seen), num(m.Changed))
 }
 
-func (l *loader) Span(user, group store.Shelf, s store.Span) error {
+func (l *loader) Span(user, group store.Namespace, s store.Span) error {
 	return l.add("span", 0, l.name(user), l.name(group), num(s.Joined), num(s.Until), num(s.Left), num(s.Cleared))
 }
 
@@ -108,22 +108,22 @@ func (l *loader) Rule(scope string, rules []byte) error {
 	return l.add("rule", len(rules), scope, rules)
 }
 
-func (l *loader) Life(life store.Life) error {
-	return l.add("life", 0, num(life.From), num(life.After), 0, "")
+func (l *loader) Timeline(timeline store.Timeline) error {
+	return l.add("life", 0, num(timeline.From), num(timeline.After), 0, "")
 }
 
-func (l *loader) LedgerRow(r mqttstate.Row) error {
+func (l *loader) MQTTStateRow(r mqttstate.Row) error {
 	if r.Value == nil { // that would be null
 		r.Value = []byte{}
 	}
 	return l.add("ledger", len(r.Key)+len(r.Value), r.Key, r.Value)
 }
 
-func (l *loader) Note(shelf store.Shelf, n store.Note) error {
-	return l.add("note", len(n.Key)+len(n.Value), l.name(shelf), n.Key, n.Value, n.Size, num(n.At), num(n.Place))
+func (l *loader) Attribute(namespace store.Namespace, n store.Attribute) error {
+	return l.add("note", len(n.Key)+len(n.Value), l.name(namespace), n.Key, n.Value, n.Size, num(n.At), num(n.Place))
 }
 
-// Usage replaces what the triggers have counted, which lacks the notes and the ledger.
+// Usage replaces what the triggers have counted, which lacks the attributes and the MQTT state.
 func (l *loader) Usage(u store.Usage) error {
 	if l.table != "usage" {
 		if err := l.flush(); err != nil {

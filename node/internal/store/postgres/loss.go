@@ -14,7 +14,7 @@ import (
 // every node, and only an operator removes it.
 
 // Lost also finds a loss that no write has met yet.
-func (h *home) Lost(ctx context.Context) bool {
+func (h *driver) Lost(ctx context.Context) bool {
 	s := h.open.Load()
 	if s == nil {
 		return false
@@ -33,15 +33,15 @@ func (h *home) Lost(ctx context.Context) bool {
 }
 
 func (s *Store) readLoss(ctx context.Context) (last store.At, marked bool, err error) {
-	var l life
+	var l timeline
 	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select last, " + lifeColumn + progressRow).
+		b.Queue("select last, " + timelineColumn + progressRow).
 			QueryRow(func(r pgx.Row) error { return r.Scan(&last, &l) })
 	})
 	return last, l.Lost, err
 }
 
-func (h *home) AcknowledgeLoss(ctx context.Context) error {
+func (h *driver) AcknowledgeLoss(ctx context.Context) error {
 	s := h.open.Load()
 	if s == nil {
 		return wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log says why")

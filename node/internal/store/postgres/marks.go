@@ -39,7 +39,7 @@ const dropSpans = `
 // marksAtOnce bounds the conversations of one query for oldMarks.
 const marksAtOnce = 100
 
-// DropMarks implements history.Storage. Of the joins and leaves among those marks, it leaves only each user's last,
+// DropMarks implements store.Storage. Of the joins and leaves among those marks, it leaves only each user's last,
 // from which a reader of the feed learns who is a member.
 func (s *Store) DropMarks(ctx context.Context, old []store.OldMarks) error {
 	remembers, err := s.remembers(ctx)

@@ -14,19 +14,19 @@ import (
 
 // Versions of the tables. Nodes of two releases share a database during a rolling upgrade, and a
 // program refuses tables of a later version. So tables are always made in version 1, and only a
-// history.Upgrade migrates them. The writer appends one once the cluster has agreed on the feature
+// store.Upgrade migrates them. The writer appends one once the cluster has agreed on the feature
 // level.
 const (
 	version1 = 1
 	version2 = 2 // from raftfsm.RevisionFeatureLevel on
-	// version3 begins with the first history.Command or message with HasProps, from
+	// version3 begins with the first store.Command or message with HasProps, from
 	// raftfsm.FilterFeatureLevel on. So a cluster without MQTT has no table for it.
 	version3 = 3
-	// version4 begins with the first history.Facts. Only the values in the table of the ledger differ.
+	// version4 begins with the first store.Decisions. Only the values in the table of the MQTT state differ.
 	version4 = 4
-	// version5 begins with the first op of history.Format6, and adds the table of notes.
+	// version5 begins with the first op of store.Format6, and adds the table of attributes.
 	version5 = 5
-	// version6 begins with the first op of history.Format7, and adds the indexes of long lists.
+	// version6 begins with the first op of store.Format7, and adds the indexes of long lists.
 	version6 = 6
 
 	version = version6 // the newest
@@ -35,9 +35,9 @@ const (
 // migrations has the statements that lead to each version. What a released list makes never
 // changes. "alter table" locks readers out until the commit, so it follows everything slow.
 var migrations = map[int][]string{
-	version2: {createLives, removalTables, usageTables, countUsage, addLife, senderTimes},
-	version3: {ledgerTable},
-	version5: {noteTable},
+	version2: {createTimelines, removalTables, usageTables, countUsage, addTimeline, senderTimes},
+	version3: {mqttStateTable},
+	version5: {attributeTable},
 	version6: {listTables},
 }
 
@@ -59,11 +59,11 @@ func (s *Store) versionFor(ops []store.Op) (needed int) {
 		switch {
 		case store.FormatOf(ops[i:i+1]) >= store.Format7 && !s.hasTerms:
 			return version6
-		case store.FormatOf(ops[i:i+1]) >= store.Format6 && !s.hasNotes:
+		case store.FormatOf(ops[i:i+1]) >= store.Format6 && !s.hasAttributes:
 			needed = version5
-		case store.FormatOf(ops[i:i+1]) >= store.Format5 && !s.hasFacts:
+		case store.FormatOf(ops[i:i+1]) >= store.Format5 && !s.hasDecisions:
 			needed = max(needed, version4)
-		case store.FormatOf(ops[i:i+1]) >= store.Format4 && !s.hasLedger:
+		case store.FormatOf(ops[i:i+1]) >= store.Format4 && !s.hasMQTTState:
 			needed = max(needed, version3)
 		case ops[i].Kind == store.Upgrade:
 			needed = max(needed, version2)
@@ -97,7 +97,7 @@ func (s *Store) migrateLocked(version int) error {
 	return err
 }
 
-// noteMigration notes how a migration ended, see Trouble. Messages are stored without version 2,
+// noteMigration notes how a migration ended, see Failure. Messages are stored without version 2,
 // too, so a refusal of that is no trouble.
 func (s *Store) noteMigration(version int, err error) {
 	f, failed := errors.AsType[*store.Failure](err)

@@ -94,7 +94,7 @@ const missingRights = `
 	select format('alter table imroute.%I owner to %I;', tablename, current_user) from pg_tables
 	where $1 and schemaname = 'imroute' and tablename in ('progress', 'change', 'sender') and not pg_has_role(tableowner, 'usage')`
 
-// checkRights returns a *history.Failure if the user may not migrate tables of the version found.
+// checkRights returns a *store.Failure if the user may not migrate tables of the version found.
 func checkRights(ctx context.Context, conn *pgxpool.Conn, found int) error {
 	if found >= version {
 		return nil

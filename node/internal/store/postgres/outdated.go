@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Headers implements history.Storage.
+// Headers implements store.Storage.
 func (s *Store) Headers(ctx context.Context, after, upTo store.At) (list []store.Change, err error) {
 	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue("select at, conversation, kind, author, seq from imroute.change where at > $1 and at <= $2 order by at limit $3",
@@ -29,7 +29,7 @@ func headerOf(found pgx.CollectableRow) (store.Change, error) {
 	return *r.change(), nil
 }
 
-// Outdated implements history.Storage.
+// Outdated implements store.Storage.
 func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops []store.Op, next []byte, err error) {
 	limits, err := s.Limits(ctx, now)
 	if err != nil || len(limits) == 0 {
@@ -62,7 +62,7 @@ var ends = `select n, oldest.place, oldest.at, c.seq from unnest($1::text[]) wit
 		where conversation = k.name and kind = 1 and place >= 1 order by place limit 1) as oldest
 	cross join lateral ` + conversationRows.find("k.name") + ` as c`
 
-// Shorten implements history.Storage.
+// Shorten implements store.Storage.
 func (s *Store) Shorten(ctx context.Context, conversations []store.Op, limits store.Limits) (ops []store.Op, err error) {
 	var limited []store.Op
 	var names []string
@@ -87,7 +87,7 @@ func (s *Store) Shorten(ctx context.Context, conversations []store.Op, limits st
 	for _, f := range found {
 		o := limited[f.N-1]
 		l := store.RuleFor(limits, &o)
-		cut, known := l.Cut(f.Top, f.Last, s.Life())
+		cut, known := l.Cut(f.Top, f.Last, s.Timeline())
 		if !known {
 			walks = append(walks, newWalk(o, l, f.Last-f.Seq+1))
 		} else if o.Seq = cut; cut != 0 {

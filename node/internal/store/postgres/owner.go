@@ -18,7 +18,7 @@ import (
 )
 
 // A database belongs to one cluster at a time. The writer records that cluster, and each of its nodes keeps a
-// heartbeat there, also without a quorum. Both are notes on the shelf "owner", which no op can name:
+// heartbeat there, also without a quorum. Both are attributes on the namespace "owner", which no op can name:
 //
 //	empty key  → record
 //	node id    → a value that changes with each heartbeat; deleted when the node stops
@@ -55,10 +55,10 @@ type record struct {
 
 // ownership is what the database says about its owner.
 type ownership struct {
-	term     uint64 // of the last writer
-	hasNotes bool   // otherwise the tables are too old for the rest
-	record   record // zero: there is none
-	beats    string // all heartbeats
+	term          uint64 // of the last writer
+	hasAttributes bool   // otherwise the tables are too old for the rest
+	record        record // zero: there is none
+	beats         string // all heartbeats
 }
 
 func (o *ownership) isOf(c store.Owner) bool {
@@ -68,7 +68,7 @@ func (o *ownership) isOf(c store.Owner) bool {
 const (
 	selectOwner = `select (select value from imroute.note where conversation = 'owner' and key = ''),
 		(select coalesce(string_agg(value, '' order by key), '') from imroute.note where conversation = 'owner' and key > '')`
-	putOwnerNote = `insert into imroute.note (conversation, key, value, size, at, place) values ('owner', $1, $2, 0, 0, 0)
+	putOwnerAttribute = `insert into imroute.note (conversation, key, value, size, at, place) values ('owner', $1, $2, 0, 0, 0)
 		on conflict (conversation, key) do update set value = excluded.value`
 	deleteOtherBeats = "delete from imroute.note where conversation = 'owner' and key > '' and key <> all($1::bytea[])"
 	deleteBeat       = "delete from imroute.note where conversation = 'owner' and key = $1"
@@ -80,7 +80,7 @@ type querier interface {
 }
 
 func readOwnership(ctx context.Context, db querier) (o ownership, _ error) {
-	if err := db.QueryRow(ctx, "select term, version >= $1"+progressRow, version5).Scan(&o.term, &o.hasNotes); err != nil || !o.hasNotes {
+	if err := db.QueryRow(ctx, "select term, version >= $1"+progressRow, version5).Scan(&o.term, &o.hasAttributes); err != nil || !o.hasAttributes {
 		return o, err
 	}
 	var recorded, beats []byte
@@ -167,7 +167,7 @@ func (r record) term(epoch wire.Epoch) uint64 { return max(uint64(epoch), r.Shif
 
 // take makes this node the writer, and its cluster the owner.
 func (s *storage) take(ctx context.Context, epoch wire.Epoch) error {
-	me := s.home.Owner()
+	me := s.driver.Owner()
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	// This reading locks nothing, so that a cluster which is refused does not disturb the owner.
@@ -187,7 +187,7 @@ func (s *storage) take(ctx context.Context, epoch wire.Epoch) error {
 	}
 	err = s.leadLocked(ctx, next.term(epoch), func(ctx context.Context, conn *pgxpool.Conn) error {
 		switch now, err := readOwnership(ctx, conn); {
-		case err != nil || !now.hasNotes:
+		case err != nil || !now.hasAttributes:
 			return err
 		case now.isOf(me) && now.record.Shift == next.Shift:
 		case now.record != found.record || now.beats != found.beats:
@@ -217,7 +217,7 @@ func (s *storage) watchOwner(found *ownership, me store.Owner) (free bool) {
 func (s *storage) writeRecord(ctx context.Context, conn *pgxpool.Conn, r record) error {
 	value, _ := json.Marshal(r) // numbers and text cannot fail to encode
 	q := &pgx.Batch{}
-	q.Queue(putOwnerNote, []byte{}, value)
+	q.Queue(putOwnerAttribute, []byte{}, value)
 	s.addBeat(q)
 	return conn.SendBatch(ctx, q).Close()
 }
@@ -226,19 +226,19 @@ func beatKey(id wire.NodeID) []byte { return []byte(id.String()) }
 
 func (s *storage) addBeat(q *pgx.Batch) {
 	s.beating.Store(true)
-	q.Queue(putOwnerNote, beatKey(s.home.Self), []byte(rand.Text()))
+	q.Queue(putOwnerAttribute, beatKey(s.driver.Self), []byte(rand.Text()))
 }
 
 // keepOwnership writes this node's heartbeat, or watches those of another cluster, until ctx ends. A superseded
 // cluster ends its heartbeats, because the cluster that goes on may be waiting for the database.
 func (s *storage) keepOwnership(ctx context.Context) {
 	defer s.endHeartbeat()
-	for !s.home.Superseded() {
-		if err := s.tendOwnership(ctx); err != nil && ctx.Err() == nil && s.Trouble() == nil {
-			s.home.Seldom.Write(slog.LevelDebug, "heartbeat", "cannot write the heartbeat to the database", "err", s.explain(err))
+	for !s.driver.Superseded() {
+		if err := s.reconcileOwnership(ctx); err != nil && ctx.Err() == nil && s.Failure() == nil {
+			s.driver.Seldom.Write(slog.LevelDebug, "heartbeat", "cannot write the heartbeat to the database", "err", s.explain(err))
 		}
 		pause := beatEvery
-		if !s.beating.Load() && s.home.Routing.IsLeader() && !s.Fenced() { // new tables are about to get their notes
+		if !s.beating.Load() && s.driver.Routing.IsLeader() && !s.Fenced() { // new tables are about to get their attributes
 			pause /= 10
 		}
 		if !clock.Sleep(ctx, pause) {
@@ -247,19 +247,19 @@ func (s *storage) keepOwnership(ctx context.Context) {
 	}
 }
 
-func (s *storage) tendOwnership(ctx context.Context) error {
-	me := s.home.Owner()
+func (s *storage) reconcileOwnership(ctx context.Context) error {
+	me := s.driver.Owner()
 	if me.Cluster == 0 { // the table is still empty
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
 	found, err := readOwnership(limited, s.pool)
-	if err != nil || !found.hasNotes {
+	if err != nil || !found.hasAttributes {
 		return err
 	}
 	s.watchOwner(&found, me)
-	writes := s.home.Routing.IsLeader() && !s.Fenced()
+	writes := s.driver.Routing.IsLeader() && !s.Fenced()
 	switch {
 	case writes && found.record.Owner != me:
 		return s.renewRecord(ctx, me)
@@ -268,9 +268,9 @@ func (s *storage) tendOwnership(ctx context.Context) error {
 	}
 	q := quickWrite()
 	s.addBeat(q)
-	if writes && s.home.Started() {
-		members := [][]byte{beatKey(s.home.Self)}
-		for _, n := range s.home.Table.Nodes() {
+	if writes && s.driver.Started() {
+		members := [][]byte{beatKey(s.driver.Self)}
+		for _, n := range s.driver.Table.Nodes() {
 			members = append(members, beatKey(n.ID))
 		}
 		q.Queue(deleteOtherBeats, members)
@@ -304,7 +304,7 @@ func (s *storage) renewRecord(ctx context.Context, me store.Owner) error {
 			return err
 		case found.term > s.term, found.record.Cluster != 0 && !found.isOf(me):
 			s.fenced.Store(true)
-		case found.hasNotes:
+		case found.hasAttributes:
 			if err := s.writeRecord(ctx, conn, record{me, s.recorded.Shift}); err != nil {
 				return err
 			}
@@ -316,13 +316,13 @@ func (s *storage) renewRecord(ctx context.Context, me store.Owner) error {
 
 // endHeartbeat lets the next cluster begin at once, if all nodes of this one have stopped in order.
 func (s *storage) endHeartbeat() {
-	if !s.beating.Load() || s.Trouble() != nil {
+	if !s.beating.Load() || s.Failure() != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	q := quickWrite()
-	q.Queue(deleteBeat, beatKey(s.home.Self))
+	q.Queue(deleteBeat, beatKey(s.driver.Self))
 	q.Queue("commit")
 	_ = s.pool.SendBatch(ctx, q).Close() // otherwise the next cluster waits for goneAfter
 }

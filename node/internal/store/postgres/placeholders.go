@@ -14,7 +14,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// A restore may leave rows under a history.Placeholder. Any node renames them before the first op or query that
+// A restore may leave rows under a store.Placeholder. Any node renames them before the first op or query that
 // brings the missing name, so no other statement knows of placeholders.
 
 // resolved has the users and tenants that are known to have no placeholders left. A tenant has no ID.
@@ -86,15 +86,15 @@ func (s *Store) resolve(ctx context.Context, done *resolved, users []wire.Client
 	})
 }
 
-// renaming lists shelves with a placeholder, and the real name of each.
+// renaming lists namespaces with a placeholder, and the real name of each.
 type renaming struct {
 	from, to      []string
 	conversations bool // some of them are
 }
 
 func (r *renaming) addUser(user wire.ClientID) {
-	shelf := store.PlaceholderUser(store.HashOfUser(user.Tenant, user.ID))
-	r.from, r.to = append(r.from, who(shelf.Tenant, shelf.User)), append(r.to, who(user.Tenant, user.ID))
+	namespace := store.PlaceholderUser(store.HashOfUser(user.Tenant, user.ID))
+	r.from, r.to = append(r.from, who(namespace.Tenant, namespace.User)), append(r.to, who(user.Tenant, user.ID))
 }
 
 // addTenant tries the hash of each conversation with a placeholder. A tenant with usage has none: either the

@@ -9,30 +9,30 @@ import (
 	"imroute/node/internal/store"
 )
 
-// prefetch has the answers to the later steps of a history.DeviceQuery. They are read in the transaction of
+// prefetch has the answers to the later steps of a store.DeviceQuery. They are read in the transaction of
 // its first step, so a usual sync takes one round trip. A step that finds no answer here asks the database.
 type prefetch struct {
 	query store.DeviceQuery
 
-	at     store.At // the last change in that transaction
-	void   bool
-	past   *pastRows
-	short  bool  // the backlog is short, so picked has its changes
-	picked []row // as far as they fit a reply
-	notes  map[noteRange][]store.Note
-	loose  []shelvedNote // see file
+	at         store.At // the last change in that transaction
+	void       bool
+	past       *pastRows
+	short      bool  // the backlog is short, so picked has its changes
+	picked     []row // as far as they fit a reply
+	attributes map[attributeRange][]store.Attribute
+	loose      []scopedAttribute // see file
 }
 
-// noteRange is a history.NoteRange without a limit.
-type noteRange struct{ shelf, from, to string }
+// attributeRange is a store.AttributeRange without a limit.
+type attributeRange struct{ namespace, from, to string }
 
-func rangeOn(shelf string, keys store.Keys) noteRange {
-	return noteRange{shelf, string(keys.From), string(keys.To)}
+func rangeOn(namespace string, keys store.Keys) attributeRange {
+	return attributeRange{namespace, string(keys.From), string(keys.To)}
 }
 
-type shelvedNote struct {
-	Shelf string
-	store.Note
+type scopedAttribute struct {
+	Namespace string
+	store.Attribute
 }
 
 // mostPrefetched bounds the changes of a short backlog.
@@ -50,10 +50,10 @@ var (
 const (
 	isKept = "at = any(coalesce(nullif(current_setting('imroute.missed', true), ''), '{}')::bigint[])"
 
-	// syncNotes selects the notes on the shelf of user $1 from $2 to $3, note $4 of each of the user's groups,
-	// and for each message of a short backlog the note whose key has its number between $5 and $6. The "+ 0"
+	// syncAttributes selects the attributes on the namespace of user $1 from $2 to $3, note $4 of each of the user's groups,
+	// and for each message of a short backlog the attribute whose key has its number between $5 and $6. The "+ 0"
 	// keeps the planner from the partial indexes of messages.
-	syncNotes = `select conversation, key, value, size, at, place from imroute.note where conversation = $1 and key >= $2 and key < $3
+	syncAttributes = `select conversation, key, value, size, at, place from imroute.note where conversation = $1 and key >= $2 and key < $3
 		union all
 		select found.* from (
 			select conversation, $4::bytea from imroute.member where who = $1 and conversation > ` + firstGroup + `
@@ -85,46 +85,46 @@ func (p *prefetch) add(b *pgx.Batch) {
 	}
 	b.Queue(byKey)
 	b.Queue(pickKept).Query(into(&p.picked, pgx.RowToStructByPos))
-	preferred, state := store.PreferredNotes(q.Tenant, q.User).Keys, store.StateKey(0)
-	b.Queue(syncNotes, who(q.Tenant, q.User), preferred.From, preferred.To, store.RoomKey(), state[:1], state[len(state)-1:]).
+	preferred, state := store.PreferredAttributes(q.Tenant, q.User).Keys, store.StateKey(0)
+	b.Queue(syncAttributes, who(q.Tenant, q.User), preferred.From, preferred.To, store.RoomKey(), state[:1], state[len(state)-1:]).
 		Query(into(&p.loose, pgx.RowToStructByPos))
 }
 
-// file notes which ranges the transaction has read, also those without notes. groups are the user's.
+// file notes which ranges the transaction has read, also those without attributes. groups are the user's.
 func (p *prefetch) file(at store.At, groups []string) {
 	p.at = at
 	q := &p.query
 	me := who(q.Tenant, q.User)
-	preferred := rangeOn(me, store.PreferredNotes(q.Tenant, q.User).Keys)
-	p.notes = map[noteRange][]store.Note{preferred: nil}
+	preferred := rangeOn(me, store.PreferredAttributes(q.Tenant, q.User).Keys)
+	p.attributes = map[attributeRange][]store.Attribute{preferred: nil}
 	for _, group := range groups {
-		p.notes[rangeOn(conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, group)), store.Only(store.RoomKey()))] = nil
+		p.attributes[rangeOn(conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, group)), store.Only(store.RoomKey()))] = nil
 	}
 	for i := range p.picked {
 		if r := &p.picked[i]; r.Kind == store.Send {
-			p.notes[rangeOn(r.Conversation, store.Only(store.StateKey(r.Seq)))] = nil
+			p.attributes[rangeOn(r.Conversation, store.Only(store.StateKey(r.Seq)))] = nil
 		}
 	}
 	for _, n := range p.loose {
 		in := preferred
-		if n.Shelf != me {
-			in = rangeOn(n.Shelf, store.Only(n.Key))
+		if n.Namespace != me {
+			in = rangeOn(n.Namespace, store.Only(n.Key))
 		}
-		p.notes[in] = append(p.notes[in], n.Note)
+		p.attributes[in] = append(p.attributes[in], n.Attribute)
 	}
 }
 
 // answer returns the reply to q, if all its ranges were read. p may be nil.
-func (p *prefetch) answer(q *store.NotesQuery) (r store.Reply, found bool) {
+func (p *prefetch) answer(q *store.AttributesQuery) (r store.Reply, found bool) {
 	if p == nil {
 		return r, false
 	}
 	for _, in := range q.Ranges {
-		notes, found := p.notes[rangeOn(store.KeyOfShelf(in.Shelf, conversation, who), in.Keys)]
+		attributes, found := p.attributes[rangeOn(store.KeyOfNamespace(in.Namespace, conversation, who), in.Keys)]
 		if !found || in.Most != 0 {
 			return store.Reply{}, false
 		}
-		r.Notes = append(r.Notes, notes)
+		r.Attributes = append(r.Attributes, attributes)
 	}
 	r.At = p.at
 	return r, true

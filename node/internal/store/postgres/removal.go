@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// removalTables outlive the changes that they stand for. See history.Span and history.Deletion.
+// removalTables outlive the changes that they stand for. See store.Span and store.Deletion.
 const removalTables = `
 create table if not exists imroute.deletion (
 	conversation text collate "C" primary key,
@@ -35,7 +35,7 @@ create index if not exists span_open on imroute.span (conversation, until) where
 const isOpen = "cleared = 0 and until > joined"
 
 // isErased is true for a member m of a conversation c that lists leave out: see
-// history.Deletion.Erased.
+// store.Deletion.Erased.
 const isErased = "(m.joined > 0 and m.joined >= c.seq and m.conversation !~ '^[^/]*:')"
 
 func setSpan(q *pgx.Batch, c *store.Change, conv string, s store.Span) {
@@ -91,7 +91,7 @@ const (
 	endedRanges   = "select conversation, joined, until, true from imroute.span where who = $1 and " + isOpen
 )
 
-// revisionKinds lists the kinds with history.Traits.Revises.
+// revisionKinds lists the kinds with store.Traits.Revises.
 var revisionKinds = func() string {
 	var kinds []string
 	for kind := range math.MaxUint8 {
@@ -122,7 +122,7 @@ var deletions = `
 	left join imroute.member m on m.who = $1 and m.conversation = d.conversation
 	where d.at > $2`
 
-// past answers a history.PastQuery.
+// past answers a store.PastQuery.
 func (s *Store) past(ctx context.Context, q *store.PastQuery) (store.Reply, error) {
 	remembers, err := s.remembers(ctx)
 	if err != nil {
@@ -136,7 +136,7 @@ func (s *Store) past(ctx context.Context, q *store.PastQuery) (store.Reply, erro
 	return found.reply(at), err
 }
 
-// pastRows is what the database has for a history.PastQuery.
+// pastRows is what the database has for a store.PastQuery.
 type pastRows struct {
 	spans     []store.Span
 	deletions []store.Deletion

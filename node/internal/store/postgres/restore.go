@@ -21,11 +21,11 @@ const (
 )
 
 // dumpDir is where a backup is unpacked.
-func (h *home) dumpDir() string { return h.Dir + ".backup" }
+func (h *driver) dumpDir() string { return h.Dir + ".backup" }
 
 // RestoreBackup takes a backup of the embedded store.
 func (s *storage) RestoreBackup(ctx context.Context, backup io.Reader) error {
-	dump, err := s.home.openDump(ctx, s.home.dumpDir(), backup)
+	dump, err := s.driver.openDump(ctx, s.driver.dumpDir(), backup)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (s *storage) RestoreBackup(ctx context.Context, backup io.Reader) error {
 	return s.Restore(ctx, dump)
 }
 
-// Restore replaces everything that is stored, in one transaction, and begins a new life. Readers get the
+// Restore replaces everything that is stored, in one transaction, and begins a new timeline. Readers get the
 // former content until then, and ops wait. After any error but wire.Unknown, that content stays.
 func (s *Store) Restore(ctx context.Context, dump store.Dump) error {
 	s.writing.Lock()
@@ -83,11 +83,11 @@ func (r *restoration) run(ctx context.Context, conn *pgxpool.Conn) error {
 	ctx, cancel := context.WithTimeout(r.s.ctx, restoreStepTimeout) // the caller may go now
 	defer cancel()
 	_, err = conn.Exec(ctx, "commit")
-	r.s.ledger.Store(nil) // also after an error, whose outcome is unknown
+	r.s.mqttState.Store(nil) // also after an error, whose outcome is unknown
 	r.s.broken.Store(nil)
 	r.s.reached(0, true)
 	if err == nil {
-		r.s.noteLife(next)
+		r.s.noteTimeline(next)
 		r.s.reached(next.From, true)
 	}
 	return err
@@ -100,9 +100,9 @@ func (r *restoration) lock(ctx context.Context, conn *pgxpool.Conn) error {
 		return err
 	}
 	p := &r.former
-	err := conn.QueryRow(ctx, `select term, last, generation, version, `+lifeColumn+`,
+	err := conn.QueryRow(ctx, `select term, last, generation, version, `+timelineColumn+`,
 		coalesce((select cluster from imroute.life order by began desc limit 1), 0) from imroute.progress for update`).
-		Scan(&p.Term, &p.Before, &p.Next, &p.Version, &p.Life, &r.cluster)
+		Scan(&p.Term, &p.Before, &p.Next, &p.Version, &p.Timeline, &r.cluster)
 	switch {
 	case err != nil:
 		return err
@@ -122,7 +122,7 @@ func (r *restoration) replaceRows(rows *loader) error {
 		return err
 	}
 	if expired := r.dump.Progress().Expired; expired != 0 {
-		if _, err := rows.conn.Exec(rows.ctx, noteExpired, num(expired)); err != nil {
+		if _, err := rows.conn.Exec(rows.ctx, attributeExpired, num(expired)); err != nil {
 			return err
 		}
 	}
@@ -132,18 +132,18 @@ func (r *restoration) replaceRows(rows *loader) error {
 	return rows.flush()
 }
 
-// writeProgress begins the life that follows the dump's. The other store may have given out later numbers, so
+// writeProgress begins the timeline that follows the dump's. The other store may have given out later numbers, so
 // those of messages jump too.
-func (r *restoration) writeProgress(rows *loader) (life, error) {
+func (r *restoration) writeProgress(rows *loader) (timeline, error) {
 	p := r.dump.Progress()
-	b := &batch{Draft: &store.Draft[string]{Time: rows.now}, ctx: rows.ctx, conn: rows.conn}
+	b := &batch{Txn: &store.Txn[string]{Time: rows.now}, ctx: rows.ctx, conn: rows.conn}
 	b.Before, b.Next = p.Last, max(p.Generation, r.former.Next)
-	b.Life = life{Life: p.Life, Recoveries: r.former.Life.Recoveries, Placeholders: rows.placeholders}
+	b.Timeline = timeline{Timeline: p.Timeline, Recoveries: r.former.Timeline.Recoveries, Placeholders: rows.placeholders}
 	used := max(r.former.Before, r.s.Last())
-	if err := b.nextLife(&store.Renewal{Cluster: uint64(r.cluster)}, used, true); err != nil {
-		return life{}, err
+	if err := b.nextTimeline(&store.Renewal{Cluster: uint64(r.cluster)}, used, true); err != nil {
+		return timeline{}, err
 	}
 	const update = "update imroute.progress set last = $1, pushed = $2, generation = $3"
 	_, err := b.conn.Exec(b.ctx, update, num(b.Last), num(p.Pushed), b.Next)
-	return b.Life, err
+	return b.Timeline, err
 }

@@ -12,7 +12,7 @@ import (
 // roster selects the first $3 members of conversation $1 after $2. Their names begin at position $4.
 const roster = "select substr(who, $4), joined, read from imroute.member where conversation = $1 and who > $2 order by who limit $3"
 
-// Roster implements history.Answerer.
+// Roster implements store.Answerer.
 func (a *answerer) Roster(q store.RosterQuery) (r store.Reply, err error) {
 	conv := conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, q.Group))
 	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
@@ -32,7 +32,7 @@ const rooms = `
 			where name > $1 and name < $2 order by name limit $3)
 	) as found order by name limit $3`
 
-// Rooms implements history.Answerer.
+// Rooms implements store.Answerer.
 func (a *answerer) Rooms(q store.RoomsQuery) (r store.Reply, err error) {
 	after, end := conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, q.After)), q.Tenant+string(rune(':'+1))
 	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {

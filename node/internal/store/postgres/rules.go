@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Pushed implements history.Storage.
+// Pushed implements store.Storage.
 func (s *Store) Pushed(ctx context.Context, since time.Time) (at store.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
@@ -70,7 +70,7 @@ func (s *Store) olderThan(ctx context.Context, age time.Duration, now time.Time)
 	return old, err
 }
 
-// times implements history.Times. Its pages grow, because most searches end at the first row.
+// times implements store.Times. Its pages grow, because most searches end at the first row.
 func (s *Store) times(ctx context.Context, after store.At, visit func(store.At, time.Time) bool) error {
 	type stamp struct {
 		At   store.At
@@ -94,7 +94,7 @@ func (s *Store) times(ctx context.Context, after store.At, visit func(store.At, 
 	}
 }
 
-// Limits implements history.Storage.
+// Limits implements store.Storage.
 func (s *Store) Limits(ctx context.Context, now time.Time) (store.Limits, error) {
 	all, err := s.Ask(ctx, store.RulesQuery{}, 0)
 	if err != nil {

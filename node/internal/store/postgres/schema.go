@@ -99,11 +99,11 @@ func (s *Store) prepare(ctx context.Context) error {
 		if err := checkFeatures(ctx, c); err != nil {
 			return err
 		}
-		var present life
-		if err := c.QueryRow(ctx, "select "+lifeColumn+" from imroute.progress").Scan(&present); err != nil {
+		var present timeline
+		if err := c.QueryRow(ctx, "select "+timelineColumn+" from imroute.progress").Scan(&present); err != nil {
 			return err
 		}
-		s.noteLife(present)
+		s.noteTimeline(present)
 		s.reached(last, false)
 		return s.checkOwner(ctx, c, found)
 	})

@@ -46,7 +46,7 @@ func persist(t *testing.T, s *postgres.Store, id uint64) (failures int) {
 func troubled(t *testing.T, s *postgres.Store, want string) {
 	t.Helper()
 	wait.For(t, "trouble: "+want, func() error {
-		f := s.Trouble()
+		f := s.Failure()
 		if f == nil && want == "" || f != nil && want != "" && strings.Contains(f.Error(), want) {
 			return nil
 		}

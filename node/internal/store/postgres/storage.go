@@ -13,10 +13,10 @@ import (
 	"imroute/node/internal/store"
 )
 
-// storage completes a Store to a history.Storage. It has what only a node of a cluster needs.
+// storage completes a Store to a store.Storage. It has what only a node of a cluster needs.
 type storage struct {
 	*Store
-	home *home
+	driver *driver
 
 	fenced   atomic.Bool                   // the database has refused this node as its writer
 	migrated atomic.Bool                   // the tables are those of the agreed level, see Upgrade
@@ -31,10 +31,10 @@ type storage struct {
 	beating  atomic.Bool // the database may have a heartbeat of this node
 }
 
-// Ask implements history.Storage. While this node has no connection to its database, it counts as a
+// Ask implements store.Storage. While this node has no connection to its database, it counts as a
 // copy that lags behind, so that the writer is asked instead.
 func (s *storage) Ask(ctx context.Context, q store.Query, known store.At) (store.Reply, error) {
-	if f := s.Trouble(); f != nil && f.Unreachable {
+	if f := s.Failure(); f != nil && f.Unreachable {
 		return store.Reply{}, fmt.Errorf("%w: %s", store.ErrBehind, f.Cause)
 	}
 	return s.Store.Ask(ctx, q, known)
@@ -42,7 +42,7 @@ func (s *storage) Ask(ctx context.Context, q store.Query, known store.At) (store
 
 // Claim also notes in the routing table that the cluster uses a database.
 func (s *storage) Claim(ctx context.Context, term uint64) error {
-	h := s.home
+	h := s.driver
 	if !h.Started() || h.Superseded() { // a node that is starting has an old table
 		return store.ErrNotWriter
 	}
@@ -62,7 +62,7 @@ func (s *storage) Claim(ctx context.Context, term uint64) error {
 
 func (s *storage) whyFenced() string {
 	switch {
-	case s.home.Superseded():
+	case s.driver.Superseded():
 		return "this cluster leaves the database to the one that has superseded it"
 	case s.occupied.Load():
 		return occupiedText
@@ -70,7 +70,7 @@ func (s *storage) whyFenced() string {
 	return fencedText
 }
 
-func (s *storage) Fenced() bool { return s.fenced.Load() || s.home.Superseded() }
+func (s *storage) Fenced() bool { return s.fenced.Load() || s.driver.Superseded() }
 
 func (s *storage) Append(ops []store.Op, done func([]store.Answer, error)) {
 	if s.noStamps.Load() {
@@ -163,7 +163,7 @@ func (s *storage) Upgrade() error {
 	s.migrated.Store(f == nil)
 	s.refusal.Store(f)
 	if f != nil {
-		s.home.Seldom.Write(slog.LevelWarn, "unmigrated", "the tables for stored conversations cannot be migrated yet; trying again", "err", f.Error())
+		s.driver.Seldom.Write(slog.LevelWarn, "unmigrated", "the tables for stored conversations cannot be migrated yet; trying again", "err", f.Error())
 	}
 	return nil
 }

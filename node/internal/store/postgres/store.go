@@ -1,7 +1,7 @@
 // Package postgres stores conversations in a PostgreSQL database, for operators who have one. It
 // gives the same answers as the store of package embedded.
 //
-// Any number of nodes may ask. One of them writes, see Store.Lead. DESIGN.md of package history
+// Any number of nodes may ask. One of them writes, see Store.Lead. DESIGN.md of package store
 // explains the tables.
 package postgres
 
@@ -32,9 +32,9 @@ type Store struct {
 	health health
 	orders store.Orders[string]
 	ages   store.Ages
-	now    func() time.Time // see history.Host.Now
+	now    func() time.Time // see store.Host.Now
 
-	corrections func() []walltime.Correction // see history.Host.Corrections
+	corrections func() []walltime.Correction // see store.Host.Corrections
 	hide        *strings.Replacer            // see hider
 	log         *slog.Logger
 	ctx         context.Context // of each Append
@@ -44,26 +44,26 @@ type Store struct {
 
 	preparing sync.Mutex // keeps one migration from being the obstacle of another; taken before writing
 
-	writing      sync.Mutex    // held while writer is used
-	term         uint64        // of this writer, see Lead; guarded by writing
-	hasUsage     bool          // see loadAll; guarded by writing
-	hasLedger    bool          // likewise
-	hasFacts     bool          // likewise
-	hasNotes     bool          // likewise
-	hasTerms     bool          // likewise
-	triedCounter bool          // see replaceCounterLocked; guarded by writing
-	patience     time.Duration // for the next transaction, see silence; guarded by writing
+	writing       sync.Mutex    // held while writer is used
+	term          uint64        // of this writer, see Lead; guarded by writing
+	hasUsage      bool          // see loadAll; guarded by writing
+	hasMQTTState  bool          // likewise
+	hasDecisions  bool          // likewise
+	hasAttributes bool          // likewise
+	hasTerms      bool          // likewise
+	triedCounter  bool          // see replaceCounterLocked; guarded by writing
+	patience      time.Duration // for the next transaction, see silence; guarded by writing
 
-	seen        atomic.Pointer[sighting]         // by the last snapshot; nil: there was none
-	resolved    atomic.Pointer[resolved]         // nil: the tables have no placeholders
-	hasRemovals atomic.Bool                      // see remembers
-	ledger      atomic.Pointer[mqttstate.Ledger] // nil: it must be loaded; changed under writing
-	broken      atomic.Pointer[mqttstate.Ledger] // its predecessor in this term, if a batch has failed in that
+	seen        atomic.Pointer[sighting]        // by the last snapshot; nil: there was none
+	resolved    atomic.Pointer[resolved]        // nil: the tables have no placeholders
+	hasRemovals atomic.Bool                     // see remembers
+	mqttState   atomic.Pointer[mqttstate.State] // nil: it must be loaded; changed under writing
+	broken      atomic.Pointer[mqttstate.State] // its predecessor in this term, if a batch has failed in that
 
-	mu   sync.Mutex
-	last store.At
-	life store.Life
-	tail store.Tail // of what this node wrote
+	mu       sync.Mutex
+	last     store.At
+	timeline store.Timeline
+	tail     store.Tail // of what this node wrote
 }
 
 const (
@@ -123,7 +123,7 @@ func (s *Store) Close() {
 	s.pool.Close()
 }
 
-// Append implements history.Storage. It returns when the ops are stored. The store keeps payloads.
+// Append implements store.Storage. It returns when the ops are stored. The store keeps payloads.
 // A large deletion takes several transactions, so a part of it may remain after an error.
 func (s *Store) Append(ops []store.Op, done func([]store.Answer, error)) {
 	for small := false; !small; {
@@ -181,7 +181,7 @@ func (s *Store) Last() store.At {
 	return s.last
 }
 
-// Feed implements history.Storage.
+// Feed implements store.Storage.
 func (s *Store) Feed(ctx context.Context, after store.At) ([]store.Change, error) {
 	s.mu.Lock()
 	last, known := s.last, s.tail.After(after)

@@ -109,7 +109,7 @@ func (s *Store) Trim(ops []store.Op) (done bool, err error) {
 			return err
 		}
 		if expired := expiredBy(ops, last); expired > 0 && found >= version2 { // the feed has a hole from now on
-			if _, err := conn.Exec(ctx, noteExpired, expired); err != nil {
+			if _, err := conn.Exec(ctx, attributeExpired, expired); err != nil {
 				return err
 			}
 		}
@@ -135,7 +135,7 @@ func (s *Store) lockProgress(ctx context.Context, conn *pgxpool.Conn) (last stor
 // with a last change and a version.
 func trimStatements(ops []store.Op, last store.At, version int) *pgx.Batch {
 	var messages, users ranges
-	var notes noteRanges
+	var attributes attributeRanges
 	for i := range ops {
 		o := &ops[i]
 		erases := o.Kind == store.Erase && version >= version2
@@ -144,15 +144,15 @@ func trimStatements(ops []store.Op, last store.At, version int) *pgx.Batch {
 		}
 		if o.Kind == store.Forget || erases && o.To.Kind == wire.ToClient {
 			messages.add(o)
-			keys := store.NotesOfMessages(0, o.Seq)
-			notes.add(store.KeyOfShelf(store.ShelfOf(o), conversation, who), keys.From, keys.To, trimRows)
+			keys := store.AttributesOfMessages(0, o.Seq)
+			attributes.add(store.KeyOfNamespace(store.NamespaceOf(o), conversation, who), keys.From, keys.To, trimRows)
 		}
 	}
 	q := &pgx.Batch{}
 	q.Queue(byIndex)
 	q.Queue(trim, messages.conversations, messages.upto, expiredBy(ops, last), trimRows, trimBytes)
-	if len(notes.shelves) > 0 && version >= version5 {
-		q.Queue(trimNotes, append(notes.args(), trimRows)...)
+	if len(attributes.namespaces) > 0 && version >= version5 {
+		q.Queue(trimAttributes, append(attributes.args(), trimRows)...)
 	}
 	if len(users.users) > 0 {
 		q.Queue(trimMarks, users.conversations, users.users, users.upto, trimRows)

@@ -56,7 +56,7 @@ const senderTimes = "alter table imroute.sender add column time timestamptz not 
 
 var selectUsage = "select tenant, bytes, messages, quota from unnest($1::text[]) as k, lateral " + usageRows.find("k") + " as found"
 
-// loadUsage adds the query that gives the Draft its quotas.
+// loadUsage adds the query that gives the Txn its quotas.
 func (b *batch) loadUsage(q *pgx.Batch) {
 	q.Queue(selectUsage, b.Tenants()).Query(func(r pgx.Rows) error {
 		rows, err := pgx.CollectRows(r, pgx.RowToStructByPos[store.Usage])
@@ -67,12 +67,12 @@ func (b *batch) loadUsage(q *pgx.Batch) {
 
 // loadAll reads what the ops concern, and the quotas. Tables of version 1 have none, and a query for them would fail.
 // So they come with the same round trip only if the last batch has seen version 2. The same goes
-// for notes, which every join wants. The caller holds s.writing.
+// for attributes, which every join wants. The caller holds s.writing.
 func (s *Store) loadAll(b *batch) error {
-	q, expected, expectsNotes := &pgx.Batch{}, s.hasUsage, s.hasNotes
+	q, expected, expectsNotes := &pgx.Batch{}, s.hasUsage, s.hasAttributes
 	b.load(q)
 	if expectsNotes {
-		b.loadNotes(q)
+		b.loadAttributes(q)
 	}
 	if expected {
 		b.loadUsage(q)
@@ -80,21 +80,21 @@ func (s *Store) loadAll(b *batch) error {
 	if s.hasTerms {
 		b.loadLists(q)
 	}
-	if s.hasLedger {
+	if s.hasMQTTState {
 		b.loadTotals(q)
 	}
 	err := b.conn.SendBatch(b.ctx, q).Close()
-	s.hasLedger = err == nil && b.Version >= version3
+	s.hasMQTTState = err == nil && b.Version >= version3
 	s.hasTerms = err == nil && b.Version >= version6
-	s.hasNotes = err == nil && b.Version >= version5
-	s.hasFacts = err == nil && b.Version >= version4
+	s.hasAttributes = err == nil && b.Version >= version5
+	s.hasDecisions = err == nil && b.Version >= version4
 	s.hasUsage = err == nil && b.Version >= version2
 	q = &pgx.Batch{}
 	if s.hasUsage && !expected {
 		b.loadUsage(q)
 	}
-	if s.hasNotes && !expectsNotes {
-		b.loadNotes(q)
+	if s.hasAttributes && !expectsNotes {
+		b.loadAttributes(q)
 	}
 	if s.hasTerms && b.longLists == nil {
 		b.loadLists(q)
@@ -105,7 +105,7 @@ func (s *Store) loadAll(b *batch) error {
 	return b.conn.SendBatch(b.ctx, q).Close()
 }
 
-// allUsage answers a history.UsageQuery. Tables of version 1 have none.
+// allUsage answers a store.UsageQuery. Tables of version 1 have none.
 func (s *Store) allUsage(ctx context.Context) (r store.Reply, err error) {
 	migrated, err := s.remembers(ctx)
 	if err != nil {
@@ -120,8 +120,8 @@ func (s *Store) allUsage(ctx context.Context) (r store.Reply, err error) {
 	return r, err
 }
 
-// IdleSenders looks at up to history.MaxOutdated senders, beginning with from. It must follow a
-// history.Upgrade.
+// IdleSenders looks at up to store.MaxOutdated senders, beginning with from. It must follow a
+// store.Upgrade.
 func (s *Store) IdleSenders(ctx context.Context, now time.Time, from uint64) (page store.IdleSenders, err error) {
 	type sender struct {
 		Sender, ID int64

@@ -31,13 +31,13 @@ type keyed struct {
 }
 
 var (
-	conversationRows = keyed{"conversation", []string{"name"}}
-	memberRows       = keyed{"member", []string{"who", "conversation"}}
-	senderRows       = keyed{"sender", []string{"sender"}}
-	usageRows        = keyed{"usage", []string{"tenant"}}
-	ledgerTableRows  = keyed{"ledger", []string{"key"}}
-	listRows         = keyed{"list", []string{"who"}}
-	listEntryRows    = keyed{"list_entry", []string{"conversation", "who"}}
+	conversationRows   = keyed{"conversation", []string{"name"}}
+	memberRows         = keyed{"member", []string{"who", "conversation"}}
+	senderRows         = keyed{"sender", []string{"sender"}}
+	usageRows          = keyed{"usage", []string{"tenant"}}
+	mqttStateTableRows = keyed{"ledger", []string{"key"}}
+	listRows           = keyed{"list", []string{"who"}}
+	listEntryRows      = keyed{"list_entry", []string{"conversation", "who"}}
 )
 
 // find returns a subquery for the row whose key has some values, with its ctid as the column tuple.

@@ -61,8 +61,8 @@ func TestCounterIsReplaced(t *testing.T) {
 	for want, role := range []string{"guest", "imroute"} {
 		r.open(r.server.URL(role))
 		count(role)
-		if got := r.number(replaced); got != want || r.Trouble() != nil {
-			t.Errorf("%s has replaced %d functions: %v", role, got, r.Trouble())
+		if got := r.number(replaced); got != want || r.Failure() != nil {
+			t.Errorf("%s has replaced %d functions: %v", role, got, r.Failure())
 		}
 	}
 	sample, err := os.ReadFile("../../../../testdata/formats/8/counter/function.sql")

@@ -9,12 +9,12 @@ import (
 	"imroute/node/internal/store"
 )
 
-// The author of a change with history.Op.Withheld has a third part, which no client id has:
+// The author of a change with store.Op.Withheld has a third part, which no client id has:
 // bob/phone/withheld, or bob//withheld. The index of a conversation includes the author, so unread
 // messages are still counted without reading the table.
 //
-// With history.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props. So it has
-// with history.Op.Streamed or history.Op.Imported. No message has two of these.
+// With store.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props. So it has
+// with store.Op.Streamed or store.Op.Imported. No message has two of these.
 const (
 	withheldPart = "withheld"
 	propsPart    = "props"
@@ -76,7 +76,7 @@ const lastShown = `case
 		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and ` + isShown + ` order by place desc limit 1))
 	end`
 
-// tops answers a history.TopsQuery.
+// tops answers a store.TopsQuery.
 func (s *Store) tops(ctx context.Context, q *store.TopsQuery) (r store.Reply, err error) {
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(`select m.conversation, coalesce(c.seq, 0), 0, 0, 0

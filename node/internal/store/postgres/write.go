@@ -33,7 +33,7 @@ const evict = `select pg_terminate_backend(pid) from pg_stat_activity a, imroute
 	and datname = current_database() and usename = current_user and application_name = current_setting('application_name')`
 
 // writeLocked runs f in a transaction of the writer of a term. f must commit. Errors are explained
-// and noted, see Trouble. The caller holds s.writing.
+// and noted, see Failure. The caller holds s.writing.
 func (s *Store) writeLocked(ctx context.Context, term uint64, f func(context.Context, *pgxpool.Conn) error) error {
 	began := time.Now()
 	err := s.useLocked(ctx, s.patience, func(ctx context.Context, conn *pgxpool.Conn) error {
@@ -123,7 +123,7 @@ func (s *Store) leadLocked(ctx context.Context, term uint64, confirm func(contex
 		return err
 	}
 	s.term, s.triedCounter = term, false
-	s.ledger.Store(nil)
+	s.mqttState.Store(nil)
 	s.broken.Store(nil)
 	s.reached(last, true) // another writer may have recalled what this one wrote before
 	return nil

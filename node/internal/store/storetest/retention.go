@@ -305,9 +305,9 @@ func (r *Retainer) FollowModel(random *rand.Rand) {
 }
 
 func keptBy(rules map[string]store.Rules, messages []store.Change, now time.Time) (kept []store.Change) {
-	later := map[store.Shelf]uint64{}
+	later := map[store.Namespace]uint64{}
 	for _, c := range slices.Backward(messages) {
-		rule, in := store.RuleFor(rules, &c.Op), store.ShelfOf(&c.Op)
+		rule, in := store.RuleFor(rules, &c.Op), store.NamespaceOf(&c.Op)
 		later[in]++
 		switch {
 		case rule.Age > 0 && c.Time.Before(now.Add(-rule.Age)):

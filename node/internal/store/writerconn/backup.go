@@ -14,18 +14,18 @@ import (
 
 // Backups are made and restored at the writer. Any other node passes the bytes on.
 
-// careWait is how long a backup waits for another one to end.
-const careWait = 15 * time.Second
+// maintenanceWait is how long a backup waits for another one to end.
+const maintenanceWait = 15 * time.Second
 
-// careResult is the writer's answer to frameBackup and frameRestore.
-type careResult struct {
+// maintenanceResult is the writer's answer to frameBackup and frameRestore.
+type maintenanceResult struct {
 	Size int64       `cbor:"1,keyasint,omitempty"` // of the backup that follows
 	Err  *wire.Error `cbor:"2,keyasint,omitempty"`
 }
 
-// readResult reads a careResult.
+// readResult reads a maintenanceResult.
 func readResult(in *bufio.Reader, kind byte) (size int64, err error) {
-	var r careResult
+	var r maintenanceResult
 	if err = readFrame(in, kind, &r); r.Err != nil {
 		err = r.Err
 	}
@@ -33,13 +33,13 @@ func readResult(in *bufio.Reader, kind byte) (size int64, err error) {
 }
 
 // care serves one backup.
-func (w *Server) care(s *served, kind byte, in *bufio.Reader) {
-	r, from, err := careResult{}, io.ReadCloser(nil), errBusy
+func (w *Server) serveMaintenance(s *served, kind byte, in *bufio.Reader) {
+	r, from, err := maintenanceResult{}, io.ReadCloser(nil), errBusy
 	select {
-	case w.cares <- struct{}{}:
-		defer func() { <-w.cares }()
+	case w.maintenance <- struct{}{}:
+		defer func() { <-w.maintenance }()
 		from, err = w.backup(s.ctx, kind, in, &r)
-	case <-time.After(careWait):
+	case <-time.After(maintenanceWait):
 	case <-s.ctx.Done():
 	}
 	if err != nil && !errors.As(err, &r.Err) {
@@ -71,7 +71,7 @@ func (u uploader) Write(b []byte) (int, error) {
 var errBusy error = wire.Errorf(wire.Overloaded, "another backup is being made or restored: try again when that has ended")
 
 // backup returns a backup, or restores the one that comes in.
-func (w *Server) backup(ctx context.Context, kind byte, in *bufio.Reader, r *careResult) (from io.ReadCloser, err error) {
+func (w *Server) backup(ctx context.Context, kind byte, in *bufio.Reader, r *maintenanceResult) (from io.ReadCloser, err error) {
 	if kind == frameBackup {
 		from, r.Size, err = w.writer.Backup(ctx)
 		return from, err
@@ -139,7 +139,7 @@ func (l *Client) Restore(ctx context.Context, backup io.Reader, size int64) erro
 		return net.ErrClosed
 	}
 	out := bufio.NewWriterSize(patient{conn}, 64<<10)
-	_ = sendFrame(out, frameRestore, careResult{Size: size}) // Flush returns the error
+	_ = sendFrame(out, frameRestore, maintenanceResult{Size: size}) // Flush returns the error
 	_, broken := io.CopyN(out, backup, size)
 	if out.Flush() == nil && broken != nil {
 		_ = conn.Close()

@@ -10,7 +10,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Reader brings queries to the writer. Conversations and the ledger have their own, so that a crowd of
+// Reader brings queries to the writer. Conversations and the MQTT state have their own, so that a crowd of
 // one kind does not hold up the other. Its methods are safe for concurrent use.
 type Reader struct {
 	writer func() wire.NodeID
@@ -52,7 +52,7 @@ func (r *Reader) Ask(ctx context.Context, query, reply any) error {
 	return r.AskNow(ctx, query, reply)
 }
 
-// AskWithin is Ask with a time-out of the node's own: see history.Turns.TakeWithin.
+// AskWithin is Ask with a time-out of the node's own: see store.Turns.TakeWithin.
 func (r *Reader) AskWithin(ctx context.Context, timeout time.Duration, query, reply any) error {
 	ctx, release, err := r.turns.TakeWithin(ctx, timeout)
 	if err != nil {

@@ -63,15 +63,15 @@ type Server struct {
 	group  *work.Group
 	writer Writer
 
-	lines  sync.Map               // has each *served as a key
-	fanout atomic.Pointer[fanout] // of the last term in which this node wrote
-	full   atomic.Int32           // lines of nodes whose disk has no room
-	cares  chan struct{}          // full while a backup is made or restored
+	lines       sync.Map               // has each *served as a key
+	fanout      atomic.Pointer[fanout] // of the last term in which this node wrote
+	full        atomic.Int32           // lines of nodes whose disk has no room
+	maintenance chan struct{}          // full while a backup is made or restored
 }
 
 // NewServer returns a Server that ends with ctx. group runs its goroutines.
 func NewServer(ctx context.Context, self wire.NodeID, group *work.Group, writer Writer) *Server {
-	return &Server{ctx: ctx, self: self, group: group, writer: writer, cares: make(chan struct{}, 1)}
+	return &Server{ctx: ctx, self: self, group: group, writer: writer, maintenance: make(chan struct{}, 1)}
 }
 
 // Full reports whether the disk of a connected node has no room.
@@ -147,7 +147,7 @@ func (w *Server) serve(conn net.Conn, local bool) {
 	case err != nil:
 		return
 	case kind == frameBackup || kind == frameRestore:
-		w.care(s, kind, in)
+		w.serveMaintenance(s, kind, in)
 		return
 	case kind != frameHello || wire.Unmarshal(body, &hello) != nil:
 		return

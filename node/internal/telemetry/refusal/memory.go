@@ -65,7 +65,7 @@ func (m *memory) put(e *Event, now time.Time) {
 
 // Last returns what this node remembers of a client or user: the last end of a session, the last refused
 // login, and the last other refusal.
-func (b *Book) Last(client wire.ClientID) (last []Record) {
+func (b *Log) Last(client wire.ClientID) (last []Record) {
 	m := &b.memory
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,6 +1,6 @@
 // Package refusal tells operators what a node has refused, and why its sessions have ended.
 //
-// Every door reports to one Book. An event is then counted, is a step in the client's trace, is logged
+// Every door reports to one Log. An event is then counted, is a step in the client's trace, is logged
 // at a limited rate, and is remembered for `imctl route get`.
 package refusal
 
@@ -72,20 +72,20 @@ func Is(result wire.Code) bool {
 	return true
 }
 
-// Book takes the events of one node. A nil Book drops them. All methods are safe for concurrent use.
-type Book struct {
+// Log takes the events of one node. A nil Log drops them. All methods are safe for concurrent use.
+type Log struct {
 	steps  *trace.Log
 	counts [whats]wire.CodeCounts
 	log    limitedLog
 	memory memory
 }
 
-// NewBook returns a Book that writes to a log and to traces. steps may be nil.
-func NewBook(log *slog.Logger, steps *trace.Log) *Book {
-	return &Book{steps: steps, log: limitedLog{to: log, kinds: map[kind]*period{}}, memory: newMemory()}
+// NewLog returns a Log that writes to a log and to traces. steps may be nil.
+func NewLog(log *slog.Logger, steps *trace.Log) *Log {
+	return &Log{steps: steps, log: limitedLog{to: log, kinds: map[kind]*period{}}, memory: newMemory()}
 }
 
-// Recorder is a Book as public packages name it, so that a release does not freeze the Book's other methods.
+// Recorder is a Log as public packages name it, so that a release does not freeze the Log's other methods.
 type Recorder interface {
 	Report(e Event)
 	Last(client wire.ClientID) []Record
@@ -93,7 +93,7 @@ type Recorder interface {
 }
 
 // Report records an event. It does not wait. The caller must not hold the lock of e.Conn.
-func (b *Book) Report(e Event) {
+func (b *Log) Report(e Event) {
 	if b == nil {
 		return
 	}
@@ -106,9 +106,9 @@ func (b *Book) Report(e Event) {
 }
 
 // Counts returns how often each reason has occurred. The caller owns the map.
-func (b *Book) Counts(what What) map[wire.Code]uint64 { return b.counts[what].Read() }
+func (b *Log) Counts(what What) map[wire.Code]uint64 { return b.counts[what].Read() }
 
-func (b *Book) trace(e *Event) {
+func (b *Log) trace(e *Event) {
 	if e.Traced || !b.steps.Follows(e.Client.Tenant, e.Client.ID, e.Target, "") {
 		return
 	}

@@ -11,9 +11,9 @@ import (
 	"imroute/mesh/wire"
 )
 
-func newBook() (*Book, *strings.Builder) {
+func newBook() (*Log, *strings.Builder) {
 	out := &strings.Builder{}
-	return NewBook(slog.New(slog.NewTextHandler(out, nil)), nil), out
+	return NewLog(slog.New(slog.NewTextHandler(out, nil)), nil), out
 }
 
 func event(what What, id string, code wire.Code) Event {

@@ -2,7 +2,7 @@
 // operators.
 //
 // The parts of a node report steps here. While nobody is traced, a message costs one atomic load on
-// each node. The steps of all nodes together tell the story of a message: see package ops.
+// each node. The steps of all nodes together tell the story of a message: see package api.
 package trace
 
 import (
@@ -69,7 +69,7 @@ var reasons = map[reason]string{
 
 // Limits of a Log.
 const (
-	maxClients = 32   // traced at the same time; package ops admits fewer
+	maxClients = 32   // traced at the same time; package api admits fewer
 	maxSteps   = 4096 // that wait to be read; older ones are lost
 	maxRead    = 1000 // steps in one answer
 	// Hold is how long a client stays traced after the last Read. So tracing ends with its reader.

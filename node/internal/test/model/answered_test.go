@@ -10,8 +10,8 @@ import (
 	"imroute/raftfsm"
 )
 
-// answeredFile holds every small batch with its result. Package own runs the real code on the same
-// file. So the model, which imitates the steps of own.Life.answered, cannot differ from it.
+// answeredFile holds every small batch with its result. Package ownership runs the real code on the same
+// file. So the model, which imitates the steps of ownership.Incarnation.answered, cannot differ from it.
 const answeredFile = "../../routing/ownership/testdata/answered.txt"
 
 // TestAnswered tries all batches of registrations of three sessions. It includes an open session

@@ -17,7 +17,7 @@ import (
 // seatBook runs the real seats. A seat is copied before each call, so every state has its own.
 type seatBook struct {
 	without rule
-	list    []ownership.Seat[sid] // the first one is empty
+	list    []ownership.Entry[sid] // the first one is empty
 	ids     map[string]uint16
 	memo    map[seatCall]seatAnswer
 }
@@ -50,7 +50,7 @@ type seatAnswer struct {
 
 func newSeatBook(without rule) *seatBook {
 	b := &seatBook{without: without, ids: map[string]uint16{}, memo: map[seatCall]seatAnswer{}}
-	b.store(ownership.Seat[sid]{})
+	b.store(ownership.Entry[sid]{})
 	return b
 }
 
@@ -102,7 +102,7 @@ func (b *seatBook) call(c seatCall) (a seatAnswer) {
 }
 
 // load returns a copy that shares nothing with the stored seat.
-func (b *seatBook) load(id uint16) ownership.Seat[sid] {
+func (b *seatBook) load(id uint16) ownership.Entry[sid] {
 	c := b.list[id]
 	c.Pending, c.Closing = slices.Clone(c.Pending), slices.Clone(c.Closing)
 	if b.without == ruleUnregisterRevoked {
@@ -114,9 +114,9 @@ func (b *seatBook) load(id uint16) ownership.Seat[sid] {
 	return c
 }
 
-func (b *seatBook) store(c ownership.Seat[sid]) uint16 {
+func (b *seatBook) store(c ownership.Entry[sid]) uint16 {
 	if c.Empty() {
-		c = ownership.Seat[sid]{} // the node deletes the seat
+		c = ownership.Entry[sid]{} // the node deletes the seat
 	}
 	key := fmt.Sprintf("%+v", c)
 	id, ok := b.ids[key]

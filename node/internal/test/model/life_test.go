@@ -9,7 +9,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// These are the steps of incarnations, leaders, leases and clocks. Packages own, lead and quorum
+// These are the steps of incarnations, leaders, leases and clocks. Packages ownership, lead and quorum
 // make them in the same order.
 
 func (m *model) lifeSteps(w *world) (progress bool) {

@@ -2,9 +2,9 @@
 // events for a few nodes, with sessions, elections, crashes and late messages.
 //
 // In every state an id has one owner, epochs only rise, and no client waits for ever. The real code
-// makes the decisions (own.Seat, own.Lease, lead.Grants, quorum.Confirmer, raftfsm.Table).
+// makes the decisions (ownership.Entry, ownership.Lease, leader.Grants, quorum.Confirmer, raftfsm.Table).
 //
-// TestRules removes each rule in turn and expects a violation. See DESIGN.md of package own.
+// TestRules removes each rule in turn and expects a violation. See DESIGN.md of package ownership.
 package model
 
 import (

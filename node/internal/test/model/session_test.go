@@ -6,7 +6,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// These are the steps of sessions, batches and takeovers. Package own makes them in the same order.
+// These are the steps of sessions, batches and takeovers. Package ownership makes them in the same order.
 
 // sessionSteps emits the states that can follow. It reports whether one of them follows without an
 // outside event.

@@ -12,7 +12,7 @@ import (
 
 // This is the lease of a connection with fenced slots, and the kick that its holder may not confirm. The other
 // worlds let a session be fenced in one step. This one shows what must precede that step for a slot: when the id
-// passes on, its former holder can begin no handler. Times are ticks, and own.Lease computes the holder's count.
+// passes on, its former holder can begin no handler. Times are ticks, and ownership.Lease computes the holder's count.
 
 const (
 	slotLease  = 3 // the longest that a node grants

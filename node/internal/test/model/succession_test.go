@@ -7,7 +7,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// These are the steps of package succession. A notice stays in the world, so any leader may act on it at any
+// These are the steps of package restart. A notice stays in the world, so any leader may act on it at any
 // later time. The elections that it starts need no step: the model allows one at any moment.
 
 // noticeState is the notice that a process is gone, and what that process has left behind.

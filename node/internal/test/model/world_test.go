@@ -10,7 +10,7 @@ import (
 
 // This file has the state of a world. The program's own functions make the decisions.
 //
-// The model adds the order in which packages own and lead call them, and a Raft whose elections and
+// The model adds the order in which packages ownership and leader call them, and a Raft whose elections and
 // replications are single steps. Messages arrive late, twice or never. Clocks drift, and nodes
 // crash.
 

@@ -1,4 +1,4 @@
-// Package mqttstatetest has rows in memory, for tests of the ledger and of what builds on it.
+// Package mqttstatetest has rows in memory, for tests of the MQTT state and of what builds on it.
 package mqttstatetest
 
 import (
@@ -10,14 +10,14 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// Memory implements ledger.Rows. The zero value is empty, and safe for concurrent use.
+// Memory implements mqttstate.Rows. The zero value is empty, and safe for concurrent use.
 type Memory struct {
-	mu    sync.Mutex
-	rows  map[string][]byte
-	keys  []string // sorted; nil: they have changed
-	kept  map[uint64]*mqttstate.Kept
-	usage map[string]mqttstate.Usage
-	seats map[mqttstate.Seat]bool
+	mu          sync.Mutex
+	rows        map[string][]byte
+	keys        []string // sorted; nil: they have changed
+	kept        map[uint64]*mqttstate.Kept
+	usage       map[string]mqttstate.Usage
+	memberships map[mqttstate.Membership]bool
 }
 
 // Commit writes what a batch has changed.
@@ -66,7 +66,7 @@ func (m *Memory) Keep(at uint64, k *mqttstate.Kept) {
 	m.kept[at] = k
 }
 
-// Get implements ledger.Rows.
+// Get implements mqttstate.Rows.
 func (m *Memory) Get(keys [][]byte) (values [][]byte, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,7 +76,7 @@ func (m *Memory) Get(keys [][]byte) (values [][]byte, _ error) {
 	return values, nil
 }
 
-// Scan implements ledger.Rows.
+// Scan implements mqttstate.Rows.
 func (m *Memory) Scan(ranges []mqttstate.Range) ([][]mqttstate.Row, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -96,7 +96,7 @@ func (m *Memory) Scan(ranges []mqttstate.Range) ([][]mqttstate.Row, error) {
 	return found, nil
 }
 
-// Kept implements ledger.Rows.
+// Kept implements mqttstate.Rows.
 func (m *Memory) Kept(at []uint64) (kept []*mqttstate.Kept, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -106,7 +106,7 @@ func (m *Memory) Kept(at []uint64) (kept []*mqttstate.Kept, _ error) {
 	return kept, nil
 }
 
-// Unread implements ledger.Rows. Nobody has read anything.
+// Unread implements mqttstate.Rows. Nobody has read anything.
 func (m *Memory) Unread(tenant, user string, after uint64, limit int) (found []uint64, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,21 +121,21 @@ func (m *Memory) Unread(tenant, user string, after uint64, limit int) (found []u
 }
 
 // SetMember adds a user to a group, or removes it.
-func (m *Memory) SetMember(seat mqttstate.Seat, member bool) {
+func (m *Memory) SetMember(seat mqttstate.Membership, member bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.seats == nil {
-		m.seats = map[mqttstate.Seat]bool{}
+	if m.memberships == nil {
+		m.memberships = map[mqttstate.Membership]bool{}
 	}
-	m.seats[seat] = member
+	m.memberships[seat] = member
 }
 
-// Members implements ledger.Rows.
-func (m *Memory) Members(seats []mqttstate.Seat) (taken []bool, _ error) {
+// Members implements mqttstate.Rows.
+func (m *Memory) Members(memberships []mqttstate.Membership) (taken []bool, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, seat := range seats {
-		taken = append(taken, m.seats[seat])
+	for _, seat := range memberships {
+		taken = append(taken, m.memberships[seat])
 	}
 	return taken, nil
 }

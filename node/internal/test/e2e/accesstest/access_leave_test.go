@@ -18,7 +18,7 @@ func holdFences(c *testcluster.Cluster, n *node.Node) (release func()) {
 	entered, released := make(chan struct{}), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		_ = n.Parts().Access.Enter(c.Ctx, access.SeatOf(wire.ClientID{ID: "slow"}, "lobby"), true, func(bool) {
+		_ = n.Parts().Access.Enter(c.Ctx, access.MembershipOf(wire.ClientID{ID: "slow"}, "lobby"), true, func(bool) {
 			close(entered)
 			<-released
 		})

@@ -14,7 +14,7 @@ import (
 // entrance is a way on which sam sends the secret to rita.
 type entrance struct {
 	name   string
-	asks   string // the policy's methods and the ledger's commands that it exercises
+	asks   string // the policy's methods and the MQTT state's commands that it exercises
 	direct bool   // the message goes to rita, and not to the room
 	stored bool   // the store has a part in it
 	// open connects sam. The result sends, and returns once the cluster has decided.

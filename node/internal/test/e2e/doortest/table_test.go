@@ -356,7 +356,7 @@ func TestEachRuleAtEachDoorOfACluster(t *testing.T) {
 	})
 }
 
-// noDoors has the policy's methods and the ledger's commands that carry no message to anybody, with the reason.
+// noDoors has the policy's methods and the MQTT state's commands that carry no message to anybody, with the reason.
 var noDoors = map[string]string{
 	"ScreensJoins ScreensMessages ScreensPublishes":  "they tell whether there is a hook",
 	"Private ForMembers Restricts HasBlocks Fences":  "they tell whether a check is needed",
@@ -366,7 +366,7 @@ var noDoors = map[string]string{
 	"Epoch Release Discard Purge":                    "they only delete",
 }
 
-// TestTableIsComplete fails for a row without some door, for a way into the policy or the ledger that no door
+// TestTableIsComplete fails for a row without some door, for a way into the policy or the MQTT state that no door
 // takes, and for a kind of rule that no row sets.
 func TestTableIsComplete(t *testing.T) {
 	var asked, set []string

@@ -206,9 +206,9 @@ func TestBackEnds(t *testing.T) {
 				owned = append(owned, u.ID().ID)
 			}
 		}
-		if l := lost.Parts().Owner.Life(); l == nil {
+		if l := lost.Parts().Owner.Current(); l == nil {
 			t.Fatalf("%s is not up", lost.Name())
-		} else if err := leader.Parts().Lead.Expire(c.Ctx, leader.Parts().Store.Term(), raftfsm.Node{ID: lost.ID(), Incarnation: l.Incarnation()}); err != nil {
+		} else if err := leader.Parts().Lead.Expire(c.Ctx, leader.Parts().Store.Term(), raftfsm.Node{ID: lost.ID(), Incarnation: l.Number()}); err != nil {
 			t.Fatal(err)
 		}
 		for _, id := range owned {
@@ -246,7 +246,7 @@ func TestNoReportOfLostClientsAfterClose(t *testing.T) {
 		hook := c.NewHook()
 		n := c.Found("n1", func(cfg *node.Config) { cfg.Webhook = node.Webhook{URL: hook.URL, Secret: testcluster.HookSecret} })
 		c.Dial("alice", n)
-		report := n.Parts().Backends.Ending(n.Parts().Table, n.ID(), n.Parts().Owner.Life().Incarnation())
+		report := n.Parts().Backends.Ending(n.Parts().Table, n.ID(), n.Parts().Owner.Current().Number())
 		c.Stop(n)
 		before := n.Parts().Backends.Events().Dropped()
 		report(true)

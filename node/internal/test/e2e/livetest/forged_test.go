@@ -23,7 +23,7 @@ func TestForgedAnswers(t *testing.T) {
 
 		id := uint64(0)
 		forged := func() {
-			for _, instance := range []uint64{seen.Instance, wire.CastSender(seen.Instance, wire.ToService, "clock")} {
+			for _, instance := range []uint64{seen.Instance, wire.MulticastSender(seen.Instance, wire.ToService, "clock")} {
 				for re := seen.ID; re < seen.ID+20; re++ {
 					id++
 					mallory.Write(&wire.Frame{

@@ -26,7 +26,7 @@ type standIn struct {
 
 func (m *standIn) Client() wire.ClientID { return m.id }
 
-func (m *standIn) DeliverCast(*ownership.Cast) wire.Code {
+func (m *standIn) DeliverMulticast(*ownership.Multicast) wire.Code {
 	m.got.Add(1)
 	return wire.Delivered
 }

@@ -325,7 +325,7 @@ func moveFrom(c *testcluster.Cluster, u *testcluster.User, from string, nodes []
 		if n.Name() != from {
 			continue
 		}
-		l := n.Parts().Owner.Life()
+		l := n.Parts().Owner.Current()
 		s := l.Current(u.ID())
 		if s == nil {
 			c.T.Fatalf("%v is not on %s", u.ID(), from)
@@ -360,7 +360,7 @@ func TestGroupLimitsAndReconnect(t *testing.T) {
 		if f := r.Want(wire.TypeResult); f.Code != wire.Left {
 			t.Fatalf("%+v", f)
 		}
-		l := n1.Parts().Owner.Life()
+		l := n1.Parts().Owner.Current()
 		if st := n1.Parts().Routed.Topics.Stats(); st.Memberships != wire.MaxGroups-1 {
 			t.Errorf("%+v", st)
 		}

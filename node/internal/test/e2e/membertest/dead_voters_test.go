@@ -99,7 +99,7 @@ func TestDemotionKeepsTheMajorityOfTheCopies(t *testing.T) {
 		leader := c.Leader(nodes...)
 		c.Dial("alice", leader).Stores(client.ToClient("carol"), "before")
 		awaitStatus(c, leader, "five sound copies", func(s admin.ClusterStatus) bool { return s.MayFail == 2 })
-		others := slices.DeleteFunc(slices.Clone(nodes), func(n *node.Node) bool { return n == leader || n.ID() == leader.Parts().Keeper.Writer() })
+		others := slices.DeleteFunc(slices.Clone(nodes), func(n *node.Node) bool { return n == leader || n.ID() == leader.Parts().Coordinator.Writer() })
 		live, dead, dying := others[0], others[1], others[2]
 
 		unplug(c, dead)

@@ -39,7 +39,7 @@ func newOutage(c *testcluster.Cluster, size int, role string, changes ...func(*n
 	nodes := slices.Clone(c.Start(size, changes...))
 	c.Dial("founder", nodes[0]).Stores(client.ToClient("nobody"), "the store exists")
 	time.Sleep(10 * time.Second) // all copies get their votes
-	writer := slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Parts().Keeper.Status().Writes })
+	writer := slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Parts().Coordinator.Status().Writes })
 	if writer < 0 {
 		c.T.Fatal("no node writes")
 	}

@@ -71,7 +71,7 @@ func TestCloneIsEnded(t *testing.T) {
 func TestRevokeOfAnotherProcessIsRefused(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Found("n1")
-		own := n.Parts().Owner.Life().Incarnation()
+		own := n.Parts().Owner.Current().Number()
 		for incarnation, want := range map[wire.Incarnation]wire.Code{own: wire.OK, own + 1: wire.Unavailable} {
 			q := &wire.RevokeRequest{Client: wire.ClientID{ID: "meter"}, Incarnation: incarnation, Epoch: 1}
 			if reply, err := n.Parts().Owner.HandleRevoke(c.Ctx, 2, q); err != nil || reply.Code != want {

@@ -53,7 +53,7 @@ func TestRouteCheck(t *testing.T) {
 		if r := check(n2, true); !r.Clean || len(r.Nodes) != 3 || len(kinds(r)) != 0 {
 			t.Fatalf("a sound cluster: %+v", r)
 		}
-		l := n1.Parts().Owner.Life()
+		l := n1.Parts().Owner.Current()
 		change := func(op raftfsm.Op) {
 			t.Helper()
 			answered := make(chan error, 1)

@@ -38,7 +38,7 @@ func TestRecover(t *testing.T) {
 		before := c.Route(n1, "bob").Epoch
 		alice.Stores(client.ToClient("carol"), "stored before")
 		c.Until("n3 has the stored message", func() error {
-			if n3.Parts().Keeper.Status().Changes != 1 {
+			if n3.Parts().Coordinator.Status().Changes != 1 {
 				return errors.New("not yet")
 			}
 			return nil

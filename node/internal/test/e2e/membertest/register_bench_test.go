@@ -30,7 +30,7 @@ func (s *registering) ID() wire.SessionID { return s.id }
 
 func (s *registering) Open(e wire.Epoch) { s.epoch.Store(uint64(e)) }
 
-func (s *registering) DeliverCast(*ownership.Cast) wire.Code { return wire.NotOwner }
+func (s *registering) DeliverMulticast(*ownership.Multicast) wire.Code { return wire.NotOwner }
 
 func (s *registering) Deliver(*wire.Forward, ownership.Receipt, *ownership.Cork) wire.Code {
 	return wire.NotOwner
@@ -65,7 +65,7 @@ func benchmarkRegister(b *testing.B, flying int) {
 		took time.Duration
 	}
 	work := func(ctx context.Context, n *node.Node, until int64) (done []acknowledged, err error) {
-		l := n.Parts().Owner.Life()
+		l := n.Parts().Owner.Current()
 		if l == nil {
 			return nil, fmt.Errorf("%s is not up", n.Name())
 		}
@@ -136,7 +136,7 @@ func benchmarkRegister(b *testing.B, flying int) {
 func (*registering) Age() time.Duration        { return 0 }
 func (*registering) Describe(*wire.ProbeReply) {}
 func (*registering) Abandoned() bool           { return false }
-func (*registering) Forgetful() bool           { return false }
+func (*registering) LacksInstanceID() bool     { return false }
 func (*registering) InBackground() bool        { return false }
 func (*registering) HandsOver() bool           { return false }
 func (*registering) CloseCode() wire.Code      { return wire.None }

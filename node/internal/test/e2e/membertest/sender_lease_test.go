@@ -24,7 +24,7 @@ func (*slowFence) Client() wire.ClientID { return wire.ClientID{ID: "bob"} }
 
 func (*slowFence) ID() wire.SessionID { return wire.SessionID{Instance: 1, Attempt: 1} }
 
-func (*slowFence) Forgetful() bool { return false }
+func (*slowFence) LacksInstanceID() bool { return false }
 
 func (*slowFence) InBackground() bool { return false }
 
@@ -47,7 +47,7 @@ func TestDeadLoginTakesNoID(t *testing.T) {
 	cfg := c.Joining("n2", n1)
 	testcluster.KeepLease(&cfg)
 	n2 := c.StartNode(cfg)
-	former, life := &slowFence{fenced: make(chan struct{})}, n1.Parts().Owner.Life()
+	former, life := &slowFence{fenced: make(chan struct{})}, n1.Parts().Owner.Current()
 	if _, err := life.Hold(c.Ctx, former, false, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -125,7 +125,7 @@ func TestSpareFollowsDeletionsUntilItLeaves(t *testing.T) {
 		}
 		c.Until("the writer to drop the spare", func() error {
 			for _, n := range c.Running() {
-				if members := n.Parts().Keeper.SpareBacklog(c.Ctx); members != nil && len(members) == 0 {
+				if members := n.Parts().Coordinator.SpareBacklog(c.Ctx); members != nil && len(members) == 0 {
 					return nil
 				}
 			}

@@ -111,7 +111,7 @@ func TestWhichStoredMessagesAreRepeated(t *testing.T) {
 				}
 				r.Must(bob.Conn.Close())
 				ann.store("2", room)
-				r.Must(r.Nodes[2].Parts().Keeper.AwaitChanges(r.Ctx, 0)) // a node that lags delivers its own copies, whatever the list has
+				r.Must(r.Nodes[2].Parts().Coordinator.AwaitChanges(r.Ctx, 0)) // a node that lags delivers its own copies, whatever the list has
 				if bob = r.rawReturn(0, 2, 2, tc.request); bob.Want(wire.TypeResume).Gap != 0 {
 					t.Fatal("the client is told of a gap")
 				}
@@ -129,7 +129,7 @@ func TestWhichStoredMessagesAreRepeated(t *testing.T) {
 // writer returns the index of the node that writes to the store.
 func (r *rig) writer() (index int) {
 	wait.Until(r.T, "a writer", func() bool {
-		index = slices.IndexFunc(r.Nodes, func(n *node.Node) bool { return n.Parts().Keeper.Writer() == n.ID() })
+		index = slices.IndexFunc(r.Nodes, func(n *node.Node) bool { return n.Parts().Coordinator.Writer() == n.ID() })
 		return index >= 0
 	})
 	return index

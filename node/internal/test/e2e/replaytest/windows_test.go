@@ -110,7 +110,7 @@ func (*slowMember) Client() wire.ClientID { return wire.ClientID{ID: "slow"} }
 
 func (*slowMember) ReportLoss() {}
 
-func (m *slowMember) DeliverCast(*ownership.Cast) wire.Code {
+func (m *slowMember) DeliverMulticast(*ownership.Multicast) wire.Code {
 	<-m.proceed
 	return wire.None
 }

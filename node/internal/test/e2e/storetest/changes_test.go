@@ -116,7 +116,7 @@ func TestChangesAfterFailover(t *testing.T) {
 		alice.Stores(bob, "two")
 		c.Until("the writer stops", func() error {
 			for _, n := range c.Running() {
-				if n.Parts().Keeper.FeedLag() == 1 {
+				if n.Parts().Coordinator.FeedLag() == 1 {
 					c.Stop(n)
 					return nil
 				}

@@ -153,7 +153,7 @@ func TestLargeDeletionLetsMessagesPass(t *testing.T) {
 	for i := range ops {
 		ops[i] = store.Op{Kind: store.Send, From: "alice", To: store.Address{Name: "bob"}, Sender: 1, ID: uint64(i + 1)}
 	}
-	stored, err := n.Parts().Keeper.DoAll(c.Ctx, patience, ops...)
+	stored, err := n.Parts().Coordinator.DoAll(c.Ctx, patience, ops...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestLargeDeletionLetsMessagesPass(t *testing.T) {
 		{Kind: store.Forget, From: "alice", To: store.Address{Name: "bob"}, Seq: stored[messages-1].Seq},
 		{Kind: store.Send, From: "carol", To: store.Address{Name: "bob"}, Sender: 2, ID: 1},
 	} {
-		n.Parts().Keeper.Do(op, patience, func(_ store.Answer, why *wire.Error) {
+		n.Parts().Coordinator.Do(op, patience, func(_ store.Answer, why *wire.Error) {
 			if why != nil {
 				t.Error(why)
 			}

@@ -154,7 +154,7 @@ func cutOff(t *testing.T, c *testcluster.Cluster, store func(*node.Config), writ
 	c.Until("a writer", func() error {
 		alone, other = nil, nil
 		for _, n := range c.Running() {
-			if n.Parts().Keeper.Status().Writes == writes && alone == nil {
+			if n.Parts().Coordinator.Status().Writes == writes && alone == nil {
 				alone = n
 			} else {
 				other = n

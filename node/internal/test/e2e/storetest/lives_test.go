@@ -110,7 +110,7 @@ func TestNoNumberComesTwice(t *testing.T) {
 			device.HangUp()
 			wantsResets(c, n, inBackup, 0, "alice:a", "alice:b", "alice:c")
 			wantsResets(c, n, saved, 1, "alice:one", "alice:a", "alice:b", "alice:c")
-			if got := n.Parts().Keeper.Status().Changes; got != 4 {
+			if got := n.Parts().Coordinator.Status().Changes; got != 4 {
 				t.Errorf("the store counts %d changes, want 4", got)
 			}
 		}

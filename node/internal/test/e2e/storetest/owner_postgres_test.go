@@ -22,7 +22,7 @@ import (
 // awaitDatabase waits until a node's cluster has taken its database over.
 func awaitDatabase(c *testcluster.Cluster, n *node.Node) {
 	c.Until("the cluster writes", func() error {
-		_, err := n.Parts().Keeper.DoAll(c.Ctx, time.Second, store.PushMark{}.Op())
+		_, err := n.Parts().Coordinator.DoAll(c.Ctx, time.Second, store.PushMark{}.Op())
 		return err
 	})
 }
@@ -99,7 +99,7 @@ func TestSupersededClusterGivesUpTheDatabase(t *testing.T) {
 	stopped, err := c.Open(cfg)
 	c.Must(err)
 	c.AwaitProblem(stopped, "leaves the database")
-	if _, err := stopped.Parts().Keeper.DoAll(c.Ctx, time.Second, store.PushMark{}.Op()); err == nil {
+	if _, err := stopped.Parts().Coordinator.DoAll(c.Ctx, time.Second, store.PushMark{}.Op()); err == nil {
 		t.Error("the superseded cluster writes")
 	}
 	c.Backup(stopped)

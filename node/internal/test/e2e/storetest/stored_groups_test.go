@@ -62,7 +62,7 @@ func TestManyLastingGroups(t *testing.T) {
 		for i := range wire.MaxGroups {
 			joins = append(joins, store.Op{Kind: store.Join, From: "bob/x", To: store.AddressOf(wire.ToGroup, fmt.Sprint(i))})
 		}
-		if _, err := n.Parts().Keeper.DoAll(c.Ctx, patience, joins...); err != nil {
+		if _, err := n.Parts().Coordinator.DoAll(c.Ctx, patience, joins...); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.Parts().SetMember(c.Ctx, wire.Topic{Name: "0"}, "bob", true); err != nil {

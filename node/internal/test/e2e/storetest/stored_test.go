@@ -194,7 +194,7 @@ func TestPhonesAreWoken(t *testing.T) {
 		hook.Down.Lock()
 		alice.Stores(client.ToClient("bob"), "two")
 		for _, n := range []*node.Node{n1, n2, n3} {
-			if n.Parts().Keeper.Status().Writes {
+			if n.Parts().Coordinator.Status().Writes {
 				c.Stop(n)
 				break
 			}
@@ -413,7 +413,7 @@ func TestLongAnswers(t *testing.T) {
 		for i := range many {
 			ops = append(ops, store.Op{Kind: store.Send, From: fmt.Sprint("u", i), To: store.Address{Name: "bob"}, Sender: uint64(i + 1), ID: 1})
 		}
-		if _, err := c.Running()[0].Parts().Keeper.DoAll(c.Ctx, patience, ops...); err != nil {
+		if _, err := c.Running()[0].Parts().Coordinator.DoAll(c.Ctx, patience, ops...); err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range c.Running() {

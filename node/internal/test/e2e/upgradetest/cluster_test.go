@@ -136,7 +136,7 @@ func (c *cluster) hasStored(at *member, texts ...string) {
 }
 
 // A cluster of the last release is upgraded node by node, and can go back. See also
-// nodetest.TestRollingUpgrade.
+// faults.TestRollingUpgrade.
 func TestClusterOfTheLastRelease(t *testing.T) {
 	c := found(t, release.Last)
 	c.store(c.old, c.nodes[0], "stored by the old release")

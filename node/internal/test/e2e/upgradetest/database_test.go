@@ -57,7 +57,7 @@ func (u *upgrading) reads() {
 func (u *upgrading) store(op store.Op) <-chan *wire.Error {
 	op.Kind, op.From, op.To, op.Sender, op.ID = store.Send, "alice", store.Address{Kind: wire.ToGroup, Name: "hall"}, wire.NewID(), 1
 	result := make(chan *wire.Error, 1)
-	u.n.Parts().Keeper.Do(op, time.Minute, func(_ store.Answer, why *wire.Error) { result <- why })
+	u.n.Parts().Coordinator.Do(op, time.Minute, func(_ store.Answer, why *wire.Error) { result <- why })
 	return result
 }
 

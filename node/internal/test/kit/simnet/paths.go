@@ -120,7 +120,7 @@ func (n *Paths) Heal() {
 }
 
 // Pass drops, delays or sends one packet. b is valid only during the call, and so is the argument of send.
-// It is no method, because the released nodetest.Network has all of those.
+// It is no method, because the released faults.Network has all of those.
 func Pass(n *Paths, from, to int, latency time.Duration, b []byte, send func([]byte)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,0 +1,232 @@
+// Package api is not for users. It answers operators and back ends. It implements the Backend of the
+// admin API.
+//
+// Any node answers any question. Ops reads this node's table, asks the leader through the quorum
+// client, and asks other nodes by the calls in calls.go. Handlers for those calls are here as well.
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh"
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/auth"
+	"imroute/node/internal/access"
+	"imroute/node/internal/api/assign"
+	"imroute/node/internal/api/hour"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/cluster"
+	"imroute/node/internal/gateway"
+	"imroute/node/internal/mqtt/persist"
+	"imroute/node/internal/routing"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/presence"
+	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/routing/topic"
+	"imroute/node/internal/store/coordinator"
+	"imroute/node/internal/telemetry/trace"
+	"imroute/raftfsm"
+	"imroute/raftfsm/raftgroup"
+)
+
+// Config is what an Ops works with. Every field is required unless its comment says otherwise.
+type Config struct {
+	Self  wire.NodeID
+	Name  string            // of this node
+	Build admin.VersionInfo // of this program; Node is left empty
+	Log   *slog.Logger
+
+	Table       *raftfsm.FSM
+	Store       *raftgroup.Store
+	Quorum      *quorum.Client
+	Mesh        *mesh.Mesh
+	Gateway     *gateway.Gateway
+	Router      *routing.Router
+	Picker      *assign.Picker
+	Owner       *ownership.Owner
+	Lease       *ownership.Lease
+	Member      *cluster.Member
+	Secrets     *cluster.Self // with the node's certificate
+	Coordinator *coordinator.Coordinator
+	Access      *access.Guard
+	Stored      *persist.Store // may be nil
+	Steps       *trace.Log     // of traced messages on this node
+
+	// TakesClients is false if the node is full, short of disk, draining or about to end.
+	TakesClients func() bool
+	// FreeDisk returns the free bytes on the disk of the data folder.
+	FreeDisk func() (uint64, error)
+	// CheckFiles returns an error if a file that the configuration names would fail the next start.
+	CheckFiles func() error
+	Problems   func() []string                         // of this node, each with a remedy
+	Hints      func() []string                         // advice that does not degrade the health; may be nil
+	Webhooks   func() []admin.Webhook                  // of this node; may be nil
+	Topics     func() *topic.Registry[*routing.Member] // with members here; nil: the node is not up
+	// Joined returns the transport and the topics of a session here. It may be nil, and so may h.
+	Joined func(h ownership.Holder) (transport string, topics []wire.Topic)
+
+	Timings     cluster.Timings
+	MinFreeDisk uint64   // bytes; with less the node is not ready
+	ClientTLS   bool     // all client ports use TLS
+	ProxyTLS    []string // transports whose advertised address uses TLS, at the node or at a proxy
+	LoginTokens LoginTokens
+
+	UnsetFlags []string                             // likewise
+	Dev        bool                                 // likewise
+	LastBackup func() time.Time                     // likewise
+	Restoring  func() bool                          // whether the node's first restore is still due; may be nil
+	Restored   func(cluster string, made time.Time) // gets the origin of each backup that was restored; may be nil
+
+	Now func() time.Time // the cluster's time; nil: the machine's
+}
+
+// LoginTokens describes how the login tokens of clients are signed.
+type LoginTokens struct {
+	Off    bool // the cluster signs none. A node leaves it false, also in development mode
+	Own    bool // the operator signs tokens with keys of their own
+	Issued auth.Issued
+}
+
+// Ops answers for one node. Its methods are safe for concurrent use.
+type Ops struct {
+	Config
+	born      time.Time
+	online    *presence.Counter
+	rebalance rebalance
+	overview  overview
+	rollout   rollout
+	traced    traced
+	census    census
+	recent    recent
+	heard     atomic.Pointer[report]
+	probes    sharedProbes
+	margins   margins
+	minimum   minimumLevel
+}
+
+// report is what the leader last said about every node.
+type report struct {
+	loads map[wire.NodeID]wire.NodeLoad
+	at    time.Duration // by clock.Now
+}
+
+// New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
+func New(cfg Config) *Ops {
+	o := &Ops{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
+	o.rollout.released = make(chan struct{})
+	o.heard.Store(&report{})
+	o.recent.source = hour.Source(wire.NewID())
+	return o
+}
+
+func (o *Ops) now() time.Time { return walltime.Read(o.Now) }
+
+// Heard keeps the leader's report about the load of every node.
+func (o *Ops) Heard(loads []wire.NodeLoad) {
+	r := &report{make(map[wire.NodeID]wire.NodeLoad, len(loads)), clock.Now()}
+	for _, v := range loads {
+		r.loads[v.Node] = v
+	}
+	o.heard.Store(r)
+}
+
+// gone fails if this node is no longer a member. Its table is out of date then.
+func (o *Ops) gone() error {
+	if !o.Member.IsOut() {
+		return nil
+	}
+	return &admin.Error{
+		Code: wire.NotMember, Status: admin.StatusUnavailable, Hint: "ask another node: --addr ADDR",
+		Text: "this node was removed from the cluster, or has left it, and is about to end",
+	}
+}
+
+// caughtUp fails while this node has applied nothing, because its table would show an empty
+// cluster.
+func (o *Ops) caughtUp() error {
+	if err := o.gone(); err != nil {
+		return err
+	}
+	if o.Table.ClusterID() != 0 {
+		return nil
+	}
+	if why := o.Member.LeftBehind(); why != "" {
+		return admin.Errorf(admin.StatusUnavailable, "this node has not caught up with the cluster since it started").WithHint("%s", why)
+	}
+	return admin.Errorf(admin.StatusUnavailable, "this node has not caught up with the cluster since it started: it hears of no leader").
+		WithHint("start enough voters to have a majority; if all addresses have changed, start nodes with --join ADDR of another one")
+}
+
+func (o *Ops) leaseLeft() time.Duration { return o.Lease.Left(clock.Now()) }
+
+// find returns the member with that name or id.
+func (o *Ops) find(ref string) (raftfsm.Node, error) {
+	if err := o.caughtUp(); err != nil {
+		return raftfsm.Node{}, err
+	}
+	if node, ok := o.Table.NodeByName(ref); ok {
+		return node, nil
+	}
+	if id, err := wire.ParseNodeID(ref); err == nil {
+		if node, ok := o.Table.Node(id); ok {
+			return node, nil
+		}
+	}
+	return raftfsm.Node{}, errNoNode(ref)
+}
+
+func errNoNode(ref string) error {
+	return admin.Errorf(admin.StatusNotFound, "there is no node %q in this cluster", ref).WithHint("`imctl node list` shows the names")
+}
+
+// propose agrees on a command and waits until this node's table has applied it. All commands of
+// operators are safe to repeat.
+func (o *Ops) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
+	r, err := o.proposeForCaller(ctx, cmd)
+	if err != nil {
+		return r, err
+	}
+	switch r.Code {
+	case wire.OK:
+	case wire.NotMember:
+		return r, errNoNode(cmd.Node.String())
+	case wire.BadRequest:
+		return r, admin.Errorf(admin.StatusBadRequest, "%s", r.Text)
+	default:
+		return r, admin.Errorf(admin.StatusConflict, "%s", r.Text)
+	}
+	return r, o.Table.WaitApplied(ctx, r.Index)
+}
+
+// ask makes one call to a node, which may be this one.
+func (o *Ops) ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, q, reply any) error {
+	if err := o.Quorum.Ask(ctx, to, kind, q, reply); err != nil {
+		return fmt.Errorf("node %s: %w", o.Table.NameOf(to), err)
+	}
+	return nil
+}
+
+// fresh brings this node's table up to date. what names the question for the error text.
+func (o *Ops) fresh(ctx context.Context, what string) error {
+	return noQuorum(o.Quorum.Refresh(ctx), what)
+}
+
+// noQuorum explains why a question was not answered. A question changes nothing, so its outcome is
+// never unknown. The error is "unavailable" even after a time-out.
+func noQuorum(err error, what string) error {
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return &admin.Error{
+		Code: wire.Unavailable, Status: admin.StatusUnavailable, Err: err,
+		Text: "without a quorum nobody can say " + what,
+		Hint: "`imctl cluster health` says what is missing",
+	}
+}

@@ -1,0 +1,282 @@
+// Package routing is not for users. It brings messages from their senders to their recipients: to one
+// client, to the devices of a user, to all members of a group, or to one instance of a service.
+//
+// The fast path is one look-up in this node's table and one hop to the recipient's node. Only a
+// message that fails on the fast path pays for a linearizable read. DESIGN.md traces one message
+// through the files of this package.
+//
+// The package does not decide who may send, and does not know how clients are connected.
+package routing
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/lane"
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/telemetry/trace"
+	"imroute/raftfsm"
+	"imroute/raftfsm/raftgroup"
+)
+
+// Config has the settings of a Router. Every field is required.
+type Config struct {
+	Self  wire.NodeID
+	Table Table
+
+	// Locate asks the leader for the owner of an id. Refresh returns once Table holds every change
+	// acknowledged before the call. See quorum.Client.
+	Locate  func(context.Context, wire.ClientID) (quorum.Location, error)
+	Refresh func(context.Context) error
+
+	Incarnation func() *Incarnation // the node's present incarnation; nil: there is none
+	HasLease    func() bool
+
+	// Lane returns the lane that leads to an id on another node, or nil if that node is no member.
+	Lane      func(wire.NodeID, wire.ClientID) *lane.Session
+	Connected func(wire.NodeID) bool
+
+	Sessions func(yield func(Session) bool) // all that are logged in here, or have a replay list
+
+	MaxBytes   int64 // memory of all messages that wait on this node
+	MaxPayload int   // bytes of the largest payload that this node allows; 0: wire.MaxPayload
+
+	// Members returns how many members a share or a service has on a node that holds it. Nil: one.
+	Members func(t wire.Topic, node wire.NodeID, inc wire.Incarnation) int
+
+	Trace *trace.Log // nil: nothing is traced
+
+	// Undelivered is called for each message to one client that was not delivered.
+	Undelivered func(m *wire.Forward, code wire.Code)
+
+	// LostOnTheWay is called for a message to many that a node may not have got. It must not block, and may be nil.
+	LostOnTheWay func(to wire.NodeID, m *wire.Forward)
+
+	// Blocks reports whether the user of a client blocks that of a sender. Nil: nobody does.
+	Blocks func(client wire.ClientID, sender string) bool
+
+	Subscriptions *Subscriptions // nil: there are no filters and shares
+
+	// Start has a program open an id that nobody holds: see ondemand.Starter.Start. Nil: none does.
+	Start func(ctx context.Context, id wire.ClientID, stop <-chan struct{}) (raftfsm.Route, *wire.Error)
+	// HandsOver reports whether a holder takes answers while it refuses other messages. Nil: none does.
+	HandsOver func(ownership.Holder) bool
+}
+
+// Table is this node's copy of the state machine; *raftfsm.FSM implements it.
+type Table interface {
+	Lookup(wire.ClientID) (raftfsm.Route, bool)
+	Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device
+	Holders(t wire.Topic, buf []raftfsm.Holder) []raftfsm.Holder
+	NameOf(wire.NodeID) string
+	Nodes() []raftfsm.Node
+	Incarnation(wire.NodeID) (inc wire.Incarnation, live bool)
+	Applied() uint64
+	WaitApplied(ctx context.Context, index uint64) error
+}
+
+// Owned are the ids that this node holds in one incarnation; *ownership.Number implements it.
+type Owned interface {
+	Number() wire.Incarnation
+	// Find returns the holder that owns an id here under this epoch, or nil.
+	Find(wire.ClientID, wire.Epoch) ownership.Holder
+	// Current returns the holder that owns an id here, or nil.
+	Current(wire.ClientID) ownership.Holder
+}
+
+// Session is a holder that also sends messages and joins groups; *gateway.Session implements it.
+type Session interface {
+	ownership.Holder
+	Sender
+
+	// QueueShared queues a stored message, for which nobody awaits a receipt.
+	QueueShared(f *wire.Shared) wire.Code
+	// Awaits tells whether the outcome of a message that the session took is still open.
+	Awaits(wire.MessageID) bool
+
+	// ReportLoss tells a client with resume, or its replay list, that a message to many is missing.
+	ReportLoss()
+
+	// Left and NoInstance tell the client that it was removed from a group or a service.
+	Left(group string, code wire.Code, text string)
+	NoInstance(service string, code wire.Code, text string)
+}
+
+// Router routes the messages of this node's senders, and takes messages from other nodes to the
+// clients here. It handles the mesh's lanes. All methods are safe for concurrent use.
+type Router struct {
+	Config
+	ctx       context.Context
+	replyHere func(wire.Status) // answers a message to many from this node
+
+	inFlight   *inFlightTable
+	retries    retryQueues
+	overtaken  overtaken
+	returning  returning
+	unanswered unanswered
+	expired    expired
+	groups     groupQueues
+	sending    sending
+	fanout     fanout
+	services   services
+	shares     shares
+	searches   atomic.Int64 // running searches for devices that the table lacks
+	tasks      work.Group   // see start
+
+	stats Stats
+
+	waiting backoff.Crowd // messages that pause for the lease, or for a member of a share
+}
+
+// New returns a router that works until ctx ends. The caller must also call Run.
+func New(ctx context.Context, cfg Config) *Router {
+	r := &Router{Config: cfg, ctx: ctx, inFlight: newInFlightTable(cfg.MaxBytes)}
+	r.MaxPayload = cmp.Or(cfg.MaxPayload, wire.MaxPayload)
+	if r.Members == nil {
+		r.Members = func(wire.Topic, wire.NodeID, wire.Incarnation) int { return 1 }
+	}
+	r.retries.by = map[pair]*retryQueue{}
+	r.unanswered.by, r.unanswered.instance = map[wire.MessageID]awaitedAnswer{}, wire.NewID()
+	r.groups.by = map[uint64][]*groupMessage{}
+	r.replyHere = func(st wire.Status) { r.answered(r.Self, st) }
+	r.fanout.open(r)
+	return r
+}
+
+// Stats counts since the start.
+type Stats struct {
+	Outcomes wire.CodeCounts // outcomes for senders here
+	Refusals wire.CodeCounts // refusals to other nodes
+	// Took is the time from a message to one client to its outcome, if its sender wanted to know.
+	Took Durations
+
+	Stored    raftgroup.Durations // until a message of a sender here was stored
+	NotStored atomic.Uint64       // messages that were to be stored, and had another outcome
+
+	FanoutArrived atomic.Uint64 // messages to many that this node took
+	FanoutReached atomic.Uint64 // sessions that took one
+	FanoutRefused atomic.Uint64 // messages to many that found no room
+
+	RequestsTaken   atomic.Uint64 // taken by an instance here
+	RequestsRefused atomic.Uint64 // refused by all instances here
+
+	Published     atomic.Uint64 // calls of Publish
+	SharedTaken   atomic.Uint64 // messages from here that a member of a share took
+	SharedRefused atomic.Uint64 // messages from here that a share had members for, but none took
+}
+
+// Stats returns the counters, which go on counting.
+func (r *Router) Stats() *Stats { return &r.stats }
+
+// Send routes m, which is valid only during the call. m.Instance is the sender's own (wire.Sender).
+// With kind service it is the instance of the login, see wire.MulticastSender.
+//
+// s learns the outcome if m.Ack asks for one. Without Ack it learns only of failures. o keeps the
+// order of a session's messages. nil: the messages have no order. Send does not block.
+func (r *Router) Send(s Sender, o *Order, m *wire.Forward, timeout time.Duration) {
+	if r.Trace.On() {
+		s = r.Follow(s, m, false)
+	}
+	switch {
+	case m.Kind.Cast():
+		r.sendToMany(s, m, timeout)
+	case m.Kind == wire.ToService:
+		r.sendToService(s, m, timeout)
+	case m.Re != 0: // an answer goes to the client that asked, not to other devices of the user
+		r.sendToClient(s, o, m, timeout)
+	default:
+		r.sendToUser(s, o, m, timeout)
+	}
+}
+
+// Refuse ends a message that its sender may not send.
+func (r *Router) Refuse(s Sender, m *wire.Forward, why *wire.Error) {
+	r.tell(r.Follow(s, m, false), m.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
+}
+
+// MaxTimeout is the longest time-out that a message may have.
+const MaxTimeout = 60 * time.Second
+
+// Texts of outcomes that have several causes.
+const (
+	textStopping = "this node is stopping"
+	textOverdue  = "the message could not leave this node within its time-out"
+	textFull     = "too many messages of this node wait for their outcome"
+)
+
+// Run ends messages at their time-outs. When the context given to New ends, Run answers all waiting
+// messages. It returns when every goroutine of the router has ended.
+func (r *Router) Run() {
+	ticker := time.NewTicker(wheelTick)
+	defer ticker.Stop()
+	for last := clock.Now(); r.ctx.Err() == nil; {
+		if r.inFlight.count.Load() == 0 {
+			ticker.Stop() // an idle node needs no timer
+			select {
+			case <-r.inFlight.wake:
+			case <-r.ctx.Done():
+			}
+			ticker.Reset(wheelTick)
+		}
+		select {
+		case <-r.ctx.Done():
+		case <-ticker.C:
+			now := clock.Now()
+			for _, f := range r.inFlight.expired(last, now) {
+				r.ended(f, 0, timedOut(f))
+			}
+			last = now
+		}
+	}
+	r.close()
+}
+
+// close starts no new task, and answers all messages until no task runs. A running task may still
+// send messages, or wait for an answer.
+func (r *Router) close() {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		r.tasks.Wait()
+	}()
+	for running := true; running; {
+		select {
+		case <-ended:
+			running = false
+		case <-time.After(time.Millisecond):
+		}
+		for _, f := range r.inFlight.all() {
+			r.finish(f.ref, 0, refusal(wire.Unknown))
+		}
+	}
+}
+
+// maxTasks limits the goroutines of one kind in which messages wait.
+const maxTasks = 16 << 10
+
+// start runs f in a goroutine, and counts it in running. It returns Overloaded if too many of this
+// kind run, and Unknown after close.
+func (r *Router) start(running *atomic.Int64, f func()) wire.Code {
+	code := wire.Overloaded
+	if running.Add(1) <= maxTasks {
+		code = wire.Unknown
+		if r.tasks.Go(func() {
+			defer running.Add(-1)
+			f()
+		}) {
+			return wire.None
+		}
+	}
+	running.Add(-1)
+	return code
+}
+
+// near tells whether a connection to the node exists, so that messages can leave at once.
+func (r *Router) near(node wire.NodeID) bool { return node == r.Self || r.Connected(node) }

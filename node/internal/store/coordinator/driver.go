@@ -1,0 +1,136 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/store"
+)
+
+// This file joins the Coordinator to the home of the conversations.
+
+func (k *Coordinator) host() store.Host {
+	cfg := &k.cfg
+	return store.Host{
+		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, DatabaseFile: cfg.DatabaseFile, Log: cfg.Log, Seldom: k.log,
+		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now, Corrections: cfg.Corrections,
+		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
+		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
+		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded, ConfirmWithout: k.confirmWithout,
+		CopiesSuffice: cfg.CopiesSuffice, AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
+		Owner: cfg.Owner, Superseded: cfg.Superseded,
+		Started:     func() bool { return cfg.Timeline() != nil },
+		FullChanged: func() { k.line.Wake() },
+		Position:    func() store.At { return store.At(k.position.Load()) },
+	}
+}
+
+// reached tells whether the copy of another node has a change.
+func (k *Coordinator) reached(ctx context.Context, id wire.NodeID, at store.At) bool {
+	return k.callHistory(ctx, id, &askRequest{Known: at}, &store.Reply{}) == nil
+}
+
+func (k *Coordinator) confirmWithout(ctx context.Context, id wire.NodeID) error {
+	return k.prover.confirm.ConfirmWithout(ctx, k.driver.Election().Term(), id)
+}
+
+func (k *Coordinator) inspectAll(ctx context.Context) []Copy {
+	return k.askAll(ctx, maintenanceRequest{Inspect: true})
+}
+
+func (k *Coordinator) resign(ctx context.Context, writer wire.NodeID) (uint64, error) {
+	var r Copy
+	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStore, &maintenanceRequest{Resign: true}, &r)
+	return r.Dismissed, err
+}
+
+func (k *Coordinator) askToCompact(ctx context.Context, id wire.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = k.cfg.Quorum.Ask(ctx, id, wire.CallStore, &maintenanceRequest{Compact: true}, &Copy{}) // the caller repeats it
+}
+
+// runDriver opens the store, and looks after it.
+func (k *Coordinator) runDriver() {
+	k.group.Go(func() { k.driver.Repair(k.ctx) })
+	said := "" // each reason is logged once
+	for k.ctx.Err() == nil {
+		// Until the copies have followed the voters, the store still depends on the former ones.
+		voters := k.cfg.Routing.MembersChange()
+		text := ""
+		if err := k.driver.Reconcile(k.ctx); err != nil && k.ctx.Err() == nil {
+			text = err.Error()
+		}
+		if text != "" && text != said {
+			k.cfg.Log.Warn("the copies of the stored conversations are not in order; trying again", "err", text)
+		}
+		said = text
+		select {
+		case <-time.After(clock.UntilTick(store.Tick)):
+		case <-voters:
+		case <-k.ctx.Done():
+		}
+	}
+}
+
+// elected returns the open store if this node leads the election of its writer, and otherwise nil.
+func (k *Coordinator) elected() store.Storage {
+	if c := k.driver.Storage(); c != nil && k.driver.Election().IsLeader() {
+		return c
+	}
+	return nil
+}
+
+// cause is this node's trouble in words for clients, or "".
+func (k *Coordinator) cause() string {
+	if f := k.driver.Failure(); f != nil {
+		return f.Cause
+	}
+	return ""
+}
+
+// cutOff returns an error while this node cannot reach the store. It takes no ops then, so that their
+// nodes keep them for the next writer, and know that they are not stored.
+func (k *Coordinator) cutOff() error {
+	if f := k.driver.Failure(); f != nil && f.Unreachable {
+		return wire.Errorf(wire.Unavailable, "%s", f.Cause)
+	}
+	return nil
+}
+
+// InDatabase tells whether conversations are in a database that the nodes do not look after.
+func (k *Coordinator) InDatabase() bool { return k.driver.Exists() && !k.driver.OnNodes() }
+
+// DatabaseGeneration returns the generation of the cluster that last wrote to the database. A
+// restored cluster must exceed it, or it cannot write. It is 0 without a database.
+func (k *Coordinator) DatabaseGeneration(ctx context.Context) (uint16, error) {
+	return k.driver.Generation(ctx)
+}
+
+// Copied returns the last change in this node's copy. It is 0 without one, and with a database.
+func (k *Coordinator) Copied() store.At { return k.driver.Copied() }
+
+// Needed tells whether the others need this node's copy. A node must not leave before. It asks the nodes.
+func (k *Coordinator) Needed() bool { return k.driver.OnNodes() && k.cfg.MustStay(k.ctx) }
+
+// Filling tells whether this node votes on routes while its copy is still being filled. Until then,
+// the loss of another copy can end the store.
+func (k *Coordinator) Filling() bool { return k.driver.Filling() }
+
+// SpareBacklog is Backlog for the copies without a vote.
+func (k *Coordinator) SpareBacklog(ctx context.Context) map[wire.NodeID]uint64 {
+	if !k.driver.OnNodes() || k.elected() == nil {
+		return nil
+	}
+	return k.driver.Election().NonvoterBacklog(ctx)
+}
+
+// Backlog is store.Store.Backlog for the copies of the store. It is nil with a database.
+func (k *Coordinator) Backlog(ctx context.Context) map[wire.NodeID]uint64 {
+	if !k.driver.OnNodes() || k.elected() == nil {
+		return nil
+	}
+	return k.driver.Election().Backlog(ctx)
+}

@@ -1,0 +1,135 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/store"
+)
+
+// attributeTable has each store.Attribute. Those of streamed messages live for a moment only, so the table is
+// vacuumed early.
+const attributeTable = `
+create table imroute.note (
+	conversation text collate "C" not null,  -- the shelf: a conversation, tenant/user, or empty
+	key          bytea not null,
+	value        bytea,
+	size         int not null,               -- counts in imroute.usage
+	at           bigint not null,            -- the change that is deleted with the note; 0: none
+	place        bigint not null,
+	primary key (conversation, key)
+) with (autovacuum_vacuum_scale_factor = 0.01)`
+
+// attributesIn selects the attributes in the ranges of attributeRanges.args, each with the number of its range.
+const attributesIn = `
+	from unnest($1::text[], $2::bytea[], $3::bytea[], $4::bigint[]) with ordinality as wanted (shelf, low, high, most, n)
+	cross join lateral (select ctid as tuple, * from imroute.note
+		where conversation = shelf and key >= low and key < high order by key limit most) as found`
+
+const selectAttributes = "select n, key, value, size, at, place " + attributesIn + " order by n, key"
+
+// deleteFound deletes the attributes of a query named doomed, and their changes.
+var deleteFound = `
+	cleared as (
+		delete from imroute.note where ctid = any(array(select tuple from doomed)) returning conversation, size, at
+	), ` + addUsage("select "+tenantOf+", -sum(size), 0 from cleared where size > 0 group by 1") + `, dropped as (
+		delete from imroute.change where at = any(array(select at from cleared where at > 0)) returning at
+	)`
+
+// clearAttributes deletes the attributes in some ranges, and returns their changes.
+var clearAttributes = "with doomed as (select tuple " + attributesIn + "), " + deleteFound + " select at from dropped"
+
+// trimAttributes deletes $5 of them, if there are that many.
+var trimAttributes = "with few as (select tuple " + attributesIn + ` limit $5),
+	doomed as (select tuple from few where (select count(*) = $5 from few)), ` + deleteFound + " select at from cleared"
+
+var insertAttributes = `
+	with written as (
+		insert into imroute.note
+		select * from unnest($1::text[], $2::bytea[], $3::bytea[], $4::int[], $5::bigint[], $6::bigint[]) returning conversation, size
+	), ` + addUsage("select "+tenantOf+", sum(size), 0 from written where size > 0 group by 1") + " select"
+
+// attributeRanges collects the arguments of attributesIn.
+type attributeRanges struct {
+	namespaces []string
+	from, to   [][]byte
+	most       []int64
+}
+
+func (r *attributeRanges) add(namespace string, from, to []byte, most int) {
+	r.namespaces, r.most = append(r.namespaces, namespace), append(r.most, cmp.Or(int64(most), math.MaxInt64))
+	r.from, r.to = append(r.from, append([]byte{}, from...)), append(r.to, to) // nil would be null
+}
+
+func (r *attributeRanges) args() []any { return []any{r.namespaces, r.from, r.to, r.most} }
+
+func rangesOf(set map[store.NamespaceRange[string]]bool) *attributeRanges {
+	r := &attributeRanges{}
+	for in := range set {
+		r.add(in.Namespace, []byte(in.From), []byte(in.To), 0)
+	}
+	return r
+}
+
+// foundAttribute is a row of selectAttributes.
+type foundAttribute struct {
+	Range int // from 1 on
+	store.Attribute
+}
+
+// notes answers a store.AttributesQuery. It goes by the version that the last read has seen, so a reply
+// is completed without a further query while the tables have no attributes.
+func (s *Store) attributes(ctx context.Context, q *store.AttributesQuery, known store.At) (r store.Reply, err error) {
+	r.Attributes = make([][]store.Attribute, len(q.Ranges))
+	if seen := s.seen.Load(); seen == nil || seen.last < known || known == 0 && seen.version < version5 {
+		if _, err := s.snapshot(ctx, func(*pgx.Batch) {}); err != nil {
+			return r, err
+		}
+	}
+	if seen := s.seen.Load(); seen.version < version5 {
+		r.At = seen.last
+		return r, nil
+	}
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) { queryAttributes(b, q.Ranges, r.Attributes) })
+	return r, err
+}
+
+// queryAttributes adds the query that fills found with the attributes of each range.
+func queryAttributes(b *pgx.Batch, wanted []store.AttributeRange, found [][]store.Attribute) {
+	var ranges attributeRanges
+	for _, in := range wanted {
+		ranges.add(store.KeyOfNamespace(in.Namespace, conversation, who), in.Keys.From, in.Keys.To, in.Most)
+	}
+	b.Queue(selectAttributes, ranges.args()...).Query(each(func(n *foundAttribute) { found[n.Range-1] = append(found[n.Range-1], n.Attribute) }))
+}
+
+// loadAttributes adds the query for the notes that the Txn wants.
+func (b *batch) loadAttributes(q *pgx.Batch) {
+	if len(b.Wanted) > 0 {
+		ranges := rangesOf(b.Wanted)
+		q.Queue(selectAttributes, ranges.args()...).Query(each(func(n *foundAttribute) { b.Found(ranges.namespaces[n.Range-1], n.Attribute) }))
+	}
+}
+
+// writeAttributes adds the statements that delete and write what the Txn says.
+func (b *batch) writeAttributes(q *pgx.Batch) {
+	if b.Version < version5 {
+		return
+	}
+	if len(b.Cleared) > 0 {
+		q.Queue(clearAttributes, rangesOf(b.Cleared).args()...).Query(into(&b.dropped, pgx.RowTo[store.At]))
+	}
+	var namespaces []string
+	var keys, values [][]byte
+	var sizes, ats, places []int64
+	for n := range b.Written() {
+		namespaces, keys, values = append(namespaces, n.Namespace), append(keys, n.Key), append(values, n.Value)
+		sizes, ats, places = append(sizes, int64(n.Size)), append(ats, num(n.At)), append(places, num(n.Place))
+	}
+	if len(namespaces) > 0 {
+		q.Queue(insertAttributes, namespaces, keys, values, sizes, ats, places)
+	}
+}
