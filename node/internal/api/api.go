@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"imroute/mesh"
@@ -101,41 +100,21 @@ type Ops struct {
 	online    *presence.Counter
 	rebalance rebalance
 	overview  overview
-	rollout   rollout
 	traced    traced
 	census    census
 	recent    recent
-	heard     atomic.Pointer[report]
 	probes    sharedProbes
-	margins   margins
 	minimum   minimumLevel
-}
-
-// report is what the leader last said about every node.
-type report struct {
-	loads map[wire.NodeID]wire.NodeLoad
-	at    time.Duration // by clock.Now
 }
 
 // New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
 func New(cfg Config) *Ops {
 	o := &Ops{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
-	o.rollout.released = make(chan struct{})
-	o.heard.Store(&report{})
 	o.recent.source = hour.Source(wire.NewID())
 	return o
 }
 
 func (o *Ops) now() time.Time { return walltime.Read(o.Now) }
-
-// Heard keeps the leader's report about the load of every node.
-func (o *Ops) Heard(loads []wire.NodeLoad) {
-	r := &report{make(map[wire.NodeID]wire.NodeLoad, len(loads)), clock.Now()}
-	for _, v := range loads {
-		r.loads[v.Node] = v
-	}
-	o.heard.Store(r)
-}
 
 // gone fails if this node is no longer a member. Its table is out of date then.
 func (o *Ops) gone() error {

@@ -19,15 +19,15 @@ import (
 // leader names only itself, and no node after its own lease.
 func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 	at := clock.Now()
-	heard := o.heard.Load()
+	heard := o.Member.Loads()
 	for _, node := range o.Table.Nodes() {
 		addr := transports.AddrOf(node.Addrs, transport)
 		if node.State != raftfsm.Up || addr == "" {
 			continue
 		}
-		load, known := heard.loads[node.ID]
+		load, known := heard.ByNode[node.ID]
 		known = known && load.Incarnation == node.Incarnation
-		age := time.Duration(load.AgeMS)*time.Millisecond + at - heard.at
+		age := time.Duration(load.AgeMS)*time.Millisecond + at - heard.At
 		taker := assign.Node{ID: node.ID, Name: node.Name, Addr: addr, Clients: int(load.Clients), At: at - age}
 		if node.ID == o.Self {
 			if o.Owner.Current() == nil || o.leaseLeft() <= 0 || !o.TakesClients() {
@@ -49,7 +49,7 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 // Unreported tells whether the leader's current report lacks another node that is up. A new leader
 // knows only the nodes that have renewed their leases with it.
 func (o *Ops) Unreported() bool {
-	loads := o.heard.Load().loads
+	loads := o.Member.Loads().ByNode
 	lacks := func(node raftfsm.Node) bool {
 		load := loads[node.ID]
 		stale := time.Duration(load.AgeMS)*time.Millisecond >= o.Timings.Lease-o.Timings.Margin // from an earlier term

@@ -2,11 +2,11 @@ package api
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/base/allnodes"
 	"imroute/raftfsm"
 )
 
@@ -81,7 +81,6 @@ type closeReply struct {
 // Register makes this node answer the calls that other nodes make for operators.
 func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallDetail, wire.Answer(o.detail))
-	o.Mesh.Handle(wire.CallReplication, wire.Answer(o.replication))
 	o.Mesh.Handle(wire.CallLeave, wire.Answer(o.leaveHere))
 	o.Mesh.Handle(wire.CallRestart, wire.Answer(o.restartHere))
 	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probeAll))
@@ -102,28 +101,11 @@ func (o *Ops) Register() {
 // answerWait is the time limit for answers of other nodes.
 const answerWait = 2 * time.Second
 
-// askAll is askSlowly for questions that a node answers at once.
+// askAll is allnodes.Call for questions that a node answers at once.
 func askAll[R any](ctx context.Context, o *Ops, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	return askSlowly[R](ctx, o, nodes, kind, q)
-}
-
-// askSlowly asks nodes at the same time and returns their answers in the same order. The answer is
-// zero where errs has an error.
-func askSlowly[R any](ctx context.Context, o *Ops, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
-	replies, errs = make([]R, len(nodes)), make([]error, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		wg.Go(func() {
-			var r R
-			if errs[i] = o.ask(ctx, node.ID, kind, q, &r); errs[i] == nil {
-				replies[i] = r
-			}
-		})
-	}
-	wg.Wait()
-	return replies, errs
+	return allnodes.Call[R](ctx, o.ask, nodes, kind, q)
 }
 
 // failures lists the nodes that did not answer.

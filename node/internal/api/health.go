@@ -11,6 +11,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/internal/base/nostore"
+	"imroute/node/internal/cluster"
 	"imroute/node/internal/routing/leader"
 	"imroute/raftfsm"
 )
@@ -23,18 +24,14 @@ import (
 func (o *Ops) electing() bool {
 	// time since the grant; longer if the leader grants shorter leases
 	granted := o.Timings.Lease - o.Timings.Margin - o.leaseLeft()
-	return granted < o.election()
+	return granted < o.Timings.LongestElection()
 }
-
-// election is the longest election with a quorum. The estimate allows for one round, another after
-// a split vote, and one in reserve.
-func (o *Ops) election() time.Duration { return 3 * (o.Timings.Heartbeat + o.Timings.Election) }
 
 // findings collects the problems and the health of the cluster.
 type findings struct {
 	health   string
 	problems []string
-	survey   *survey // nil without a quorum
+	survey   *cluster.Survey // nil without a quorum
 }
 
 // add notes a problem. The first one decides the health, unless there is no quorum.
@@ -68,18 +65,15 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 	quorum := o.checkQuorum(ctx, f, &st)
 	o.checkNodes(f, &st, quorum)
 	o.checkLanes(f)
-	survey := o.survey(ctx)
-	copies := survey.copies
-	checkStore(f, survey)
+	survey := o.Member.Survey(ctx)
 	if st.Hints = o.tableHints(); quorum {
-		st.Hints = append(st.Hints, o.quotaHints(ctx, copies)...)
+		st.Hints = append(st.Hints, o.quotaHints(ctx, survey.Copies())...)
 	}
-	noteDamage(&st, copies)
-	checkSpares(f, &st, survey)
+	for _, problem := range survey.Check(&st, o.Table.Nodes(), quorum) {
+		f.add(admin.HealthDegraded, "%s", problem)
+	}
 	if quorum {
 		f.survey = survey
-		checkRedundancy(f, &st, survey)
-		checkZones(&st, survey, o.Table.Nodes())
 	}
 	return st, f
 }
@@ -110,7 +104,7 @@ func (o *Ops) checkQuorum(ctx context.Context, f *findings, st *admin.ClusterSta
 		return true
 	case o.electing():
 		f.add(admin.HealthElecting, "no leader answers. The last one was lost less than %v ago, so the voters may be electing another one. "+
-			"Logins and linearizable reads wait for the election. If this continues, there is no quorum", o.election())
+			"Logins and linearizable reads wait for the election. If this continues, there is no quorum", o.Timings.LongestElection())
 	case behind != "":
 		f.add(admin.HealthNoQuorum, "no quorum at this node: %s", behind)
 	default:
@@ -138,7 +132,7 @@ func (o *Ops) hearsNobody() bool {
 func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	voters := o.voters()
 	live, eligible, open, signers := 0, 0, 0, 0
-	loads := o.heard.Load().loads
+	loads := o.Member.Loads().ByNode
 	for _, node := range o.Table.Nodes() {
 		switch state := o.state(node); {
 		case node.Role == raftfsm.RoleRemoved && state == admin.StateDown:
@@ -195,7 +189,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	if st.NodesUp > 0 && open == 0 {
 		f.add(admin.HealthDegraded, "no client can log in: every node that is up is draining")
 	}
-	if target := votersDue(eligible, st.Settings.TargetVoters); st.Voters < target {
+	if target := cluster.VotersDue(eligible, st.Settings.TargetVoters); st.Voters < target {
 		f.add(admin.HealthDegraded, "%d voters, but the target is %d: further nodes are promoted as soon as they have caught up", st.Voters, target)
 	} else if st.Voters == 2 {
 		f.add(admin.HealthDegraded, "two voters: if either stops, the cluster has no quorum; add a third node")
@@ -225,22 +219,13 @@ func (o *Ops) removalOutlook(node raftfsm.Node, voters []wire.NodeID) string {
 		o.Table.Settings().RemoveAfter, leader.MinVoters)
 }
 
-// votersDue returns how many of the eligible nodes the leader will make voters. It keeps their number odd.
-func votersDue(eligible int, target uint32) uint32 {
-	due := min(uint32(eligible), target)
-	if due > 0 && due%2 == 0 {
-		due--
-	}
-	return due
-}
-
 // checkLanes names each pair of living nodes between which messages do not arrive, or take a detour.
 func (o *Ops) checkLanes(f *findings) {
 	up := func(id wire.NodeID) bool {
 		node, ok := o.Table.Node(id)
 		return ok && node.State != raftfsm.Down
 	}
-	loads := o.heard.Load().loads
+	loads := o.Member.Loads().ByNode
 	for _, from := range o.Table.Nodes() {
 		for _, to := range loads[from.ID].Stuck {
 			if up(from.ID) && up(to) {

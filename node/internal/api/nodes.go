@@ -13,6 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/cluster"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -21,7 +22,24 @@ import (
 const poll = 50 * time.Millisecond
 
 func (o *Ops) Ready() admin.Readiness {
-	return heldUp(o.canServe(), o.rollout.await)
+	return heldUp(o.canServe(), o.Member.StartObstacle)
+}
+
+// ReadyForRollout is like Ready, but a voter that has just started waits as long as no other node may stop. A spare
+// waits for its copy, and a new node until any one machine may be replaced.
+func (o *Ops) ReadyForRollout() admin.Readiness {
+	return heldUp(o.Ready(), o.Member.RolloutObstacle)
+}
+
+// heldUp withdraws readiness if there is an obstacle.
+func heldUp(ready admin.Readiness, obstacle func() string) admin.Readiness {
+	if !ready.Ready {
+		return ready
+	}
+	if why := obstacle(); why != "" {
+		return admin.Readiness{Reasons: []string{"starting: no other node may stop yet: " + why}}
+	}
+	return ready
 }
 
 // canServe is the readiness of this node by itself.
@@ -103,7 +121,7 @@ func (o *Ops) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.
 	}
 	if node.ID == o.Self {
 		d.Clients, d.AppliedIndex = uint32(o.Gateway.Count()), o.Table.Applied()
-	} else if loads := o.heard.Load().loads; node.State != raftfsm.Down {
+	} else if loads := o.Member.Loads().ByNode; node.State != raftfsm.Down {
 		d.Clients, d.AppliedIndex = uint32(loads[node.ID].Clients), loads[node.ID].Applied
 	}
 	return d
@@ -178,9 +196,9 @@ func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, er
 	q := stopCall{Insist: force}
 	switch {
 	case force: // a node that can be spared hands its copy over as usual
-		q.Force = o.awaitSpare(ctx, node, o.election()) != nil
+		q.Force = o.Member.AwaitSpare(ctx, node, o.Timings.LongestElection()) != nil
 	case node.State != raftfsm.Down && node.Role != raftfsm.RoleNonVoter: // a repeated call may find it without a vote
-		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+		if refusal := o.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
 			return admin.Node{}, refusal
 		}
 	}
@@ -252,7 +270,7 @@ func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role, force 
 		if _, err := o.Quorum.Prove(ctx); err != nil {
 			return admin.Node{}, err
 		}
-		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+		if refusal := o.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
 			return admin.Node{}, refusal
 		}
 	}
@@ -296,7 +314,7 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 		return admin.Errorf(admin.StatusConflict, "%s is the last voter: without it the cluster has no quorum", node.Name).WithHint(promoteFirst)
 	}
 	if !force {
-		if refusal := o.awaitSpare(ctx, node, o.election()); refusal != nil {
+		if refusal := o.Member.AwaitSpare(ctx, node, o.Timings.LongestElection()); refusal != nil {
 			return refusal.WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; "+
 				"`imctl raft recover --help` says how to go on", node.Name)
 		}

@@ -67,7 +67,7 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 	for _, node := range o.Table.Nodes() {
 		d := admin.NodeDetail{Node: o.describe(node, slices.Contains(voters, node.ID), leader), Detail: answered[node.ID]}
 		if found.survey != nil {
-			d.Needed, _ = found.survey.needed(node.ID, stops)
+			d.Needed = found.survey.MayNotStop(node.ID)
 			d.Spare = d.Needed == ""
 		}
 		if d.Detail != nil {

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
@@ -104,7 +105,7 @@ func (o *Ops) VerifyTables(ctx context.Context) (admin.VerifyResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	nodes := o.Table.Nodes()
-	replies, errs := askSlowly[hashReply](ctx, o, nodes, wire.CallHash, hashCall{Index: r.Index})
+	replies, errs := allnodes.Call[hashReply](ctx, o.ask, nodes, wire.CallHash, hashCall{Index: r.Index})
 	v := admin.VerifyResult{Index: r.Index, Agree: true}
 	for i, node := range nodes {
 		one := admin.VerifyNode{Name: node.Name, Index: r.Index}

@@ -128,11 +128,9 @@ func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) 
 // hour, until ctx ends.
 func (o *Ops) Run(ctx context.Context) {
 	defer o.probes.calls.Wait() // they may outlast their look-ups by a moment
-	defer o.margins.surveys.Wait()
 	var background work.Group
 	defer background.Wait()
 	background.Go(func() { o.keepRecent(ctx) })
-	background.Go(func() { o.watchRollout(ctx) })
 	background.Go(func() { o.followMembers(ctx) })
 	for {
 		select {

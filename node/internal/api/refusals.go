@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/telemetry/refusal"
 )
 
@@ -30,7 +31,7 @@ func (o *Ops) incidents(ctx context.Context, c wire.ClientID, waited time.Durati
 	ctx, cancel := context.WithTimeout(ctx, min(incidentsWait, max(3*incidentsWait-waited, incidentsWait/4)))
 	defer cancel()
 	nodes := o.upNodes()
-	replies, _ := askSlowly[viewReply](ctx, o, nodes, wire.CallView, viewCall{Client: c})
+	replies, _ := allnodes.Call[viewReply](ctx, o.ask, nodes, wire.CallView, viewCall{Client: c})
 	for i, r := range replies {
 		all = append(all, incidentsOf(nodes[i].Name, r.Last, o.now())...)
 	}

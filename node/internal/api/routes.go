@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/base/allnodes"
 	"imroute/raftfsm"
 )
 
@@ -209,7 +210,7 @@ func (o *Ops) RouteStats(context.Context) (admin.RouteStats, error) {
 
 func (o *Ops) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, error) {
 	nodes := o.upNodes() // a node that is down owns nothing
-	checks, errs := askSlowly[admin.NodeCheck](ctx, o, nodes, wire.CallCheck, admin.CheckRequest{Fix: fix})
+	checks, errs := allnodes.Call[admin.NodeCheck](ctx, o.ask, nodes, wire.CallCheck, admin.CheckRequest{Fix: fix})
 	out := admin.CheckResult{Clean: true, Nodes: checks}
 	for i := range checks {
 		r := &checks[i]

@@ -16,7 +16,7 @@ import (
 
 // levels compares the feature levels that the leader reported last.
 func (o *Ops) levels() leader.Levels {
-	loads := o.heard.Load().loads
+	loads := o.Member.Loads().ByNode
 	return leader.CompareLevels(o.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
 		if node.ID == o.Self {
 			return o.Build.FeatureLevel, true

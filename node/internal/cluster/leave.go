@@ -175,7 +175,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	if err := m.becomeNonVoter(ctx); err != nil {
 		return fmt.Errorf("becoming a non-voter: %w", err)
 	}
-	if !m.LeavesByForce() && m.Needed() {
+	if !m.LeavesByForce() && m.MustStay() {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
 	for try := 0; m.hasDuties(ctx); try++ {
@@ -215,7 +215,7 @@ var dutyPauses = backoff.Policy{First: 50 * time.Millisecond, Max: 500 * time.Mi
 
 // hasDuties tells whether the others still count on this node's vote, its copy of the store, or its key of the CA.
 func (m *Member) hasDuties(ctx context.Context) bool {
-	return m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil
+	return m.isVoter(m.self.ID) || m.MustStay() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil
 }
 
 // awaitsClients reports whether a leave still waits for sessions to end. A program's ids get up to a minute more,

@@ -47,7 +47,7 @@ func (m *Member) BeginLeaving(ctx context.Context) (finish func() error) {
 // giveUpDuties returns nil once the node may remove itself.
 func (m *Member) giveUpDuties(ctx context.Context) error {
 	for try := 0; !m.out.Load(); try++ {
-		if why := m.KeepsVote(ctx); why != "" && ctx.Err() == nil {
+		if why := m.keepsVote(ctx); why != "" && ctx.Err() == nil {
 			return errors.New(why)
 		}
 		if row, _ := m.Table.Node(m.self.ID); !row.Stopping {

@@ -4,7 +4,8 @@
 // [Enter] founds a cluster, joins one, or loads what an earlier start left. The result, [Self], is
 // what the rest of the node is built with. [Member] then works until the node ends: it admits
 // joiners, keeps the mesh in step with the member list, renews certificates, drains and leaves, and
-// notices when this node was removed. DESIGN.md explains the rules.
+// notices when this node was removed. It also decides whether the cluster can do without a node: see
+// spare.go. DESIGN.md explains the rules.
 package cluster
 
 import (
@@ -18,7 +19,9 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/guard"
+	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/store/coordinator"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -34,10 +37,13 @@ type Parts struct {
 	Store   *raftgroup.Store
 	Quorum  *quorum.Client
 	Clients Clients
+	Owner   *ownership.Owner
+	Lease   *ownership.Lease
 	Audit   *slog.Logger // gets who joined, and who was refused
 
-	Addrs  func() wire.Addrs // where this node can be reached
-	Needed func() bool       // whether the others need this node's copy of the stored conversations
+	Coordinator *coordinator.Coordinator
+
+	Addrs func() wire.Addrs // where this node can be reached
 	// Elsewhere tells whether another node takes clients, or may do so.
 	Elsewhere func() bool
 	// AdminNames are the names for a certificate of the admin API; see ServerNames. Empty: it needs
@@ -53,8 +59,6 @@ type Parts struct {
 	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
 
-	// KeepsVote returns why a node that stops should no longer wait to lose its vote, or "". Only BeginLeaving needs it.
-	KeepsVote func(context.Context) string
 	// Promote gives a node a vote if it answers.
 	Promote func(context.Context, wire.NodeID) error
 	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
@@ -66,6 +70,7 @@ type Parts struct {
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.
 type Member struct {
 	Parts
+	ctx  context.Context // ends with the node
 	self *Self
 	log  *slog.Logger
 
@@ -90,29 +95,41 @@ type Member struct {
 
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 	disk   diskProbe
+
+	loads   atomic.Pointer[Loads]
+	margins margins
+	rollout rollout
 }
 
-// New returns a Member that does nothing yet but answer: see Run.
-func New(self *Self, parts Parts) *Member {
+// New returns a Member without its Parts. Several of them ask the Member, so it must exist first. Attach comes
+// before any of them starts.
+func New(ctx context.Context, self *Self) *Member {
 	m := &Member{
-		Parts: parts, self: self, log: self.cfg.Log,
-		adminCert: adminCert{names: parts.AdminNames, ready: make(chan struct{})},
+		ctx: ctx, self: self, log: self.cfg.Log,
+		adminCert: adminCert{ready: make(chan struct{})},
 		leave:     leave{now: make(chan struct{}, 1), stays: make(chan struct{}, 1)},
-		refusals:  guard.NewLog(parts.Audit),
+		rollout:   rollout{released: make(chan struct{})},
 		restart:   make(chan wire.NodeID, 1),
 		refused:   make(chan struct{}, 1),
 		cleanedUp: make(chan struct{}),
 
 		stoppedServing: make(chan struct{}),
 	}
-	self.lan.now = parts.Now
+	m.loads.Store(&Loads{})
 	if self.superseded.Load() != nil {
 		close(m.stoppedServing)
 	}
+	return m
+}
+
+// Attach completes the Member, which then does nothing yet but answer: see Run.
+func (m *Member) Attach(parts Parts) {
+	m.Parts, m.adminCert.names, m.refusals = parts, parts.AdminNames, guard.NewLog(parts.Audit)
+	m.self.lan.now = parts.Now
+	parts.Mesh.Handle(wire.CallReplication, wire.Answer(m.replication))
 	parts.Mesh.Handle(wire.CallSuperseded, wire.Answer(m.handleSuperseded))
 	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
 	parts.Mesh.Handle(wire.CallWhere, wire.Answer(m.handleWhere))
-	return m
 }
 
 // Run returns when ctx has ended and everything that it does is over.
@@ -121,7 +138,7 @@ func (m *Member) Run(ctx context.Context) {
 		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
 		m.scrubFolder, m.checkSecret,
 		m.reportSilence, m.trackAddresses, m.watchRecovery,
-		m.knock, m.watchRivals, m.followSupersession,
+		m.knock, m.watchRivals, m.followSupersession, m.watchRollout,
 	}
 	if len(m.adminCert.names) > 0 {
 		work = append(work, m.keepAdminCertificate)
@@ -131,6 +148,7 @@ func (m *Member) Run(ctx context.Context) {
 		wg.Go(func() { f(ctx) })
 	}
 	wg.Wait()
+	m.margins.surveys.Wait()
 }
 
 // fail stops the node, whose folder can no longer be trusted, and returns err.

@@ -84,3 +84,7 @@ func (t Timings) Validate() error {
 	}
 	return nil
 }
+
+// LongestElection is the longest election with a quorum. The estimate allows for one round, another after
+// a split vote, and one in reserve.
+func (t Timings) LongestElection() time.Duration { return 3 * (t.Heartbeat + t.Election) }

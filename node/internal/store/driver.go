@@ -87,6 +87,7 @@ type Host struct {
 	Mesh         *mesh.Mesh
 	Routing      *raftgroup.Store
 	Raft         raftgroup.Config // times and functions for the Raft group of the store
+	Redundancy   Redundancy
 
 	// Voters returns the voters of the routing table that should have copies.
 	Voters func() ([]wire.NodeID, error)
@@ -117,12 +118,8 @@ type Host struct {
 	Survey func(context.Context) []Copy
 	// InspectAll is Survey after Driver.Inspect at each node.
 	InspectAll func(context.Context) []Copy
-	// CopyNeeded tells whether a node must keep its vote in the store. It asks the other nodes.
-	CopyNeeded func(context.Context, wire.NodeID) bool
 	// ConfirmWithout returns nil if a majority of the store's other voters answers now. Only the writer may call it.
 	ConfirmWithout func(context.Context, wire.NodeID) error
-	// CopiesSuffice tells whether the store continues with only these copies. Package api decides that.
-	CopiesSuffice func([]Copy) bool
 	// AskToCompact calls Driver.Compact at another node, if that answers.
 	AskToCompact func(context.Context, wire.NodeID)
 	// Resign calls Driver.Dismiss for this node at the writer.
@@ -132,6 +129,14 @@ type Host struct {
 
 	Now         func() time.Time             // the cluster's time; nil: the machine's
 	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
+}
+
+// Redundancy decides whether the store can do without a copy. *cluster.Member implements it.
+type Redundancy interface {
+	// NeededAsCopy tells whether a node must keep its vote in the store. It asks the other nodes.
+	NeededAsCopy(context.Context, wire.NodeID) bool
+	// CopiesSuffice tells whether the store continues with only these copies.
+	CopiesSuffice([]Copy) bool
 }
 
 // Owner identifies a cluster in a store that outlives it.

@@ -34,6 +34,8 @@ type Config struct {
 	Log    *slog.Logger
 	Audit  *slog.Logger // gets the recovery of a cluster, and automatic removals
 
+	Redundancy Redundancy
+
 	Lease    time.Duration // length of the leases that are granted
 	Margin   time.Duration // a node counts as dead when it was silent for Lease + Margin
 	Election time.Duration // time-out of Raft's elections
@@ -42,16 +44,6 @@ type Config struct {
 	Founding func() ([]*raftfsm.Command, error)
 	// Leaving tells whether this node is leaving the cluster.
 	Leaving func() bool
-	// Needed tells whether a node must keep its vote. It may ask other nodes. Nil: none must.
-	Needed func(context.Context, wire.NodeID) bool
-	// Sound returns the voters that are up and could take over, also with their copies of the store. It may ask
-	// other nodes. Nil: none, so only operators move votes.
-	Sound func(context.Context) []wire.NodeID
-	// Copied returns the non-voters whose copies of the store are complete. It may ask other nodes. Nil: none.
-	Copied func(context.Context) []wire.NodeID
-	// Removable tells whether the cluster can do without the data of a non-voter that is down. It may ask other
-	// nodes. Nil: it cannot.
-	Removable func(context.Context, wire.NodeID) bool
 	// Generation returns the lowest generation that the table must have. A recovered cluster begins
 	// a new one.
 	Generation func() uint16
@@ -66,6 +58,19 @@ type Config struct {
 	KnowsTime func() bool      // whether Now can be trusted yet; nil: always
 
 	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
+}
+
+// Redundancy decides whether the cluster can do without a node. Each method may ask other nodes. *cluster.Member
+// implements it.
+type Redundancy interface {
+	// NeededAsVoter tells whether a node must keep its vote.
+	NeededAsVoter(context.Context, wire.NodeID) bool
+	// SoundVoters returns the voters that are up and could take over, also with their copies of the store.
+	SoundVoters(context.Context) []wire.NodeID
+	// SoundSpares returns the non-voters whose copies of the store are complete.
+	SoundSpares(context.Context) []wire.NodeID
+	// Removable tells whether the cluster can do without the data of a non-voter that is down.
+	Removable(context.Context, wire.NodeID) bool
 }
 
 // Leader follows the leadership of this node. Its methods are safe for concurrent use.

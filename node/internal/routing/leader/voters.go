@@ -72,24 +72,17 @@ func (l *Leader) membership(ctx context.Context, t *tenure) (*membership, error)
 	table := l.cfg.Table
 	nodes := table.Nodes()
 	age := t.ages(l.awake.read(clock.Now()), nodes)
-	ask := func(survey func(context.Context) []wire.NodeID) func() []wire.NodeID {
-		return sync.OnceValue(func() []wire.NodeID {
-			if survey == nil {
-				return nil
-			}
-			return survey(ctx)
-		})
-	}
+	r := l.cfg.Redundancy
 	return &membership{
 		self: l.cfg.Self, config: config, nodes: nodes, settings: table.Settings(), level: table.FeatureLevel(),
 		lostAfter: lostAfter * l.cfg.Lease,
 		ready:     l.ready,
 		age:       age,
 		restarts:  t.restarts(nodes, age, lostAfter*l.cfg.Lease),
-		needed:    func(id wire.NodeID) bool { return l.cfg.Needed != nil && l.cfg.Needed(ctx, id) },
-		removable: func(id wire.NodeID) bool { return l.cfg.Removable != nil && l.cfg.Removable(ctx, id) },
-		sound:     ask(l.cfg.Sound),
-		copied:    ask(l.cfg.Copied),
+		needed:    func(id wire.NodeID) bool { return r.NeededAsVoter(ctx, id) },
+		removable: func(id wire.NodeID) bool { return r.Removable(ctx, id) },
+		sound:     sync.OnceValue(func() []wire.NodeID { return r.SoundVoters(ctx) }),
+		copied:    sync.OnceValue(func() []wire.NodeID { return r.SoundSpares(ctx) }),
 	}, nil
 }
 

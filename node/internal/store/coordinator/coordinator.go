@@ -49,6 +49,8 @@ type Config struct {
 	Routing *raftgroup.Store // its voters store conversations, too
 	Raft    raftgroup.Config // times and functions for the Raft group of the store
 
+	Redundancy store.Redundancy
+
 	// Generation returns how often the cluster was recovered, even if the table lags behind.
 	Generation func() uint16
 	// Owner and Superseded are those of store.Host. Only a Database needs them.
@@ -62,12 +64,6 @@ type Config struct {
 	HasRoom func(size uint64) bool
 	Reserve uint64         // the free disk space in bytes that HasRoom requires
 	Webhook *sender.Sender // hears of messages to users who are away; nil: no back end does
-	// CopyNeeded tells whether a node must keep its vote in the store. It may ask other nodes.
-	CopyNeeded func(context.Context, wire.NodeID) bool
-	// CopiesSuffice tells whether the store continues with only these copies.
-	CopiesSuffice func([]Copy) bool
-	// MustStay answers Coordinator.Needed. It may ask other nodes.
-	MustStay func(context.Context) bool
 	// FreeDisk returns the free bytes on the disk of Dir.
 	FreeDisk func() (uint64, error)
 	// Unnoticed is how long a route can outlive the connection of its client.

@@ -18,8 +18,8 @@ func (k *Coordinator) host() store.Host {
 		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now, Corrections: cfg.Corrections,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
-		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded, ConfirmWithout: k.confirmWithout,
-		CopiesSuffice: cfg.CopiesSuffice, AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
+		InspectAll: k.inspectAll, Resign: k.resign, Redundancy: cfg.Redundancy, ConfirmWithout: k.confirmWithout,
+		AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
 		Owner: cfg.Owner, Superseded: cfg.Superseded,
 		Started:     func() bool { return cfg.Timeline() != nil },
 		FullChanged: func() { k.line.Wake() },
@@ -112,8 +112,8 @@ func (k *Coordinator) DatabaseGeneration(ctx context.Context) (uint16, error) {
 // Copied returns the last change in this node's copy. It is 0 without one, and with a database.
 func (k *Coordinator) Copied() store.At { return k.driver.Copied() }
 
-// Needed tells whether the others need this node's copy. A node must not leave before. It asks the nodes.
-func (k *Coordinator) Needed() bool { return k.driver.OnNodes() && k.cfg.MustStay(k.ctx) }
+// OnNodes tells whether the store exists, and the nodes keep its copies.
+func (k *Coordinator) OnNodes() bool { return k.driver.OnNodes() }
 
 // Filling tells whether this node votes on routes while its copy is still being filled. Until then,
 // the loss of another copy can end the store.

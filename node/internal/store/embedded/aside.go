@@ -121,7 +121,7 @@ func (h *driver) tidyAside(ctx context.Context) {
 	h.noteAside()
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
 	due := clock.Now()-h.soundSince >= asideLasts || !h.HasRoom(0)
-	if due && len(h.deletableAside()) > 0 && h.CopiesSuffice(h.Survey(ctx)) {
+	if due && len(h.deletableAside()) > 0 && h.Redundancy.CopiesSuffice(h.Survey(ctx)) {
 		h.deleteAside()
 	}
 }

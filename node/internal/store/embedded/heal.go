@@ -150,7 +150,7 @@ func (h *driver) setFull(full bool) {
 // othersSuffice tells whether a majority is sound and has room.
 func (h *driver) othersSuffice(all []store.Copy) bool {
 	others := slices.DeleteFunc(slices.Clone(all), func(c store.Copy) bool { return c.Full || c.Node.ID == h.Self })
-	return h.CopiesSuffice(others)
+	return h.Redundancy.CopiesSuffice(others)
 }
 
 // resumePauses spaces the attempts to use a disk that keeps failing.
@@ -298,7 +298,7 @@ func (h *driver) heal(ctx context.Context, now phase) error {
 	if err != nil {
 		return err
 	}
-	if clock.Now() >= h.inspectedUntil || !h.CopiesSuffice(h.passedInspection(others)) {
+	if clock.Now() >= h.inspectedUntil || !h.Redundancy.CopiesSuffice(h.passedInspection(others)) {
 		return h.inspectOthers(ctx) // that may take hours, so the next step surveys again
 	}
 	if err := h.checkSpace(ctx, others); err != nil {
@@ -337,7 +337,7 @@ func (h *driver) successors(others []store.Copy, changes uint64) (current []stor
 			current = append(current, c)
 		}
 	}
-	if err == nil && !h.CopiesSuffice(current) {
+	if err == nil && !h.Redundancy.CopiesSuffice(current) {
 		err = errOthersBehind
 	}
 	return current, err
@@ -353,7 +353,7 @@ func (h *driver) stopWriting(successors []store.Copy) {
 
 // checkMajority fails unless the store continues without the copies that are damaged or closed, such as this one.
 func (h *driver) checkMajority(all []store.Copy) error {
-	if !h.CopiesSuffice(all) {
+	if !h.Redundancy.CopiesSuffice(all) {
 		return errNoMajority
 	}
 	return nil

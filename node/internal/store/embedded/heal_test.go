@@ -34,14 +34,14 @@ func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 		others := []store.Copy{{Status: store.Status{Writes: true, Bytes: c.writer}}, {Status: store.Status{Bytes: 900 * mib}}}
 		h := &driver{Host: store.Host{
 			Self: 3, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Reserve: 256 * mib,
-			FreeDisk:      func() (uint64, error) { return c.free, nil },
-			Survey:        func(context.Context) []store.Copy { return others[:c.sound] },
-			InspectAll:    func(context.Context) []store.Copy { return others[:c.soundOnDisk] },
-			CopiesSuffice: func(sound []store.Copy) bool { return len(sound) == 2 },
-			AskToCompact:  func(context.Context, wire.NodeID) {},
-			Resign:        func(context.Context, wire.NodeID) (uint64, error) { return 7, nil },
-			WasMember:     func() bool { return true },
-			NoteMember:    func() error { return errors.New("the disk is full") },
+			FreeDisk:     func() (uint64, error) { return c.free, nil },
+			Survey:       func(context.Context) []store.Copy { return others[:c.sound] },
+			InspectAll:   func(context.Context) []store.Copy { return others[:c.soundOnDisk] },
+			Redundancy:   twoCopies{},
+			AskToCompact: func(context.Context, wire.NodeID) {},
+			Resign:       func(context.Context, wire.NodeID) (uint64, error) { return 7, nil },
+			WasMember:    func() bool { return true },
+			NoteMember:   func() error { return errors.New("the disk is full") },
 		}}
 		state := filepath.Join(h.Dir, stateDir)
 		succeed(t, errors.Join(os.WriteFile(state, nil, 0o600), os.Truncate(state, 300*mib)))
@@ -81,7 +81,7 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 			Dir: t.TempDir(), Log: g.machine.Log, Reserve: c.reserve, Survey: survey, InspectAll: survey,
 			Voters:   func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
 			Position: g.Last, FreeDisk: gigabyte,
-			CopiesSuffice: func(sound []store.Copy) bool { return len(sound) >= 2 },
+			Redundancy: twoCopies{},
 		}}
 		h.copy.Store(&member{g})
 		h.repair.advance(sound, suspect)
@@ -114,7 +114,7 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 			Self: 1, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
 			Voters:   func() ([]wire.NodeID, error) { return c.voters, nil },
 			Survey:   func(context.Context) []store.Copy { return nil },
-			FreeDisk: gigabyte, CopiesSuffice: func([]store.Copy) bool { return false },
+			FreeDisk: gigabyte, Redundancy: twoCopies{},
 		}}
 		h.Raft.Fatal = func(error) { stopped = true }
 		h.failed(fmt.Errorf("append: %w", c.err))
@@ -150,3 +150,8 @@ func TestSenderReliesOnCheckUntilDamageIsFound(t *testing.T) {
 		t.Errorf("the check returns %v, and the copy %v", checking, sending)
 	}
 }
+
+// twoCopies is the redundancy of a store with three voters.
+type twoCopies struct{ store.Redundancy }
+
+func (twoCopies) CopiesSuffice(sound []store.Copy) bool { return len(sound) >= 2 }

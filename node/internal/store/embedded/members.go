@@ -39,7 +39,7 @@ func (h *driver) follow(ctx context.Context, c *member, voters []wire.NodeID) er
 	// First, so that usually nothing is left to do once a new member has its vote.
 	for _, m := range members {
 		if m.Voter && !slices.Contains(voters, m.ID) && down(m.ID) {
-			if h.CopyNeeded(ctx, m.ID) {
+			if h.Redundancy.NeededAsCopy(ctx, m.ID) {
 				break // so is every other one that is down
 			}
 			return named("demote", m.ID, c.Demote(ctx, m.ID))
@@ -74,7 +74,7 @@ func (h *driver) follow(ctx context.Context, c *member, voters []wire.NodeID) er
 		switch {
 		case slices.Contains(voters, m.ID):
 		case m.Voter && filling && (!node.Stopping || staying < minCopies): // a node that stops cannot wait for hours
-		case m.Voter && (down(m.ID) || h.CopyNeeded(ctx, m.ID)):
+		case m.Voter && (down(m.ID) || h.Redundancy.NeededAsCopy(ctx, m.ID)):
 		case m.Voter && m.ID == h.Self:
 			if err := c.TransferLeadership(ctx, 0); !errors.Is(err, raftgroup.ErrNoTarget) {
 				return named("hand over to another node than", m.ID, err)

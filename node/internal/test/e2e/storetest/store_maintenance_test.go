@@ -365,7 +365,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 			}
 			return nil
 		})
-		if !n1.Parts().Coordinator.Needed() {
+		if !n1.Parts().Member.MustStay() {
 			t.Error("n1 may leave with the only copy")
 		}
 		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", true); err != nil {

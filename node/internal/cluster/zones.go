@@ -1,4 +1,4 @@
-package api
+package cluster
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 )
 
 // zones describes the named zones, in their order. It is empty if no node has one.
-func (s *survey) zones(nodes []raftfsm.Node) (zones []admin.Zone) {
+func (s *Survey) zones(nodes []raftfsm.Node) (zones []admin.Zone) {
 	members := map[string][]wire.NodeID{}
 	for _, n := range nodes {
 		if n.Zone != "" {
@@ -36,14 +36,14 @@ func (s *survey) zones(nodes []raftfsm.Node) (zones []admin.Zone) {
 }
 
 // zoneMayFail tells whether any one zone may fail. A node without a zone is a zone of its own.
-func (s *survey) zoneMayFail(nodes []raftfsm.Node, zones []admin.Zone) bool {
+func (s *Survey) zoneMayFail(nodes []raftfsm.Node, zones []admin.Zone) bool {
 	return len(zones) > 0 &&
 		!slices.ContainsFunc(zones, func(z admin.Zone) bool { return !z.MayFail }) &&
 		!slices.ContainsFunc(nodes, func(n raftfsm.Node) bool { return n.Zone == "" && !s.survives([]wire.NodeID{n.ID}) })
 }
 
 // checkZones names the zones that must not fail. These are hints, because a cluster in two zones would never be ok.
-func checkZones(st *admin.ClusterStatus, s *survey, nodes []raftfsm.Node) {
+func checkZones(st *admin.ClusterStatus, s *Survey, nodes []raftfsm.Node) {
 	st.Zones = s.zones(nodes)
 	st.ZoneMayFail = s.zoneMayFail(nodes, st.Zones)
 	var without []string

@@ -1,4 +1,4 @@
-package api
+package cluster
 
 import (
 	"cmp"
@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/admin"
+	"imroute/node/internal/base/allnodes"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/coordinator"
@@ -19,10 +20,41 @@ import (
 
 // This file collects the facts from which spare.go decides.
 
-// catchUpWait is how long a voter may take to receive what was committed, and still count.
-const catchUpWait = time.Second
+const (
+	catchUpWait = time.Second           // a voter may take this long to receive what was committed, and still count
+	surveyWait  = 2 * time.Second       // for the answers of other nodes
+	poll        = 50 * time.Millisecond // between two checks of a change that takes effect elsewhere
+)
 
-// backlog is the result of store.Store.Backlog.
+// Loads is the leader's last report about every node.
+type Loads struct {
+	ByNode map[wire.NodeID]wire.NodeLoad
+	At     time.Duration // by clock.Now
+}
+
+// Loads returns an empty report until the first one has arrived. The caller must not change it.
+func (m *Member) Loads() *Loads { return m.loads.Load() }
+
+// SetLoads keeps the leader's report.
+func (m *Member) SetLoads(loads []wire.NodeLoad) {
+	r := &Loads{make(map[wire.NodeID]wire.NodeLoad, len(loads)), clock.Now()}
+	for _, v := range loads {
+		r.ByNode[v.Node] = v
+	}
+	m.loads.Store(r)
+}
+
+// voters are those of the latest Raft configuration that this node has.
+func (m *Member) voters() []wire.NodeID {
+	voters, _ := m.Store.Voters() // none after an error
+	return voters
+}
+
+func (m *Member) upNodes() []raftfsm.Node {
+	return slices.DeleteFunc(m.Table.Nodes(), func(n raftfsm.Node) bool { return n.State == raftfsm.Down })
+}
+
+// backlog is the result of raftgroup.Store.Backlog.
 type backlog = map[wire.NodeID]uint64
 
 // replication is a node's answer to wire.CallReplication.
@@ -31,36 +63,36 @@ type replication struct {
 	Store    backlog       `cbor:"2,keyasint,omitempty"` // only from the writer
 	Indirect []wire.NodeID `cbor:"3,keyasint,omitempty"` // peers without a working direct connection to the node
 	Starting bool          `cbor:"4,keyasint,omitempty"` // see rollout
-	Disk     string        `cbor:"5,keyasint,omitempty"` // see cluster.Member.DiskFault
-	Damage   string        `cbor:"6,keyasint,omitempty"` // see cluster.Member.Damage
+	Disk     string        `cbor:"5,keyasint,omitempty"` // see Member.DiskFault
+	Damage   string        `cbor:"6,keyasint,omitempty"` // see Member.Damage
 	Changing bool          `cbor:"7,keyasint,omitempty"` // the members in Store may not be committed
 
 	Spares backlog `cbor:"150,keyasint,omitempty"` // like Store, for the copies without a vote
 }
 
-func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*replication, error) {
+func (m *Member) replication(ctx context.Context, _ wire.NodeID, _ *struct{}) (*replication, error) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
 	r := &replication{}
 	var wg sync.WaitGroup
-	wg.Go(func() { r.Store = o.Coordinator.Backlog(ctx) })
+	wg.Go(func() { r.Store = m.Coordinator.Backlog(ctx) })
 	wg.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, catchUpWait/2) // a voter that stops waits for several surveys
 		defer cancel()
-		r.Spares = o.Coordinator.SpareBacklog(ctx)
+		r.Spares = m.Coordinator.SpareBacklog(ctx)
 	})
-	r.Table = o.Store.Backlog(ctx)
+	r.Table = m.Store.Backlog(ctx)
 	wg.Wait()
-	r.Changing = r.Store != nil && o.Coordinator.Status().Changing
-	r.Indirect = slices.DeleteFunc(o.voters(), func(id wire.NodeID) bool { return id == o.Self || o.Mesh.DirectAddr(id) != "" })
-	r.Indirect = append(r.Indirect, o.Mesh.Stuck(o.Timings.Lease)...)
-	r.Starting = o.rollout.obstacle() != ""
-	r.Disk, r.Damage = o.Member.DiskFault(), o.Member.Damage()
+	r.Changing = r.Store != nil && m.Coordinator.Status().Changing
+	r.Indirect = slices.DeleteFunc(m.voters(), func(id wire.NodeID) bool { return id == m.self.ID || m.Mesh.DirectAddr(id) != "" })
+	r.Indirect = append(r.Indirect, m.Mesh.Stuck(m.self.Shared.Timings.Lease)...)
+	r.Starting = m.rollout.obstacle() != ""
+	r.Disk, r.Damage = m.DiskFault(), m.Damage()
 	return r, nil
 }
 
-// survey is what the nodes report at about one moment.
-type survey struct {
+// Survey is what the nodes report at about one moment.
+type Survey struct {
 	voters  []wire.NodeID
 	up      []raftfsm.Node // the nodes that are not down
 	name    func(wire.NodeID) string
@@ -78,19 +110,22 @@ type survey struct {
 }
 
 // newSurvey returns what this node knows without asking.
-func (o *Ops) newSurvey() *survey {
-	s := &survey{voters: o.voters(), up: o.upNodes(), name: o.Table.NameOf, answers: map[wire.NodeID]replication{}}
-	s.able, s.loads = nostore.Able(o.Table, s.voters), o.heard.Load().loads
-	s.founders = o.Table.Settings().History
+func (m *Member) newSurvey() *Survey {
+	s := &Survey{voters: m.voters(), up: m.upNodes(), name: m.Table.NameOf, answers: map[wire.NodeID]replication{}}
+	s.able, s.loads = nostore.Able(m.Table, s.voters), m.Loads().ByNode
+	s.founders = m.Table.Settings().History
 	return s
 }
 
-func (o *Ops) survey(ctx context.Context) *survey {
-	s := o.newSurvey()
-	asked := slices.DeleteFunc(slices.Clone(s.up), func(n raftfsm.Node) bool { return n.ID != o.Self && !o.Mesh.Connected(n.ID) })
+// Survey asks the nodes, which may take two seconds.
+func (m *Member) Survey(ctx context.Context) *Survey {
+	s := m.newSurvey()
+	asked := slices.DeleteFunc(slices.Clone(s.up), func(n raftfsm.Node) bool { return n.ID != m.self.ID && !m.Mesh.Connected(n.ID) })
 	var wg sync.WaitGroup
-	wg.Go(func() { s.copies = o.Coordinator.Nodes(ctx) })
-	replies, errs := askAll[replication](ctx, o, asked, wire.CallReplication, nothing{})
+	wg.Go(func() { s.copies = m.Coordinator.Nodes(ctx) })
+	asking, cancel := context.WithTimeout(ctx, surveyWait)
+	defer cancel()
+	replies, errs := allnodes.Call[replication](asking, m.Quorum.Ask, asked, wire.CallReplication, struct{}{})
 	wg.Wait()
 	s.onNodes = len(s.copies) > 0 && len(s.founders) > 0
 	for i, r := range replies {
@@ -107,23 +142,26 @@ func (o *Ops) survey(ctx context.Context) *survey {
 	return s
 }
 
-func (s *survey) copyOf(id wire.NodeID) coordinator.Copy {
+// Copies returns each node's part in the store. It is empty if no message was ever stored.
+func (s *Survey) Copies() []coordinator.Copy { return s.copies }
+
+func (s *Survey) copyOf(id wire.NodeID) coordinator.Copy {
 	if i := slices.IndexFunc(s.copies, func(c coordinator.Copy) bool { return c.Node.ID == id }); i >= 0 {
 		return s.copies[i]
 	}
 	return coordinator.Copy{}
 }
 
-func (s *survey) lacksWriter() bool {
+func (s *Survey) lacksWriter() bool {
 	return s.onNodes && !slices.ContainsFunc(s.copies, func(c coordinator.Copy) bool { return c.Writes })
 }
 
-func (s *survey) isUp(id wire.NodeID) bool {
+func (s *Survey) isUp(id wire.NodeID) bool {
 	return slices.ContainsFunc(s.up, func(n raftfsm.Node) bool { return n.ID == id })
 }
 
 // holders returns the nodes that vote in the store, or will once their copies are filled.
-func (s *survey) holders() []wire.NodeID {
+func (s *Survey) holders() []wire.NodeID {
 	all := slices.AppendSeq(slices.Clone(s.able), maps.Keys(s.store))
 	for _, c := range s.copies {
 		if c.Votes && s.store == nil {
@@ -136,7 +174,7 @@ func (s *survey) holders() []wire.NodeID {
 
 // nodeFault returns why a node cannot work together with others, or "". A detour does not count as a
 // connection, because its relay may be the next to fail.
-func (s *survey) nodeFault(id wire.NodeID, others []wire.NodeID) string {
+func (s *Survey) nodeFault(id wire.NodeID, others []wire.NodeID) string {
 	answer, answered := s.answers[id]
 	if !answered {
 		return "it does not answer"
@@ -149,14 +187,14 @@ func (s *survey) nodeFault(id wire.NodeID, others []wire.NodeID) string {
 	return answer.Disk
 }
 
-func (s *survey) tableLag(id wire.NodeID) string {
+func (s *Survey) tableLag(id wire.NodeID) string {
 	if s.table[id] > 0 {
 		return fmt.Sprintf("its routing table lags behind (log entries: %d)", s.table[id])
 	}
 	return ""
 }
 
-func (s *survey) storeLag(id wire.NodeID) string {
+func (s *Survey) storeLag(id wire.NodeID) string {
 	switch c := s.copyOf(id); {
 	case s.store[id] > 0:
 		return fmt.Sprintf("its copy of the store lags behind (log entries: %d)", s.store[id])
@@ -166,9 +204,9 @@ func (s *survey) storeLag(id wire.NodeID) string {
 	return ""
 }
 
-func (s *survey) startFault(id wire.NodeID) string { return s.answers[id].Damage }
+func (s *Survey) startFault(id wire.NodeID) string { return s.answers[id].Damage }
 
-func (s *survey) keyFault(id wire.NodeID) string {
+func (s *Survey) keyFault(id wire.NodeID) string {
 	if s.loads[id].Keyless {
 		return "it lacks the key of the CA"
 	}
@@ -176,7 +214,7 @@ func (s *survey) keyFault(id wire.NodeID) string {
 }
 
 // storeFault returns why a node cannot use the database or its copy, or "".
-func (s *survey) storeFault(id wire.NodeID) string {
+func (s *Survey) storeFault(id wire.NodeID) string {
 	switch c := s.copyOf(id); {
 	case c.Err != nil:
 		return "it does not answer"
@@ -193,7 +231,7 @@ func (s *survey) storeFault(id wire.NodeID) string {
 // copyFault returns why a node's copy does not count, or "". One that is being filled counts for a node that
 // leaves, because that node keeps its own copy until then. A full copy has a Problem if the others store
 // without it. Otherwise it counts: nothing is stored anyway, and restarts with a higher limit must be possible.
-func (s *survey) copyFault(id wire.NodeID, l loss) string {
+func (s *Survey) copyFault(id wire.NodeID, l loss) string {
 	c := s.copyOf(id)
 	_, listed := s.store[id]
 	switch why := s.storeFault(id); {
@@ -212,13 +250,13 @@ func (s *survey) copyFault(id wire.NodeID, l loss) string {
 }
 
 // isSpare tells whether a node has a copy without a vote in either group, or is meant to have one.
-func (s *survey) isSpare(c coordinator.Copy) bool {
+func (s *Survey) isSpare(c coordinator.Copy) bool {
 	_, votes := s.store[c.Node.ID]
 	return s.onNodes && (c.Node.Spare || c.Copy) && !slices.Contains(s.voters, c.Node.ID) && !votes && (s.store != nil || !c.Votes)
 }
 
 // spareFault returns why the copy of a node without a vote could not take over at once, or "".
-func (s *survey) spareFault(id wire.NodeID) string {
+func (s *Survey) spareFault(id wire.NodeID) string {
 	c := s.copyOf(id)
 	lacks, listed := s.spares[id]
 	switch why := cmp.Or(s.nodeFault(id, nil), s.storeFault(id)); {
@@ -232,30 +270,4 @@ func (s *survey) spareFault(id wire.NodeID) string {
 		return fmt.Sprintf("its copy lags behind (log entries: %d)", lacks)
 	}
 	return ""
-}
-
-// checkRedundancy sets st.MayFail, and names the voters that could not take over. checkStore has the
-// other faults of copies.
-func checkRedundancy(f *findings, st *admin.ClusterStatus, s *survey) {
-	st.MayFail = s.mayFail()
-	lag := func(id wire.NodeID) string {
-		if s.store[id] == 0 {
-			return s.tableLag(id)
-		}
-		return cmp.Or(s.tableLag(id), s.storeLag(id))
-	}
-	_, problems := s.margin(need{members: s.voters, fault: lag}, stops)
-	silent := slices.ContainsFunc(s.voters, func(id wire.NodeID) bool {
-		_, answered := s.answers[id]
-		return s.isUp(id) && !answered
-	})
-	for _, problem := range problems {
-		problem += ". If this continues, check its network and its disk"
-		// A silent node is usually down once its lease ends. Scripts wait for "degraded" to learn of that.
-		if silent {
-			st.Hints = append(st.Hints, problem)
-		} else {
-			f.add(admin.HealthDegraded, "%s", problem)
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package api
+package cluster
 
 import (
 	"cmp"
@@ -45,7 +45,7 @@ type need struct {
 }
 
 // needs returns those that a loss affects.
-func (s *survey) needs(l loss) (all []need) {
+func (s *Survey) needs(l loss) (all []need) {
 	if l != losesCopy {
 		all = append(all, need{what: "majority of the voters", members: s.voters, fault: s.tableLag})
 	}
@@ -63,14 +63,14 @@ func (s *survey) needs(l loss) (all []need) {
 		need{what: "voter with the key of the CA", members: s.voters, anyOne: true, fault: s.keyFault})
 }
 
-func (s *survey) soundCopies(l loss) need {
+func (s *Survey) soundCopies(l loss) need {
 	fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
 	return need{what: "majority of sound copies of the store", members: s.holders(), fault: fault}
 }
 
 // margin returns that of a need without the lost nodes. faults explains each other
 // member that is up and does not count.
-func (s *survey) margin(n need, l loss, lost ...wire.NodeID) (margin int, faults []string) {
+func (s *Survey) margin(n need, l loss, lost ...wire.NodeID) (margin int, faults []string) {
 	var sound []wire.NodeID
 	for _, id := range n.members {
 		if slices.Contains(lost, id) || !s.isUp(id) {
@@ -92,7 +92,7 @@ func (s *survey) margin(n need, l loss, lost ...wire.NodeID) (margin int, faults
 }
 
 // mayFail returns how many nodes may fail at once, whichever they are.
-func (s *survey) mayFail() uint32 {
+func (s *Survey) mayFail() uint32 {
 	if s.lacksWriter() {
 		return 0
 	}
@@ -105,7 +105,7 @@ func (s *survey) mayFail() uint32 {
 }
 
 // survives tells whether the cluster goes on without all of these nodes at once.
-func (s *survey) survives(lost []wire.NodeID) bool {
+func (s *Survey) survives(lost []wire.NodeID) bool {
 	return !s.lacksWriter() && !slices.ContainsFunc(s.needs(stops), func(n need) bool {
 		margin, _ := s.margin(n, stops, lost...)
 		return margin < 0
@@ -113,7 +113,7 @@ func (s *survey) survives(lost []wire.NodeID) bool {
 }
 
 // needed returns why the cluster cannot do without a node, or "". faults is as in margin.
-func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
+func (s *Survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 	if l != losesVote && s.lacksWriter() && (slices.Contains(s.holders(), id) || !s.isUp(id)) {
 		return "no node writes to the stored conversations, so it may have the only complete copy", nil
 	}
@@ -140,12 +140,18 @@ func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 	return "", nil
 }
 
+// MayNotStop returns why the cluster cannot do without a node until it starts again, or "".
+func (s *Survey) MayNotStop(id wire.NodeID) string {
+	why, _ := s.needed(id, stops)
+	return why
+}
+
 // commitsWithout tells whether the store's other voters could commit the demotion of a node. Raft counts only them
 // from the moment it is proposed, so without their majority even the node's return would not help. That there is a
 // writer proves nothing: it steps down only a while after it has lost its majority.
 //
 // A damaged copy counts while it is open, because it can be replaced only after the group has shrunk.
-func (s *survey) commitsWithout(id wire.NodeID) bool {
+func (s *Survey) commitsWithout(id wire.NodeID) bool {
 	others, open := 0, 0
 	for voter := range s.store {
 		if voter == id {
@@ -160,7 +166,7 @@ func (s *survey) commitsWithout(id wire.NodeID) bool {
 }
 
 // down names the members of a need that are down.
-func (s *survey) down(n need) (all []string) {
+func (s *Survey) down(n need) (all []string) {
 	for _, id := range n.members {
 		if !s.isUp(id) {
 			all = append(all, "node "+s.name(id)+" is down")
@@ -171,21 +177,21 @@ func (s *survey) down(n need) (all []string) {
 
 // NeededAsVoter tells whether a node must keep its vote in the routing table. It asks the nodes, which may take
 // two seconds.
-func (o *Ops) NeededAsVoter(ctx context.Context, id wire.NodeID) bool {
-	why, _ := o.survey(ctx).needed(id, losesVote)
+func (m *Member) NeededAsVoter(ctx context.Context, id wire.NodeID) bool {
+	why, _ := m.Survey(ctx).needed(id, losesVote)
 	return why != ""
 }
 
 // NeededAsCopy is NeededAsVoter for the node's vote in the store.
-func (o *Ops) NeededAsCopy(ctx context.Context, id wire.NodeID) bool {
-	why, _ := o.survey(ctx).needed(id, losesCopy)
+func (m *Member) NeededAsCopy(ctx context.Context, id wire.NodeID) bool {
+	why, _ := m.Survey(ctx).needed(id, losesCopy)
 	return why != ""
 }
 
 // SoundVoters returns the voters that are up and could take over, also with the store once there is one. It asks
 // the nodes.
-func (o *Ops) SoundVoters(ctx context.Context) (sound []wire.NodeID) {
-	s := o.survey(ctx)
+func (m *Member) SoundVoters(ctx context.Context) (sound []wire.NodeID) {
+	s := m.Survey(ctx)
 	if s.lacksWriter() {
 		return nil
 	}
@@ -204,8 +210,8 @@ func (o *Ops) SoundVoters(ctx context.Context) (sound []wire.NodeID) {
 }
 
 // SoundSpares returns the non-voters whose copies of the store could take over at once. It asks the nodes.
-func (o *Ops) SoundSpares(ctx context.Context) (sound []wire.NodeID) {
-	s := o.survey(ctx)
+func (m *Member) SoundSpares(ctx context.Context) (sound []wire.NodeID) {
+	s := m.Survey(ctx)
 	for _, n := range s.up {
 		if s.isSpare(s.copyOf(n.ID)) && s.spareFault(n.ID) == "" {
 			sound = append(sound, n.ID)
@@ -215,24 +221,24 @@ func (o *Ops) SoundSpares(ctx context.Context) (sound []wire.NodeID) {
 }
 
 // Removable tells whether the cluster can permanently do without a non-voter that is down. It asks the nodes.
-func (o *Ops) Removable(ctx context.Context, id wire.NodeID) bool {
-	s := o.survey(ctx)
+func (m *Member) Removable(ctx context.Context, id wire.NodeID) bool {
+	s := m.Survey(ctx)
 	why, _ := s.needed(id, leaves)
 	return why == "" && !slices.Contains(s.holders(), id)
 }
 
-// KeepsVote returns why this node, which stops, waits in vain to lose its vote, or "". The last voters also wait for
+// keepsVote returns why this node, which stops, waits in vain to lose its vote, or "". The last voters also wait for
 // the nodes that leave beside them, and for the store to follow, because both need their majority.
-func (o *Ops) KeepsVote(ctx context.Context) string {
-	if o.leaseLeft() <= 0 {
+func (m *Member) keepsVote(ctx context.Context) string {
+	if m.Lease.Left(clock.Now()) <= 0 {
 		return "it has no contact with a majority of the voters"
 	}
-	voters, settings := o.voters(), o.Table.Settings()
-	if !slices.Contains(voters, o.Self) || len(voters) > leader.MinVoters {
+	voters, settings := m.voters(), m.Table.Settings()
+	if !slices.Contains(voters, m.self.ID) || len(voters) > leader.MinVoters {
 		return ""
 	}
 	possible := len(voters)
-	for _, n := range o.upNodes() {
+	for _, n := range m.upNodes() {
 		switch {
 		case slices.Contains(voters, n.ID):
 		case n.Stopping:
@@ -241,7 +247,7 @@ func (o *Ops) KeepsVote(ctx context.Context) string {
 			possible++
 		}
 	}
-	if possible > leader.MinVoters || len(o.survey(ctx).holders()) > len(voters) {
+	if possible > leader.MinVoters || len(m.Survey(ctx).holders()) > len(voters) {
 		return ""
 	}
 	return fmt.Sprintf("the cluster has only %d voter(s) and too few nodes to take over, and nothing automatic goes below %d", len(voters), leader.MinVoters)
@@ -249,9 +255,9 @@ func (o *Ops) KeepsVote(ctx context.Context) string {
 
 // AtRisk describes what the cluster is left with if this node, which stops, never starts again. It is empty if the
 // node has no vote in the routing table or the store.
-func (o *Ops) AtRisk(ctx context.Context) string { return o.survey(ctx).atRisk(o.Self) }
+func (m *Member) AtRisk(ctx context.Context) string { return m.Survey(ctx).atRisk(m.self.ID) }
 
-func (s *survey) atRisk(self wire.NodeID) string {
+func (s *Survey) atRisk(self wire.NodeID) string {
 	if !slices.Contains(s.voters, self) && !(s.onNodes && s.votesInStore(self)) {
 		return ""
 	}
@@ -274,9 +280,9 @@ func (s *survey) atRisk(self wire.NodeID) string {
 
 // CopiesSuffice tells whether the store continues with only these copies. The caller has asked the nodes, so that
 // it can have them check their files first.
-func (o *Ops) CopiesSuffice(copies []coordinator.Copy) bool { return o.newSurvey().suffice(copies) }
+func (m *Member) CopiesSuffice(copies []coordinator.Copy) bool { return m.newSurvey().suffice(copies) }
 
-func (s *survey) suffice(copies []coordinator.Copy) bool {
+func (s *Survey) suffice(copies []coordinator.Copy) bool {
 	s.copies, s.up = copies, nil
 	for _, c := range copies { // a copy counts even before its node has come up in the table
 		s.up, s.answers[c.Node.ID] = append(s.up, c.Node), replication{}
@@ -288,28 +294,32 @@ func (s *survey) suffice(copies []coordinator.Copy) bool {
 // MustStay tells whether this node, which leaves, must still wait until the writer has taken its vote in the store.
 // With force it waits only for a handover that the store depends on and that nothing obstructs, as from a sole voter
 // to its successor.
-func (o *Ops) MustStay(ctx context.Context) bool {
-	s := o.survey(ctx)
-	if votes := s.votesInStore(o.Self); !votes || !o.Member.LeavesByForce() {
-		return votes
-	}
-	if margin, _ := s.margin(s.soundCopies(stops), stops, o.Self); margin >= 0 {
+func (m *Member) MustStay() bool {
+	if !m.Coordinator.OnNodes() {
 		return false
 	}
-	wait := o.election()
-	if len(s.store) == 1 { // the only copy outlasts a restart of its successor
-		wait = spareWait
+	ctx := m.ctx // a caller's deadline would shorten the wait for a handover
+	s := m.Survey(ctx)
+	if votes := s.votesInStore(m.self.ID); !votes || !m.LeavesByForce() {
+		return votes
 	}
-	refusal := o.awaitSpare(ctx, raftfsm.Node{ID: o.Self, Name: o.Name}, wait)
+	if margin, _ := s.margin(s.soundCopies(stops), stops, m.self.ID); margin >= 0 {
+		return false
+	}
+	wait := m.self.Shared.Timings.LongestElection()
+	if len(s.store) == 1 { // the only copy outlasts a restart of its successor
+		wait = SpareWait
+	}
+	refusal := m.AwaitSpare(ctx, raftfsm.Node{ID: m.self.ID, Name: m.self.Name}, wait)
 	if refusal != nil && ctx.Err() == nil {
-		o.Log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may have the last copy of the store")
+		m.log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may have the last copy of the store")
 	}
 	return refusal == nil || ctx.Err() != nil
 }
 
 // votesInStore tells whether the store's majority may still count on a node. The writer knows that, whereas a copy
 // that is closed or far behind never learns that it has lost its vote.
-func (s *survey) votesInStore(id wire.NodeID) bool {
+func (s *Survey) votesInStore(id wire.NodeID) bool {
 	if _, listed := s.store[id]; s.store != nil {
 		return listed || s.changing
 	}
@@ -317,17 +327,17 @@ func (s *survey) votesInStore(id wire.NodeID) bool {
 	return c.Err != nil || c.Votes || c.Changing || c.Opening || !c.Copy && slices.Contains(s.founders, id)
 }
 
-// spareWait is how long a command waits until a node can be spared.
-const spareWait = 20 * time.Second
+// SpareWait is how long a command waits until a node can be spared.
+const SpareWait = 20 * time.Second
 
-// awaitSpare returns a refusal unless the cluster can permanently do without a node within a time. It leaves a
+// AwaitSpare returns a refusal unless the cluster can permanently do without a node within a time. It leaves a
 // third of the caller's time for the answer.
-func (o *Ops) awaitSpare(ctx context.Context, node raftfsm.Node, wait time.Duration) *admin.Error {
+func (m *Member) AwaitSpare(ctx context.Context, node raftfsm.Node, wait time.Duration) *admin.Error {
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*2/3)
 	}
 	for end := clock.Now() + wait; ; {
-		why, _ := o.survey(ctx).needed(node.ID, leaves)
+		why, _ := m.Survey(ctx).needed(node.ID, leaves)
 		if why == "" {
 			return nil
 		}

@@ -1,4 +1,4 @@
-package api
+package cluster
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/routing/leader"
@@ -22,31 +21,22 @@ const (
 	holdForOthers = 5 * time.Second
 )
 
-// rollout keeps a voter that has just started from being ready until the next node may stop: briefly for Ready,
-// and without a limit for ReadyForRollout. The latter then also waits until a machine may be lost permanently. Later
+// rollout keeps a voter that has just started from being ready until the next node may stop: briefly for StartObstacle,
+// and without a limit for RolloutObstacle. The latter then also waits until a machine may be lost permanently. Later
 // it has no say.
 type rollout struct {
 	reason   atomic.Pointer[string] // nil before the first survey
-	released chan struct{}          // closed once Ready ignores the reason
+	released chan struct{}          // closed once StartObstacle ignores the reason
 
 	unprepared atomic.Pointer[string] // see watchSuccessors; nil before its first survey
 }
 
-// ReadyForRollout is like Ready, but a voter that has just started waits as long as no other node may stop. A spare
-// waits for its copy, and a new node until any one machine may be replaced.
-func (o *Ops) ReadyForRollout() admin.Readiness {
-	return heldUp(o.Ready(), func() string { return cmp.Or(o.rollout.obstacle(), reasonIn(&o.rollout.unprepared)) })
-}
+// StartObstacle returns why this node, which has just started, should stay out of its load balancer, or "".
+func (m *Member) StartObstacle() string { return m.rollout.await() }
 
-// heldUp withdraws readiness if there is an obstacle.
-func heldUp(ready admin.Readiness, obstacle func() string) admin.Readiness {
-	if !ready.Ready {
-		return ready
-	}
-	if why := obstacle(); why != "" {
-		return admin.Readiness{Reasons: []string{"starting: no other node may stop yet: " + why}}
-	}
-	return ready
+// RolloutObstacle returns why a rollout must not go on to the next node yet, or "".
+func (m *Member) RolloutObstacle() string {
+	return cmp.Or(m.rollout.obstacle(), reasonIn(&m.rollout.unprepared))
 }
 
 // record notes the result of a survey. Only one goroutine calls it.
@@ -86,45 +76,45 @@ func (r *rollout) await() string {
 }
 
 // watchRollout returns once nothing holds the rollout up, or ctx has ended.
-func (o *Ops) watchRollout(ctx context.Context) {
-	for o.Owner.Current() == nil {
+func (m *Member) watchRollout(ctx context.Context) {
+	for m.Owner.Current() == nil {
 		if !clock.Sleep(ctx, poll) {
 			return
 		}
 	}
 	began := clock.Now()
 	// A store that has no writer after this time needs an operator, and the node can serve without it.
-	elected := began + 2*o.election()
+	elected := began + 2*m.self.Shared.Timings.LongestElection()
 	for pause := poll; ; pause = min(2*pause, catchUpWait) {
 		reason, catchingUp := "", false
-		if voters := o.voters(); len(voters) > 2 && slices.Contains(voters, o.Self) {
-			s := o.survey(ctx)
-			reason = s.rolloutObstacle(o.Self, clock.Now() < elected)
-			catchingUp = s.catchingUp(o.Self) != ""
+		if voters := m.voters(); len(voters) > 2 && slices.Contains(voters, m.self.ID) {
+			s := m.Survey(ctx)
+			reason = s.rolloutObstacle(m.self.ID, clock.Now() < elected)
+			catchingUp = s.catchingUp(m.self.ID) != ""
 		}
-		o.rollout.record(reason, catchingUp, clock.Now()-began)
+		m.rollout.record(reason, catchingUp, clock.Now()-began)
 		if reason == "" || !clock.Sleep(ctx, pause) {
 			break
 		}
 	}
-	o.watchSuccessors(ctx)
+	m.watchSuccessors(ctx)
 }
 
 // watchSuccessors returns once this node has the copy that it is meant to have. In a rollout of machines, the next one
 // is deleted as soon as a new node is ready. So a node in its first incarnation also waits for all votes and copies
 // that the leader is going to give out. A restarted node does not: a rolling restart may be what repairs the others.
-func (o *Ops) watchSuccessors(ctx context.Context) {
-	self, _ := o.Table.Node(o.Self)
+func (m *Member) watchSuccessors(ctx context.Context) {
+	self, _ := m.Table.Node(m.self.ID)
 	isNew := self.Incarnation <= 1
 	for pause := poll; ctx.Err() == nil; pause = min(2*pause, catchUpWait) {
 		reason := ""
 		if isNew {
-			reason = changeDue(o.upNodes(), o.voters(), o.Table.Settings(), o.Table.FeatureLevel())
+			reason = changeDue(m.upNodes(), m.voters(), m.Table.Settings(), m.Table.FeatureLevel())
 		}
-		if self, _ = o.Table.Node(o.Self); reason == "" && (self.Spare || isNew && len(o.voters()) >= leader.MinVoters) {
-			reason = o.survey(ctx).unprepared(o.Self, isNew)
+		if self, _ = m.Table.Node(m.self.ID); reason == "" && (self.Spare || isNew && len(m.voters()) >= leader.MinVoters) {
+			reason = m.Survey(ctx).unprepared(m.self.ID, isNew)
 		}
-		o.rollout.unprepared.Store(&reason)
+		m.rollout.unprepared.Store(&reason)
 		if reason == "" || !clock.Sleep(ctx, pause) {
 			return
 		}
@@ -142,7 +132,7 @@ func changeDue(up []raftfsm.Node, voters []wire.NodeID, settings raftfsm.Setting
 			eligible++
 		}
 	}
-	if due := votersDue(eligible, settings.Voters); uint32(len(voters)) < due {
+	if due := VotersDue(eligible, settings.Voters); uint32(len(voters)) < due {
 		return fmt.Sprintf("%d of %d voters have their votes", len(voters), due)
 	}
 	if len(leader.SparesDue(up, voters, settings, level)) > 0 {
@@ -153,7 +143,7 @@ func changeDue(up []raftfsm.Node, voters []wire.NodeID, settings raftfsm.Setting
 
 // unprepared returns why the copy of this node, or with all that of any node, could not take over, or "". With all,
 // any one node must also be free to fail.
-func (s *survey) unprepared(self wire.NodeID, all bool) string {
+func (s *Survey) unprepared(self wire.NodeID, all bool) string {
 	for _, n := range s.up {
 		why := ""
 		switch {
@@ -174,7 +164,7 @@ func (s *survey) unprepared(self wire.NodeID, all bool) string {
 }
 
 // catchingUp describes what a voter is still receiving, or is empty.
-func (s *survey) catchingUp(id wire.NodeID) string {
+func (s *Survey) catchingUp(id wire.NodeID) string {
 	if s.onNodes && !s.lacksWriter() && !s.copyOf(id).Full && s.storeFault(id) == "" {
 		return cmp.Or(s.tableLag(id), s.copyFault(id, stops))
 	}
@@ -182,7 +172,7 @@ func (s *survey) catchingUp(id wire.NodeID) string {
 }
 
 // othersStart reports whether other voters answer, and all of them are starting.
-func (s *survey) othersStart(self wire.NodeID) bool {
+func (s *Survey) othersStart(self wire.NodeID) bool {
 	starting := false
 	for _, id := range s.voters {
 		if answer, answered := s.answers[id]; answered && id != self {
@@ -196,7 +186,7 @@ func (s *survey) othersStart(self wire.NodeID) bool {
 
 // rolloutObstacle returns why a voter that has just started is not ready, or "". It always waits for its own
 // copies. It does not wait for a node that is down, nor while all others start: clients need some node to go to.
-func (s *survey) rolloutObstacle(self wire.NodeID, electing bool) string {
+func (s *Survey) rolloutObstacle(self wire.NodeID, electing bool) string {
 	if why := s.catchingUp(self); why != "" {
 		return why
 	}
@@ -212,4 +202,13 @@ func (s *survey) rolloutObstacle(self wire.NodeID, electing bool) string {
 		}
 	}
 	return ""
+}
+
+// VotersDue returns how many of the eligible nodes the leader will make voters. It keeps their number odd.
+func VotersDue(eligible int, target uint32) uint32 {
+	due := min(uint32(eligible), target)
+	if due > 0 && due%2 == 0 {
+		due--
+	}
+	return due
 }

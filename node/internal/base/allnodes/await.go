@@ -1,7 +1,3 @@
-// Package allnodes waits until a change of the routing table is in force on all nodes.
-//
-// A node either confirms the change or loses its incarnation, after which it serves no client. An
-// incarnation that begins later does so with a later entry, so it has the change from its start.
 package allnodes
 
 import (
@@ -41,16 +37,17 @@ var timeouts = backoff.Policy{First: 2 * time.Second, Max: time.Minute}
 // Await asks all nodes that are up, at the same time and repeatedly, until each has confirmed the
 // change or lost its incarnation. If ctx ends first, it returns the others. The table must have
 // applied the change.
+//
+// A node that loses its incarnation serves no client afterwards. An incarnation that begins later
+// does so with a later entry, so it has the change from its start.
 func Await(ctx context.Context, table Table, ask Ask) []Silent {
 	nodes := table.Nodes()
 	answers := make([]Silent, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
+	Each(nodes, func(i int, node raftfsm.Node) {
 		if node.State != raftfsm.Down {
-			asking.Go(func() { answers[i] = Silent{node, awaitNode(ctx, table, node, ask)} })
+			answers[i] = Silent{node, awaitNode(ctx, table, node, ask)}
 		}
-	}
-	asking.Wait()
+	})
 	return slices.DeleteFunc(answers, func(s Silent) bool { return s.Err == nil })
 }
 

@@ -1,4 +1,4 @@
-package api
+package cluster
 
 import (
 	"context"
@@ -23,7 +23,7 @@ const (
 	marginsValid = 2 * time.Minute        // more than the usual time between two scrapes
 )
 
-// margins has the result of the last survey that Ops.Margins began.
+// margins has the result of the last survey that Member.Margins began.
 type margins struct {
 	surveys work.Group
 
@@ -35,18 +35,18 @@ type margins struct {
 
 // Margins is for the metrics. Only voters answer, because it asks all nodes. If they are slow, it returns the
 // result of the call before.
-func (o *Ops) Margins() (_ Margins, known bool) {
-	if o.Owner.Current() == nil || !slices.Contains(o.voters(), o.Self) { // a start must not wait for it
+func (m *Member) Margins() (_ Margins, known bool) {
+	if m.Owner.Current() == nil || !slices.Contains(m.voters(), m.self.ID) { // a start must not wait for it
 		return Margins{}, false
 	}
-	m := &o.margins
-	if _, fresh := m.within(marginsFresh); !fresh {
+	last := &m.margins
+	if _, fresh := last.within(marginsFresh); !fresh {
 		select {
-		case <-m.refresh(o.surveyMargins):
+		case <-last.refresh(m.surveyMargins):
 		case <-time.After(marginsWait):
 		}
 	}
-	return m.within(marginsValid)
+	return last.within(marginsValid)
 }
 
 // within returns the last result, and whether it is younger than age.
@@ -73,12 +73,12 @@ func (m *margins) refresh(survey func() Margins) <-chan struct{} {
 	return m.running
 }
 
-func (o *Ops) surveyMargins() Margins {
-	ctx, cancel := context.WithTimeout(context.Background(), answerWait)
+func (m *Member) surveyMargins() Margins {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyWait)
 	defer cancel()
-	s, nodes := o.survey(ctx), o.Table.Nodes()
+	s, nodes := m.Survey(ctx), m.Table.Nodes()
 	zones := s.zones(nodes)
-	if o.leaseLeft() <= 0 {
+	if m.Lease.Left(clock.Now()) <= 0 {
 		return Margins{HasZones: len(zones) > 0}
 	}
 	return Margins{Nodes: s.mayFail(), HasZones: len(zones) > 0, Zone: s.zoneMayFail(nodes, zones)}
