@@ -63,7 +63,6 @@ func (b Backups) validate() error {
 	return nil
 }
 
-// newBackups needs n.ops.
 func (n *Node) newBackups() *backup.Scheduler {
 	forks, _ := n.cfg.Backups.To.(BackupForkMarker)
 	return backup.NewScheduler(backup.SchedulerConfig{
@@ -75,29 +74,47 @@ func (n *Node) newBackups() *backup.Scheduler {
 		KeepAll: n.cfg.Backups.KeepAll, InDatabase: n.cfg.Store != "", Folder: n.dir, Recovery: n.lineage.Generation(),
 
 		Self: n.id, Name: n.name, Cluster: n.ClusterID(), Log: n.log.With("part", "backup"),
-
-		Now:        n.wall.Now,
-		Ready:      n.mayBackUp,
-		Generation: n.fsm.Generation,
-		Peers:      n.backupPeers,
-		Backup:     n.ops.Backup,
-		Hints:      n.cfg.BackupHints,
-		Exchange: func(ctx context.Context, to wire.NodeID, own backup.Report) (r backup.Report, err error) {
-			err = n.quorum.Ask(ctx, to, wire.CallBackups, &own, &r)
-			return r, err
-		},
+		Node: backupNode{n}, Hints: n.cfg.BackupHints,
 	})
 }
 
-// mayBackUp keeps a superseded cluster away from the place, which it may share with the cluster that goes on.
-func (n *Node) mayBackUp() bool {
+// backupNode implements backup.SchedulerNode and backup.RestoreNode. Open makes most parts that it uses later.
+type backupNode struct{ n *Node }
+
+func (b backupNode) Now() time.Time               { return b.n.wall.Now() }
+func (b backupNode) Generation() uint16           { return b.n.fsm.Generation() }
+func (b backupNode) Restored() bool               { return b.Generation() >= raftfsm.RestoredGeneration }
+func (b backupNode) ExpectedBy() (uint64, string) { return b.n.mesh.ExpectedBy() }
+
+func (b backupNode) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
+	return b.n.ops.Backup(ctx)
+}
+
+func (b backupNode) Restore(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
+	return b.n.ops.RestoreAfter(ctx, backup, replace, begin)
+}
+
+func (b backupNode) Exchange(ctx context.Context, to wire.NodeID, own backup.Report) (r backup.Report, err error) {
+	err = b.n.quorum.Ask(ctx, to, wire.CallBackups, &own, &r)
+	return r, err
+}
+
+func (b backupNode) Admit(admit bool) {
+	if b.n.member.Leased(admit); admit && !b.n.superseded() {
+		b.n.becameReady()
+	}
+}
+
+// Ready keeps a superseded cluster away from the place, which it may share with the cluster that goes on.
+func (b backupNode) Ready() bool {
+	n := b.n
 	return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() && !n.superseded()
 }
 
-func (n *Node) backupPeers() map[wire.NodeID]bool {
+func (b backupNode) Peers() map[wire.NodeID]bool {
 	up := map[wire.NodeID]bool{}
-	for _, peer := range n.fsm.Nodes() {
-		if peer.ID != n.id {
+	for _, peer := range b.n.fsm.Nodes() {
+		if peer.ID != b.n.id {
 			up[peer.ID] = peer.State != raftfsm.Down
 		}
 	}
@@ -108,17 +125,7 @@ func (n *Node) backupPeers() map[wire.NodeID]bool {
 func (n *Node) newRestoreGate() (*backup.FirstRestore, error) {
 	return backup.NewFirstRestore(backup.RestoreConfig{
 		Dir: n.dir, Source: n.cfg.RestoreFrom, Founder: len(n.self.Peers.Others()) == 0, Log: n.log.With("part", "backup"),
-		Name: n.name, Now: n.wall.Now, SourceHints: n.cfg.RestoreHints,
-		Restored:   func() bool { return n.fsm.Generation() >= raftfsm.RestoredGeneration },
-		ExpectedBy: func() (uint64, string) { return n.mesh.ExpectedBy() },
-		Admit: func(admit bool) {
-			if n.member.Leased(admit); admit && !n.superseded() {
-				n.becameReady()
-			}
-		},
-		Restore: func(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
-			return n.ops.RestoreAfter(ctx, backup, replace, begin)
-		},
+		Name: n.name, Node: backupNode{n}, SourceHints: n.cfg.RestoreHints,
 	})
 }
 

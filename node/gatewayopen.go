@@ -44,7 +44,7 @@ func (n *Node) newGateway() (err error) {
 	cfg.NoteFenced = func() error { return n.noteGuests() }
 	cfg.Announce = func(ctx context.Context, in ondemand.Instance) error { return n.program.Announce(ctx, in) }
 	cfg.SetBlocked = func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error {
-		return n.ops.ForChat().Changes(idempotency.NewCall(stamp)).SetBlocked(ctx, user, other, blocked)
+		return n.ops.SetBlocked(idempotency.With(ctx, idempotency.NewCall(stamp)), user, other, blocked)
 	}
 	cfg.Blocked = func(ctx context.Context, user wire.ClientID) ([]string, error) { return n.ops.Blocked(ctx, user) }
 	cfg.Resume = n.sessions.Resume

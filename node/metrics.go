@@ -11,7 +11,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// counters counts the node's own work. The counters of its parts are read when a client asks for
+// nodeMetrics counts the node's own work. The counters of its parts are read when a client asks for
 // metrics.
 type nodeMetrics struct {
 	observe       *metrics.Metrics
@@ -23,18 +23,22 @@ type nodeMetrics struct {
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = metrics.ForNode(metrics.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
-		Upkeep: n.upkeep, Kinds: n.Kinds, Replays: &n.metrics.replays,
-		AdminRefused: func() uint64 {
-			if n.admin == nil {
-				return 0
-			}
-			return n.admin.Refused()
-		},
+		Replays: &n.metrics.replays, Figures: figures{n},
 	})
 	return err
 }
 
-func (n *Node) upkeep() metrics.Upkeep {
+// figures implements metrics.Figures.
+type figures struct{ *Node }
+
+func (n figures) AdminRefused() uint64 {
+	if n.admin == nil {
+		return 0
+	}
+	return n.admin.Refused()
+}
+
+func (n figures) Upkeep() metrics.Upkeep {
 	backups := n.backups.Status()
 	u := metrics.Upkeep{
 		LastBackup: backups.Newest, BackupOverdue: backups.Overdue, BackupFailures: backups.Failures,

@@ -1,8 +1,12 @@
-// Package api is not for users. It answers operators and back ends. It implements the Backend of the
-// admin API.
+// Package api answers operators and back ends. Its Ops implements server.Backend, and package server puts
+// that on HTTP.
 //
-// Any node answers any question. Ops reads this node's table, asks the leader through the quorum
+// Any node answers any request. The service reads this node's table, asks the leader through the quorum
 // client, and asks other nodes by the calls in calls.go. Handlers for those calls are here as well.
+//
+// The context of a request carries its caller (package quota) and its place in that caller's order (package
+// idempotency). A change that keeps the order puts the stamp on its one decisive command or op. The other
+// steps have none, so that a repeated call runs them again.
 package api
 
 import (
@@ -18,11 +22,15 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/access"
 	"imroute/node/internal/api/assign"
+	"imroute/node/internal/api/backup"
 	"imroute/node/internal/api/hour"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/base/reload"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/gateway"
+	"imroute/node/internal/gateway/handler"
 	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
@@ -30,6 +38,7 @@ import (
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/routing/topic"
 	"imroute/node/internal/store/coordinator"
+	"imroute/node/internal/store/lastseen"
 	"imroute/node/internal/telemetry/trace"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
@@ -42,48 +51,53 @@ type Config struct {
 	Build admin.VersionInfo // of this program; Node is left empty
 	Log   *slog.Logger
 
-	Table       *raftfsm.FSM
-	Store       *raftgroup.Store
-	Quorum      *quorum.Client
-	Mesh        *mesh.Mesh
-	Gateway     *gateway.Gateway
-	Router      *routing.Router
-	Picker      *assign.Picker
-	Owner       *ownership.Owner
-	Lease       *ownership.Lease
-	Member      *cluster.Member
-	Secrets     *cluster.Self // with the node's certificate
-	Coordinator *coordinator.Coordinator
-	Access      *access.Guard
-	Stored      *persist.Store // may be nil
-	Steps       *trace.Log     // of traced messages on this node
+	Table        *raftfsm.FSM
+	Store        *raftgroup.Store
+	Quorum       *quorum.Client
+	Mesh         *mesh.Mesh
+	Gateway      *gateway.Gateway
+	Router       *routing.Router
+	Picker       *assign.Picker
+	Owner        *ownership.Owner
+	Lease        *ownership.Lease
+	Member       *cluster.Member
+	Secrets      *cluster.Self // with the node's certificate
+	Coordinator  *coordinator.Coordinator
+	Access       *access.Guard
+	Stored       *persist.Store
+	Sessions     *handler.Clients
+	Seen         *lastseen.Tracker // nil: the node does not record when users were last seen
+	Steps        *trace.Log        // of traced messages on this node
+	Files        *reload.Files     // that the configuration names
+	Backups      *backup.Scheduler
+	FirstRestore *backup.FirstRestore
+	Clock        *walltime.Clock
+	Host         Host
 
-	// TakesClients is false if the node is full, short of disk, draining or about to end.
-	TakesClients func() bool
-	// FreeDisk returns the free bytes on the disk of the data folder.
-	FreeDisk func() (uint64, error)
-	// CheckFiles returns an error if a file that the configuration names would fail the next start.
-	CheckFiles func() error
-	Problems   func() []string                         // of this node, each with a remedy
-	Hints      func() []string                         // advice that does not degrade the health; may be nil
-	Webhooks   func() []admin.Webhook                  // of this node; may be nil
-	Topics     func() *topic.Registry[*routing.Member] // with members here; nil: the node is not up
-	// Joined returns the transport and the topics of a session here. It may be nil, and so may h.
-	Joined func(h ownership.Holder) (transport string, topics []wire.Topic)
-
+	MaxPayload  int // bytes
 	Timings     cluster.Timings
 	MinFreeDisk uint64   // bytes; with less the node is not ready
 	ClientTLS   bool     // all client ports use TLS
 	ProxyTLS    []string // transports whose advertised address uses TLS, at the node or at a proxy
 	LoginTokens LoginTokens
 
-	UnsetFlags []string                             // likewise
-	Dev        bool                                 // likewise
-	LastBackup func() time.Time                     // likewise
-	Restoring  func() bool                          // whether the node's first restore is still due; may be nil
-	Restored   func(cluster string, made time.Time) // gets the origin of each backup that was restored; may be nil
+	UnsetFlags []string // for the node's details
+	Dev        bool     // likewise
+}
 
-	Now func() time.Time // the cluster's time; nil: the machine's
+// Host reports what only the whole node knows, because it involves many parts.
+type Host interface {
+	// TakesClients is false if the node is full, short of disk, draining or about to stop.
+	TakesClients() bool
+	// FreeDisk returns the free bytes on the disk of the data folder.
+	FreeDisk() (uint64, error)
+	// Problems lists those of this node, each with a remedy.
+	Problems() []string
+	// Hints is advice that does not degrade the health.
+	Hints() []string
+	Webhooks() []admin.Webhook
+	// Topics has the groups and services with members here, or is nil while the node is not up.
+	Topics() *topic.Registry[*routing.Member]
 }
 
 // LoginTokens describes how the login tokens of clients are signed.
@@ -114,7 +128,7 @@ func New(cfg Config) *Ops {
 	return o
 }
 
-func (o *Ops) now() time.Time { return walltime.Read(o.Now) }
+func (o *Ops) now() time.Time { return o.Clock.Now() }
 
 // gone fails if this node is no longer a member. Its table is out of date then.
 func (o *Ops) gone() error {
@@ -126,6 +140,12 @@ func (o *Ops) gone() error {
 		Text: "this node was removed from the cluster, or has left it, and is about to end",
 	}
 }
+
+// Superseded returns why the node has stopped serving, or "".
+func (o *Ops) Superseded() string { return o.Member.Superseded() }
+
+// Throttle waits while the node is overloaded.
+func (o *Ops) Throttle() { o.Gateway.Throttle(false) }
 
 // caughtUp fails while this node has applied nothing, because its table would show an empty
 // cluster.
@@ -184,6 +204,13 @@ func (o *Ops) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result
 	return r, o.Table.WaitApplied(ctx, r.Index)
 }
 
+// proposeForCaller proposes a command in the name of the API's caller, and notes if a later call has superseded it.
+func (o *Ops) proposeForCaller(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
+	r, err := o.Quorum.Propose(ctx, withCaller(ctx, cmd))
+	idempotency.Of(ctx).Found(r.Superseded)
+	return r, err
+}
+
 // ask makes one call to a node, which may be this one.
 func (o *Ops) ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, q, reply any) error {
 	if err := o.Quorum.Ask(ctx, to, kind, q, reply); err != nil {
@@ -208,4 +235,8 @@ func noQuorum(err error, what string) error {
 		Text: "without a quorum nobody can say " + what,
 		Hint: "`imctl cluster health` says what is missing",
 	}
+}
+
+func badRequest(format string, args ...any) *admin.Error {
+	return admin.Errorf(admin.StatusBadRequest, format, args...)
 }

@@ -30,7 +30,7 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 		age := time.Duration(load.AgeMS)*time.Millisecond + at - heard.At
 		taker := assign.Node{ID: node.ID, Name: node.Name, Addr: addr, Clients: int(load.Clients), At: at - age}
 		if node.ID == o.Self {
-			if o.Owner.Current() == nil || o.leaseLeft() <= 0 || !o.TakesClients() {
+			if o.Owner.Current() == nil || o.leaseLeft() <= 0 || !o.Host.TakesClients() {
 				continue
 			}
 			// The figure from the leader is as old as those of the other nodes. A newer figure

@@ -7,17 +7,18 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/idempotency"
 	"imroute/raftfsm"
 )
 
-func (o ordered) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
+func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
 		now := o.now()
 		b.EndsUnix = now.Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 		b.BeganUnix = now.Unix()
 	}
-	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.call.Stamp()})
+	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: idempotency.Of(ctx).Stamp()})
 	if err != nil {
 		return admin.Ban{}, err
 	}
@@ -41,11 +42,11 @@ func (o ordered) Ban(ctx context.Context, client wire.ClientID, ttl time.Duratio
 	}
 }
 
-func (o ordered) Unban(ctx context.Context, client wire.ClientID) error {
+func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
-	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.call.Stamp()}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: idempotency.Of(ctx).Stamp()}
 	switch b, ok := o.Table.Ban(client); {
 	case !ok:
 		if cmd.Stamp.Number != 0 { // the caller may have given up on a ban that is still on its way

@@ -11,7 +11,7 @@ import (
 
 // Blocks between users. Clients ask for them too, so errors are those of package wire.
 
-func (o ordered) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
+func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
 	if blocked && other == idempotency.DefaultFrom {
 		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
 	}
@@ -19,16 +19,15 @@ func (o ordered) SetBlocked(ctx context.Context, user wire.ClientID, other strin
 	if blocked {
 		cmd.Kind = raftfsm.KindBlock
 	}
-	cmd.Stamp = o.call.Stamp()
+	cmd.Stamp = idempotency.Of(ctx).Stamp()
 	return o.changeBlocks(ctx, cmd)
 }
 
-func (o ordered) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
+func (o *Ops) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
 	if err := o.Table.Check(cmd); err != nil {
 		return wire.Errorf(wire.BadRequest, "%v", err)
 	}
 	r, err := o.proposeForCaller(ctx, cmd)
-	o.call.Found(r.Superseded)
 	if err != nil {
 		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be repeated: %v", err)
 	}
@@ -44,14 +43,4 @@ func (o *Ops) Blocked(ctx context.Context, user wire.ClientID) ([]string, error)
 		return nil, wire.Errorf(wire.Unavailable, "without a quorum nobody can say who is blocked")
 	}
 	return slices.Clone(o.Table.Blocked(user)), nil
-}
-
-// forgetBlocks deletes the list of a user. The lists of others keep the name, or deleting an
-// account would be a way out of them.
-func (o *Ops) forgetBlocks(ctx context.Context, user wire.ClientID) error {
-	list, err := o.Blocked(ctx, user)
-	if err != nil || len(list) == 0 {
-		return err
-	}
-	return ordered{Ops: o}.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
 }

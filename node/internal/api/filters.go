@@ -9,6 +9,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/gateway"
+	"imroute/node/internal/gateway/handler"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/transport"
@@ -56,14 +57,14 @@ func (o *Ops) probe(q wire.ProbeRequest) *probeReply {
 	}
 	o.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
 	r.Last = o.remembered(q.Client)
-	if l := o.Owner.Current(); l != nil && o.Joined != nil {
+	if l := o.Owner.Current(); l != nil {
 		o.describeSubscriber(l.Find(q.Client, q.Epoch), r)
 	}
 	return r
 }
 
 func (o *Ops) describeSubscriber(h ownership.Holder, r *probeReply) {
-	transport, topics := o.Joined(h)
+	transport, topics := handler.TopicsOf(h)
 	var names []string
 	for _, t := range topics {
 		if t.Kind != wire.TopicService {
@@ -97,7 +98,7 @@ func connectionOf(t *transport.Terms) *admin.MQTTConnection {
 // if the store does not answer in time: where a client is must not depend on the store.
 func (o *Ops) storedSession(ctx context.Context, c wire.ClientID) *admin.StoredSession {
 	serves := func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" }
-	if o.Stored == nil || !slices.ContainsFunc(o.Table.Nodes(), serves) {
+	if !slices.ContainsFunc(o.Table.Nodes(), serves) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/access"
-	"imroute/node/internal/store"
+	"imroute/node/internal/base/idempotency"
 	"imroute/raftfsm"
 )
 
@@ -48,7 +48,7 @@ func (o *Ops) groupSettings(group wire.Topic) admin.GroupSettings {
 	return out
 }
 
-func (o ordered) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
+func (o *Ops) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
 	rule := raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name}
 	if change.Announcements != nil {
 		rule = withFlag(rule, raftfsm.GroupAnnouncements, *change.Announcements)
@@ -57,11 +57,11 @@ func (o ordered) SetGroup(ctx context.Context, group wire.Topic, change admin.Gr
 	return o.groupSettings(group), err
 }
 
-func (o ordered) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
+func (o *Ops) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
 	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
 }
 
-func (o ordered) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
+func (o *Ops) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
 	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
 }
 
@@ -81,7 +81,7 @@ func (o *Ops) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
 	return out, nil
 }
 
-func (o ordered) SetGroupDefault(ctx context.Context, tenant, value string) error {
+func (o *Ops) SetGroupDefault(ctx context.Context, tenant, value string) error {
 	return o.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
 }
 
@@ -107,8 +107,8 @@ func withAccess(r raftfsm.GroupRule, value string) raftfsm.GroupRule {
 	return r
 }
 
-func (o ordered) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
-	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: o.call.Stamp()}
+func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
+	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: idempotency.Of(ctx).Stamp()}
 	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
 	}
@@ -144,65 +144,6 @@ func unfenced(err error) error {
 		Text: "the change is stored, but may not hold on all nodes yet: " + err.Error(),
 		Hint: repeatHint,
 	}
-}
-
-// removeMember stores the end of a persistent membership, and then takes the user's sessions out of
-// the group on all nodes. That goes on if the caller gives up.
-func (o ordered) removeMember(ctx context.Context, group wire.Topic, leave store.Op) error {
-	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
-		answer, err := DoOnce(ctx, o.Coordinator, o.call, leave)
-		if err != nil {
-			return err
-		}
-		if answer.Code != wire.Left { // with OK, the user has joined again since
-			return refusalOf(answer)
-		}
-		return o.fenceRemoval(ctx, group, leave.From)
-	})
-	if done {
-		return err
-	}
-	return &admin.Error{
-		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err, Hint: repeatHint,
-		Text: "the removal may not hold on all nodes yet: a node or the store has not answered",
-	}
-}
-
-// fenceRemoval follows the end of a persistent membership.
-func (o *Ops) fenceRemoval(ctx context.Context, group wire.Topic, user string) error {
-	if err := o.Quorum.Refresh(ctx); err != nil {
-		return unfenced(err)
-	}
-	if o.Table.GroupRules().Flags(group.Tenant, group.Name, user)&raftfsm.GroupWriter != 0 {
-		if err := o.proposeGroupRules(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, false)); err != nil {
-			return unfenced(err)
-		}
-	}
-	return o.fence(ctx, &access.Scope{Tenant: group.Tenant, Group: group.Name, User: user})
-}
-
-// forgetInGroups is part of ForgetUser. It removes the user's name from the rules, and fences the groups
-// that the user has left.
-func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, erases []store.Op) error {
-	if err := o.Quorum.Refresh(ctx); err != nil {
-		return err
-	}
-	var named []raftfsm.GroupRule
-	for r := range o.Table.GroupRules().All() {
-		if r.Tenant == user.Tenant && r.User == user.ID {
-			r.Flags, r.Clear = 0, r.Flags
-			named = append(named, r)
-		}
-	}
-	if err := o.proposeGroupRules(ctx, named...); err != nil {
-		return err
-	}
-	for _, op := range erases {
-		if err := o.Access.Fence(ctx, &access.Scope{Tenant: user.Tenant, Group: op.To.Name, User: user.ID}); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // fenceRestore follows a restore, which has replaced the members of all groups.

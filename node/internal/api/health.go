@@ -80,7 +80,7 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 
 // ownProblems lists what only this node knows, for example of its disk and its certificates.
 func (o *Ops) ownProblems() []string {
-	out := o.Problems()
+	out := o.Host.Problems()
 	if err := o.Coordinator.UpgradeObstacle(); err != nil {
 		out = append(out, "the stored conversations are not migrated yet: "+err.Error())
 	}

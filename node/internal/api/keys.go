@@ -54,8 +54,8 @@ func parseKey(key string) (id, secret string, ok bool) {
 var errUnconfirmed = admin.Errorf(admin.StatusUnavailable, "this node reaches no quorum, so it cannot confirm that the key or token is valid").
 	WithHint("the token in its own data folder, secrets/admin.token, opens it at any time; `imctl cluster health` then says what is missing")
 
-// ConfirmCaller implements server.Config.Confirm. The node's own token needs no confirmed table, because
-// operators must see into a node without a quorum.
+// ConfirmCaller fails if this node's table may be out of date. The node's own token needs no confirmed table,
+// because operators must see into a node without a quorum.
 func (o *Ops) ConfirmCaller(ctx context.Context, secret string) error {
 	if wire.Key(sha256.Sum256([]byte(secret))) != o.Secrets.Keys().Admin && o.Owner.ConfirmTable(ctx) != nil {
 		return errUnconfirmed
@@ -63,7 +63,7 @@ func (o *Ops) ConfirmCaller(ctx context.Context, secret string) error {
 	return nil
 }
 
-// CheckKey implements server.Config.KeyCheck.
+// CheckKey returns what an API key may do.
 func (o *Ops) CheckKey(key string) (Key, bool) {
 	id, secret, ok := parseKey(key)
 	if !ok {
@@ -85,7 +85,7 @@ func matchKey(find func(string) (raftfsm.APIKey, bool), id, secret string, at ti
 	return Key{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Tenant: k.Tenant, OneTenant: k.OneTenant}, true
 }
 
-// KeyCatchUp implements server.Config.KeyCatchUp. Another node may have made the key a moment ago.
+// KeyCatchUp updates the table after a refusal. Another node may have made the key a moment ago.
 func (o *Ops) KeyCatchUp(ctx context.Context, key string) error {
 	// Known ids cause a read as well. The time of a refusal must not reveal which ids exist.
 	if _, _, ok := parseKey(key); !ok && !strings.HasPrefix(key, cluster.TokenPrefix) {
@@ -97,7 +97,7 @@ func (o *Ops) KeyCatchUp(ctx context.Context, key string) error {
 	return nil
 }
 
-// CheckToken implements server.Config.TokenCheck: it accepts the tokens that members have made.
+// CheckToken accepts the tokens that members have made.
 func (o *Ops) CheckToken(token string) bool {
 	hash := wire.Key(sha256.Sum256([]byte(token)))
 	if hash == o.Member.Inherited().Admin {

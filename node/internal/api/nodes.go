@@ -61,7 +61,7 @@ func (o *Ops) canServe() admin.Readiness {
 	case o.leaseLeft() <= 0:
 		why = append(why, "no lease: this node may not deliver at the moment")
 	}
-	if o.Restoring != nil && o.Restoring() {
+	if o.FirstRestore.Pending() {
 		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
 	}
 	if superseded := o.Member.Superseded(); superseded != "" {
@@ -73,7 +73,7 @@ func (o *Ops) canServe() admin.Readiness {
 	if o.Coordinator.Filling() {
 		why = append(why, "conversations: this node does not have all of them yet; no other node should be replaced meanwhile")
 	}
-	if free, err := o.FreeDisk(); err != nil {
+	if free, err := o.Host.FreeDisk(); err != nil {
 		why = append(why, "disk: "+err.Error())
 	} else if free < o.MinFreeDisk {
 		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there",
@@ -158,28 +158,7 @@ func (o *Ops) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Nod
 	return o.again(node), err
 }
 
-// Forced returns the commands that also act on a node which cannot be spared.
-func (o *Ops) Forced() NodeCommands { return forced{o} }
-
-type forced struct{ o *Ops }
-
-func (f forced) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.o.leave(ctx, ref, true)
-}
-
-func (f forced) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.o.restart(ctx, ref, true)
-}
-
-func (f forced) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.o.setRole(ctx, ref, raftfsm.RoleNonVoter, true)
-}
-
-func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.leave(ctx, ref, false)
-}
-
-func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, error) {
+func (o *Ops) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := o.find(ref)
 	if err != nil {
 		return admin.Node{}, err
@@ -219,11 +198,7 @@ func (o *Ops) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*noth
 	return &nothing{}, o.Member.Leave(from)
 }
 
-func (o *Ops) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.restart(ctx, ref, false)
-}
-
-func (o *Ops) restart(ctx context.Context, ref string, force bool) (admin.Node, error) {
+func (o *Ops) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := o.find(ref)
 	if err != nil {
 		return admin.Node{}, err
@@ -238,7 +213,7 @@ func (o *Ops) restartHere(ctx context.Context, from wire.NodeID, q *stopCall) (*
 		if damage := o.Member.CheckFolder(ctx); damage != "" {
 			return nil, wire.Errorf(wire.Refused, "%s", damage)
 		}
-		if err := cmp.Or(ctx.Err(), o.CheckFiles()); err != nil {
+		if err := cmp.Or(ctx.Err(), o.Files.Err()); err != nil {
 			return nil, wire.Errorf(wire.Refused, "it may not start again: %v", err)
 		}
 	}
@@ -250,8 +225,8 @@ func (o *Ops) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
 	return o.setRole(ctx, ref, raftfsm.RoleVoter, false)
 }
 
-func (o *Ops) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.setRole(ctx, ref, raftfsm.RoleNonVoter, false)
+func (o *Ops) DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	return o.setRole(ctx, ref, raftfsm.RoleNonVoter, force)
 }
 
 // setRole records the wanted role. The leader then changes the Raft configuration.
@@ -372,7 +347,7 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 	st, gw := o.Store.Stats(), o.Gateway.Stats()
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
-	free, _ := o.FreeDisk()
+	free, _ := o.Host.FreeDisk()
 	d := &admin.Detail{
 		RaftState: RaftState(st), Term: st.Term,
 		CommitIndex: st.CommitIndex, LastLogIndex: st.LastLog, SnapshotIndex: st.SnapshotIndex,
@@ -383,16 +358,8 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
 	}
 	d.UnsetFlags, d.Dev, d.ClientURLs = o.UnsetFlags, o.Dev, o.ownClientURLs()
-	if o.LastBackup != nil {
-		d.LastBackup = o.LastBackup()
-	}
+	d.LastBackup, d.Hints, d.Webhooks = o.Backups.Status().Newest, o.Host.Hints(), o.Host.Webhooks()
 	d.Slots, d.Holders = o.holders()
-	if o.Hints != nil {
-		d.Hints = o.Hints()
-	}
-	if o.Webhooks != nil {
-		d.Webhooks = o.Webhooks()
-	}
 	links := map[wire.NodeID]mesh.PeerInfo{}
 	for _, p := range o.Mesh.Peers() {
 		links[p.ID] = p

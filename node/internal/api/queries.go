@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"time"
 
 	"imroute/mesh/wire"
@@ -37,13 +36,6 @@ type NewJoinToken struct {
 	Uses     uint32
 	Name     string // that the node must have; empty: any
 	NonVoter bool   // the node never votes
-}
-
-// NodeCommands are the calls of Backend that may refuse a node because the cluster needs it.
-type NodeCommands interface {
-	LeaveNode(ctx context.Context, ref string) (admin.Node, error)
-	RestartNode(ctx context.Context, ref string) (admin.Node, error)
-	DemoteNode(ctx context.Context, ref string) (admin.Node, error)
 }
 
 // Key is what an API key may do.

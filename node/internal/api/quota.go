@@ -14,7 +14,7 @@ func (o *Ops) StoreQuotas(ctx context.Context) (admin.StoreQuotas, error) {
 	if err := o.fresh(ctx, "what the quotas are"); err != nil {
 		return out, err
 	}
-	r, err := o.askHistory(ctx, store.UsageQuery{})
+	r, err := o.read(ctx, store.UsageQuery{})
 	var usual int64
 	for _, u := range r.Usage {
 		if u.Tenant == store.EveryTenant {
@@ -56,6 +56,6 @@ func (o *Ops) setQuota(ctx context.Context, tenant string, quota uint64) error {
 		return err
 	}
 	upgrade := store.Op{Kind: store.Upgrade} // the writer may not have noticed the level yet
-	_, err := o.Coordinator.DoAll(ctx, 3*historyWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
+	_, err := o.Coordinator.DoAll(ctx, 3*storeWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
 	return err
 }

@@ -35,8 +35,8 @@ func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, 
 		return err
 	}
 	err = o.restore(ctx, h, backup, replace, begin)
-	if info := h.info(); err == nil && o.Restored != nil {
-		o.Restored(info.Cluster, info.Made)
+	if info := h.info(); err == nil {
+		o.FirstRestore.Record(info.Cluster, info.Made)
 	}
 	return err
 }
@@ -96,7 +96,7 @@ func (o *Ops) unsetModes(ctx context.Context, h *backupHead) (access.Unset, erro
 	if !opens || !o.Coordinator.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
 		return unset, nil
 	}
-	if _, err := o.storeTimeline(ctx, historyWait); err != nil { // a new cluster may have no writer yet
+	if _, err := o.storeTimeline(ctx, storeWait); err != nil { // a new cluster may have no writer yet
 		return unset, err
 	}
 	changes, _, err := o.storeHas(ctx)
@@ -157,13 +157,11 @@ func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules, unset ac
 // restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
 // install a large backup, so the writer loses its leadership although the backup takes effect.
 func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
-	before, err := o.storeTimeline(ctx, historyWait)
+	before, err := o.storeTimeline(ctx, storeWait)
 	if err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
 	}
-	if o.Stored != nil {
-		defer o.Stored.AnnounceRestore() // also if the outcome is unknown
-	}
+	defer o.Stored.AnnounceRestore() // also if the outcome is unknown
 	if err = o.Coordinator.Restore(ctx, backup, size); err == nil {
 		return nil
 	}
@@ -184,7 +182,7 @@ func (o *Ops) storeTimeline(ctx context.Context, wait time.Duration) (store.At, 
 	if _, err := o.Coordinator.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
 		return 0, err
 	}
-	r, err := o.askHistory(ctx, store.RulesQuery{})
+	r, err := o.read(ctx, store.RulesQuery{})
 	if r.Timeline != 0 {
 		return r.Timeline, err
 	}
@@ -258,9 +256,9 @@ func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.Saved
 // answer.
 func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
 	if o.Coordinator.InDatabase() {
-		r, err := o.askHistory(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
+		r, err := o.read(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
 		var st mqttstate.Stats
-		if err == nil && o.Stored != nil {
+		if err == nil {
 			st, err = o.Stored.Stats(ctx)
 		}
 		if err != nil {

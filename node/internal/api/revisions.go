@@ -33,8 +33,8 @@ func revisionRefusal(kind store.Kind, answer store.Answer) error {
 	return nil
 }
 
-func (a *Calls) revise(ctx context.Context, op store.Op) error {
-	answer, err := a.do(ctx, op)
+func (o *Ops) revise(ctx context.Context, op store.Op) error {
+	answer, err := o.doOnce(ctx, op)
 	if err != nil {
 		return err
 	}
@@ -42,13 +42,13 @@ func (a *Calls) revise(ctx context.Context, op store.Op) error {
 }
 
 // Edit replaces the payload of a message.
-func (a *Calls) Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error {
-	return a.revise(ctx, revisionOf(store.Edit, of, seq, payload))
+func (o *Ops) Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error {
+	return o.revise(ctx, revisionOf(store.Edit, of, seq, payload))
 }
 
 // EditIf is Edit for a message that must still have the text of a version.
-func (a *Calls) EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error {
+func (o *Ops) EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error {
 	op := revisionOf(store.Edit, of, seq, payload)
 	op.IfVersion = store.At(version)
-	return a.revise(ctx, op)
+	return o.revise(ctx, op)
 }

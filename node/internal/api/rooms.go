@@ -10,14 +10,9 @@ import (
 	"imroute/node/internal/store"
 )
 
-// asking returns how to query the store for a call.
-func (a *Calls) asking(ctx context.Context) store.Asking {
-	return func(q store.Query) (store.Reply, error) { return a.Coordinator.Read(ctx, store.QuestionOf(q)) }
-}
-
 // AddRoom sets History and Data.
-func (a *Calls) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSettings) error {
-	room, err := store.AskRoom(a.asking(ctx), group.Tenant, group.Name)
+func (o *Ops) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSettings) error {
+	room, err := store.AskRoom(o.asking(ctx), group.Tenant, group.Name)
 	if err != nil {
 		return err
 	}
@@ -29,7 +24,7 @@ func (a *Calls) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSe
 }
 
 // SetRoom takes History and Data of a change, which are valid.
-func (a *Calls) SetRoom(ctx context.Context, group wire.Topic, change admin.GroupChange) error {
+func (o *Ops) SetRoom(ctx context.Context, group wire.Topic, change admin.GroupChange) error {
 	var setting store.RoomSetting
 	switch change.Data {
 	case "":
@@ -41,15 +36,15 @@ func (a *Calls) SetRoom(ctx context.Context, group wire.Topic, change admin.Grou
 	if change.History != "" {
 		setting.AllHistory = new(change.History == admin.HistoryAll)
 	}
-	if _, err := a.do(ctx, setting.Op(group.Tenant, group.Name)); err != nil || change.History != admin.HistoryAll {
+	if _, err := o.doOnce(ctx, setting.Op(group.Tenant, group.Name)); err != nil || change.History != admin.HistoryAll {
 		return err
 	}
-	return a.reveal(ctx, group)
+	return o.reveal(ctx, group)
 }
 
 // reveal opens the earlier messages to the members who have joined before the setting.
-func (a *Calls) reveal(ctx context.Context, group wire.Topic) error {
-	return store.EachMember(a.asking(ctx), group.Tenant, group.Name, func(members []store.RosterRow) error {
+func (o *Ops) reveal(ctx context.Context, group wire.Topic) error {
+	return store.EachMember(o.asking(ctx), group.Tenant, group.Name, func(members []store.RosterRow) error {
 		var ops []store.Op
 		for _, m := range members {
 			if m.Joined > 0 {
@@ -60,7 +55,7 @@ func (a *Calls) reveal(ctx context.Context, group wire.Topic) error {
 			return nil
 		}
 		announce := store.RoomSetting{Announce: true}.Op(group.Tenant, group.Name)
-		answers, err := a.Coordinator.DoAll(ctx, storeWait, append(ops, announce)...)
+		answers, err := o.Coordinator.DoAll(ctx, storeWait, append(ops, announce)...)
 		if err != nil {
 			return err
 		}
@@ -68,13 +63,9 @@ func (a *Calls) reveal(ctx context.Context, group wire.Topic) error {
 	})
 }
 
-func memberOp(kind store.Kind, group wire.Topic, user string) store.Op {
-	return store.Op{Kind: kind, Tenant: group.Tenant, From: user, To: store.AddressOf(wire.ToGroup, group.Name)}
-}
-
 // AddStoredGroups makes a page of the groups with connected members one of all groups.
-func (a *Calls) AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error {
-	r, err := a.asking(ctx)(store.RoomsQuery{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
+func (o *Ops) AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error {
+	r, err := o.read(ctx, store.RoomsQuery{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
 	if err != nil {
 		return err
 	}

@@ -26,9 +26,9 @@ type Message struct {
 
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.
 // terms may be nil.
-func (a *Calls) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
+func (o *Ops) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
 	started := time.Now()
-	a.Ops.Sent.Add(1)
+	o.recent.sent.Add(1)
 	f := wire.Forward{
 		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
 		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Open: open, Terms: terms,
@@ -46,14 +46,14 @@ func (a *Calls) SendMessage(ctx context.Context, m Message, open bool, terms *wi
 	id := envelope.Seen(m.ID)
 	end := make(outcome, 1)
 	if m.Keep {
-		sender := a.Ops.Router.FollowStored(end, &f, id)
-		if left, why := a.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
+		sender := o.Router.FollowStored(end, &f, id)
+		if left, why := o.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
 			sender.Ended(f.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 		} else {
-			a.Coordinator.Send(sender, &f, id, m.Refs, left)
+			o.Coordinator.Send(sender, &f, id, m.Refs, left)
 		}
 	} else {
-		a.Ops.Router.Send(end, nil, &f, m.Timeout)
+		o.Router.Send(end, nil, &f, m.Timeout)
 	}
 	out := wire.Outcome{Code: wire.Accepted}
 	if m.Ack == wire.AckNone && !m.Keep {
@@ -69,7 +69,7 @@ func (a *Calls) SendMessage(ctx context.Context, m Message, open bool, terms *wi
 		}
 	}
 	if refusal.Is(out.Code) {
-		a.Ops.Refusals.Report(refusal.Event{
+		o.Gateway.Refusals().Report(refusal.Event{
 			What: refusal.Message, Client: wire.ClientID{Tenant: f.Tenant, ID: f.From}, Target: f.To,
 			Code: out.Code, Text: out.Text, Traced: true,
 		})

@@ -40,7 +40,7 @@ func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
 }
 
 func (o *Ops) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
-	r, err := o.askHistory(ctx, store.RulesQuery{})
+	r, err := o.read(ctx, store.RulesQuery{})
 	out := []admin.StoreRule{}
 	for _, c := range r.Changes {
 		var rule store.Rules
@@ -68,6 +68,9 @@ func (o *Ops) RemoveStoreRule(ctx context.Context, tenant, group string) error {
 
 // setRules may have to wait until the nodes have made the store.
 func (o *Ops) setRules(ctx context.Context, tenant, group string, rules []byte) error {
-	_, err := o.Coordinator.DoAll(ctx, 3*historyWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
+	_, err := o.Coordinator.DoAll(ctx, 3*storeWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
 	return err
 }
+
+// AcknowledgeLoss ends the report that the store has lost messages.
+func (o *Ops) AcknowledgeLoss(ctx context.Context) error { return o.Coordinator.AcknowledgeLoss(ctx) }

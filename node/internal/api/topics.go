@@ -72,7 +72,7 @@ func (o *Ops) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
 
 // members are the members that a group or service has here.
 func (o *Ops) members(t wire.Topic) []*routing.Member {
-	if here := o.Topics(); here != nil {
+	if here := o.Host.Topics(); here != nil {
 		return slices.DeleteFunc(slices.Clone(here.Members(t)), (*routing.Member).Absent)
 	}
 	return nil
@@ -173,7 +173,7 @@ func (o *Ops) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admi
 }
 
 func (o *Ops) closeHere(_ context.Context, _ wire.NodeID, q *closeCall) (*closeReply, error) {
-	here := o.Topics()
+	here := o.Host.Topics()
 	if here == nil {
 		return &closeReply{}, nil
 	}

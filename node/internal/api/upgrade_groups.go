@@ -85,7 +85,7 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 		default:
 		}
 	}
-	usage, err := o.askHistory(ctx, store.UsageQuery{})
+	usage, err := o.read(ctx, store.UsageQuery{})
 	if err != nil {
 		return err
 	}
@@ -97,9 +97,6 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 			return err
 		}
 	}
-	if o.Stored == nil {
-		return nil
-	}
 	stats, err := o.Stored.Stats(ctx)
 	if stats.Sessions > 0 || stats.Retained > 0 {
 		c.names["the topics of stored MQTT sessions and retained messages"] = true
@@ -110,7 +107,7 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 func (o *Ops) findRooms(ctx context.Context, tenant string, c *closingGroups) error {
 	q := store.RoomsQuery{Tenant: tenant, Limit: store.MaxPage}
 	for !c.more && tenant != store.EveryTenant && c.rules.Flags(tenant, "", "") == 0 {
-		page, err := o.askHistory(ctx, q)
+		page, err := o.read(ctx, q)
 		if err != nil || len(page.Rooms) == 0 {
 			return err
 		}

@@ -32,13 +32,13 @@ const (
 	begun = "begun\n"
 )
 
-// retryFor is how long a restore waits for a cluster that cannot take it yet, as without its database.
+// retryRestoreFor is how long a restore waits for a cluster that cannot take it yet, as without its database.
 const retryRestoreFor = 2 * time.Minute
 
-// Source is node.Config.RestoreFrom.
+// RestoreSource is node.Config.RestoreFrom.
 type RestoreSource func(context.Context, *slog.Logger) (io.ReadCloser, error)
 
-// Prepare comes before a data folder founds or joins a cluster. source may be nil.
+// PrepareRestore comes before a data folder founds or joins a cluster. source may be nil.
 func PrepareRestore(dir *datadir.Dir, source RestoreSource) error {
 	isNew := !dir.HasSecret(datadir.NodeCert) && dir.LastBoot() == 0
 	switch {
@@ -58,29 +58,33 @@ func hasBegun(dir *datadir.Dir) bool {
 	return string(content) != due
 }
 
-// Config is what a Gate works with. Every field but Source and SourceHints is required.
+// RestoreConfig is what a FirstRestore works with. Every field but Source and SourceHints is required.
 type RestoreConfig struct {
 	Dir     *datadir.Dir
 	Source  RestoreSource
 	Founder bool   // the node knows no other member
 	Name    string // of the node
 	Log     *slog.Logger
-	Now     func() time.Time // the cluster's time
+	Node    RestoreNode
 
-	// SourceHints is node.Config.RestoreHints.
-	SourceHints func() []string
-	// Restored tells whether the cluster has restored the backup of another one.
-	Restored func() bool
-	// ExpectedBy is mesh.Mesh.ExpectedBy.
-	ExpectedBy func() (cluster uint64, from string)
-
-	// Admit lets clients in, or keeps them out.
-	Admit func(bool)
-	// Restore is api.Ops.RestoreAfter.
-	Restore func(ctx context.Context, backup io.Reader, replace bool, begin func() error) error
+	SourceHints func() []string // node.Config.RestoreHints
 }
 
-// Gate keeps clients out while a restore is due. Its methods are safe for concurrent use.
+// RestoreNode is the node that restores the backup.
+type RestoreNode interface {
+	// Now returns the cluster's time.
+	Now() time.Time
+	// Restored reports whether the cluster has restored the backup of another one.
+	Restored() bool
+	// ExpectedBy is mesh.Mesh.ExpectedBy.
+	ExpectedBy() (cluster uint64, from string)
+	// Admit lets clients in, or keeps them out.
+	Admit(bool)
+	// Restore is api.Ops.RestoreAfter.
+	Restore(ctx context.Context, backup io.Reader, replace bool, begin func() error) error
+}
+
+// FirstRestore keeps clients out while a restore is due. Its methods are safe for concurrent use.
 type FirstRestore struct {
 	cfg     RestoreConfig
 	skipped bool // there is a Source, and no restore was due at the start
@@ -91,7 +95,7 @@ type FirstRestore struct {
 	leased  bool
 }
 
-// New follows Prepare, once the folder is a member's.
+// NewFirstRestore follows PrepareRestore, once the folder is a member's.
 func NewFirstRestore(cfg RestoreConfig) (*FirstRestore, error) {
 	if !cfg.Founder && cfg.Dir.HasSecret(markFile) { // a cluster that takes members is restored already
 		if err := cfg.Dir.RemoveSecret(markFile); err != nil {
@@ -118,7 +122,7 @@ func (g *FirstRestore) Leased(leased bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.leased = leased
-	g.cfg.Admit(leased && !g.pending)
+	g.cfg.Node.Admit(leased && !g.pending)
 }
 
 func (g *FirstRestore) hasLease() bool {
@@ -149,7 +153,7 @@ func (g *FirstRestore) Run(ctx context.Context) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.pending = false
-	g.cfg.Admit(g.leased)
+	g.cfg.Node.Admit(g.leased)
 	return nil
 }
 
@@ -175,7 +179,7 @@ func (g *FirstRestore) try(ctx context.Context) error {
 	}
 	defer backup.Close()
 	begin := func() error { return g.cfg.Dir.SetSecret(markFile, []byte(begun)) }
-	return g.cfg.Restore(quota.With(ctx, quota.Holder{Operator: true}), backup, hasBegun(g.cfg.Dir), begin)
+	return g.cfg.Node.Restore(quota.With(ctx, quota.Holder{Operator: true}), backup, hasBegun(g.cfg.Dir), begin)
 }
 
 // passes reports whether an error of the cluster may go away by itself.

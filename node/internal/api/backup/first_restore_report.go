@@ -34,7 +34,7 @@ func loadRestoreRecord(dir *datadir.Dir) (r restoreRecord) {
 
 // Record follows each restore at this node, also into a running cluster. made is zero for a backup without a date.
 func (g *FirstRestore) Record(cluster string, made time.Time) {
-	r := restoreRecord{At: g.cfg.Now().UTC(), Cluster: cluster, Made: made}
+	r := restoreRecord{At: g.cfg.Node.Now().UTC(), Cluster: cluster, Made: made}
 	if g.Pending() && g.cfg.SourceHints != nil {
 		r.Hints = g.cfg.SourceHints()
 	}
@@ -68,7 +68,7 @@ func age(d time.Duration) string {
 
 // Hints names a recent restore, and a --restore-from that does nothing.
 func (g *FirstRestore) Hints() (hints []string) {
-	if r := g.last.Load(); g.cfg.Now().Sub(r.At) < recordLasts {
+	if r := g.last.Load(); g.cfg.Node.Now().Sub(r.At) < recordLasts {
 		hints = append([]string{r.describe(g.cfg.Name)}, r.Hints...)
 	}
 	switch {
@@ -100,11 +100,11 @@ func (g *FirstRestore) Problems() []string {
 
 // mayHaveRestored does not ask whose backup it was. The other cluster may itself have been restored from that one.
 func (g *FirstRestore) mayHaveRestored() bool {
-	return g.cfg.Restored() && (g.cfg.Source != nil || !g.last.Load().At.IsZero())
+	return g.cfg.Node.Restored() && (g.cfg.Source != nil || !g.last.Load().At.IsZero())
 }
 
 func (g *FirstRestore) secondCluster() []string {
-	cluster, from := g.cfg.ExpectedBy()
+	cluster, from := g.cfg.Node.ExpectedBy()
 	if cluster == 0 {
 		return nil
 	}

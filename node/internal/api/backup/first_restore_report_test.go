@@ -23,7 +23,7 @@ func TestFrozenRecordIsNamedForAWeek(t *testing.T) {
 	defer dir.Close()
 	check(dir.SetSecret(restoreRecordFile, frozen))
 	now := time.Date(2026, 3, 11, 0, 0, 0, 0, time.UTC)
-	g, err := NewFirstRestore(RestoreConfig{Dir: dir, Name: "n1", Now: func() time.Time { return now }, Restored: func() bool { return true }})
+	g, err := NewFirstRestore(RestoreConfig{Dir: dir, Name: "n1", Node: restoredNode{now: &now}})
 	check(err)
 	want := []string{
 		"at 2026-03-04T12:00:00Z, node n1 restored the backup of cluster 00000000000000ab from 2026-03-01T11:00:00Z, " +
@@ -37,3 +37,12 @@ func TestFrozenRecordIsNamedForAWeek(t *testing.T) {
 		t.Errorf("after a week, the hints are %q", g.Hints())
 	}
 }
+
+// restoredNode has restored a backup, and needs none of the other methods.
+type restoredNode struct {
+	RestoreNode
+	now *time.Time
+}
+
+func (n restoredNode) Now() time.Time { return *n.now }
+func (restoredNode) Restored() bool   { return true }

@@ -34,7 +34,7 @@ func (s *Scheduler) hintsLocked() (hints []string) {
 			"If this cluster is a copy, give it another --backup-to. Otherwise delete them once you no longer need them",
 			dateOf(earlier[len(earlier)-1])))
 	}
-	if s.vanished != 0 && s.cfg.Now().Sub(time.Unix(s.vanished, 0)) < 3*s.cfg.Every+24*time.Hour {
+	if s.vanished != 0 && s.cfg.Node.Now().Sub(time.Unix(s.vanished, 0)) < 3*s.cfg.Every+24*time.Hour {
 		hints = append(hints, fmt.Sprintf("node %s: the backups up to %s have vanished from the place of --backup-to. "+
 			"Unless you moved or deleted them, its share is not mounted", s.cfg.Name, dateOf(s.vanished)))
 	}
@@ -44,7 +44,7 @@ func (s *Scheduler) hintsLocked() (hints []string) {
 // lastMadeLocked returns the time of the last backup that the cluster has begun, or 0 if that is long ago.
 func (s *Scheduler) lastMadeLocked() int64 {
 	last := s.record.recent(1)
-	if len(last) == 0 || s.cfg.Now().Sub(time.Unix(last[0], 0)) > stoppedFor {
+	if len(last) == 0 || s.cfg.Node.Now().Sub(time.Unix(last[0], 0)) > stoppedFor {
 		return 0
 	}
 	return last[0]

@@ -80,7 +80,7 @@ func (s *Scheduler) notePeer(id wire.NodeID, r Report) {
 func (s *Scheduler) exchange(ctx context.Context) (complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	members, own := s.cfg.Peers(), s.report()
+	members, own := s.cfg.Node.Peers(), s.report()
 	var missing atomic.Bool
 	var asking sync.WaitGroup
 	for id, up := range members {
@@ -102,7 +102,7 @@ func (s *Scheduler) exchange(ctx context.Context) (complete bool) {
 
 // ask returns a peer's report, and whether that tells all about its backups.
 func (s *Scheduler) ask(ctx context.Context, id wire.NodeID, own Report) (_ Report, known bool) {
-	answer, err := s.cfg.Exchange(ctx, id, own)
+	answer, err := s.cfg.Node.Exchange(ctx, id, own)
 	if err != nil {
 		return Report{}, false
 	}

@@ -32,7 +32,7 @@ type ForkMarker interface {
 	MarkFork(ctx context.Context, cluster string) error
 }
 
-// Config is what a Scheduler works with. Every field but Place, Forks and Hints is required.
+// SchedulerConfig is what a Scheduler works with. Every field but Place, Forks and Hints is required.
 type SchedulerConfig struct {
 	Place Place      // nil: this node makes no backups
 	Forks ForkMarker // may be nil
@@ -49,14 +49,22 @@ type SchedulerConfig struct {
 	Cluster string
 	Log     *slog.Logger
 
-	Now        func() time.Time // the cluster's time
-	Ready      func() bool      // whether the node may serve, and knows the cluster's time
-	Generation func() uint16
-	Peers      func() map[wire.NodeID]bool // the other members, and whether each is up
+	Node  SchedulerNode
+	Hints func() []string // node.Config.BackupHints
+}
+
+// SchedulerNode is the node on which a Scheduler runs.
+type SchedulerNode interface {
+	// Now returns the cluster's time.
+	Now() time.Time
+	// Ready reports whether the node may serve, and knows the cluster's time.
+	Ready() bool
+	Generation() uint16
+	// Peers returns the other members, and whether each is up.
+	Peers() map[wire.NodeID]bool
 	// Exchange calls Scheduler.Answer of a peer.
-	Exchange func(context.Context, wire.NodeID, Report) (Report, error)
-	Backup   func(context.Context) (io.ReadCloser, int64, error)
-	Hints    func() []string // see node.Config.BackupHints
+	Exchange(context.Context, wire.NodeID, Report) (Report, error)
+	Backup(context.Context) (io.ReadCloser, int64, error)
 }
 
 const (
@@ -94,7 +102,7 @@ type Scheduler struct {
 	stopped  bool    // no node has a place
 }
 
-// New returns a Scheduler, which makes backups while Run runs.
+// NewScheduler returns a Scheduler, which makes backups while Run runs.
 func NewScheduler(cfg SchedulerConfig) *Scheduler {
 	return &Scheduler{
 		cfg: cfg, own: Report{HasPlace: cfg.Place != nil, Records: true}, peers: map[wire.NodeID]Report{},
@@ -106,7 +114,7 @@ func NewScheduler(cfg SchedulerConfig) *Scheduler {
 func (s *Scheduler) Run(ctx context.Context) {
 	retry := backoff.Policy{First: 10 * time.Second, Max: min(s.cfg.Every/4, 15*time.Minute)}
 	for failed := 0; clock.Sleep(ctx, tick); {
-		if !s.cfg.Ready() {
+		if !s.cfg.Node.Ready() {
 			continue
 		}
 		s.followGeneration()
@@ -134,20 +142,20 @@ func (s *Scheduler) Run(ctx context.Context) {
 
 // followGeneration plans a backup after a restore, because the last one is of an empty cluster then.
 func (s *Scheduler) followGeneration() {
-	generation := s.cfg.Generation()
+	generation := s.cfg.Node.Generation()
 	if s.readyAt == 0 {
 		s.readyAt = clock.Now()
 		s.listedAt = s.readyAt - listEvery
 		s.noteReady()
 	} else if generation != s.generation && s.cfg.Every > afterRestore {
-		s.extra = s.cfg.Now().Add(afterRestore)
+		s.extra = s.cfg.Node.Now().Add(afterRestore)
 	}
 	s.generation = generation
 }
 
 func (s *Scheduler) due() bool {
 	s.mu.Lock()
-	now, newest := s.cfg.Now(), time.Unix(s.newestLocked(), 0)
+	now, newest := s.cfg.Node.Now(), time.Unix(s.newestLocked(), 0)
 	s.mu.Unlock()
 	return now.Sub(newest) >= s.cfg.Every || now.After(s.extra) && newest.Add(clockSlack).Before(s.extra)
 }
@@ -161,7 +169,7 @@ func (s *Scheduler) round(ctx context.Context) error {
 	}
 	// Each node claims the backup before it asks again, so at least one of two sees the other's claim.
 	// The claim has the backup's time, so the peers know it even if this node dies right after the upload.
-	at := s.cfg.Now().UTC().Truncate(time.Second)
+	at := s.cfg.Node.Now().UTC().Truncate(time.Second)
 	s.claim(at)
 	if s.mayBegin(s.exchange(ctx)) {
 		s.saveRecord()
@@ -191,7 +199,7 @@ func (s *Scheduler) list(ctx context.Context) error {
 	return err
 }
 
-func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Now().Add(clockSlack)) }
+func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Node.Now().Add(clockSlack)) }
 
 func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.cfg.Every, time.Hour))
@@ -202,7 +210,7 @@ func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 		}
 	}
 	began := time.Now()
-	backup, size, err := s.cfg.Backup(ctx)
+	backup, size, err := s.cfg.Node.Backup(ctx)
 	if err != nil {
 		return err
 	}

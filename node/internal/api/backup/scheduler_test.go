@@ -89,29 +89,47 @@ func (c *cluster) node(id wire.NodeID) (s *Scheduler) {
 	return s
 }
 
+// member is one node of the cluster.
+type member struct {
+	*cluster
+	self wire.NodeID
+}
+
+func (m member) Now() (now time.Time) {
+	m.locked(func() { now = time.Now().Add(m.skew) })
+	return now
+}
+
+func (m member) Generation() (g uint16) {
+	m.locked(func() { g = m.generation })
+	return g
+}
+
+func (member) Ready() bool { return true }
+
+func (member) Backup(context.Context) (io.ReadCloser, int64, error) { return io.NopCloser(nil), 0, nil }
+
+func (m member) Peers() map[wire.NodeID]bool {
+	up := map[wire.NodeID]bool{1: m.node(1) != nil, 2: m.node(2) != nil, 3: m.node(3) != nil}
+	delete(up, m.self)
+	return up
+}
+
+func (m member) Exchange(ctx context.Context, to wire.NodeID, own Report) (Report, error) {
+	peer := m.node(to)
+	if peer == nil {
+		return Report{}, errors.New("down")
+	}
+	if to == m.older {
+		return Report{}, wire.Errorf(wire.Refused, "unknown kind of call")
+	}
+	theirs, err := peer.Answer(ctx, m.self, &own)
+	return *theirs, err
+}
+
 func (c *cluster) config(self wire.NodeID) SchedulerConfig {
 	return SchedulerConfig{
-		Every: period, Keep: keep, Self: self, Folder: &c.dirs[self], Log: slog.New(slog.DiscardHandler),
-		Now:        func() (now time.Time) { c.locked(func() { now = time.Now().Add(c.skew) }); return now },
-		Generation: func() (g uint16) { c.locked(func() { g = c.generation }); return g },
-		Ready:      func() bool { return true },
-		Backup:     func(context.Context) (io.ReadCloser, int64, error) { return io.NopCloser(nil), 0, nil },
-		Peers: func() map[wire.NodeID]bool {
-			up := map[wire.NodeID]bool{1: c.node(1) != nil, 2: c.node(2) != nil, 3: c.node(3) != nil}
-			delete(up, self)
-			return up
-		},
-		Exchange: func(ctx context.Context, to wire.NodeID, own Report) (Report, error) {
-			peer := c.node(to)
-			if peer == nil {
-				return Report{}, errors.New("down")
-			}
-			if to == c.older {
-				return Report{}, wire.Errorf(wire.Refused, "unknown kind of call")
-			}
-			theirs, err := peer.Answer(ctx, self, &own)
-			return *theirs, err
-		},
+		Every: period, Keep: keep, Self: self, Folder: &c.dirs[self], Log: slog.New(slog.DiscardHandler), Node: member{c, self},
 	}
 }
 

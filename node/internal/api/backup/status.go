@@ -35,7 +35,7 @@ func (s *Scheduler) Status() Status {
 	newest := s.newestLocked()
 	if newest != 0 {
 		st.Newest = time.Unix(newest, 0).UTC()
-		late, last = s.cfg.Now().Sub(st.Newest)-s.cfg.Every, "the last one is from "+st.Newest.Format(time.RFC3339)
+		late, last = s.cfg.Node.Now().Sub(st.Newest)-s.cfg.Every, "the last one is from "+st.Newest.Format(time.RFC3339)
 	}
 	if st.Overdue = late > min(s.cfg.Every/2, 2*time.Hour); st.Overdue {
 		st.Problems = []string{"a backup is overdue: " + last + ". Check the place that --backup-to names, and the logs"}
@@ -54,7 +54,7 @@ func (s *Scheduler) Status() Status {
 func (s *Scheduler) noteReady() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.record.Since = cmp.Or(s.record.Since, s.cfg.Now().Unix()-1) // a backup of this second is no earlier one
+	s.record.Since = cmp.Or(s.record.Since, s.cfg.Node.Now().Unix()-1) // a backup of this second is no earlier one
 }
 
 func (s *Scheduler) noteTry() {
@@ -114,5 +114,5 @@ func (s *Scheduler) noteOutcome(err error) {
 // failLocked dates the failure a second back if it could otherwise tie with the backup of a node that stands in.
 func (s *Scheduler) failLocked() {
 	s.failures++
-	s.own.Failed = max(s.cfg.Now().Unix()-1, s.newestLocked())
+	s.own.Failed = max(s.cfg.Node.Now().Unix()-1, s.newestLocked())
 }

@@ -6,10 +6,7 @@ import (
 
 // kinds adds the kinds of the program around the node.
 func (p *Parts) kinds(v *Values) {
-	var all map[string]hold.KindStats
-	if p.Kinds != nil {
-		all = p.Kinds()
-	}
+	all := p.Figures.Kinds()
 	each := func(value func(hold.KindStats) float64) map[string]float64 {
 		values := map[string]float64{}
 		for pattern, s := range all {

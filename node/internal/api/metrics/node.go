@@ -16,7 +16,7 @@ import (
 	"imroute/node/internal/transport"
 )
 
-// Parts are what is observed. Every field but Hooks, Upkeep and Kinds is required.
+// Parts are what is observed. Every field but Hooks is required.
 type Parts struct {
 	*api.Ops
 	Presence *presence.Presence
@@ -25,13 +25,19 @@ type Parts struct {
 	Lead     *leader.Leader
 
 	Registrations *wire.CodeCounts
-	AdminRefused  func() uint64 // calls of the admin API
-	Upkeep        func() Upkeep
-	Kinds         func() map[string]hold.KindStats
-	Replays       *replay.Stats // may be nil
+	Replays       *replay.Stats
+	Figures       Figures
 }
 
-// New makes the values of a node readable for Prometheus.
+// Figures are those that the node gathers itself.
+type Figures interface {
+	// AdminRefused counts the refused calls of the HTTP API.
+	AdminRefused() uint64
+	Upkeep() Upkeep
+	Kinds() map[string]hold.KindStats
+}
+
+// ForNode makes the values of a node readable for Prometheus.
 func ForNode(p Parts) (*Metrics, error) {
 	m := New(func(v *Values) {
 		p.clients(v)
@@ -68,7 +74,7 @@ func (p *Parts) clients(v *Values) {
 		shedding = 1
 	}
 	Gauge(v, "imroute_shedding", "1 while this node keeps clients waiting or turns them away, because it has more work than it can do.", shedding)
-	Counter(v, "imroute_admin_refused_total", "Calls of the admin API without a valid token, or without the right.", p.AdminRefused())
+	Counter(v, "imroute_admin_refused_total", "Calls of the admin API without a valid token, or without the right.", p.Figures.AdminRefused())
 	Counter(v, "imroute_login_webhook_failures_total", "Logins that were refused because the login webhook gave no usable answer.", p.Backends.LoginFailures())
 	Gauge(v, "imroute_routes", "Live routes in this node's table.", table.Routes)
 	Gauge(v, "imroute_routes_void", "Void routes in this node's table that are not reclaimed yet.", table.Void)
@@ -96,7 +102,7 @@ func (p *Parts) transports() (counts map[string]int, holders int) {
 }
 
 func (p *Parts) messages(v *Values) {
-	router, topics, events := p.Router.Stats(), p.Topics().Stats(), p.Backends.Events()
+	router, topics, events := p.Router.Stats(), p.Host.Topics().Stats(), p.Backends.Events()
 	CounterBy(v, "imroute_sends_total", "Messages sent by clients and API of this node, by result.", "result", router.Outcomes.Read())
 	HistogramBy(v, "imroute_delivery_seconds", "Time from a message to one client to its outcome, by result. Only messages whose sender wants the outcome count.", "result", router.Took.Read())
 	CounterBy(v, "imroute_nacks_total", "Messages of peers that this node refused, by reason.", "reason", router.Refusals.Read())
@@ -120,9 +126,6 @@ func (p *Parts) messages(v *Values) {
 
 func (p *Parts) replays(v *Values) {
 	st := p.Replays
-	if st == nil {
-		return
-	}
 	Counter(v, "imroute_replays_total", "Sessions of this node that have fetched the replay list of their client's former session.", st.Replays.Load())
 	Counter(v, "imroute_replayed_messages_total", "Messages to many, live or stored, in those replay lists.", st.Messages.Load())
 	Counter(v, "imroute_gaps_total", "How often this node has told a client with resume that messages may be missing.", st.Gaps.Load())
@@ -149,7 +152,7 @@ func (p *Parts) cluster(v *Values) {
 	CounterBy(v, "imroute_mesh_sent_bytes_total", "Bytes of packets sent to a peer.", "peer", sent)
 	CounterBy(v, "imroute_mesh_received_bytes_total", "Bytes of packets received from a peer.", "peer", received)
 	Gauge(v, "imroute_peers_up", "Peers with a data connection to this node.", up)
-	Gauge(v, "imroute_problems", "Problems of this node that `imctl cluster health` lists with their remedies.", len(p.Problems()))
+	Gauge(v, "imroute_problems", "Problems of this node that `imctl cluster health` lists with their remedies.", len(p.Host.Problems()))
 	raft := p.Store.Stats()
 	states := map[string]int{"follower": 0, "candidate": 0, "leader": 0, "shutdown": 0}
 	states[api.RaftState(raft)] = 1
@@ -170,7 +173,7 @@ func (p *Parts) cluster(v *Values) {
 		foreign[other.Cluster] = true
 	}
 	Gauge(v, "imroute_discovery_foreign_clusters", "Other clusters that announce themselves under this one's name and secret; more than 0 means that the network was split when they were founded.", len(foreign))
-	free, _ := p.FreeDisk()
+	free, _ := p.Host.FreeDisk()
 	Gauge(v, "imroute_free_disk_bytes", "Free space on the disk of the data folder.", free)
 	Gauge(v, "imroute_store_bytes", "Size of the Raft store.", raft.StoreBytes)
 	Histogram(v, "imroute_fsync_seconds", "Time of each write to the Raft store, its fsync included.", raft.Fsync)

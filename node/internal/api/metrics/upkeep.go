@@ -16,10 +16,7 @@ type Upkeep struct {
 }
 
 func (p *Parts) upkeep(v *Values) {
-	var u Upkeep
-	if p.Upkeep != nil {
-		u = p.Upkeep()
-	}
+	u := p.Figures.Upkeep()
 	overdue := 0
 	if u.BackupOverdue {
 		overdue = 1

@@ -28,7 +28,7 @@ func assign(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.Assign(r.ctx, q)
+	return r.s.backend.Assign(r.ctx, q)
 }
 
 // assignedTo is the answer for a client without a token. It hides the load of the nodes.

@@ -47,42 +47,33 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout(r, KeyWait))
 	defer cancel()
-	if err := s.confirm(ctx, token); err != nil {
+	if err := s.backend.ConfirmCaller(ctx, token); err != nil {
 		return who, asError(err)
 	}
 	if who, ok := s.lookUp(token); ok {
 		return who, nil
 	}
-	if err := s.cfg.KeyCatchUp(ctx, token); err != nil {
+	if err := s.backend.KeyCatchUp(ctx, token); err != nil {
 		return who, asError(err)
 	}
 	if who, ok := s.lookUp(token); ok {
 		return who, nil
 	}
-	if s.isKey(token) {
+	if isKey(token) {
 		return who, admin.Errorf(admin.StatusUnauthorized, "the API key is not known, was revoked or has expired").WithHint(admin.HintAPIKeys)
 	}
 	return who, admin.Errorf(admin.StatusUnauthorized, "no member of this cluster has made that token").
 		WithHint("each node has one in its data folder, secrets/admin.token: is this another cluster, or was the token replaced?")
 }
 
-func (s *Server) confirm(ctx context.Context, secret string) error {
-	if s.cfg.Confirm == nil {
-		return nil
-	}
-	return s.cfg.Confirm(ctx, secret)
-}
-
-func (s *Server) isKey(secret string) bool {
-	return s.cfg.KeyCheck != nil && strings.HasPrefix(secret, admin.KeyPrefix)
-}
+func isKey(secret string) bool { return strings.HasPrefix(secret, admin.KeyPrefix) }
 
 // lookUp returns the caller that an API key or an admin token stands for.
 func (s *Server) lookUp(secret string) (who caller, ok bool) {
-	if !s.isKey(secret) {
-		return caller{secret: secret}, s.cfg.TokenCheck(secret)
+	if !isKey(secret) {
+		return caller{secret: secret}, s.backend.CheckToken(secret)
 	}
-	key, ok := s.cfg.KeyCheck(secret)
+	key, ok := s.backend.CheckKey(secret)
 	return caller{key: &key, secret: secret}, ok
 }
 
@@ -150,7 +141,7 @@ func (s *Server) recheck(ctx context.Context, who caller) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, KeyWait)
 	defer cancel()
-	if err := s.confirm(ctx, who.secret); err != nil {
+	if err := s.backend.ConfirmCaller(ctx, who.secret); err != nil {
 		return asError(err)
 	}
 	switch _, ok := s.lookUp(who.secret); {

@@ -70,7 +70,7 @@ func TestBearer(t *testing.T) {
 // refused.
 func TestDevelopmentMode(t *testing.T) {
 	b := &fake{}
-	s := start(t, b, func(c *config) { c.TokenCheck, c.DevMode = nil, true })
+	s := start(t, b, func(c *config) { c.DevMode = true })
 	_, port, _ := net.SplitHostPort(s.Addr())
 	for _, tt := range []struct {
 		name   string
@@ -112,7 +112,6 @@ func TestNewRefuses(t *testing.T) {
 	}{
 		{func(c *config) { c.Bind = "" }, "Bind"},
 		{func(c *config) { c.Bind = "localhost" }, "host:port"},
-		{func(c *config) { c.TokenCheck = nil }, "TokenCheck"},
 		{func(c *config) { c.TLS = &tls.Config{} }, "TLS has no certificate"},
 	} {
 		cfg := ok

@@ -9,14 +9,14 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/internal/api"
-	"imroute/node/internal/base/idempotency"
 )
 
 // Backend declares the node's methods that the server needs. Several goroutines call them at once.
 //
 // A method returns when its context ends, at the latest. It asks the leader or another node itself
 // where necessary, so any node answers any question. ref is a node's name or its id. A name takes
-// precedence.
+// precedence. With force, a command also acts on a node that the cluster cannot spare. A context may carry
+// the order of its call; see idempotency.Of.
 //
 // Errors are *admin.Error, *wire.Error or those of a context. Any other error is answered as
 // internal and logged. The status of an error promises something to the caller:
@@ -30,10 +30,25 @@ type Backend interface {
 	// CheckLevel returns an error while the cluster's feature level is too low for this node. The server then
 	// makes only the calls that report a state.
 	CheckLevel(ctx context.Context) error
-	// For returns the calls of one request, whose changes have the order of call. call may be nil.
-	For(call *idempotency.Call) api.Request
-	// Ready and Version do not block.
+	// Superseded returns why the node has stopped serving, or "". Operators can then still read.
+	Superseded() string
+	// Throttle precedes each call but the health checks, and waits while the node is overloaded.
+	Throttle()
+
+	// CheckToken reports whether a bearer token is one of the operators'. It does not block.
+	CheckToken(token string) bool
+	// CheckKey returns what an API key may do, or false for an unknown or invalid key. It does not block, and
+	// compares in constant time.
+	CheckKey(key string) (api.Key, bool)
+	// ConfirmCaller precedes both checks. It fails if they might accept this secret although it was revoked.
+	ConfirmCaller(ctx context.Context, secret string) error
+	// KeyCatchUp follows a refusal by either check. Unless it fails, both then know the newest secrets. Anybody
+	// can send keys, so it has to limit how often it does any work.
+	KeyCatchUp(ctx context.Context, key string) error
+
+	// Ready, ReadyForRollout and Version do not block.
 	Ready() admin.Readiness
+	ReadyForRollout() admin.Readiness
 	Version() admin.VersionInfo
 
 	// Nodes lists the members by name. It needs no quorum.
@@ -46,15 +61,15 @@ type Backend interface {
 	DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error)
 	// LeaveNode returns once the node has begun to leave. The call may be repeated until the node
 	// is gone. The last node cannot leave.
-	LeaveNode(ctx context.Context, ref string) (admin.Node, error)
+	LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error)
 	// RestartNode returns once the node has begun to move its clients. Then its process ends. The
 	// call may be repeated until that.
-	RestartNode(ctx context.Context, ref string) (admin.Node, error)
+	RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error)
 	// PromoteNode waits until the node is a voter. The call may be repeated.
 	PromoteNode(ctx context.Context, ref string) (admin.Node, error)
 	// DemoteNode waits until the node is no voter. The call may be repeated. The last voter cannot
 	// be demoted.
-	DemoteNode(ctx context.Context, ref string) (admin.Node, error)
+	DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error)
 	// RemoveNode removes a node for good and waits for the end of its lease. The id is never used
 	// again. Without force the node must be down. Of a node that has gone, it revokes the login tokens.
 	RemoveNode(ctx context.Context, ref string, force bool) error
@@ -114,6 +129,10 @@ type Backend interface {
 	// Kick returns once nothing more is delivered to the session. A client that comes back is
 	// kicked again by a second call.
 	Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error)
+	// Ban returns once every login of the client is refused, and waits a moment for the end of its
+	// sessions. ttl 0 means until Unban.
+	Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error)
+	Unban(ctx context.Context, client wire.ClientID) error
 	// Bans lists the bans of one tenant, or of all if tenant is nil.
 	Bans(ctx context.Context, tenant *string) ([]admin.Ban, error)
 	// Presence answers by linearizable reads, in the order asked.
@@ -124,6 +143,9 @@ type Backend interface {
 	Assign(ctx context.Context, q api.AssignQuery) (admin.Assignment, error)
 	// ClientToken signs a login token with the cluster's key, if it has one.
 	ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, grants auth.Lists) (admin.ClientToken, error)
+	// SendMessage waits for the outcome, at most m.Timeout. An outcome such as offline is a result. An
+	// error means that the message was never tried. It keeps m.Payload.
+	SendMessage(ctx context.Context, m api.Message, open bool, terms *wire.Terms) (admin.SendResult, error)
 
 	// Groups, GroupMembers and Services include every join that was acknowledged before the call.
 	Groups(ctx context.Context, q admin.GroupQuery) (admin.GroupPage, error)
@@ -138,8 +160,22 @@ type Backend interface {
 	AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSettings) error
 	// AddStoredGroups makes a page of the groups with connected members one of all groups.
 	AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error
+	// SetGroup and the next three return once the change is in effect on all nodes.
+	SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error)
+	SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error
+	SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error
+	SetGroupDefault(ctx context.Context, tenant, access string) error
+	SetRoom(ctx context.Context, group wire.Topic, change admin.GroupChange) error
+	// SetMember makes a user a persistent member of a group, or ends that.
+	SetMember(ctx context.Context, group wire.Topic, user string, member bool) error
+	DeleteGroup(ctx context.Context, group wire.Topic) error
 
 	Blocked(ctx context.Context, user wire.ClientID) ([]string, error)
+	SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error
+	SetPreferences(ctx context.Context, of admin.ConversationRef, change admin.PreferenceChange) error
+	ExportUser(ctx context.Context, user wire.ClientID, emit api.Emit) error
+	// ForgetUser deletes what is stored of a user. A repeated call finds what is left.
+	ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error)
 	// AddLastSeen completes the users who are offline, as far as it can.
 	AddLastSeen(ctx context.Context, all []admin.Presence)
 
@@ -148,9 +184,8 @@ type Backend interface {
 	MQTTSessions(ctx context.Context, q admin.GroupQuery) (admin.MQTTSessionPage, error)
 	DeleteMQTTSession(ctx context.Context, client wire.ClientID) error
 	PublishMQTT(ctx context.Context, p api.Publication) (admin.PublishResult, error)
-	Retained(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error)
+	Retained(ctx context.Context, filter string, q admin.GroupQuery, values bool) (admin.RetainedPage, error)
 	RetainedValue(ctx context.Context, tenant, topic string) (admin.RetainedMessage, error)
-	RetainedValues(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error)
 	DeleteRetained(ctx context.Context, tenant, topic string) error
 	// DeleteRetainedMatching returns how many it has deleted, also after an error.
 	DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error)
@@ -163,16 +198,25 @@ type Backend interface {
 	Reactions(ctx context.Context, of admin.ConversationRef, seq uint64, q admin.ReactionQuery) (admin.ReactionPage, error)
 	// Changes does not wait. The page includes everything that was stored before the call.
 	Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error)
+	Cursor(ctx context.Context, name wire.ClientID) (admin.FeedCursor, error)
+	SetCursor(ctx context.Context, name wire.ClientID, position *uint64) error
 	Import(ctx context.Context, tenant string, messages []api.Imported) (admin.ImportResult, error)
 	// Recall deletes the payload of a message that of.User has sent. The call may be repeated.
 	Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error
 	// MarkRead notes that of.User has read everything up to a message. The call may be repeated.
 	MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64) error
+	Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error
+	EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error
+	Append(ctx context.Context, of admin.ConversationRef, seq uint64, p admin.Piece) error
+	Stop(ctx context.Context, of admin.ConversationRef, seq uint64) error
+	SetData(ctx context.Context, of admin.ConversationRef, seq uint64, data admin.JSON, author string) error
+	SetReaction(ctx context.Context, of admin.ConversationRef, seq uint64, key string, set bool) error
 
 	// StoreStatus asks all nodes. It needs no writer.
 	StoreStatus(ctx context.Context) (admin.StoreStatus, error)
 	// VerifyStore reads all copies of the stored conversations, which may take minutes.
 	VerifyStore(ctx context.Context) (admin.StoreCheck, error)
+	AcknowledgeLoss(ctx context.Context) error
 	// Backup returns what outlives the nodes as one stream, and its size.
 	Backup(ctx context.Context) (io.ReadCloser, int64, error)
 	// Restore brings a backup into an empty cluster, or with replace into any. It returns once a

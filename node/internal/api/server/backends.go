@@ -31,7 +31,7 @@ func kick(r *request, q *admin.KickRequest) (any, error) {
 	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
 		return nil, err
 	}
-	res, err := r.s.cfg.Backend.Kick(r.ctx, id, q.Reason)
+	res, err := r.s.backend.Kick(r.ctx, id, q.Reason)
 	if err == nil {
 		r.note("node", res.Node, "epoch", uint64(res.Epoch))
 	}
@@ -44,7 +44,7 @@ func ban(r *request, q *admin.BanRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.calls().Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
+	return r.s.backend.Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
 }
 
 func unban(r *request) (any, error) {
@@ -53,7 +53,7 @@ func unban(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.calls().Unban(r.ctx, id)
+	return done{}, r.s.backend.Unban(r.ctx, id)
 }
 
 func listBans(r *request) (any, error) {
@@ -61,7 +61,7 @@ func listBans(r *request) (any, error) {
 	if r.who.key != nil && r.who.key.OneTenant {
 		tenant = &r.in
 	}
-	return r.s.cfg.Backend.Bans(r.ctx, tenant)
+	return r.s.backend.Bans(r.ctx, tenant)
 }
 
 // page reads the parameters of a page of groups, members or services.
@@ -90,7 +90,7 @@ func groupMembers(r *request) (any, error) {
 		return nil, err
 	}
 	q.Lasting = lasting
-	return r.s.cfg.Backend.GroupMembers(r.ctx, t, q)
+	return r.s.backend.GroupMembers(r.ctx, t, q)
 }
 
 func closeGroup(r *request, q *admin.GroupCloseRequest) (any, error) {
@@ -99,7 +99,7 @@ func closeGroup(r *request, q *admin.GroupCloseRequest) (any, error) {
 	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
 		return nil, err
 	}
-	res, err := r.s.cfg.Backend.CloseGroup(r.ctx, t, q.Reason)
+	res, err := r.s.backend.CloseGroup(r.ctx, t, q.Reason)
 	if err == nil {
 		r.note("members", res.Count)
 	}
@@ -111,11 +111,11 @@ func presenceOne(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := r.s.cfg.Backend.Presence(r.ctx, []wire.ClientID{id})
+	all, err := r.s.backend.Presence(r.ctx, []wire.ClientID{id})
 	if err != nil {
 		return nil, err
 	}
-	r.s.cfg.Backend.AddLastSeen(r.ctx, all)
+	r.s.backend.AddLastSeen(r.ctx, all)
 	return all[0], nil
 }
 
@@ -124,8 +124,8 @@ func presenceMany(r *request, q *admin.PresenceRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := r.s.cfg.Backend.Presence(r.ctx, ids)
-	r.s.cfg.Backend.AddLastSeen(r.ctx, all)
+	all, err := r.s.backend.Presence(r.ctx, ids)
+	r.s.backend.AddLastSeen(r.ctx, all)
 	return admin.PresenceList{Clients: all}, err
 }
 
@@ -149,7 +149,7 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (any, error) {
 	if q.Watch != nil {
 		r.note("watch", strings.Join(*q.Watch, " "))
 	}
-	return r.s.cfg.Backend.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
+	return r.s.backend.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
 }
 
 // sendGrace is how long a send may take beyond the message's own time-out.
@@ -174,7 +174,7 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	if !m.Keep {
 		terms = nil
 	}
-	res, err := r.calls().SendMessage(ctx, m, q.Open, terms)
+	res, err := r.s.backend.SendMessage(ctx, m, q.Open, terms)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +245,7 @@ func (r *request) sendOne(ctx context.Context, m api.Message, to wire.ClientID, 
 	if m.Timeout = time.Until(until); m.Timeout > 0 {
 		m.To = to
 		m.Payload = append([]byte(nil), m.Payload...) // the backend keeps it
-		res, err := r.calls().SendMessage(ctx, m, false, nil)
+		res, err := r.s.backend.SendMessage(ctx, m, false, nil)
 		if err == nil {
 			return res
 		}

@@ -19,7 +19,7 @@ func (s *Server) backup(r *request, w http.ResponseWriter) {
 	err := cmp.Or(r.readQuery(), r.body(&struct{}{}))
 	r.bodyRoom.Release()
 	if err == nil {
-		backup, size, err = s.cfg.Backend.Backup(r.ctx)
+		backup, size, err = s.backend.Backup(r.ctx)
 	}
 	if err != nil {
 		e := asError(err)
@@ -61,7 +61,7 @@ func restore(r *request) (any, error) {
 		return nil, err
 	}
 	r.note("replace", replace)
-	return done{}, r.s.cfg.Backend.Restore(r.ctx, slowReader{r}, replace)
+	return done{}, r.s.backend.Restore(r.ctx, slowReader{r}, replace)
 }
 
 // slowReader gives each piece of a body its own deadline.

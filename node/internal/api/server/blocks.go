@@ -6,7 +6,7 @@ import (
 )
 
 func listBlocked(r *request, user wire.ClientID) (any, error) {
-	list, err := r.s.cfg.Backend.Blocked(r.ctx, user)
+	list, err := r.s.backend.Blocked(r.ctx, user)
 	return admin.BlockList{User: user.ID, Tenant: user.Tenant, Blocked: list}, err
 }
 
@@ -16,6 +16,6 @@ func setBlocked(blocked bool) handler {
 		if err != nil {
 			return nil, err
 		}
-		return done{}, r.calls().SetBlocked(r.ctx, user, other.ID, blocked)
+		return done{}, r.s.backend.SetBlocked(r.ctx, user, other.ID, blocked)
 	})
 }

@@ -20,7 +20,7 @@ func changes(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := r.s.cfg.Backend.Changes(r.ctx, q)
+	page, err := r.s.backend.Changes(r.ctx, q)
 	if err != nil || len(page.Changes) > 0 || q.Wait == 0 {
 		return page, err
 	}
@@ -51,7 +51,7 @@ func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admi
 			continue
 		}
 		q.Since, q.Now = page.Next, false
-		next, err := r.s.cfg.Backend.Changes(ctx, q)
+		next, err := r.s.backend.Changes(ctx, q)
 		switch refused := r.s.recheck(r.Context(), r.who); {
 		case refused != nil:
 			return page, refused

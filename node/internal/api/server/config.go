@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"imroute/node/admin"
-	"imroute/node/internal/api"
 )
 
 // Config configures a Server. Fields are required unless their comment says otherwise.
@@ -21,30 +19,8 @@ type Config struct {
 	Bind string
 	// Listen opens the listener at Bind; network is "tcp".
 	Listen func(network, addr string) (net.Listener, error)
-	// Throttle precedes each call but the health checks, and waits while the node is overloaded. accept is
-	// false, since no connection waits. Nil: no call waits.
-	Throttle func(accept bool)
-	// ReadyForRollout answers GET /readyz?rollout. Nil: Backend.Ready does.
-	ReadyForRollout func() admin.Readiness
-	// Superseded returns why the node has stopped serving, or "". Operators can then still read. It may be nil.
-	Superseded func() string
 	// TLS makes the server speak https only. Nil: http.
 	TLS *tls.Config
-	// TokenCheck reports whether a bearer token is one of the operators'. It must not block. It is
-	// required outside of development mode.
-	TokenCheck func(token string) bool
-	// KeyCheck returns what an API key may do, or false for an unknown or invalid key. It must not
-	// block and must compare in constant time. Nil: there are no API keys.
-	KeyCheck func(key string) (api.Key, bool)
-	// KeyCatchUp is called after KeyCheck or TokenCheck has refused a secret. When it returns, both
-	// know the newest ones, unless there is an error. ctx ends after KeyWait.
-	//
-	// Anybody can send keys, so KeyCatchUp has to limit how often it does any work. Required with
-	// TokenCheck.
-	KeyCatchUp func(ctx context.Context, key string) error
-	// Confirm is called before KeyCheck or TokenCheck. It returns an error if they might accept this
-	// secret although it was revoked. ctx ends within KeyWait. It may be nil.
-	Confirm func(ctx context.Context, secret string) error
 	// DevMode accepts every program on this machine without a token. Requests that a web page could
 	// have caused are refused. Bind must be loopback.
 	DevMode bool
@@ -56,13 +32,9 @@ type Config struct {
 	Audit   *slog.Logger // gets who changed what, and who was refused. Nil: Logger
 	// MaxPayload is the largest payload of a message in bytes. It also bounds the size of a body.
 	MaxPayload int
-	// AcknowledgeLoss ends the report that the store has lost messages. Nil: there are no such reports.
-	AcknowledgeLoss func(context.Context) error
-	// Forced answers the calls of NodeCommands that have the parameter force. Nil: Backend does.
-	Forced api.NodeCommands
 }
 
-// KeyWait is how long a call waits for Config.Confirm and Config.KeyCatchUp.
+// KeyWait is how long a call waits for Backend.ConfirmCaller and Backend.KeyCatchUp.
 const KeyWait = time.Second
 
 // config is a Config with the limits of the server. Tests change the limits.
@@ -90,9 +62,6 @@ func withLimits(cfg Config) config {
 func (c *Config) validate() error {
 	if _, port, err := net.SplitHostPort(c.Bind); err != nil || port == "" {
 		return fmt.Errorf("admin: Bind %q: want host:port, say 127.0.0.1:7903", c.Bind)
-	}
-	if !c.DevMode && (c.TokenCheck == nil || c.KeyCatchUp == nil) {
-		return errors.New("admin: TokenCheck or KeyCatchUp is missing")
 	}
 	if t := c.TLS; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
 		return errors.New("admin: TLS has no certificate")

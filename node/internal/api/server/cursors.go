@@ -21,16 +21,16 @@ func ofCursor[Q any](f func(*request, wire.ClientID, *Q) (any, error)) handler {
 }
 
 func getCursor(r *request, name wire.ClientID, _ *struct{}) (any, error) {
-	return r.calls().Cursor(r.ctx, name)
+	return r.s.backend.Cursor(r.ctx, name)
 }
 
 func setCursor(r *request, name wire.ClientID, q *admin.FeedCursor) (any, error) {
 	if q.Position == nil {
 		return nil, badRequest(`field "position" is missing`).WithHint(`give the "next" of a page of the feed`)
 	}
-	return done{}, r.calls().SetCursor(r.ctx, name, q.Position)
+	return done{}, r.s.backend.SetCursor(r.ctx, name, q.Position)
 }
 
 func deleteCursor(r *request, name wire.ClientID, _ *struct{}) (any, error) {
-	return done{}, r.calls().SetCursor(r.ctx, name, nil)
+	return done{}, r.s.backend.SetCursor(r.ctx, name, nil)
 }

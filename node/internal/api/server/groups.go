@@ -11,7 +11,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/api"
 )
 
 func checkAccess(access string) error {
@@ -27,7 +26,7 @@ func showGroup(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings, err := r.s.cfg.Backend.Group(r.ctx, group)
+	settings, err := r.s.backend.Group(r.ctx, group)
 	if err == nil {
 		tryRoom(r, group, &settings)
 	}
@@ -42,7 +41,7 @@ const roomWait = 2 * time.Second
 func tryRoom(r *request, group wire.Topic, to *admin.GroupSettings) {
 	ctx, cancel := context.WithTimeout(r.ctx, roomWait)
 	defer cancel()
-	_ = r.s.cfg.Backend.AddRoom(ctx, group, to) // the answer shows the failure: it has no history
+	_ = r.s.backend.AddRoom(ctx, group, to) // the answer shows the failure: it has no history
 }
 
 func listGroups(r *request) (any, error) {
@@ -51,9 +50,9 @@ func listGroups(r *request) (any, error) {
 	if err := cmp.Or(err, errAll); err != nil {
 		return nil, err
 	}
-	page, err := r.s.cfg.Backend.Groups(r.ctx, q)
+	page, err := r.s.backend.Groups(r.ctx, q)
 	if err == nil && all {
-		err = r.s.cfg.Backend.AddStoredGroups(r.ctx, q, &page)
+		err = r.s.backend.AddStoredGroups(r.ctx, q, &page)
 	}
 	return page, err
 }
@@ -116,9 +115,9 @@ func setGroup(r *request, q *admin.GroupChange) (any, error) {
 	}
 	var settings admin.GroupSettings
 	if q.Access != "" || q.Announcements != nil {
-		settings, err = r.calls().SetGroup(r.ctx, group, *q)
+		settings, err = r.s.backend.SetGroup(r.ctx, group, *q)
 	} else {
-		settings, err = r.s.cfg.Backend.Group(r.ctx, group)
+		settings, err = r.s.backend.Group(r.ctx, group)
 	}
 	if err != nil {
 		return nil, err
@@ -127,10 +126,10 @@ func setGroup(r *request, q *admin.GroupChange) (any, error) {
 		tryRoom(r, group, &settings)
 		return settings, nil
 	}
-	if err := r.calls().SetRoom(r.ctx, group, *q); err != nil {
+	if err := r.s.backend.SetRoom(r.ctx, group, *q); err != nil {
 		return nil, err
 	}
-	err = r.s.cfg.Backend.AddRoom(r.ctx, group, &settings)
+	err = r.s.backend.AddRoom(r.ctx, group, &settings)
 	return settings, err
 }
 
@@ -140,22 +139,22 @@ func deleteGroup(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.calls().DeleteGroup(r.ctx, group)
+	return done{}, r.s.backend.DeleteGroup(r.ctx, group)
 }
 
 // setListed turns a change of a group's muted users or writers into a handler.
-func setListed(set func(api.Request, context.Context, wire.Topic, string, bool) error, listed bool) handler {
+func setListed(set func(Backend, context.Context, wire.Topic, string, bool) error, listed bool) handler {
 	return ofUser(func(r *request, user wire.ClientID) (any, error) {
 		group, err := r.group(user.Tenant)
 		if err != nil {
 			return nil, err
 		}
-		return done{}, set(r.calls(), r.ctx, group, user.ID, listed)
+		return done{}, set(r.s.backend, r.ctx, group, user.ID, listed)
 	})
 }
 
 func groupDefaults(r *request) (any, error) {
-	return r.s.cfg.Backend.GroupDefaults(r.ctx)
+	return r.s.backend.GroupDefaults(r.ctx)
 }
 
 func setGroupDefault(r *request, q *admin.GroupDefault) (any, error) {
@@ -172,5 +171,5 @@ func setGroupDefault(r *request, q *admin.GroupDefault) (any, error) {
 		return nil, err
 	}
 	r.note("access", q.Access)
-	return done{}, r.calls().SetGroupDefault(r.ctx, *q.Tenant, q.Access)
+	return done{}, r.s.backend.SetGroupDefault(r.ctx, *q.Tenant, q.Access)
 }

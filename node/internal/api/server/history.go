@@ -50,7 +50,7 @@ func conversations(r *request, user wire.ClientID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.Conversations(r.ctx, user, since)
+	return r.s.backend.Conversations(r.ctx, user, since)
 }
 
 func messages(r *request, user wire.ClientID) (any, error) {
@@ -70,13 +70,13 @@ func messages(r *request, user wire.ClientID) (any, error) {
 	if former && (c.Kind != wire.ToGroup || refsOf != 0) {
 		return nil, badRequest(`parameter "former" is only for pages of a group`)
 	}
-	return r.s.cfg.Backend.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Forward: forward, RefsOf: refsOf, Former: former, Limit: limit})
+	return r.s.backend.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Forward: forward, RefsOf: refsOf, Former: former, Limit: limit})
 }
 
 // ofMessage turns a change of the message in the path into a handler.
 func ofMessage(f func(Backend, context.Context, admin.ConversationRef, uint64) error) handler {
 	return ofStored(func(r *request, m storedMessage, _ *struct{}) (any, error) {
-		return done{}, f(r.s.cfg.Backend, r.ctx, m.of, m.seq)
+		return done{}, f(r.s.backend, r.ctx, m.of, m.seq)
 	})
 }
 
@@ -86,10 +86,10 @@ func setMember(member bool) handler {
 		if err != nil {
 			return nil, err
 		}
-		return done{}, r.calls().SetMember(r.ctx, group, user.ID, member)
+		return done{}, r.s.backend.SetMember(r.ctx, group, user.ID, member)
 	})
 }
 
 func forgetUser(r *request, user wire.ClientID) (any, error) {
-	return r.calls().ForgetUser(r.ctx, user)
+	return r.s.backend.ForgetUser(r.ctx, user)
 }

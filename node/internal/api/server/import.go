@@ -38,7 +38,7 @@ func importMessages(r *request, q *admin.ImportRequest) (any, error) {
 		}
 		all[i] = api.Imported{Key: m.Key, From: m.From, Kind: m.Kind, To: m.To, Time: m.Time, Payload: text}
 	}
-	return r.s.cfg.Backend.Import(r.ctx, r.in, all)
+	return r.s.backend.Import(r.ctx, r.in, all)
 }
 
 func checkImported(m *admin.ImportedMessage) error {

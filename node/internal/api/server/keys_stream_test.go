@@ -15,17 +15,13 @@ import (
 	"imroute/node/internal/api"
 )
 
-// upToDate is a KeyCatchUp that never learns of any key.
-func upToDate(context.Context, string) error { return nil }
-
 // revocable is a server with one API key of every scope. The test can revoke the key.
 func revocable(t *testing.T, b Backend) (s *Server, revoked *atomic.Bool) {
 	revoked = new(atomic.Bool)
 	return start(t, b, func(c *config) {
-		c.KeyCheck = func(key string) (api.Key, bool) {
+		c.fake().checkKey = func(key string) (api.Key, bool) {
 			return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, key == admin.KeyPrefix+"x" && !revoked.Load()
 		}
-		c.KeyCatchUp = upToDate
 	}), revoked
 }
 
@@ -102,8 +98,7 @@ func TestStreamEndsWithItsKey(t *testing.T) {
 	t.Run("profile", func(t *testing.T) {
 		var looks atomic.Int32
 		s := start(t, &fake{}, func(c *config) { // the key is revoked after the first check
-			c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, looks.Add(1) == 1 }
-			c.KeyCatchUp = upToDate
+			c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, looks.Add(1) == 1 }
 		})
 		done := make(chan struct{})
 		go func() {
@@ -125,8 +120,8 @@ func TestKeyCatchUp(t *testing.T) {
 	var known atomic.Bool
 	var asked atomic.Int32
 	s := start(t, &fake{}, func(c *config) {
-		c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, known.Load() }
-		c.KeyCatchUp = func(_ context.Context, key string) error {
+		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, known.Load() }
+		c.fake().catchUp = func(_ context.Context, key string) error {
 			asked.Add(1)
 			known.Store(key == admin.KeyPrefix+"new")
 			if key == admin.KeyPrefix+"alone" {

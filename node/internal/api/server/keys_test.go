@@ -16,7 +16,7 @@ import (
 func keyed(t *testing.T, b Backend) *Server {
 	return start(t, b, func(c *config) {
 		c.DevMode = false
-		c.KeyCheck = func(key string) (k api.Key, ok bool) {
+		c.fake().checkKey = func(key string) (k api.Key, ok bool) {
 			scopes, tenant, bound := strings.Cut(strings.TrimPrefix(key, admin.KeyPrefix), "@")
 			s, err := wire.ParseScopes(scopes)
 			return api.Key{ID: "k", Scopes: s, Tenant: tenant, OneTenant: bound}, err == nil
@@ -114,7 +114,7 @@ func TestNamedOperator(t *testing.T) {
 	var log logBuffer
 	s := start(t, &fake{}, func(c *config) {
 		c.DevMode, c.Logger = false, log.logger()
-		c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "k7", Name: "ann", Scopes: wire.ScopeAdmin}, true }
+		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k7", Name: "ann", Scopes: wire.ScopeAdmin}, true }
 	})
 	if code, body, _ := raw(t, s, "POST", "/v1/nodes/n1/drain", "{}", "Authorization", "Bearer "+admin.KeyPrefix+"x"); code != http.StatusOK {
 		t.Fatal(code, body)

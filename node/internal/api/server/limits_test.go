@@ -25,7 +25,7 @@ func TestCallsInFlight(t *testing.T) {
 	}}
 	s := start(t, b, func(c *config) {
 		c.HeaderTimeout = patience
-		c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
+		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
 	})
 	manual, err := os.ReadFile("../../../../docs/reference/limits.md")
 	row := fmt.Sprintf("| calls in flight at a node | %d of operators, and as many of back ends |", s.cfg.MaxCalls)

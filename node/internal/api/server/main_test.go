@@ -21,7 +21,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/internal/api"
-	"imroute/node/internal/base/idempotency"
 )
 
 // patience ends a test that hangs. No test may depend on its length.
@@ -31,7 +30,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fake is a Backend whose answers are set by the test. The zero value answers zero values.
 type fake struct {
-	api.Request // nil: the tests of whole nodes make the calls that fake lacks
+	Backend // nil: the tests of whole nodes make the calls that fake lacks
 
 	mu    sync.Mutex
 	calls []string // guarded by mu
@@ -40,6 +39,7 @@ type fake struct {
 
 	levelErr error
 	ready    admin.Readiness
+	rollout  admin.Readiness
 	version  admin.VersionInfo
 	nodes    []admin.Node
 	node     admin.NodeDetail
@@ -79,6 +79,10 @@ type fake struct {
 	checked  admin.StoreCheck
 	rules    []admin.StoreRule
 
+	adminToken string                           // empty: testToken
+	checkKey   func(key string) (api.Key, bool) // nil: there are no keys
+	catchUp    func(ctx context.Context, key string) error
+
 	onCall func(ctx context.Context) error // if set, runs in every method with a context
 	onSend func(ctx context.Context, m api.Message) (admin.SendResult, error)
 	watch  func(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error
@@ -112,8 +116,29 @@ func (f *fake) count() int {
 	return len(f.calls)
 }
 
-func (f *fake) For(*idempotency.Call) api.Request { return f }
-func (f *fake) CheckLevel(context.Context) error  { return f.levelErr }
+func (f *fake) Superseded() string                          { return "" }
+func (f *fake) Throttle()                                   {}
+func (f *fake) ConfirmCaller(context.Context, string) error { return nil }
+func (f *fake) CheckToken(token string) bool                { return token == cmp.Or(f.adminToken, testToken) }
+
+func (f *fake) CheckKey(key string) (api.Key, bool) {
+	if f.checkKey == nil {
+		return api.Key{}, false
+	}
+	return f.checkKey(key)
+}
+
+func (f *fake) KeyCatchUp(ctx context.Context, key string) error {
+	if f.catchUp == nil {
+		return nil
+	}
+	return f.catchUp(ctx, key)
+}
+
+func (f *fake) AcknowledgeLoss(ctx context.Context) error { return f.called(ctx, "AcknowledgeLoss") }
+
+func (f *fake) ReadyForRollout() admin.Readiness { return f.rollout }
+func (f *fake) CheckLevel(context.Context) error { return f.levelErr }
 
 func (f *fake) Ready() admin.Readiness     { return f.ready }
 func (f *fake) Version() admin.VersionInfo { return f.version }
@@ -130,20 +155,20 @@ func (f *fake) DrainNode(ctx context.Context, ref string, cancel bool) (admin.No
 	return f.node.Node, f.called(ctx, "DrainNode", ref, cancel)
 }
 
-func (f *fake) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.node.Node, f.called(ctx, "RestartNode", ref)
+func (f *fake) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	return f.node.Node, f.called(ctx, "RestartNode", ref, force)
 }
 
-func (f *fake) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.node.Node, f.called(ctx, "LeaveNode", ref)
+func (f *fake) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	return f.node.Node, f.called(ctx, "LeaveNode", ref, force)
 }
 
 func (f *fake) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
 	return f.node.Node, f.called(ctx, "PromoteNode", ref)
 }
 
-func (f *fake) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return f.node.Node, f.called(ctx, "DemoteNode", ref)
+func (f *fake) DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	return f.node.Node, f.called(ctx, "DemoteNode", ref, force)
 }
 
 func (f *fake) RemoveNode(ctx context.Context, ref string, force bool) error {
@@ -407,12 +432,13 @@ func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewJSONHandler(
 func testConfig(b Backend) Config {
 	return Config{
 		Bind: "127.0.0.1:0", Listen: net.Listen, Backend: b,
-		AcknowledgeLoss: func(ctx context.Context) error { return b.(*fake).called(ctx, "AcknowledgeLoss") },
-		TokenCheck:      func(token string) bool { return token == testToken }, KeyCatchUp: upToDate, Logger: slog.New(slog.DiscardHandler),
+		Logger:  slog.New(slog.DiscardHandler),
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") }), MaxPayload: 1 << 20,
 		Console: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }),
 	}
 }
+
+func (c *config) fake() *fake { return c.Backend.(*fake) }
 
 // start opens a server on loopback and closes it with the test. cfg may be nil.
 func start(t testing.TB, b Backend, change func(*config)) *Server {

@@ -60,7 +60,7 @@ func TestLargeCallsWaitForRoom(t *testing.T) {
 func TestSlowTenantLeavesRoom(t *testing.T) {
 	s := start(t, filled(&fake{}), func(c *config) {
 		c.RoomWait = time.Millisecond
-		c.KeyCheck = func(token string) (api.Key, bool) {
+		c.fake().checkKey = func(token string) (api.Key, bool) {
 			tenant := strings.TrimPrefix(token, admin.KeyPrefix)
 			return api.Key{ID: tenant, Scopes: wire.ScopeSend | wire.ScopeHistory, Tenant: tenant, OneTenant: true}, true
 		}

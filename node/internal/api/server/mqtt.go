@@ -11,7 +11,7 @@ func mqttSessions(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.MQTTSessions(r.ctx, q)
+	return r.s.backend.MQTTSessions(r.ctx, q)
 }
 
 func deleteMQTTSession(r *request) (any, error) {
@@ -20,7 +20,7 @@ func deleteMQTTSession(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.DeleteMQTTSession(r.ctx, id)
+	return done{}, r.s.backend.DeleteMQTTSession(r.ctx, id)
 }
 
 // retained does not use request.page, because its cursors are as long as topics.
@@ -31,10 +31,7 @@ func retained(r *request) (any, error) {
 		return nil, err
 	}
 	q := admin.GroupQuery{Tenant: r.in, Cursor: r.q.Get("cursor"), Limit: limit}
-	if payloads {
-		return r.s.cfg.Backend.RetainedValues(r.ctx, r.q.Get("filter"), q)
-	}
-	return r.s.cfg.Backend.Retained(r.ctx, r.q.Get("filter"), q)
+	return r.s.backend.Retained(r.ctx, r.q.Get("filter"), q, payloads)
 }
 
 func deleteRetained(r *request) (any, error) {
@@ -50,7 +47,7 @@ func deleteRetained(r *request) (any, error) {
 	if err := checkTenant(r.in); err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.DeleteRetained(r.ctx, r.in, topic)
+	return done{}, r.s.backend.DeleteRetained(r.ctx, r.in, topic)
 }
 
 func filters(r *request) (any, error) {
@@ -58,5 +55,5 @@ func filters(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.Filters(r.ctx, q)
+	return r.s.backend.Filters(r.ctx, q)
 }

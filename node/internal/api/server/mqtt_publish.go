@@ -30,7 +30,7 @@ func publish(r *request, q *admin.PublishRequest) (any, error) {
 	}
 	r.note("bytes", len(content))
 	r.keepOnly(content)
-	res, err := r.s.cfg.Backend.PublishMQTT(r.ctx, api.Publication{
+	res, err := r.s.backend.PublishMQTT(r.ctx, api.Publication{
 		From: from, Topic: q.Topic, Payload: content, QoS: uint8(q.QoS), Retain: q.Retain, Properties: q.Properties,
 	})
 	if err == nil {
@@ -46,7 +46,7 @@ func retainedValue(r *request) (any, error) {
 	if err := checkTenant(r.in); err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.RetainedValue(r.ctx, r.in, r.params["topic"])
+	return r.s.backend.RetainedValue(r.ctx, r.in, r.params["topic"])
 }
 
 func deleteRetainedMatching(r *request) (any, error) {
@@ -63,7 +63,7 @@ func deleteRetainedMatching(r *request) (any, error) {
 	if err := checkTenant(r.in); err != nil {
 		return nil, err
 	}
-	n, err := r.s.cfg.Backend.DeleteRetainedMatching(r.ctx, r.in, filter)
+	n, err := r.s.backend.DeleteRetainedMatching(r.ctx, r.in, filter)
 	r.note("deleted", n)
 	return done{Deleted: new(uint32(n))}, err
 }

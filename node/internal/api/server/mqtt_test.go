@@ -18,7 +18,10 @@ func (f *fake) DeleteMQTTSession(ctx context.Context, client wire.ClientID) erro
 	return f.called(ctx, "DeleteMQTTSession", client)
 }
 
-func (f *fake) Retained(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error) {
+func (f *fake) Retained(ctx context.Context, filter string, q admin.GroupQuery, values bool) (admin.RetainedPage, error) {
+	if values {
+		return admin.RetainedPage{Messages: []admin.RetainedMessage{lampValue}}, f.called(ctx, "RetainedValues", filter, q)
+	}
 	row := admin.RetainedMessage{Topic: "a/b", From: "lamp", QoS: 1, Size: 2}
 	return admin.RetainedPage{Messages: []admin.RetainedMessage{row}}, f.called(ctx, "Retained", filter, q)
 }
@@ -38,10 +41,6 @@ var lampValue = admin.RetainedMessage{
 
 func (f *fake) RetainedValue(ctx context.Context, tenant, topic string) (admin.RetainedMessage, error) {
 	return lampValue, f.called(ctx, "RetainedValue", tenant, topic)
-}
-
-func (f *fake) RetainedValues(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error) {
-	return admin.RetainedPage{Messages: []admin.RetainedMessage{lampValue}}, f.called(ctx, "RetainedValues", filter, q)
 }
 
 func (f *fake) DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error) {

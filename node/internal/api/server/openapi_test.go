@@ -42,8 +42,8 @@ func TestOpenAPI(t *testing.T) {
 	}
 	const operator = "Bearer 0123456789abcdef"
 	s := start(t, b, func(c *config) {
-		c.DevMode, c.TokenCheck = false, func(token string) bool { return "Bearer "+token == operator }
-		c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "none", Scopes: 1 << 30}, true }
+		c.fake().adminToken = strings.TrimPrefix(operator, "Bearer ")
+		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "none", Scopes: 1 << 30}, true }
 	})
 	if *updateOpenAPI {
 		if err := os.WriteFile(openAPIFile, generate(t, s), 0o644); err != nil {

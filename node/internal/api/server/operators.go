@@ -21,9 +21,9 @@ func healthz(r *request) (any, error) {
 }
 
 func readyz(r *request) (any, error) {
-	check := r.s.cfg.Backend.Ready
-	if r.q.Has("rollout") && r.s.cfg.ReadyForRollout != nil {
-		check = r.s.cfg.ReadyForRollout
+	check := r.s.backend.Ready
+	if r.q.Has("rollout") {
+		check = r.s.backend.ReadyForRollout
 	}
 	ready := check()
 	if !ready.Ready {
@@ -32,7 +32,7 @@ func readyz(r *request) (any, error) {
 	return ready, nil
 }
 
-func version(r *request) (any, error) { return r.s.cfg.Backend.Version(), nil }
+func version(r *request) (any, error) { return r.s.backend.Version(), nil }
 
 func whoAsks(r *request) (any, error) {
 	k := r.who.key
@@ -53,21 +53,20 @@ type done struct {
 
 func drainNode(r *request, q *admin.DrainRequest) (any, error) {
 	r.note("cancel", q.Cancel)
-	return r.s.cfg.Backend.DrainNode(r.ctx, r.params["node"], q.Cancel)
+	return r.s.backend.DrainNode(r.ctx, r.params["node"], q.Cancel)
 }
 
 // forcible returns the handler of a command that takes the parameter force.
-func forcible(command func(api.NodeCommands, context.Context, string) (admin.Node, error)) handler {
+func forcible(command func(Backend, context.Context, string, bool) (admin.Node, error)) handler {
 	return noBody(func(r *request) (any, error) {
 		force, err := r.flag("force")
 		if err != nil {
 			return nil, err
 		}
-		if force && r.s.cfg.Forced != nil {
+		if force {
 			r.note("force", true)
-			return command(r.s.cfg.Forced, r.ctx, r.params["node"])
 		}
-		return command(r.s.cfg.Backend, r.ctx, r.params["node"])
+		return command(r.s.backend, r.ctx, r.params["node"], force)
 	})
 }
 
@@ -77,7 +76,7 @@ func removeNode(r *request) (any, error) {
 		return nil, err
 	}
 	r.note("force", force)
-	return done{}, r.s.cfg.Backend.RemoveNode(r.ctx, r.params["node"], force)
+	return done{}, r.s.backend.RemoveNode(r.ctx, r.params["node"], force)
 }
 
 func putSettings(r *request, c *admin.SettingsChange) (any, error) {
@@ -105,7 +104,7 @@ func putSettings(r *request, c *admin.SettingsChange) (any, error) {
 	if *c == (admin.SettingsChange{}) {
 		return nil, badRequest("nothing to change").WithHint("%s", known(reflect.TypeOf(*c)))
 	}
-	return r.s.cfg.Backend.ChangeSettings(r.ctx, *c)
+	return r.s.backend.ChangeSettings(r.ctx, *c)
 }
 
 func upgrade(r *request) (any, error) {
@@ -113,7 +112,7 @@ func upgrade(r *request) (any, error) {
 	if groups != "" && groups != admin.GroupsPrivate && groups != admin.GroupsOpen {
 		return nil, badRequest("groups is %.80q: want %s or %s", groups, admin.GroupsPrivate, admin.GroupsOpen)
 	}
-	u, err := r.s.cfg.Backend.RaiseFeatureLevel(r.ctx, groups)
+	u, err := r.s.backend.RaiseFeatureLevel(r.ctx, groups)
 	r.note("from", u.From, "level", u.Level, "groups", groups)
 	return u, err
 }
@@ -123,7 +122,7 @@ func rotate(r *request, q *admin.RotateRequest) (any, error) {
 	if !slices.Contains(admin.Secrets, q.Secret) {
 		return nil, badRequest("field %q is %.80q: want one of %s", "secret", q.Secret, strings.Join(admin.Secrets, ", "))
 	}
-	return done{}, r.s.cfg.Backend.Rotate(r.ctx, q.Secret)
+	return done{}, r.s.backend.Rotate(r.ctx, q.Secret)
 }
 
 func startRebalance(r *request, q *admin.RebalanceRequest) (any, error) {
@@ -134,10 +133,10 @@ func startRebalance(r *request, q *admin.RebalanceRequest) (any, error) {
 	if q.Rate > admin.MaxRebalanceRate {
 		return nil, badRequest("field %q is %d: at most %d", "rate", q.Rate, admin.MaxRebalanceRate)
 	}
-	return r.s.cfg.Backend.Rebalance(r.ctx, q.Rate)
+	return r.s.backend.Rebalance(r.ctx, q.Rate)
 }
 
-func showRebalance(r *request) (any, error) { return r.s.cfg.Backend.Rebalance(r.ctx, 0) }
+func showRebalance(r *request) (any, error) { return r.s.backend.Rebalance(r.ctx, 0) }
 
 func createToken(r *request, q *admin.JoinTokenRequest) (any, error) {
 	d, err := ttl(q.TTLSeconds)
@@ -146,23 +145,23 @@ func createToken(r *request, q *admin.JoinTokenRequest) (any, error) {
 	}
 	n := api.NewJoinToken{TTL: d, Uses: max(1, q.Uses), Name: q.Name, NonVoter: q.NonVoter}
 	r.note("ttl_seconds", d.Seconds(), "uses", n.Uses, "name", n.Name)
-	t, err := r.s.cfg.Backend.CreateToken(r.ctx, n)
+	t, err := r.s.backend.CreateToken(r.ctx, n)
 	r.note("token_id", t.ID)
 	return t, err
 }
 
 func revokeToken(r *request) (any, error) {
 	r.note("token_id", r.params["id"])
-	return done{}, r.s.cfg.Backend.RevokeToken(r.ctx, r.params["id"])
+	return done{}, r.s.backend.RevokeToken(r.ctx, r.params["id"])
 }
 
 func raftTransfer(r *request, q *admin.TransferRequest) (any, error) {
 	r.note("to", q.To)
-	return r.s.cfg.Backend.TransferLeadership(r.ctx, q.To)
+	return r.s.backend.TransferLeadership(r.ctx, q.To)
 }
 
 func raftVerify(r *request) (any, error) {
-	v, err := r.s.cfg.Backend.VerifyTables(r.ctx)
+	v, err := r.s.backend.VerifyTables(r.ctx)
 	r.note("agree", v.Agree)
 	return v, err
 }
@@ -181,7 +180,7 @@ func getRoute(r *request) (any, error) {
 	if err := cmp.Or(err, errClient); err != nil {
 		return nil, err
 	}
-	found, err := r.s.cfg.Backend.Route(r.ctx, api.RouteQuery{Client: id, Consistency: consistency, AllNodes: all})
+	found, err := r.s.backend.Route(r.ctx, api.RouteQuery{Client: id, Consistency: consistency, AllNodes: all})
 	if err == nil && !found.Found && len(found.Devices) == 0 {
 		return answer{http.StatusNotFound, found}, nil
 	}
@@ -194,14 +193,14 @@ func listRoutes(r *request) (any, error) {
 	if err := cmp.Or(err, errSince, checkPrefix(r.q.Get("prefix"))); err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.Routes(r.ctx, admin.RouteListQuery{
+	return r.s.backend.Routes(r.ctx, admin.RouteListQuery{
 		Node: r.q.Get("node"), Tenant: r.optionalTenant(), Prefix: r.q.Get("prefix"), Cursor: r.q.Get("cursor"), Limit: limit, Since: since,
 	})
 }
 
 func checkRoutes(r *request, q *admin.CheckRequest) (any, error) {
 	r.note("fix", q.Fix)
-	c, err := r.s.cfg.Backend.CheckRoutes(r.ctx, q.Fix)
+	c, err := r.s.backend.CheckRoutes(r.ctx, q.Fix)
 	r.note("clean", c.Clean)
 	return c, err
 }
@@ -213,7 +212,7 @@ func presenceCount(r *request) (any, error) {
 			return nil, err
 		}
 	}
-	return r.s.cfg.Backend.PresenceCount(r.ctx, tenant)
+	return r.s.backend.PresenceCount(r.ctx, tenant)
 }
 
 // maxKeyName bounds a key's label in bytes.
@@ -246,14 +245,14 @@ func createKey(r *request, b *admin.APIKeyRequest) (any, error) {
 			return nil, err
 		}
 	}
-	k, err := r.s.cfg.Backend.CreateAPIKey(r.ctx, q, expires)
+	k, err := r.s.backend.CreateAPIKey(r.ctx, q, expires)
 	r.note("key_id", k.ID)
 	return k, err
 }
 
 func revokeKey(r *request) (any, error) {
 	r.note("key_id", r.params["id"])
-	k, err := r.s.cfg.Backend.RevokeAPIKey(r.ctx, r.params["id"])
+	k, err := r.s.backend.RevokeAPIKey(r.ctx, r.params["id"])
 	if len(k.Unconfirmed) > 0 {
 		r.note("unconfirmed", k.Unconfirmed)
 	}
@@ -261,16 +260,13 @@ func revokeKey(r *request) (any, error) {
 }
 
 func verifyStore(r *request) (any, error) {
-	v, err := r.s.cfg.Backend.VerifyStore(r.ctx)
+	v, err := r.s.backend.VerifyStore(r.ctx)
 	r.note("agree", v.Agree)
 	return v, err
 }
 
 func acknowledgeLoss(r *request) (any, error) {
-	if r.s.cfg.AcknowledgeLoss == nil {
-		return done{}, nil
-	}
-	return done{}, r.s.cfg.AcknowledgeLoss(r.ctx)
+	return done{}, r.s.backend.AcknowledgeLoss(r.ctx)
 }
 
 func setStoreRule(r *request, q *admin.StoreRule) (any, error) {
@@ -282,7 +278,7 @@ func setStoreRule(r *request, q *admin.StoreRule) (any, error) {
 	if err := r.checkScope(q.Tenant, q.Group); err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.SetStoreRule(r.ctx, *q)
+	return done{}, r.s.backend.SetStoreRule(r.ctx, *q)
 }
 
 func removeStoreRule(r *request) (any, error) {
@@ -291,7 +287,7 @@ func removeStoreRule(r *request) (any, error) {
 	if err := r.checkScope(tenant, group); err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.RemoveStoreRule(r.ctx, tenant, group)
+	return done{}, r.s.backend.RemoveStoreRule(r.ctx, tenant, group)
 }
 
 // checkScope checks what a rule is for. An empty name is refused, because it may come from an unset

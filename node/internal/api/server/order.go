@@ -22,9 +22,10 @@ func (r *request) handleInOrder() (any, error) {
 		return nil, badRequest("header %s is %.160q: want one CALLER:NUMBER", admin.OrderHeader, strings.Join(values, ", ")).
 			WithHint("give a name of 1 to %d bytes and a number from 1 to 2^63-1, as in job-17:2", maxCallerName)
 	}
-	r.call = idempotency.NewCall(stamp)
+	call := idempotency.NewCall(stamp)
+	r.ctx = idempotency.With(r.ctx, call)
 	out, err := r.rt.handle(r)
-	if successor := r.call.Successor(); successor != 0 {
+	if successor := call.Successor(); successor != 0 {
 		r.w.Header().Set(admin.SupersededHeader, strconv.FormatUint(successor, 10))
 		r.note("superseded_by", successor)
 	}

@@ -22,7 +22,7 @@ func setPreferences(r *request, q *admin.PreferenceChange) (any, error) {
 			return nil, badRequest("%v", err)
 		}
 	}
-	return done{}, r.calls().SetPreferences(r.ctx, of, *q)
+	return done{}, r.s.backend.SetPreferences(r.ctx, of, *q)
 }
 
-func unread(r *request, user wire.ClientID) (any, error) { return r.s.cfg.Backend.Unread(r.ctx, user) }
+func unread(r *request, user wire.ClientID) (any, error) { return r.s.backend.Unread(r.ctx, user) }

@@ -16,7 +16,7 @@ func (r *request) quotaOf(tenant string) error {
 }
 
 func storeQuotas(r *request) (any, error) {
-	return r.s.cfg.Backend.StoreQuotas(r.ctx)
+	return r.s.backend.StoreQuotas(r.ctx)
 }
 
 var errNoTenant = admin.Errorf(admin.StatusBadRequest, "tenant is missing").
@@ -33,7 +33,7 @@ func setStoreQuota(r *request, q *admin.StoreQuota) (any, error) {
 	if err := r.quotaOf(*q.Tenant); err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
+	return done{}, r.s.backend.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
 }
 
 func removeStoreQuota(r *request) (any, error) {
@@ -43,5 +43,5 @@ func removeStoreQuota(r *request) (any, error) {
 	if err := r.quotaOf(r.q.Get("tenant")); err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
+	return done{}, r.s.backend.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
 }

@@ -40,11 +40,11 @@ func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error)
 	}
 	switch {
 	case q.IfVersion == nil:
-		return done{}, r.calls().Edit(r.ctx, m.of, m.seq, text)
+		return done{}, r.s.backend.Edit(r.ctx, m.of, m.seq, text)
 	case *q.IfVersion == 0:
 		return nil, badRequest(`field "if_version" is 0`).WithHint("give the version of the message as you have read it")
 	}
-	return done{}, r.calls().EditIf(r.ctx, m.of, m.seq, *q.IfVersion, text)
+	return done{}, r.s.backend.EditIf(r.ctx, m.of, m.seq, *q.IfVersion, text)
 }
 
 func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, err error) {
@@ -74,7 +74,7 @@ func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, er
 	if int64(p.Offset)+int64(len(p.Payload)) > int64(most) {
 		return nil, admin.Errorf(admin.StatusTooLarge, "a streamed message has at most %d bytes", most)
 	}
-	return done{}, r.calls().Append(r.ctx, m.of, m.seq, p)
+	return done{}, r.s.backend.Append(r.ctx, m.of, m.seq, p)
 }
 
 func setReaction(set bool) handler {
@@ -82,7 +82,7 @@ func setReaction(set bool) handler {
 		if err := wire.CheckReactionKey(r.params["key"]); err != nil {
 			return nil, badRequest("path: %v", err)
 		}
-		return done{}, r.calls().SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
+		return done{}, r.s.backend.SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
 	})
 }
 
@@ -95,5 +95,5 @@ func listReactions(r *request, m storedMessage, _ *struct{}) (any, error) {
 	if err := wire.CheckReactionKey(q.Key); err != nil && q.Key != "" {
 		return nil, badRequest("parameter %q: %v", "key", err)
 	}
-	return r.s.cfg.Backend.Reactions(r.ctx, m.of, m.seq, q)
+	return r.s.backend.Reactions(r.ctx, m.of, m.seq, q)
 }

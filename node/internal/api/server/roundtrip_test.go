@@ -107,10 +107,10 @@ func TestEveryCall(t *testing.T) {
 		{"Node", func() (any, error) { return c.Node(ctx, "n1/..") }, b.node, []any{"n1/.."}},
 		{"DrainNode", func() (any, error) { return c.Drain(ctx, "n1", true) }, b.node.Node, []any{"n1", true}},
 		{"DrainNode", func() (any, error) { return c.Drain(ctx, "n1", false) }, b.node.Node, []any{"n1", false}},
-		{"LeaveNode", func() (any, error) { return c.Leave(ctx, "n1") }, b.node.Node, []any{"n1"}},
-		{"RestartNode", func() (any, error) { return c.Restart(ctx, "n1") }, b.node.Node, []any{"n1"}},
+		{"LeaveNode", func() (any, error) { return c.Leave(ctx, "n1") }, b.node.Node, []any{"n1", false}},
+		{"RestartNode", func() (any, error) { return c.Restart(ctx, "n1") }, b.node.Node, []any{"n1", false}},
 		{"PromoteNode", func() (any, error) { return c.Promote(ctx, "n1") }, b.node.Node, []any{"n1"}},
-		{"DemoteNode", func() (any, error) { return c.Demote(ctx, "n1") }, b.node.Node, []any{"n1"}},
+		{"DemoteNode", func() (any, error) { return c.Demote(ctx, "n1") }, b.node.Node, []any{"n1", false}},
 		{"RemoveNode", func() (any, error) { return none(c.Remove(ctx, "n1", true)) }, nil, []any{"n1", true}},
 		{"RemoveNode", func() (any, error) { return none(c.Remove(ctx, "n1", false)) }, nil, []any{"n1", false}},
 		{"Overview", func() (any, error) { return c.Overview(ctx) }, b.overview, nil},
@@ -352,9 +352,7 @@ func TestSendMayOutlastCallTimeout(t *testing.T) {
 }
 
 func TestReadyzForRollout(t *testing.T) {
-	s := start(t, &fake{ready: admin.Readiness{Ready: true}}, func(c *config) {
-		c.ReadyForRollout = func() admin.Readiness { return admin.Readiness{Reasons: []string{"a voter lags"}} }
-	})
+	s := start(t, &fake{ready: admin.Readiness{Ready: true}, rollout: admin.Readiness{Reasons: []string{"a voter lags"}}}, nil)
 	for path, want := range map[string]int{"/readyz": http.StatusOK, "/readyz?rollout": http.StatusServiceUnavailable} {
 		if code, _, _ := raw(t, s, "GET", path, "", "Authorization", ""); code != want {
 			t.Errorf("%s: %d, want %d", path, code, want)

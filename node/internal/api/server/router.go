@@ -16,8 +16,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/api"
-	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/base/quota"
 )
 
@@ -53,8 +51,7 @@ type request struct {
 	raw    []byte            // the body, once request.body has read it
 	w      http.ResponseWriter
 	who    caller
-	call   *idempotency.Call // its place among the calls of its caller; nil: it has none
-	audit  []any             // what the audit line says about the change
+	audit  []any // what the audit line says about the change
 
 	bodyRoom, pageRoom quota.Share // see memory.go
 }
@@ -214,16 +211,13 @@ func (s *Server) checkServing(ctx context.Context, rt *route, who caller) error 
 	if rt.open || rt.scope == anyScope || rt.scope == wire.ScopeRead || rt.scope == wire.ScopeMetrics {
 		return nil
 	}
-	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; s.cfg.Superseded != nil && !operatorReads {
-		if why := s.cfg.Superseded(); why != "" {
+	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; !operatorReads {
+		if why := s.backend.Superseded(); why != "" {
 			return admin.Errorf(admin.StatusUnavailable, "%s", why)
 		}
 	}
-	return s.cfg.Backend.CheckLevel(ctx)
+	return s.backend.CheckLevel(ctx)
 }
-
-// calls returns what carries out the request's changes in their order.
-func (r *request) calls() api.Request { return r.s.cfg.Backend.For(r.call) }
 
 // call runs a handler and writes its answer. Its time counts from start, because the check of a key may have waited.
 func (s *Server) call(r *request, start time.Time) {

@@ -8,7 +8,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/api"
 )
 
 // table lists every endpoint. The first match counts, so fixed words come before parameters.
@@ -31,14 +30,14 @@ func table() []route {
 		{method: get, path: "/v1/nodes", scope: reads, handle: ask(Backend.Nodes)},
 		{method: get, path: "/v1/nodes/{node}", scope: reads, handle: askNode(Backend.Node)},
 		{method: post, path: "/v1/nodes/{node}/drain", action: "node.drain", handle: body(drainNode)},
-		{method: post, path: "/v1/nodes/{node}/leave", query: "force", action: "node.leave", handle: forcible(api.NodeCommands.LeaveNode)},
-		{method: post, path: "/v1/nodes/{node}/restart", query: "force", action: "node.restart", handle: forcible(api.NodeCommands.RestartNode)},
+		{method: post, path: "/v1/nodes/{node}/leave", query: "force", action: "node.leave", handle: forcible(Backend.LeaveNode)},
+		{method: post, path: "/v1/nodes/{node}/restart", query: "force", action: "node.restart", handle: forcible(Backend.RestartNode)},
 		{method: post, path: "/v1/nodes/{node}/promote", action: "node.promote", handle: askNode(Backend.PromoteNode)},
-		{method: post, path: "/v1/nodes/{node}/demote", query: "force", action: "node.demote", handle: forcible(api.NodeCommands.DemoteNode)},
+		{method: post, path: "/v1/nodes/{node}/demote", query: "force", action: "node.demote", handle: forcible(Backend.DemoteNode)},
 		{method: del, path: "/v1/nodes/{node}", query: "force", action: "node.remove", handle: noBody(removeNode)},
 
 		{method: get, path: "/v1/overview", scope: reads, handle: ask(Backend.Overview)},
-		{method: get, path: "/v1/recent", scope: reads, handle: noBody(recent)},
+		{method: get, path: "/v1/recent", scope: reads, handle: ask(Backend.Recent)},
 		{method: get, path: "/v1/cluster", scope: reads, handle: ask(Backend.ClusterStatus)},
 		{method: get, path: "/v1/cluster/settings", scope: reads, handle: ask(Backend.Settings)},
 		{method: put, path: "/v1/cluster/settings", action: "cluster.settings", handle: body(putSettings)},
@@ -81,19 +80,19 @@ func table() []route {
 		{method: del, path: "/v1/groups/{group}", query: "tenant", scope: history, action: "group.delete", handle: noBody(deleteGroup)},
 		{
 			method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
-			action: "group.mute", handle: setListed(api.Request.SetMuted, true),
+			action: "group.mute", handle: setListed(Backend.SetMuted, true),
 		},
 		{
 			method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
-			action: "group.unmute", handle: setListed(api.Request.SetMuted, false),
+			action: "group.unmute", handle: setListed(Backend.SetMuted, false),
 		},
 		{
 			method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
-			action: "group.add-writer", handle: setListed(api.Request.SetWriter, true),
+			action: "group.add-writer", handle: setListed(Backend.SetWriter, true),
 		},
 		{
 			method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
-			action: "group.remove-writer", handle: setListed(api.Request.SetWriter, false),
+			action: "group.remove-writer", handle: setListed(Backend.SetWriter, false),
 		},
 		{method: get, path: "/v1/group-defaults", handle: noBody(groupDefaults)},
 		{method: put, path: "/v1/group-defaults", action: "group.default", handle: body(setGroupDefault)},
@@ -209,7 +208,7 @@ func noBody(f handler) handler {
 
 // ask turns a question without arguments into a handler.
 func ask[R any](f func(Backend, context.Context) (R, error)) handler {
-	return noBody(func(r *request) (any, error) { return f(r.s.cfg.Backend, r.ctx) })
+	return noBody(func(r *request) (any, error) { return f(r.s.backend, r.ctx) })
 }
 
 // askPage turns a call with the parameters of a page into a handler.
@@ -219,11 +218,11 @@ func askPage[R any](f func(Backend, context.Context, admin.GroupQuery) (R, error
 		if err != nil {
 			return nil, err
 		}
-		return f(r.s.cfg.Backend, r.ctx, q)
+		return f(r.s.backend, r.ctx, q)
 	})
 }
 
 // askNode turns a call about the node in the path into a handler.
 func askNode[R any](f func(Backend, context.Context, string) (R, error)) handler {
-	return noBody(func(r *request) (any, error) { return f(r.s.cfg.Backend, r.ctx, r.params["node"]) })
+	return noBody(func(r *request) (any, error) { return f(r.s.backend, r.ctx, r.params["node"]) })
 }

@@ -401,7 +401,7 @@ func TestRoomForOperators(t *testing.T) {
 	}}
 	s := start(t, b, func(c *config) {
 		c.MaxCalls = 1
-		c.KeyCheck = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
+		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
 	})
 	program := func() int {
 		code, _, _ := raw(t, s, "POST", "/v1/messages", `{"to":"bob","payload":"x"}`, "Authorization", "Bearer "+admin.KeyPrefix+"x")

@@ -36,7 +36,7 @@ func termsOf(q *admin.SendRequest, refs []wire.Ref) (*wire.Terms, error) {
 }
 
 func stopStream(r *request, m storedMessage) (any, error) {
-	return done{}, r.calls().Stop(r.ctx, m.of, m.seq)
+	return done{}, r.s.backend.Stop(r.ctx, m.of, m.seq)
 }
 
 func setMessageData(r *request, m storedMessage, q *admin.DataRequest) (any, error) {
@@ -47,5 +47,5 @@ func setMessageData(r *request, m storedMessage, q *admin.DataRequest) (any, err
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.calls().SetData(r.ctx, m.of, m.seq, data, q.Author)
+	return done{}, r.s.backend.SetData(r.ctx, m.of, m.seq, data, q.Author)
 }

@@ -7,8 +7,8 @@ var urgentPaths = map[string]bool{"/healthz": true, "/readyz": true, "/metrics":
 
 func (s *Server) throttled(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.cfg.Throttle != nil && !urgentPaths[r.URL.Path] {
-			s.cfg.Throttle(false)
+		if !urgentPaths[r.URL.Path] {
+			s.backend.Throttle()
 		}
 		h.ServeHTTP(w, r)
 	})

@@ -18,7 +18,7 @@ func (s *Server) watch(r *request, w http.ResponseWriter) {
 		return
 	}
 	s.events(r, w, func(ctx context.Context, emit func(any) error) error {
-		return s.cfg.Backend.WatchRoutes(ctx, q, func(ev admin.RouteEvent) error { return emit(ev) })
+		return s.backend.WatchRoutes(ctx, q, func(ev admin.RouteEvent) error { return emit(ev) })
 	})
 }
 
@@ -34,7 +34,7 @@ func (s *Server) trace(r *request, w http.ResponseWriter) {
 	s.events(r, w, func(ctx context.Context, emit func(any) error) error {
 		timed, cancel := context.WithTimeout(ctx, q.For)
 		defer cancel()
-		err := s.cfg.Backend.Trace(timed, q.Client, func(step admin.TraceStep) error { return emit(step) })
+		err := s.backend.Trace(timed, q.Client, func(step admin.TraceStep) error { return emit(step) })
 		if timed.Err() != nil && ctx.Err() == nil {
 			return admin.Errorf(admin.StatusUnavailable, "the time of this trace is over")
 		}

@@ -1,13 +1,14 @@
 package idempotency
 
 import (
+	"context"
 	"sync"
 
 	"imroute/mesh/wire"
 )
 
-// This file describes a call that takes effect once, and in the order of its caller. The door at which the
-// call arrives passes it on to the store or the routing table, which report back if it was superseded.
+// This file describes a call that takes effect once, and in the order of its caller. The call travels in the
+// context of its request. Its stamp goes to the store or the routing table, which report back if it was superseded.
 
 // Call is a call with a stamp. A nil Call has none. Its methods are safe for concurrent use.
 type Call struct {
@@ -17,12 +18,23 @@ type Call struct {
 	successor uint64
 }
 
-// New returns the call with this stamp, or nil if the stamp has no number.
+// NewCall returns the call with this stamp, or nil if the stamp has no number.
 func NewCall(stamp wire.Stamp) *Call {
 	if stamp.Number == 0 {
 		return nil
 	}
 	return &Call{stamp: stamp}
+}
+
+type callKey struct{}
+
+// With returns a context that carries a call, which may be nil.
+func With(ctx context.Context, c *Call) context.Context { return context.WithValue(ctx, callKey{}, c) }
+
+// Of returns the call of a context, or nil.
+func Of(ctx context.Context) *Call {
+	c, _ := ctx.Value(callKey{}).(*Call)
+	return c
 }
 
 // Stamp returns the call's stamp.

@@ -80,7 +80,7 @@ func (c *Clients) unsubscribe(s *gateway.Session, subscription string) {
 	}
 }
 
-// TopicsOf is api.Config.Joined.
+// TopicsOf returns the transport and the topics of a session. h may be nil.
 func TopicsOf(h ownership.Holder) (transport string, topics []wire.Topic) {
 	s, ok := h.(*gateway.Session)
 	if !ok {

@@ -383,7 +383,7 @@ func TestLeaveCancelledAtTheEnd(t *testing.T) {
 			}
 			return false
 		}
-		if _, err := n3.Parts().LeaveNode(c.Ctx, "n3"); err != nil {
+		if _, err := n3.Parts().LeaveNode(c.Ctx, "n3", false); err != nil {
 			t.Fatal(err)
 		}
 		<-cancelled

@@ -35,7 +35,7 @@ func TestLeaveCancelledBeforeARestart(t *testing.T) {
 					c.Must(err)
 				}
 				n3.Parts().Member.Needed = func() bool { return true } // delays the removal
-				_, err := n3.Parts().LeaveNode(c.Ctx, "n3")
+				_, err := n3.Parts().LeaveNode(c.Ctx, "n3", false)
 				c.Must(err)
 				awaitRole(c, n1, n3.ID(), raftfsm.RoleNonVoter)
 				c.Stop(n3)
@@ -62,7 +62,7 @@ func TestCancelledLeaveOfANonVoter(t *testing.T) {
 			testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 				n1, _, n3 := c.Three()
 				dir := n3.Parts().Dir
-				_, err := n3.Parts().DemoteNode(c.Ctx, "n3")
+				_, err := n3.Parts().DemoteNode(c.Ctx, "n3", false)
 				c.Must(err)
 				awaitRole(c, n3, n3.ID(), raftfsm.RoleNonVoter)
 				if name == "interrupted" {

@@ -24,7 +24,7 @@ func TestTokensOutliveTheirNode(t *testing.T) {
 			n := c.Join(name, n1, secure)
 			signed, err := n.Parts().ClientToken(c.Ctx, wire.ClientID{ID: "ann"}, 8760*time.Hour, auth.Lists{})
 			c.Must(err)
-			c.Until(name+" may leave", func() error { _, err := n1.Parts().LeaveNode(c.Ctx, name); return err })
+			c.Until(name+" may leave", func() error { _, err := n1.Parts().LeaveNode(c.Ctx, name, false); return err })
 			c.AwaitLeft(n)
 			if n.Parts().Dir.HasSecret(datadir.ClientKey) {
 				t.Errorf("%s has kept its private key", name)

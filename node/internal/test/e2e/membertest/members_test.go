@@ -350,7 +350,7 @@ func TestLeave(t *testing.T) {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(c.Ctx, patience)
 			defer cancel()
-			if _, err := at.Parts().LeaveNode(ctx, n.Name()); err != nil {
+			if _, err := at.Parts().LeaveNode(ctx, n.Name(), false); err != nil {
 				t.Fatalf("%s: %v", n.Name(), err)
 			}
 			c.AwaitLeft(n)
@@ -389,7 +389,7 @@ func TestLeave(t *testing.T) {
 			leave(leads, others[0], others...)
 			rest = others
 		}
-		if _, err := rest[0].Parts().LeaveNode(c.Ctx, rest[0].Name()); !admin.IsConflict(err) {
+		if _, err := rest[0].Parts().LeaveNode(c.Ctx, rest[0].Name(), false); !admin.IsConflict(err) {
 			t.Errorf("the last one: %v", err)
 		}
 		t.Log("a node that left cannot return under its old identity")

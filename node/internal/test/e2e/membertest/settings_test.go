@@ -47,7 +47,7 @@ func TestRejectPolicyAndSettings(t *testing.T) {
 		t.Log("one voter does not become two, but three")
 		n3 := c.Join("n3", n2)
 		c.AwaitVoters(3, n1, n2, n3)
-		if _, err := n2.Parts().DemoteNode(c.Ctx, "n3"); err != nil {
+		if _, err := n2.Parts().DemoteNode(c.Ctx, "n3", false); err != nil {
 			t.Errorf("demote: %v", err)
 		}
 		c.AwaitVoters(2, n1, n2)
@@ -67,7 +67,7 @@ func TestRejectPolicyAndSettings(t *testing.T) {
 				return nil
 			})
 		}
-		if _, err := n1.Parts().DemoteNode(c.Ctx, "n3"); err != nil {
+		if _, err := n1.Parts().DemoteNode(c.Ctx, "n3", false); err != nil {
 			t.Errorf("demoting the leader: %v", err)
 		}
 		c.AwaitVoters(2, n1, n2)

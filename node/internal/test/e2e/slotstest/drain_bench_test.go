@@ -18,7 +18,7 @@ var drainedUsers = flag.Int("users", 50_000, "ids of the holder in BenchmarkDrai
 func BenchmarkDrain(b *testing.B) {
 	c := testcluster.Start(b, 3)
 	drained := c.Named("n2")
-	gateway := drained.Parts().Ops.Gateway
+	gateway := drained.Parts().Gateway
 	start(b, append(nodeApp(b, "users.mjs"), drained.Addrs().ClientWS, fmt.Sprint(*drainedUsers))...)
 	wait.Until(b, "all users", func() bool { return gateway.Count() > *drainedUsers })
 	b.ResetTimer()

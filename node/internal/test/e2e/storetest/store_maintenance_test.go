@@ -356,7 +356,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 		if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := n2.Parts().LeaveNode(c.Ctx, "n1"); err != nil {
+		if _, err := n2.Parts().LeaveNode(c.Ctx, "n1", false); err != nil {
 			t.Fatal(err)
 		}
 		c.Until("n1 has no vote on routes", func() error {
@@ -385,7 +385,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 			if node, in := n2.Parts().Table.Node(n1.ID()); !in || node.State != raftfsm.Up {
 				return nil
 			}
-			_, err := n2.Parts().LeaveNode(c.Ctx, "n1")
+			_, err := n2.Parts().LeaveNode(c.Ctx, "n1", false)
 			return cmp.Or(err, errors.New("it does not drain yet"))
 		})
 		c.AwaitLeft(n1)

@@ -1,6 +1,6 @@
 //go:build ci || long
 
-package mqttapi_test
+package mqttapitest
 
 import (
 	"encoding/json"
@@ -17,7 +17,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
-	"imroute/node/internal/api/mqttapi"
+	"imroute/node/internal/api"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/test/kit/testcluster"
@@ -419,7 +419,7 @@ func FuzzParseTopics(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		byTenant, _ := mqttapi.ParseTopics([]string{text})
+		byTenant, _ := api.ParseWebhookTopics([]string{text})
 		for tenant, filters := range byTenant {
 			got := filters[0]
 			if packet.CheckFilter(got) != nil || text != got && text != "$tenant/"+tenant+"/"+got {

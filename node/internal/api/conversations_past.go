@@ -19,7 +19,7 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []store.Op, wr
 			ends[i].Kind = store.Erase
 		}
 	}
-	if err := o.store(ctx, ends...); err != nil {
+	if err := o.doAll(ctx, ends...); err != nil {
 		return err
 	}
 	spans, err := o.spans(ctx, user.Tenant, user.ID)
@@ -46,16 +46,16 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []store.Op, wr
 	if err := o.forgetInGroups(ctx, user, erases); err != nil {
 		return err
 	}
-	return o.store(ctx, erases...)
+	return o.doAll(ctx, erases...)
 }
 
 // retractReactions deletes the reactions of a user in a group that the user has left.
 func (o *Ops) retractReactions(ctx context.Context, in store.Namespace) error {
-	ask := func(q store.Query) (store.Reply, error) { return o.askHistory(ctx, q) }
+	ask := func(q store.Query) (store.Reply, error) { return o.read(ctx, q) }
 	for from := []byte(nil); ; {
 		ops, next, err := store.Retractions(ask, in, from)
 		if err == nil {
-			err = o.store(ctx, ops...)
+			err = o.doAll(ctx, ops...)
 		}
 		if from = next; err != nil || next == nil {
 			return err
@@ -66,22 +66,22 @@ func (o *Ops) retractReactions(ctx context.Context, in store.Namespace) error {
 // forgetLastSeen deletes when a user was last seen. It asks first, because the op would found a store
 // or raise its format.
 func (o *Ops) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
-	times, err := store.LastSeen(func(q store.Query) (store.Reply, error) { return o.askHistory(ctx, q) }, user)
+	times, err := store.LastSeen(func(q store.Query) (store.Reply, error) { return o.read(ctx, q) }, user)
 	if err != nil || times[0] == 0 {
 		return err
 	}
-	return o.store(ctx, store.UnsightOf(user))
+	return o.doAll(ctx, store.UnsightOf(user))
 }
 
 // spans returns the memberships of a user that have ended.
 func (o *Ops) spans(ctx context.Context, tenant, user string) ([]store.Span, error) {
-	r, err := o.askHistory(ctx, store.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})
+	r, err := o.read(ctx, store.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})
 	return r.Spans, err
 }
 
 // addPast adds the deletions and leaves after since to a list.
 func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since store.At) error {
-	r, err := o.askHistory(ctx, store.PastQuery{Tenant: list.Tenant, User: list.User, Since: since})
+	r, err := o.read(ctx, store.PastQuery{Tenant: list.Tenant, User: list.User, Since: since})
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (o *Ops) addFormer(ctx context.Context, page *admin.MessagePage, q admin.Me
 		if after >= before-1 {
 			continue
 		}
-		r, err := o.askHistory(ctx, store.FormerQuery{
+		r, err := o.read(ctx, store.FormerQuery{
 			Tenant: page.Tenant, User: page.User, With: store.AddressOf(wire.ToGroup, page.With),
 			After: after, Before: before, Forward: forward, Limit: q.Limit,
 		})

@@ -1,6 +1,6 @@
 //go:build ci || long
 
-package mqttapi_test
+package mqttapitest
 
 import (
 	"bytes"

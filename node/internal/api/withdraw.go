@@ -12,9 +12,6 @@ import (
 // withdrawUser deletes what a user has published with MQTT. It returns once no node has a message of
 // the user waiting for a client.
 func (o *Ops) withdrawUser(ctx context.Context, user wire.ClientID) error {
-	if o.Stored == nil {
-		return nil
-	}
 	if err := o.Stored.Purge(ctx, user); err != nil {
 		return err
 	}

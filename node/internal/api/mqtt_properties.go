@@ -1,4 +1,4 @@
-package mqttapi
+package api
 
 import (
 	"encoding/base64"

@@ -1,4 +1,4 @@
-package mqttapi
+package api
 
 import (
 	"cmp"
@@ -22,14 +22,14 @@ const tenantPrefix = "$tenant/"
 
 // Limits of the filters for the webhook. One reply of the store has them all.
 const (
-	maxTopics      = 1000
-	maxFilterBytes = 1 << 10
+	maxWebhookTopics = 1000
+	maxFilterBytes   = 1 << 10
 )
 
-// ParseTopics returns the filters of --webhook-topics by tenant.
-func ParseTopics(topics []string) (map[string][]string, error) {
-	if len(topics) > maxTopics {
-		return nil, fmt.Errorf("webhook-topics has %d filters: at most %d", len(topics), maxTopics)
+// ParseWebhookTopics returns the filters of --webhook-topics by tenant.
+func ParseWebhookTopics(topics []string) (map[string][]string, error) {
+	if len(topics) > maxWebhookTopics {
+		return nil, fmt.Errorf("webhook-topics has %d filters: at most %d", len(topics), maxWebhookTopics)
 	}
 	byTenant := map[string][]string{}
 	for _, text := range topics {
@@ -37,7 +37,7 @@ func ParseTopics(topics []string) (map[string][]string, error) {
 		if rest, found := strings.CutPrefix(text, tenantPrefix); found {
 			tenant, f, _ = strings.Cut(rest, "/")
 		}
-		if err := checkTopic(tenant, f); err != nil {
+		if err := checkWebhookTopic(tenant, f); err != nil {
 			return nil, fmt.Errorf("webhook-topics has %.64q: %w", text, err)
 		}
 		byTenant[tenant] = append(byTenant[tenant], f)
@@ -45,7 +45,7 @@ func ParseTopics(topics []string) (map[string][]string, error) {
 	return byTenant, nil
 }
 
-func checkTopic(tenant, f string) error {
+func checkWebhookTopic(tenant, f string) error {
 	if err := cmp.Or(wire.ClientID{Tenant: tenant, ID: persist.WebhookQueueClient}.Validate(), packet.CheckFilter(f)); err != nil {
 		return err
 	}
@@ -61,18 +61,16 @@ func checkTopic(tenant, f string) error {
 	return nil
 }
 
-// Webhook posts the queues of taps as events. It implements persist.WebhookConsumer.
-type Webhook struct {
-	Sender *sender.Sender
-	Node   string // the name of this one
-	Limit  int64  // of each queue, in bytes
-	Quotas func(context.Context) (admin.StoreQuotas, error)
-	Now    func() time.Time // the cluster's time
+// MQTTWebhook posts queued MQTT messages as events. It implements persist.WebhookConsumer.
+type MQTTWebhook struct {
+	Service *Ops
+	Sender  *sender.Sender
+	Limit   int64 // of each queue, in bytes
 }
 
 // QueueBytes leaves half of a tenant's quota to its clients. A full quota would refuse their messages.
-func (w *Webhook) QueueBytes(ctx context.Context, tenant string) (int64, error) {
-	quotas, err := w.Quotas(ctx)
+func (w *MQTTWebhook) QueueBytes(ctx context.Context, tenant string) (int64, error) {
+	quotas, err := w.Service.StoreQuotas(ctx)
 	quota := quotas.MaxBytes
 	for _, t := range quotas.Tenants {
 		if t.Tenant == tenant {
@@ -85,7 +83,7 @@ func (w *Webhook) QueueBytes(ctx context.Context, tenant string) (int64, error) 
 	return min(w.Limit, max(int64(quota/2), 1)), nil
 }
 
-func (w *Webhook) Consume(ctx context.Context, tenant string, q *persist.WebhookReader) {
+func (w *MQTTWebhook) Consume(ctx context.Context, tenant string, q *persist.WebhookReader) {
 	next := func(ctx context.Context, most int) (events []webhook.Event) {
 		for _, m := range q.Next(ctx, most) {
 			events = append(events, w.event(tenant, m))
@@ -95,11 +93,11 @@ func (w *Webhook) Consume(ctx context.Context, tenant string, q *persist.Webhook
 	w.Sender.Stream(ctx, next, q.Taken)
 }
 
-func (w *Webhook) event(tenant string, m *mqttmsg.Message) webhook.Event {
-	now := w.Now().UTC()
+func (w *MQTTWebhook) event(tenant string, m *mqttmsg.Message) webhook.Event {
+	now := w.Service.now().UTC()
 	e := webhook.Event{
 		ID: fmt.Sprintf("%s-%d", webhook.Publish, m.At), Event: webhook.Publish, Time: time.UnixMicro(int64(m.At)).UTC(),
-		Node: w.Node, Client: m.From, Tenant: tenant,
+		Node: w.Service.Name, Client: m.From, Tenant: tenant,
 		Publish: &admin.PublishedMessage{Topic: m.Topic, Retain: m.Retain, Properties: propertiesOf(m, now)},
 	}
 	if e.Time.Sub(now) > time.Minute { // positions never fall, even if the clocks were ahead
