@@ -92,7 +92,14 @@ type Status struct {
 	// Only for casts: the recipients that were not reached. See Missed.
 	Missed    uint32
 	MissedIDs []string
+
+	// Text is only for Refused without Missed: the recipient's reason, in at most MaxStatusText bytes. Nodes below
+	// feature level 16 would take it for missed ids.
+	Text string
 }
+
+// MaxStatusText limits Status.Text. Lanes take statuses of up to 1 KiB.
+const MaxStatusText = 512
 
 // NamesFit reports whether the header has room for the names of m. AppendForward leaves out longer
 // names.
@@ -188,15 +195,15 @@ func (m *Forward) Clone() Forward {
 
 // StatusSize is an upper bound for the bytes that AppendStatus appends.
 func StatusSize(s *Status) int {
-	n := 5 * binary.MaxVarintLen64
+	n := 5*binary.MaxVarintLen64 + len(s.Text)
 	for _, id := range s.MissedIDs {
 		n += 1 + len(id)
 	}
 	return n
 }
 
-// AppendStatus appends s: Seq, Ref, Code, Index and Missed as uvarints, then each missed id behind
-// a byte with its length.
+// AppendStatus appends s: Seq, Ref, Code, Index and Missed as uvarints, then each missed id after
+// a byte with its length. A refusal that has missed nobody has its text there instead.
 func AppendStatus(dst []byte, s *Status) []byte {
 	for _, v := range [...]uint64{s.Seq, s.Ref, uint64(s.Code), s.Index, uint64(s.Missed)} {
 		dst = binary.AppendUvarint(dst, v)
@@ -205,11 +212,11 @@ func AppendStatus(dst []byte, s *Status) []byte {
 		id = name(id)
 		dst = append(append(dst, byte(len(id))), id...)
 	}
-	return dst
+	return append(dst, s.Text...)
 }
 
-// DecodeStatus reads the result of AppendStatus. s shares memory with body. After an error s is
-// zero.
+// DecodeStatus reads the result of AppendStatus. s.MissedIDs share memory with body. After an
+// error s is zero.
 func DecodeStatus(body []byte, s *Status) error {
 	*s = Status{}
 	var numbers [5]uint64
@@ -224,6 +231,10 @@ func DecodeStatus(body []byte, s *Status) error {
 		return fmt.Errorf("%w: a number of a status is too large", ErrMalformed)
 	}
 	var ids []string
+	var reason string
+	if Code(numbers[2]) == Refused && numbers[4] == 0 {
+		reason, body = string(body), nil
+	}
 	for len(body) > 0 {
 		n := 1 + int(body[0])
 		if len(body) < n {
@@ -231,6 +242,6 @@ func DecodeStatus(body []byte, s *Status) error {
 		}
 		ids, body = append(ids, text(body[1:n])), body[n:]
 	}
-	*s = Status{numbers[0], numbers[1], Code(numbers[2]), numbers[3], uint32(numbers[4]), ids}
+	*s = Status{numbers[0], numbers[1], Code(numbers[2]), numbers[3], uint32(numbers[4]), ids, reason}
 	return nil
 }

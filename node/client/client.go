@@ -45,6 +45,7 @@ type Client struct {
 	triesJSON atomic.Bool
 
 	resumption resumption
+	dispatched lastDispatched
 
 	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any
 

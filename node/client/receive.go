@@ -46,14 +46,15 @@ type Message struct {
 	c   *Client // set if the sender wants an acknowledgement
 	via *Client // for Reply
 
-	deadline int64 // of a request, as a time of Client.now; 0: none is known
+	deadline int64  // of a request, as a time of Client.now; 0: none is known
+	turn     uint64 // see lastDispatched; 0: it did not go to OnMessage
 }
 
 // Ack tells the sender that the message was handled. Only Config.ManualAck needs it. Ack does not
 // wait, and any goroutine may call it. It has no effect if the sender did not ask, if it was called
-// before, or after Close.
+// before, after Refuse, or after Close.
 func (m Message) Ack() {
-	if m.c != nil {
+	if m.c != nil && !m.refused() {
 		m.c.acknowledge(m.ID)
 	}
 }
@@ -87,13 +88,14 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 // dispatch calls OnMessage until the inbox has ended and is empty, or Close is called.
 func (c *Client) dispatch() {
 	c.in.each(c.closing, func(m *Message) {
+		m.turn = c.dispatched.next()
 		if c.cfg.Holder == nil {
 			c.cfg.OnMessage(*m)
 		} else if !c.handleHeld(m) {
 			return
 		}
 		c.changes.wasHandled(m)
-		if m.c != nil && !c.cfg.ManualAck {
+		if m.c != nil && !c.cfg.ManualAck && !m.refused() {
 			c.acknowledge(m.ID)
 		}
 	})

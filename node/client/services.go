@@ -292,10 +292,3 @@ func (m Message) Reply(payload []byte) {
 		m.via.reply(m.From, m.ID, payload, nil)
 	}
 }
-
-// ReplyFault answers such a message with a failure.
-func (m Message) ReplyFault(f *Fault) {
-	if m.via != nil {
-		m.via.reply(m.From, m.ID, nil, f)
-	}
-}

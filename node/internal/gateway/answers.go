@@ -302,9 +302,11 @@ func (g *Gateway) alternatives(transport string) []string {
 }
 
 // clip shortens a text to fit a frame. The text may quote input from a client.
-func clip(s string) string {
-	if s = strings.ToValidUTF8(s, "?"); len(s) > wire.MaxText {
-		s = strings.ToValidUTF8(s[:wire.MaxText], "") // without half a character at the end
+func clip(s string) string { return clipTo(s, wire.MaxText) }
+
+func clipTo(s string, limit int) string {
+	if s = strings.ToValidUTF8(s, "?"); len(s) > limit {
+		s = strings.ToValidUTF8(s[:limit], "") // without half a character at the end
 	}
 	return s
 }

@@ -20,6 +20,7 @@ const coarseExpiry = 2 * time.Second
 //
 //	Delivered   the client confirmed the message while the lease held. For ack owner, a write is enough if
 //	            the client sends no receipts
+//	Refused     the client's application refused a message with ack client
 //	Unknown     writing began, and the rest is not known
 //	Superseded  likewise, but the client has logged in again and would drop a repeat
 //	Timeout     m.LeftMS passed first

@@ -80,7 +80,8 @@ func (r *Router) answered(node wire.NodeID, st wire.Status) {
 	}
 	if !again(st.Code) {
 		r.finish(st.Ref, node, wire.Outcome{
-			Code: st.Code, Count: uint32(min(st.Index, 1<<32-1)), Missed: wire.Missed{Count: st.Missed, IDs: st.MissedIDs},
+			Code: st.Code, Text: st.Text,
+			Count: uint32(min(st.Index, 1<<32-1)), Missed: wire.Missed{Count: st.Missed, IDs: st.MissedIDs},
 		})
 		return
 	}

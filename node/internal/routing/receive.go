@@ -8,6 +8,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
+	"imroute/raftfsm"
 )
 
 // deliver gives m, from a sender here or on another node, to the session that holds the recipient's
@@ -80,6 +81,11 @@ func (r *Router) Receipt(_ wire.ClientID, ref uint64, code wire.Code) {
 	r.answered(r.Self, r.statusOf(ref, code))
 }
 
+// Refusal implements ownership.RefusalReceipt.
+func (r *Router) Refusal(ref uint64, text string) {
+	r.answered(r.Self, wire.Status{Ref: ref, Code: wire.Refused, Text: text})
+}
+
 // inbound belongs to the reader of one lane. It sends receipts back to the node of the senders.
 type inbound struct {
 	r     *Router
@@ -104,6 +110,13 @@ const maxRefused = 16 << 10
 
 func (in *inbound) Receipt(_ wire.ClientID, ref uint64, code wire.Code) {
 	in.lane.Say(new(in.r.statusOf(ref, code)))
+}
+
+func (in *inbound) Refusal(ref uint64, text string) {
+	if in.r.Table.FeatureLevel() < raftfsm.RefusalFeatureLevel {
+		text = ""
+	}
+	in.lane.Say(&wire.Status{Ref: ref, Code: wire.Refused, Text: text})
 }
 
 // mustWait tells whether an earlier message was refused and has not arrived again.

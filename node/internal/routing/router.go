@@ -79,6 +79,7 @@ type Table interface {
 	Nodes() []raftfsm.Node
 	Incarnation(wire.NodeID) (inc wire.Incarnation, live bool)
 	Applied() uint64
+	FeatureLevel() uint32
 	WaitApplied(ctx context.Context, index uint64) error
 }
 

@@ -62,6 +62,12 @@ type Receipt interface {
 	Receipt(by wire.ClientID, ref uint64, code wire.Code)
 }
 
+// RefusalReceipt is a Receipt that wants to know why an application has refused a message.
+type RefusalReceipt interface {
+	// Refusal takes the place of Receipt with wire.Refused. text has at most wire.MaxStatusText bytes.
+	Refusal(ref uint64, text string)
+}
+
 // Cork delays the output of several holders, so that messages that arrive together leave together.
 // One goroutine may use it. The zero value is ready.
 type Cork struct{ holders []interface{ Uncork() } }

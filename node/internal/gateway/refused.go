@@ -1,0 +1,35 @@
+package gateway
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ownership"
+)
+
+// onRefusal takes an answer with a fault in place of the acknowledgement of the message that it names. It returns
+// false if no such acknowledgement is awaited, and the answer must go to the sender like any other.
+func (s *Session) onRefusal(f *wire.Frame) bool {
+	s.mu.Lock()
+	p := s.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
+	if p == nil || !p.taken || p.toService { // a service acknowledges a request, and answers it too
+		s.mu.Unlock()
+		return false
+	}
+	due := s.resolveLocked(p, wire.Refused, nil)
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
+	s.mu.Unlock()
+	text := clipTo(string(f.Payload), wire.MaxStatusText)
+	for _, r := range due {
+		if to, ok := r.to.(ownership.RefusalReceipt); ok {
+			to.Refusal(r.ref, text)
+		} else {
+			r.to.Receipt(r.by, r.ref, r.code)
+		}
+	}
+	if f.Ack != wire.AckNone {
+		s.Result(f.ID, wire.Delivered, "", "")
+	}
+	if last {
+		s.Close(end.Code, end.Text)
+	}
+	return true
+}

@@ -1,0 +1,69 @@
+package gatewaytest
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/client"
+	"imroute/node/hold"
+	"imroute/node/internal/test/kit/testcluster"
+)
+
+// refuseAsTold accepts an empty message, and refuses any other with its payload as the reason.
+func refuseAsTold(m node.Message) {
+	switch text := string(m.Payload); text {
+	case "":
+	case "fault":
+		m.ReplyFault(&client.Fault{Code: 502, Text: text})
+	default:
+		m.Refuse(errors.New(text))
+	}
+}
+
+func (s *site) checkRefusals(id string) {
+	t, from, handled := s.T, s.nodes[0], client.WithAck(wire.AckClient)
+	for _, text := range []string{"broken pipe", "fault"} {
+		if r, err := from.Send(s.Ctx, id, []byte(text), handled); resultCode(err) != wire.Refused || r.Text != text {
+			t.Errorf("%s: %s: %+v, %v", id, text, r, err)
+		}
+		_, err := from.Request(s.Ctx, client.ToClient(id), []byte(text))
+		if fault, ok := errors.AsType[*client.Fault](err); !ok || fault.Text != text {
+			t.Errorf("%s: a request: %v", id, err)
+		}
+		r, err := s.API(from).Send(s.Ctx, admin.SendRequest{To: id, Payload: &text, Ack: admin.AckClient})
+		if err != nil || r.Code != wire.Refused || r.Text != text {
+			t.Errorf("%s: over HTTP: %+v, %v", id, r, err)
+		}
+	}
+	long := strings.Repeat("€", 1000)
+	if r, _ := from.Send(s.Ctx, id, []byte(long), handled); len(r.Text) < wire.MaxStatusText-2 || !utf8.ValidString(r.Text) {
+		t.Errorf("%s: a long reason: %+v", id, r)
+	}
+	if r, err := from.Send(s.Ctx, id, nil, handled); r.Code != wire.Delivered {
+		t.Errorf("%s: after the refusals: %v", id, err)
+	}
+}
+
+func TestSenderLearnsOfARefusal(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.placements(func(id string, holder hold.IDs) {
+			s.hold(holder, id, node.Handler{Message: refuseAsTold, Groups: []string{"fleet"}})
+			s.checkRefusals(id)
+		})
+		cfg, user := testcluster.DialConfig("ordinary", s.nodes[2])
+		cfg.OnMessage = refuseAsTold
+		s.Must(s.TryDial(cfg, user))
+		s.checkRefusals("ordinary")
+
+		sender := s.hold(s.nodes[2], "sender", node.Handler{})
+		r, _ := sender.SendTo(s.Ctx, client.ToGroup("fleet"), []byte("no"), client.WithAck(wire.AckClient))
+		if r.Count != 0 || r.Missed != 3 {
+			t.Errorf("to a group: %+v", r)
+		}
+	})
+}
