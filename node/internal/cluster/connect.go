@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/cluster/discover"
 	"imroute/raftfsm"
@@ -133,15 +133,11 @@ func (s *Self) probeAll(ctx context.Context, targets []datadir.Member, lineage u
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	answers := make([]answer, len(targets))
-	var asked sync.WaitGroup
-	for i, to := range targets {
-		asked.Go(func() {
-			a := &answers[i]
-			a.addr = to.Mesh
-			a.node, a.standing, a.err = mesh.ProbeStanding(ctx, s.cfg.ListenPacket, to.Mesh, to.ID, s.Identity(), lineage)
-		})
-	}
-	asked.Wait()
+	allnodes.Each(targets, func(i int, to datadir.Member) {
+		a := &answers[i]
+		a.addr = to.Mesh
+		a.node, a.standing, a.err = mesh.ProbeStanding(ctx, s.cfg.ListenPacket, to.Mesh, to.ID, s.Identity(), lineage)
+	})
 	return answers
 }
 

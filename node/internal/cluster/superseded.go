@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/cluster/discover"
 )
@@ -99,15 +100,11 @@ func (m *Member) supersede(by rival) {
 func (m *Member) tellSuperseded(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, judgeEvery)
 	defer cancel()
-	var calls sync.WaitGroup
-	for _, id := range m.self.Peers.Others() {
-		calls.Go(func() {
-			if err := m.Quorum.Ask(ctx, id, wire.CallSuperseded, m.self.superseded.Load().By, &struct{}{}); err != nil {
-				m.log.Debug("a member was not told to stop serving", "peer", id, "err", err)
-			}
-		})
-	}
-	calls.Wait()
+	allnodes.Each(m.self.Peers.Others(), func(_ int, id wire.NodeID) {
+		if err := m.Quorum.Ask(ctx, id, wire.CallSuperseded, m.self.superseded.Load().By, &struct{}{}); err != nil {
+			m.log.Debug("a member was not told to stop serving", "peer", id, "err", err)
+		}
+	})
 }
 
 func (m *Member) handleSuperseded(_ context.Context, _ wire.NodeID, by *rival) (*struct{}, error) {

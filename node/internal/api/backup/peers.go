@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"sync"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 )
 
@@ -82,20 +83,17 @@ func (s *Scheduler) exchange(ctx context.Context) (complete bool) {
 	defer cancel()
 	members, own := s.cfg.Node.Peers(), s.report()
 	var missing atomic.Bool
-	var asking sync.WaitGroup
-	for id, up := range members {
-		asking.Go(func() {
-			r, known := Report{}, !up && clock.Now()-s.readyAt > silenceTimeout
-			if up {
-				r, known = s.ask(ctx, id, own)
-			}
-			s.notePeer(id, r)
-			if !known {
-				missing.Store(true)
-			}
-		})
-	}
-	asking.Wait()
+	allnodes.Each(slices.Collect(maps.Keys(members)), func(_ int, id wire.NodeID) {
+		up := members[id]
+		r, known := Report{}, !up && clock.Now()-s.readyAt > silenceTimeout
+		if up {
+			r, known = s.ask(ctx, id, own)
+		}
+		s.notePeer(id, r)
+		if !known {
+			missing.Store(true)
+		}
+	})
 	s.dropFormerMembers(members)
 	return !missing.Load()
 }

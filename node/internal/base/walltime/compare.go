@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 )
 
@@ -109,16 +109,12 @@ func (c *Clock) compare(ctx context.Context, hurry bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	p := poll{majority: len(voters)/2 + 1}
-	var asking sync.WaitGroup
-	for _, id := range voters {
-		asking.Go(func() {
-			c.ask(ctx, id, &p)
-			if hurry && c.Settled() {
-				cancel()
-			}
-		})
-	}
-	asking.Wait()
+	allnodes.Each(voters, func(_ int, id wire.NodeID) {
+		c.ask(ctx, id, &p)
+		if hurry && c.Settled() {
+			cancel()
+		}
+	})
 }
 
 // ask adds a voter's answer to a poll.

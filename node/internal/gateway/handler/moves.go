@@ -3,11 +3,11 @@ package handler
 import (
 	"context"
 	"iter"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing/quorum"
@@ -74,13 +74,11 @@ func (m *Moves) Announce(id wire.ClientID) {
 	case <-ctx.Done():
 		return
 	}
-	var notices sync.WaitGroup
-	for _, peer := range m.cfg.Table.Nodes() {
+	allnodes.Each(m.cfg.Table.Nodes(), func(_ int, peer raftfsm.Node) {
 		if peer.ID != m.cfg.Self && peer.State != raftfsm.Down {
-			notices.Go(func() { _ = m.cfg.Quorum.Ask(ctx, peer.ID, wire.CallMoving, id, &struct{}{}) })
+			_ = m.cfg.Quorum.Ask(ctx, peer.ID, wire.CallMoving, id, &struct{}{})
 		}
-	}
-	notices.Wait()
+	})
 }
 
 // Handle answers wire.CallMoving, which another node's Announce sends.

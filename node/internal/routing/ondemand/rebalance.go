@@ -2,10 +2,10 @@ package ondemand
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
@@ -101,10 +101,6 @@ func (s *Starter) startReleased(ctx context.Context, id wire.ClientID) {
 
 func (s *Starter) askAll(ctx context.Context, all []raftfsm.Device, q Request) []Reply {
 	replies := make([]Reply, len(all))
-	var asks sync.WaitGroup
-	for i, instance := range all {
-		asks.Go(func() { replies[i] = s.ask(ctx, instance.Route, q) })
-	}
-	asks.Wait()
+	allnodes.Each(all, func(i int, instance raftfsm.Device) { replies[i] = s.ask(ctx, instance.Route, q) })
 	return replies
 }

@@ -2,10 +2,12 @@ package ownership
 
 import (
 	"context"
-	"sync"
+	"maps"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/raftfsm"
 )
 
@@ -28,26 +30,19 @@ func (o *Owner) Ages(ctx context.Context, of []raftfsm.Route) []time.Duration {
 	for i, r := range of {
 		byNode[r.Node] = append(byNode[r.Node], i)
 	}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for node, at := range byNode {
-		wg.Go(func() {
-			q := agesRequest{}
-			for _, i := range at[:min(len(at), maxAges)] {
-				q.Clients, q.Epochs = append(q.Clients, of[i].Client), append(q.Epochs, of[i].Epoch)
-			}
-			var reply agesReply
-			if err := o.cfg.Quorum.Ask(ctx, node, wire.CallAges, q, &reply); err != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			for j, v := range reply.MS[:min(len(reply.MS), len(q.Clients))] {
-				out[at[j]] = time.Duration(v) * time.Millisecond
-			}
-		})
-	}
-	wg.Wait()
+	allnodes.Each(slices.Collect(maps.Keys(byNode)), func(_ int, node wire.NodeID) {
+		q, at := agesRequest{}, byNode[node]
+		for _, i := range at[:min(len(at), maxAges)] {
+			q.Clients, q.Epochs = append(q.Clients, of[i].Client), append(q.Epochs, of[i].Epoch)
+		}
+		var reply agesReply
+		if err := o.cfg.Quorum.Ask(ctx, node, wire.CallAges, q, &reply); err != nil {
+			return
+		}
+		for j, v := range reply.MS[:min(len(reply.MS), len(q.Clients))] {
+			out[at[j]] = time.Duration(v) * time.Millisecond
+		}
+	})
 	return out
 }
 

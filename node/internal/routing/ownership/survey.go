@@ -2,10 +2,10 @@ package ownership
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/quorum"
 )
@@ -38,16 +38,12 @@ func (o *Owner) leaderless(ctx context.Context, voters []wire.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, o.cfg.Quiet/3)
 	defer cancel()
 	var without atomic.Int32
-	var asked sync.WaitGroup
-	for _, voter := range voters {
-		asked.Go(func() {
-			var reply wire.ReadReply
-			err := o.cfg.Quorum.Ask(ctx, voter, wire.CallRead, wire.ReadRequest{}, &reply)
-			if err == nil && reply.Code != wire.OK && (reply.Leader == 0 || reply.Leader == voter) {
-				without.Add(1)
-			}
-		})
-	}
-	asked.Wait()
+	allnodes.Each(voters, func(_ int, voter wire.NodeID) {
+		var reply wire.ReadReply
+		err := o.cfg.Quorum.Ask(ctx, voter, wire.CallRead, wire.ReadRequest{}, &reply)
+		if err == nil && reply.Code != wire.OK && (reply.Leader == 0 || reply.Leader == voter) {
+			without.Add(1)
+		}
+	})
 	return quorum.IsMajority(int(without.Load()), len(voters))
 }

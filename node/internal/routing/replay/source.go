@@ -5,10 +5,10 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"slices"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/raftfsm"
 )
@@ -51,15 +51,13 @@ func (sv *Service) startAnnouncingLocked() {
 func (sv *Service) announce() {
 	ctx, cancel := context.WithTimeout(sv.ctx, announceTimeout)
 	defer cancel()
-	var calls sync.WaitGroup
-	for _, n := range sv.cfg.Table.Nodes() {
+	allnodes.Each(sv.cfg.Table.Nodes(), func(_ int, n raftfsm.Node) {
 		if n.ID == sv.cfg.Self || n.State != raftfsm.Down && sv.cfg.Connected(n.ID) {
 			// A node that misses this fetches nothing, and senders learn who has missed their messages.
 			q := Request{Step: stepAnnounce, Incarnation: sv.cfg.Incarnation}
-			calls.Go(func() { _ = sv.cfg.Ask(ctx, n.ID, wire.CallReplay, q, new(Reply)) })
+			_ = sv.cfg.Ask(ctx, n.ID, wire.CallReplay, q, new(Reply))
 		}
-	}
-	calls.Wait()
+	})
 }
 
 func (sv *Service) keepAnnouncing() bool {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/work"
 	"imroute/raftfsm"
 )
@@ -209,11 +210,9 @@ func (s *Notices) broadcast(ctx context.Context, n notice) {
 // toOthers runs send concurrently for each member that a notice is not about, and waits for all.
 func (s *Notices) toOthers(n notice, send func(to wire.NodeID, encoded []byte)) {
 	encoded, _ := wire.Marshal(n) // numbers always encode
-	var sending sync.WaitGroup
-	for _, id := range s.cfg.Others() {
+	allnodes.Each(s.cfg.Others(), func(_ int, id wire.NodeID) {
 		if id != n.Node {
-			sending.Go(func() { send(id, encoded) })
+			send(id, encoded)
 		}
-	}
-	sending.Wait()
+	})
 }

@@ -2,11 +2,13 @@ package coordinator
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/raftfsm"
 )
 
@@ -65,21 +67,18 @@ func (k *Coordinator) inBackground(ctx context.Context, users []wire.ClientID) m
 	defer cancel()
 	hidden := map[wire.ClientID]bool{}
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for node, sessions := range byNode {
-		wg.Go(func() {
-			found := k.askBackground(ctx, node, sessions)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, s := range sessions {
-				if user := (wire.ClientID{Tenant: s.Client.Tenant, ID: s.Client.User()}); found[s.Epoch] {
-					devices[user]--
-					hidden[user] = devices[user] == 0
-				}
+	allnodes.Each(slices.Collect(maps.Keys(byNode)), func(_ int, node wire.NodeID) {
+		sessions := byNode[node]
+		found := k.askBackground(ctx, node, sessions)
+		mu.Lock()
+		defer mu.Unlock()
+		for _, s := range sessions {
+			if user := (wire.ClientID{Tenant: s.Client.Tenant, ID: s.Client.User()}); found[s.Epoch] {
+				devices[user]--
+				hidden[user] = devices[user] == 0
 			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 	return hidden
 }
 

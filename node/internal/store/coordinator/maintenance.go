@@ -3,12 +3,13 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/store"
+	"imroute/raftfsm"
 )
 
 // Status describes a node's part in stored conversations, and Copy is what a node says of it.
@@ -132,16 +133,14 @@ func (k *Coordinator) askAll(ctx context.Context, q maintenanceRequest) []Copy {
 	}
 	nodes := k.cfg.Table.Nodes()
 	all := make([]Copy, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
+	allnodes.Each(nodes, func(i int, node raftfsm.Node) {
 		all[i].Node = node
 		if node.ID != k.cfg.Self && !k.cfg.Mesh.Connected(node.ID) {
 			all[i].Err = wire.Errorf(wire.Unavailable, "there is no connection to this node: start it again")
-			continue
+			return
 		}
-		asking.Go(func() { all[i].Err = plain(k.cfg.Quorum.Ask(ctx, node.ID, wire.CallStore, &q, &all[i])) })
-	}
-	asking.Wait()
+		all[i].Err = plain(k.cfg.Quorum.Ask(ctx, node.ID, wire.CallStore, &q, &all[i]))
+	})
 	return all
 }
 
