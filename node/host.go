@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"imroute/mesh"
-	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/walltime"
@@ -57,29 +56,12 @@ func CheckMachine(clients int, folder string) (files, buffers, disk string, err 
 	return files, buffers, disk, err
 }
 
-const (
-	correctionsFile datadir.Secret = "corrections.json"
-	agreementFile   datadir.Secret = "agreed-time.json"
-)
-
-// attachClock lets the node's clock compare itself with those of the voters, once Raft and the mesh run.
-func (n *Node) attachClock(lastRun time.Time) {
+// loadClock lets the cluster's time continue from the last run.
+func (n *Node) loadClock(lastRun time.Time) {
 	if !walltime.IsSet(n.self.Identity().NotAfter()) { // the node has never known the time
 		lastRun = time.Time{}
 	}
-	saved, _ := n.dir.Secret(correctionsFile)   // most folders have none
-	agreement, _ := n.dir.Secret(agreementFile) // a new folder has none
-	n.wall.Attach(walltime.Cluster{
-		Log: n.log, Saved: saved, SavedAgreement: agreement,
-		LastRun:       lastRun.Add(time.Second), // the node notes it once a second, and may have made stamps since
-		Index:         func() uint64 { return n.store.LastIndex() },
-		SaveAgreement: func(b []byte) error { return n.dir.SetSecret(agreementFile, b) },
-		Save:          func(b []byte) error { return n.dir.SetSecret(correctionsFile, b) },
-		Ask: func(ctx context.Context, voter wire.NodeID) (walltime.Reading, error) {
-			return walltime.Ask(ctx, n.quorum, voter)
-		},
-		Voters: func() ([]wire.NodeID, error) { return n.store.Voters() },
-	})
+	n.wall.Load(n.dir, lastRun.Add(time.Second)) // the node notes it once a second, and may have made stamps since
 }
 
 // Parts is not for users. The tests of this module inspect an open node through it.

@@ -41,36 +41,41 @@ func (c *Clock) Reading() Reading {
 	return r
 }
 
+// Answer answers wire.CallClock.
+func (c *Clock) Answer(context.Context, wire.NodeID, *struct{}) (*Reading, error) {
+	return new(c.Reading()), nil
+}
+
 // Run compares clocks until ctx ends.
 func (c *Clock) Run(ctx context.Context) {
-	saved := estimate{agreement: decodeAgreement(c.cluster.SavedAgreement), corrections: decodeCorrections(c.cluster.Saved)}
 	for logged := false; ctx.Err() == nil; {
 		c.compare(ctx, false)
-		c.save(c.estimate.Load(), &saved)
+		c.save(c.estimate.Load())
 		skew := c.skew()
 		switch problems := c.Problems(); {
 		case !logged && problems != nil:
 			logged = true
-			c.cluster.Log.Warn("the node does not use this machine's clock", "reason", problems[0])
+			c.log.Warn("the node does not use this machine's clock", "reason", problems[0])
 		case logged && skew == 0:
 			logged = false
-			c.cluster.Log.Info("this machine's clock agrees with the cluster's time again")
+			c.log.Info("this machine's clock agrees with the cluster's time again")
 		}
 		c.pause(ctx, skew)
 	}
 }
 
-// save writes what has changed since saved, and updates that. After a failure, the next call tries again.
-func (c *Clock) save(e, saved *estimate) {
+// save writes what has changed since the last time. After a failure, the next call tries again.
+func (c *Clock) save(e *estimate) {
+	saved := &c.saved
 	if !slices.Equal(e.corrections, saved.corrections) {
 		encoded, _ := json.Marshal(e.corrections) // numbers cannot fail to encode
-		if c.cluster.Save(encoded) == nil {
+		if c.folder.SetSecret(correctionsFile, encoded) == nil {
 			saved.corrections = e.corrections
 		}
 	}
 	if e.agreement.outdates(saved.agreement) {
 		encoded, _ := json.Marshal(e.agreement) // likewise
-		if c.cluster.SaveAgreement(encoded) == nil {
+		if c.folder.SetSecret(agreementFile, encoded) == nil {
 			saved.agreement = e.agreement
 		}
 	}
@@ -102,7 +107,7 @@ func (c *Clock) Settle(ctx context.Context) bool {
 // compare asks all voters, and decides anew after each answer, so that a silent voter delays nothing. With
 // hurry it returns once the Clock is settled.
 func (c *Clock) compare(ctx context.Context, hurry bool) {
-	voters, err := c.cluster.Voters()
+	voters, err := c.raft.Voters()
 	if err != nil {
 		return
 	}
@@ -120,7 +125,8 @@ func (c *Clock) compare(ctx context.Context, hurry bool) {
 // ask adds a voter's answer to a poll.
 func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	began := clock.Now()
-	r, err := c.cluster.Ask(ctx, voter)
+	var r Reading
+	err := c.nodes.Ask(ctx, voter, wire.CallClock, struct{}{}, &r)
 	took := clock.Now() - began
 	if err != nil || took > askTimeout { // this process may have been paused
 		return
@@ -138,7 +144,7 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 		})
 	}
 	if next.confirmed {
-		next.agreement = agreement{Index: c.cluster.Index(), Time: to.UnixMilli(), Disputed: Read(c.system).Sub(to) > reportedSkew}
+		next.agreement = agreement{Index: c.raft.LastIndex(), Time: to.UnixMilli(), Disputed: Read(c.system).Sub(to) > reportedSkew}
 	} else if next.settled {
 		next.agreement = next.agreement.guess(to.UnixMilli())
 	}
@@ -148,11 +154,11 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	c.estimate.Store(&next)
 	for _, jump := range next.corrections {
 		if !slices.ContainsFunc(was.corrections, jump.overlaps) {
-			c.cluster.Log.Warn("the cluster's time was corrected", "detail", jump.String())
+			c.log.Warn("the cluster's time was corrected", "detail", jump.String())
 		}
 	}
 	if was.settled && from.Sub(to) > reportedSkew {
-		c.cluster.Log.Warn("the cluster's time was corrected", "detail", "back from "+format(from.UnixMilli())+" to "+format(to.UnixMilli()))
+		c.log.Warn("the cluster's time was corrected", "detail", "back from "+format(from.UnixMilli())+" to "+format(to.UnixMilli()))
 	}
 }
 

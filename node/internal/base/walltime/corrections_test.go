@@ -83,15 +83,11 @@ func TestCorrectionsAreSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := startVoters(t.Context(), 0)
 		c := v.clocks[0]
-		ctx, cancel := context.WithCancel(t.Context())
-		var saved []byte
-		c.cluster.Save = func(b []byte) error {
-			saved = b
-			cancel()
-			return nil
-		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
 		v.offsets[0] = day
 		c.Run(ctx)
+		saved, _ := c.folder.Secret(correctionsFile)
 		if got := decodeCorrections(saved); len(got) != 1 || !slices.Equal(got, c.Corrections()) {
 			t.Errorf("%s is saved of %v", saved, c.Corrections())
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
 )
 
@@ -38,28 +39,36 @@ func Read(now func() time.Time) time.Time {
 	return now()
 }
 
-// Cluster is what a Clock needs to compare itself with others. Every field is required.
-type Cluster struct {
-	Log    *slog.Logger
-	Voters func() ([]wire.NodeID, error)
-	// Ask returns Clock.Reading of a voter, which may be this node.
-	Ask func(context.Context, wire.NodeID) (Reading, error)
-	// LastRun is a time at which this node ran before, or the zero time.
-	LastRun time.Time
-	// Save keeps the corrections for the next start, which passes them as Saved.
-	Save  func([]byte) error
-	Saved []byte
-	// SaveAgreement and SavedAgreement do the same for the last time that a majority has confirmed.
-	SaveAgreement  func([]byte) error
-	SavedAgreement []byte
-	// Index returns the end of the routing log.
-	Index func() uint64
+// Folder keeps the corrections and the last agreement for the next start. *datadir.Dir implements it.
+type Folder interface {
+	Secret(datadir.Secret) ([]byte, error)
+	SetSecret(datadir.Secret, []byte) error
 }
 
-// Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Attach.
+const (
+	correctionsFile datadir.Secret = "corrections.json"
+	agreementFile   datadir.Secret = "agreed-time.json"
+)
+
+// Raft is the group of the routing table. *raftgroup.Store implements it.
+type Raft interface {
+	Voters() ([]wire.NodeID, error)
+	LastIndex() uint64
+}
+
+// Caller sends calls to nodes, including this one. *quorum.Client implements it.
+type Caller interface {
+	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, req, reply any) error
+}
+
+// Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Load.
 type Clock struct {
-	system  func() time.Time // nil: time.Now
-	cluster Cluster
+	system func() time.Time // nil: time.Now
+	folder Folder
+	raft   Raft
+	nodes  Caller
+	log    *slog.Logger
+	saved  estimate // what folder has; owned by Run
 	// disproved is the origin of the machine's clock if that started before the last run. Setting the clock
 	// changes its origin, and so ends the doubt.
 	disproved time.Time
@@ -94,16 +103,22 @@ func New(system func() time.Time) *Clock {
 	return c
 }
 
-// Attach must precede Run and Settle. If the machine's clock has no vote, time continues from the last run.
-func (c *Clock) Attach(cluster Cluster) {
-	c.cluster = cluster
+// Load continues from what an earlier process has saved. lastRun is a time at which this node ran before, or the zero
+// time. If the machine's clock has no vote, time continues from there.
+func (c *Clock) Load(folder Folder, lastRun time.Time) {
 	start := Read(c.system)
-	if IsSet(cluster.LastRun) && cluster.LastRun.Sub(start) > reportedSkew {
-		c.disproved, start = originOf(start), cluster.LastRun
+	if IsSet(lastRun) && lastRun.Sub(start) > reportedSkew {
+		c.disproved, start = originOf(start), lastRun
 	}
-	c.estimate.Store(&estimate{
-		origin: originOf(start), agreement: decodeAgreement(cluster.SavedAgreement), corrections: decodeCorrections(cluster.Saved),
-	})
+	corrections, _ := folder.Secret(correctionsFile) // most folders have none
+	agreement, _ := folder.Secret(agreementFile)     // a new folder has none
+	c.folder, c.saved = folder, estimate{agreement: decodeAgreement(agreement), corrections: decodeCorrections(corrections)}
+	c.estimate.Store(&estimate{origin: originOf(start), agreement: c.saved.agreement, corrections: c.saved.corrections})
+}
+
+// Attach lets the Clock compare itself with those of the voters. It follows Load, and precedes Run and Settle.
+func (c *Clock) Attach(raft Raft, nodes Caller, log *slog.Logger) {
+	c.raft, c.nodes, c.log = raft, nodes, log
 }
 
 // Now returns the cluster's time. It may jump, so do not measure durations with it.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
 )
 
@@ -36,25 +37,34 @@ func (v *voters) start(i int) {
 		agreement, _ = json.Marshal(former.Reading().Agreement)
 	}
 	v.clocks[i] = New(func() time.Time { return trueTime().Add(v.offsets[i]) })
-	v.clocks[i].Attach(Cluster{
-		Log:            slog.New(slog.DiscardHandler),
-		LastRun:        trueTime().Add(max(v.offsets[i], 0) - time.Hour),
-		SavedAgreement: agreement,
-		SaveAgreement:  func([]byte) error { return nil },
-		Index:          func() uint64 { return uint64(time.Now().Unix()) },
-		Voters: func() (all []wire.NodeID, _ error) {
-			for id := range v.clocks {
-				all = append(all, wire.NodeID(id))
-			}
-			return all, nil
-		},
-		Ask: func(_ context.Context, id wire.NodeID) (Reading, error) {
-			if v.offsets[id] == down {
-				return Reading{}, errors.New("down")
-			}
-			return v.clocks[id].Reading(), nil
-		},
-	})
+	v.clocks[i].Load(folder{agreementFile: agreement}, trueTime().Add(max(v.offsets[i], 0)-time.Hour))
+	v.clocks[i].Attach(v, v, slog.New(slog.DiscardHandler))
+}
+
+func (v *voters) LastIndex() uint64 { return uint64(time.Now().Unix()) }
+
+func (v *voters) Voters() (all []wire.NodeID, _ error) {
+	for id := range v.clocks {
+		all = append(all, wire.NodeID(id))
+	}
+	return all, nil
+}
+
+func (v *voters) Ask(_ context.Context, id wire.NodeID, _ wire.CallKind, _, reply any) error {
+	if v.offsets[id] == down {
+		return errors.New("down")
+	}
+	*reply.(*Reading) = v.clocks[id].Reading()
+	return nil
+}
+
+type folder map[datadir.Secret][]byte
+
+func (f folder) Secret(name datadir.Secret) ([]byte, error) { return f[name], nil }
+
+func (f folder) SetSecret(name datadir.Secret, content []byte) error {
+	f[name] = content
+	return nil
 }
 
 func startVoters(ctx context.Context, offsets ...time.Duration) *voters {
