@@ -165,11 +165,10 @@ func (s *Self) listen() error {
 	s.lan.agent = discover.Open(discover.Config{
 		Key: s.lan.key, Node: s.ID, Name: name, Dev: dev, Expect: d.expect(), Wait: d.Wait,
 		Known: d.Mode == DiscoverJoin, Mesh: s.cfg.Mesh, AwaitAll: d.awaitsAll(),
-		Conn: conn, Logger: s.cfg.Log.With("part", "discovery"),
+		Host: s, Conn: conn, Logger: s.cfg.Log.With("part", "discovery"),
 
 		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
 		SeenAt:   s.seenCluster(),
-		Hooks:    &discover.Hooks{Seen: s.keepSeenCluster, Waiting: s.seeking, Summary: s.summary, NewKey: s.newestKey},
 	})
 	return nil
 }
@@ -385,8 +384,8 @@ func (s *Self) admissionKey() *discover.Key {
 	return s.lan.key
 }
 
-// newestKey returns the key that new nodes are expected to have.
-func (s *Self) newestKey() *discover.Key { return cmp.Or(s.currentKey(), s.admissionKey()) }
+// NewestKey returns the key that new nodes are expected to have.
+func (s *Self) NewestKey() *discover.Key { return cmp.Or(s.currentKey(), s.admissionKey()) }
 
 // Announce tells the LAN that this node can be joined at addr. A node that cannot announce itself
 // only logs that. Call Announce once, before other goroutines use s.

@@ -69,7 +69,7 @@ func TestRestartUsesTheGivenSecret(t *testing.T) {
 				_, err := m.checkJoinToken(identity.Token{ID: id, Secret: secret})
 				return err == nil
 			}
-			if !admits(given) || changed && admits(stored) || !bytes.Equal(m.self.GuestKey(), given.Guests()) || !given.Equal(m.self.newestKey()) {
+			if !admits(given) || changed && admits(stored) || !bytes.Equal(m.self.GuestKey(), given.Guests()) || !given.Equal(m.self.NewestKey()) {
 				t.Error("before the check, joiners or guests need another secret than the given one")
 			}
 

@@ -50,7 +50,7 @@ func precedes(a, b discover.Announcement) bool {
 
 // asAnnounced returns the fields of this node's announcement that precedes compares.
 func (s *Self) asAnnounced() discover.Announcement {
-	return discover.Announcement{Cluster: s.Identity().Cluster, Mesh: s.lan.addr, Summary: s.summary()}
+	return discover.Announcement{Cluster: s.Identity().Cluster, Mesh: s.lan.addr, Summary: s.Summary()}
 }
 
 // rivals returns the serving nodes of other clusters, and of copies of this one.
@@ -98,7 +98,7 @@ func (m *Member) watchRivals(ctx context.Context) {
 		}
 		senior := m.senior()
 		switch {
-		case senior == nil || !m.self.summary().Serving:
+		case senior == nil || !m.self.Summary().Serving:
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()

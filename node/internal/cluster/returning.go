@@ -60,7 +60,7 @@ func (s *Self) tokenFor(addr string) (identity.Token, bool) {
 		return identity.Token{}, false
 	}
 	token := identity.Token{CAHash: s.Identity().CA()}
-	token.ID, token.Secret = s.newestKey().Token()
+	token.ID, token.Secret = s.NewestKey().Token()
 	for _, announced := range s.lan.agent.Members() { // sealed with the secret
 		if announced.Mesh == addr {
 			token.CAHash = announced.CAHash

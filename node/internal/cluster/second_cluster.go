@@ -23,7 +23,8 @@ func (s *Self) seenCluster() string {
 	return strings.TrimSpace(addr)
 }
 
-func (s *Self) keepSeenCluster(addr string) error {
+// KeepSeenCluster persists that a member was seen at an address.
+func (s *Self) KeepSeenCluster(addr string) error {
 	return keepSeenCluster(s.cfg.Dir, s.lan.key.Cluster(), addr)
 }
 
@@ -87,10 +88,10 @@ func (s *Self) agreeOnFounded() error {
 
 func isSet(unix int64) bool { return walltime.IsSet(time.Unix(unix, 0)) }
 
-// summary describes this node's cluster. Call it only after Announce.
+// Summary describes this node's cluster. Call it only after Announce.
 //
 // Without a lease the table proves nothing: a node that has started without a majority has not even applied its log.
-func (s *Self) summary() discover.Summary {
+func (s *Self) Summary() discover.Summary {
 	table := s.cfg.Table
 	current := s.leased.Load() // first, so that the table is at least as new
 	stores, founded, superseded := s.stores(), s.lan.founded.Load(), s.superseded.Load() != nil
@@ -130,7 +131,7 @@ func (s *Self) OtherClusters() (problems []string) {
 		}
 		reported[p.Cluster] = true
 		cluster, now := s.Identity().Cluster, time.Now()
-		ours := earliest(s.summary(), cluster, s.lan.agent.Members())
+		ours := earliest(s.Summary(), cluster, s.lan.agent.Members())
 		theirs := earliest(p.Summary, p.Cluster, foreign)
 		remedy := "Give one up, usually the younger: " + giveUp
 		if ours.Superseded {

@@ -20,7 +20,7 @@ func TestClusterIsCalledEmptyOnlyWithProof(t *testing.T) {
 	s.lan.founded.Store(time.Now().Unix())
 	expect := func(want string, others ...discover.Announcement) {
 		t.Helper()
-		if got := describeCluster(earliest(s.summary(), 7, others), time.Now()); !strings.HasSuffix(got, want) {
+		if got := describeCluster(earliest(s.Summary(), 7, others), time.Now()); !strings.HasSuffix(got, want) {
 			t.Errorf("the cluster %s, want %q", got, want)
 		}
 	}

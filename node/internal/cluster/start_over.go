@@ -124,7 +124,7 @@ func (s *Self) seekFormerCluster() (err error) {
 	if members, _ := s.cfg.Dir.Members(); len(members) > 0 { // an interrupted start may have deleted them
 		seenAt = cmp.Or(members[0].Mesh, seenAt)
 	}
-	if err := s.keepSeenCluster(seenAt); err != nil {
+	if err := s.KeepSeenCluster(seenAt); err != nil {
 		return err
 	}
 	s.cfg.Discover.Founders = "none"

@@ -50,8 +50,8 @@ func (s *Self) loopbackHint() string {
 	return ""
 }
 
-// seeking reports the wait of a node that hears no member.
-func (s *Self) seeking(why string) {
+// Seeking reports the wait of a node that hears no member.
+func (s *Self) Seeking(why string) {
 	if d := s.cfg.Discover; d.Mode == DiscoverLAN {
 		why += fmt.Sprintf("; check that the other nodes run on this network with the same --cluster, "+
 			"and that firewalls allow multicast on UDP port %d", cmp.Or(d.Port, discover.DefaultPort))

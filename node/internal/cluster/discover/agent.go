@@ -42,22 +42,26 @@ type Config struct {
 	Expect int         // found a cluster only when this many nodes are there; 0: as soon as Wait is over
 	Known  bool        // the operator named the nodes, so a member with another secret is no stranger
 	Wait   time.Duration
+	Host   Host // required
 	Conn   Conn // required; the agent closes it
 	Logger *slog.Logger
 
 	Mesh     string // the address that the node advertises
 	AwaitAll bool   // found no cluster before every node of a Hosts has answered
 	JoinOnly bool   // take no part in a founding
-	SeenAt   string // what Hooks.Seen received in an earlier process
-	Hooks    *Hooks // may be nil; a pointer keeps Config comparable
+	SeenAt   string // what Host.KeepSeenCluster received in an earlier process
 }
 
-// Hooks connect an Agent to its node. Each function is optional.
-type Hooks struct {
-	Seen    func(addr string) error // persists that a member was seen, after which the node never founds
-	Waiting func(why string)        // reports a long wait of Seek, in place of the log
-	Summary func() Summary          // describes the cluster, after Become
-	NewKey  func() *Key             // returns a key that a member accepts beside Config.Key, or nil
+// Host is the node that an Agent speaks for. *cluster.Self implements it.
+type Host interface {
+	// KeepSeenCluster persists that a member was seen, after which the node never founds a cluster.
+	KeepSeenCluster(addr string) error
+	// Seeking reports a long wait of Seek.
+	Seeking(why string)
+	// Summary describes the cluster, after Become.
+	Summary() Summary
+	// NewestKey returns a key that a member accepts beside Config.Key, or nil.
+	NewestKey() *Key
 }
 
 // twoClusters says that the clusters of two members have the same name and secret.
@@ -87,7 +91,6 @@ type Agent struct {
 
 // Open starts an agent. It seeks a cluster until Become is called.
 func Open(cfg Config) *Agent {
-	cfg.Hooks = cmp.Or(cfg.Hooks, &Hooks{})
 	cfg.Wait = cmp.Or(cfg.Wait, DefaultWait)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	a := &Agent{
@@ -146,8 +149,8 @@ func (a *Agent) announce() {
 }
 
 func (a *Agent) send(msg *Announcement, key *Key) error {
-	if msg.State == Member && a.cfg.Hooks.Summary != nil {
-		msg.Summary = a.cfg.Hooks.Summary()
+	if msg.State == Member {
+		msg.Summary = a.cfg.Host.Summary()
 		msg.View = msg.View[:min(len(msg.View), maxView-3)] // makes space for the summary
 	}
 	packet, err := key.seal(msg)
@@ -183,10 +186,10 @@ func (a *Agent) newKey() *Key {
 	a.mu.Lock()
 	isMember := a.book.state == Member
 	a.mu.Unlock()
-	if !isMember || a.cfg.Hooks.NewKey == nil {
+	if !isMember {
 		return nil
 	}
-	return a.cfg.Hooks.NewKey()
+	return a.cfg.Host.NewestKey()
 }
 
 func (a *Agent) take(packet []byte, from string) {
@@ -278,8 +281,8 @@ func (a *Agent) decide() decision {
 	a.book.seenAt, a.book.probed, a.book.unanswered = seenAt, probed, unanswered
 	v := a.book.decide(a.now())
 	a.mu.Unlock()
-	if seenAt != before && a.cfg.Hooks.Seen != nil {
-		v.err = errors.Join(v.err, a.cfg.Hooks.Seen(seenAt))
+	if seenAt != before {
+		v.err = errors.Join(v.err, a.cfg.Host.KeepSeenCluster(seenAt))
 	}
 	return v
 }
@@ -302,11 +305,7 @@ func (a *Agent) report(why string) {
 	if silence := a.silence(); silence != "" {
 		why += "; " + silence
 	}
-	if a.cfg.Hooks.Waiting != nil {
-		a.cfg.Hooks.Waiting(why)
-		return
-	}
-	a.cfg.Logger.Info("waiting for the cluster", "cluster", a.cfg.Key.Cluster(), "for", why)
+	a.cfg.Host.Seeking(why)
 }
 
 // Become announces this node as a member that can be joined at that mesh address.

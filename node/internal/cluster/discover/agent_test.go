@@ -87,7 +87,7 @@ func TestAgents(t *testing.T) {
 		lan := &ether{}
 		var logs syncBuffer
 		open := func(i int, key *Key) *Agent {
-			a := Open(Config{Key: key, Node: wire.NodeID(10 - i), Name: fmt.Sprint("n", i), Conn: lan.conn(fmt.Sprint("10.0.0.", i)), Logger: slog.New(slog.NewTextHandler(&logs, nil))})
+			a := Open(Config{Host: &testHost{}, Key: key, Node: wire.NodeID(10 - i), Name: fmt.Sprint("n", i), Conn: lan.conn(fmt.Sprint("10.0.0.", i)), Logger: slog.New(slog.NewTextHandler(&logs, nil))})
 			t.Cleanup(func() { _ = a.Close() })
 			return a
 		}

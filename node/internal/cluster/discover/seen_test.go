@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strings"
@@ -35,16 +36,13 @@ func TestWhoMayFound(t *testing.T) {
 
 func TestSeekerOutlivesMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lan, seenAt := &ether{}, ""
+		lan, host := &ether{}, &testHost{}
 		summary := Summary{Founded: 1e9, Nodes: 3, Clients: 7, Stores: true}
-		member := openOn(t, lan, Config{Node: 2, Hooks: &Hooks{Summary: func() Summary { return summary }}})
+		member := openOn(t, lan, Config{Node: 2, Host: &testHost{summary: summary}})
 		member.Become(77, [32]byte{1}, "a:7900")
-		seeker := openOn(t, lan, Config{Node: 1, Hooks: &Hooks{Seen: func(addr string) error {
-			seenAt = addr
-			return nil
-		}}})
-		if found, err := seekBriefly(t, seeker); len(found) != 1 || found[0].Summary != summary || seenAt != "a:7900" {
-			t.Fatalf("found %+v, recorded %q: %v", found, seenAt, err)
+		seeker := openOn(t, lan, Config{Node: 1, Host: host})
+		if found, err := seekBriefly(t, seeker); len(found) != 1 || found[0].Summary != summary || host.seenAt != "a:7900" {
+			t.Fatalf("found %+v, recorded %q: %v", found, host.seenAt, err)
 		}
 		_ = member.Close()
 		time.Sleep(2 * memberTTL)
@@ -56,10 +54,8 @@ func TestSeekerOutlivesMember(t *testing.T) {
 
 // TestSummaryFits: a member's announcement that fills a packet without a summary can still be sent.
 func TestSummaryFits(t *testing.T) {
-	large := func() Summary {
-		return Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true, Age: 1 << 33, Serving: true}
-	}
-	a := openOn(t, &ether{}, Config{Node: 1, Hooks: &Hooks{Summary: large}})
+	large := Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true, Age: 1 << 33, Serving: true}
+	a := openOn(t, &ether{}, Config{Node: 1, Host: &testHost{summary: large}})
 	msg := Announcement{State: Member}
 	for range maxView {
 		msg.View = append(msg.View, Seen{Node: wire.NodeID(math.MaxUint64), Instance: math.MaxUint64})
@@ -72,8 +68,23 @@ func TestSummaryFits(t *testing.T) {
 	}
 }
 
+type testHost struct {
+	summary Summary
+	seenAt  string
+}
+
+func (h *testHost) KeepSeenCluster(addr string) error {
+	h.seenAt = addr
+	return nil
+}
+
+func (*testHost) Seeking(string)     {}
+func (h *testHost) Summary() Summary { return h.summary }
+func (*testHost) NewestKey() *Key    { return nil }
+
 func openOn(t *testing.T, lan *ether, cfg Config) *Agent {
 	cfg.Key, cfg.Conn = testKey(t, "office", 1), lan.conn(cfg.Node.String())
+	cfg.Host = cmp.Or[Host](cfg.Host, &testHost{})
 	a := Open(cfg)
 	t.Cleanup(func() { _ = a.Close() })
 	return a

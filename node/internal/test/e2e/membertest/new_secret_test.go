@@ -24,7 +24,7 @@ func TestRestartWithNewSecret(t *testing.T) {
 			t.Fatal(err)
 		}
 		conn, _ := lan.open("other")(discover.LANConfig{})
-		other := discover.Open(discover.Config{Key: key, Node: 1, Name: "other", Conn: mute{conn}})
+		other := discover.Open(discover.Config{Key: key, Node: 1, Name: "other", Host: emptyHost{}, Conn: mute{conn}})
 		defer other.Close()
 		other.Become(n1.Parts().Secrets.Identity().Cluster, [32]byte{}, "192.0.2.1:7900")
 		c.Until("n1 announces the new secret", func() error {
@@ -46,3 +46,9 @@ func TestRestartWithNewSecret(t *testing.T) {
 type mute struct{ discover.Conn }
 
 func (mute) Send([]byte) error { return nil }
+
+// emptyHost is that of an agent which never seeks.
+type emptyHost struct{ discover.Host }
+
+func (emptyHost) Summary() discover.Summary { return discover.Summary{} }
+func (emptyHost) NewestKey() *discover.Key  { return nil }
