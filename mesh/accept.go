@@ -86,13 +86,13 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 	if theirs.Node != id {
 		return fmt.Errorf("the node says it is %v, but its certificate belongs to %v", theirs.Node, id)
 	}
-	if err := m.cfg.OnHello(id, conn.RemoteAddr().String(), theirs.Standing); err != nil {
+	if err := m.cfg.Membership.OnHello(id, conn.RemoteAddr().String(), theirs.Standing); err != nil {
 		return err
 	}
 	mine := m.hello(id, theirs.Probe)
 	// A recovered node may learn whether the cluster works that it would replace, also after its removal.
 	checksRecovery := theirs.Probe && len(theirs.Notice) == 0 && !theirs.Resign && theirs.Standing.Lineage > mine.Standing.Lineage
-	if _, member := m.cfg.Members(id); !member && !checksRecovery {
+	if _, member := m.cfg.Directory.Addr(id); !member && !checksRecovery {
 		if was := theirs.Standing.Lineage; was != 0 && was < mine.Standing.Lineage {
 			return refuse(ErrRecovered, "node %v was lost when the cluster was recovered", id)
 		}
@@ -105,7 +105,7 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 		mine.Floor = m.takeResignation(ctx, id, newLink(conn, kind, theirs, time.Now()))
 	}
 	if !theirs.Probe {
-		if err := m.cfg.VerifyPeer(theirs.Standing); err != nil {
+		if err := m.cfg.Membership.VerifyPeer(theirs.Standing); err != nil {
 			return err
 		}
 		p, err := m.memberOrErr(id)

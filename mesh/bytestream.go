@@ -111,7 +111,7 @@ func (p *peer) dialLikeData(ctx context.Context, kind connKind) (*link, error) {
 	if relay := p.relay(); relay != 0 {
 		return p.m.dialThrough(ctx, kind, p.id, relay, p.m.hello(p.id, false))
 	}
-	addr, _ := p.m.cfg.Members(p.id) // a removed member refuses the connection
+	addr, _ := p.m.cfg.Directory.Addr(p.id) // a removed member refuses the connection
 	return p.m.dial(ctx, kind, p.id, addr, p.m.hello(p.id, false))
 }
 

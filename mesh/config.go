@@ -17,8 +17,43 @@ import (
 // MaxLanes is the largest number of lanes between two nodes.
 const MaxLanes = 64
 
-// Config holds the settings of a Mesh. All functions but Listen, Alternatives, OnHello and Succeeded are required.
-// They are called from several goroutines and must not block, except Join, Succeeded, Stream and GuestKey.
+// Directory knows where the members are. Its methods are called from several goroutines, and must not block.
+type Directory interface {
+	// Addr returns a member's mesh address ("host:port"), and whether the node is a member.
+	Addr(wire.NodeID) (addr string, member bool)
+	// Alternatives returns further addresses at which a member may be. The mesh owns the slice.
+	Alternatives(wire.NodeID) []string
+	// Found reports that a member answered at the address of another one: addresses have changed.
+	Found(id wire.NodeID, addr string)
+}
+
+// Membership decides who may connect, and learns what peers think of this node. Its methods are called from several
+// goroutines. Only AdmitJoiner, Dismiss and GuestKey may block.
+type Membership interface {
+	// Standing returns what this node tells a peer in its hello.
+	Standing(peer wire.NodeID) Standing
+	// OnHello precedes VerifyPeer, and is also called for a node with a certificate of the cluster that is no member.
+	// After an error there is no connection, and the peer draws no conclusion from that.
+	OnHello(peer wire.NodeID, addr string, theirs Standing) error
+	// VerifyPeer compares what a peer told with this node's state. After an error there is no connection.
+	VerifyPeer(theirs Standing) error
+	// OnRejected reports that a peer refuses this process permanently. err is ErrTwin, if another
+	// process runs as the same node, or ErrRecovered. OnRejected may be called several times.
+	OnRejected(err error)
+	// Refused reports that a member does not count this node among the members. Either this node
+	// was removed, or that member has not heard of it yet. Refused is called at each attempt.
+	Refused(by wire.NodeID)
+
+	// AdmitJoiner decides about a new node. ctx ends with the new node's connection. The new node gets the
+	// code of a *wire.Error, and wire.Internal for any other error.
+	AdmitJoiner(ctx context.Context, req *JoinRequest, remote net.Addr) (*JoinReply, error)
+	// Dismiss answers a member's Resign.
+	Dismiss(ctx context.Context, member wire.NodeID) (floor uint64, err error)
+	// GuestKey returns the secret that this node shares with programs. Without one, the node refuses them.
+	GuestKey() []byte
+}
+
+// Config holds the settings of a Mesh. Its functions are called from several goroutines.
 type Config struct {
 	// Bind is the UDP address to listen on and to dial from: "host:port". Port 0 takes a free port.
 	// Required.
@@ -31,44 +66,17 @@ type Config struct {
 	// once. With the zero value they notice it after 3 s, or when this node dials them.
 	ResetKey [32]byte
 
-	// Members returns a member's mesh address ("host:port"), and whether the node is a member.
-	Members func(wire.NodeID) (addr string, member bool)
-	// Alternatives returns further addresses at which a member may be. The mesh owns the slice.
-	Alternatives func(wire.NodeID) []string
-	// Join decides about a new node. ctx ends with the new node's connection. The new node gets the
-	// code of a *wire.Error, and wire.Internal for any other error.
-	Join func(ctx context.Context, req *JoinRequest, remote net.Addr) (*JoinReply, error)
+	Directory  Directory  // required
+	Membership Membership // required
 
-	// Elsewhere reports that a member answered at the address of another one: addresses have
-	// changed.
-	Elsewhere func(id wire.NodeID, addr string)
-	// Standing returns what this node tells a peer in its hello.
-	Standing func(peer wire.NodeID) Standing
-	// Judge compares what a peer told with this node's state. After an error there is no
-	// connection.
-	VerifyPeer func(theirs Standing) error
-	// OnHello precedes Judge, and is also called for a node with a certificate of the cluster that is no member.
-	// After an error there is no connection, and the peer draws no conclusion from that.
-	OnHello func(peer wire.NodeID, addr string, theirs Standing) error
-	// OnRejected reports that a peer refuses this process for good. err is ErrTwin, if another
-	// process runs as the same node, or ErrRecovered. OnRejected may be called several times.
-	OnRejected func(err error)
-	// Refused reports that a member does not count this node among the members. Either this node
-	// was removed, or that member has not heard of it yet. Refused is called at each attempt.
-	Refused func(by wire.NodeID)
-	// Succeeded gets the notice of a member's new process, whose Announce waits for it to return.
+	// Succeeded gets the notice of a member's new process, whose Announce waits for it to return. Required.
 	Succeeded func(ctx context.Context, member wire.NodeID, notice []byte)
-	// Dismiss answers a member's Resign. It may be nil.
-	Dismiss func(ctx context.Context, member wire.NodeID) (floor uint64, err error)
-
 	// Stream decides about a member's request for a stream of bytes: see OpenStream. After the
-	// answer, serve gets the stream.
+	// answer, serve gets the stream. Required.
 	Stream func(from wire.NodeID, req []byte) (serve func(net.Conn), err error)
-	// Guest is called for each program that connects and knows GuestKey. It must return at once.
+	// Guest is called for each program that connects and knows Membership.GuestKey. It must return at once.
+	// Required with such a key.
 	Guest func(g *Guest) GuestAnswers
-	// GuestKey returns the secret that this node shares with programs. Without one, the node
-	// refuses them.
-	GuestKey func() []byte
 
 	// Lanes is the number of lanes to each peer, from 1 to MaxLanes. Zero means 4. If two nodes
 	// differ, the higher number counts.
@@ -123,16 +131,15 @@ func (c *Config) complete() error {
 	c.Lanes = cmp.Or(c.Lanes, 4)
 	c.Version = cmp.Or(c.Version, "dev")
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	if c.OnHello == nil {
-		c.OnHello = func(wire.NodeID, string, Standing) error { return nil }
-	}
 	switch {
 	case c.Bind == "":
 		return errors.New("mesh: Bind is empty: want \"host:port\"")
 	case c.Identity == nil:
 		return errors.New("mesh: Identity is missing")
-	case c.Members == nil:
-		return errors.New("mesh: Members is missing")
+	case c.Directory == nil:
+		return errors.New("mesh: Directory is missing")
+	case c.Membership == nil:
+		return errors.New("mesh: Membership is missing")
 	case c.Lanes < 0 || c.Lanes > MaxLanes:
 		return fmt.Errorf("mesh: Lanes is %d: want 1 to %d", c.Lanes, MaxLanes)
 	}

@@ -55,7 +55,7 @@ func TestLateDialReplacesNothing(t *testing.T) {
 	release := sync.OnceFunc(func() { close(proceed) })
 	defer release()
 	a, b := c.start(1), c.start(2, configure(func(cfg *Config) {
-		cfg.Standing = func(wire.NodeID) Standing { // a dial asks for it before its first packet
+		stubOf(cfg).standing = func(wire.NodeID) Standing { // a dial asks for it before its first packet
 			if delayed.Load() {
 				begun <- struct{}{}
 				<-proceed
@@ -427,11 +427,12 @@ func TestProbe(t *testing.T) {
 
 func TestConfigNamesTheField(t *testing.T) {
 	c := newCluster(t)
-	good := Config{Bind: "127.0.0.1:0", Identity: c.identity(1), Members: c.dir.lookup, Handler: newSink()}
+	good := Config{Bind: "127.0.0.1:0", Identity: c.identity(1), Directory: newStub(c.dir), Membership: newStub(c.dir), Handler: newSink()}
 	for field, change := range map[string]func(*Config){
 		"Bind":       func(c *Config) { c.Bind = "" },
 		"Identity":   func(c *Config) { c.Identity = nil },
-		"Members":    func(c *Config) { c.Members = nil },
+		"Directory":  func(c *Config) { c.Directory = nil },
+		"Membership": func(c *Config) { c.Membership = nil },
 		"Lanes":      func(c *Config) { c.Lanes = 65 },
 		"MaxPayload": func(c *Config) { c.MaxPayload = -1 },
 	} {

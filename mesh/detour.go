@@ -187,7 +187,7 @@ func (s *slot) leaveDetour(l *link) {
 func (m *Mesh) answersDirectly(ctx context.Context, kind connKind, id wire.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.limits.dialTimeout)
 	defer cancel()
-	addr, _ := m.cfg.Members(id)
+	addr, _ := m.cfg.Directory.Addr(id)
 	conn, _, err := m.connect(ctx, kind, id, addr, m.hello(id, true))
 	if err == nil {
 		_ = conn.CloseWithError(closeBye, "")

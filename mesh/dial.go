@@ -24,7 +24,7 @@ func (m *Mesh) dial(ctx context.Context, kind connKind, id wire.NodeID, addr str
 	l, err := m.dialled(conn, theirs, kind, err)
 	if err != nil {
 		if e, ok := errors.AsType[*elsewhereError](err); ok {
-			m.cfg.Elsewhere(e.node, addr)
+			m.cfg.Directory.Found(e.node, addr)
 		}
 		return nil, m.explainVersion(id, err)
 	}
@@ -45,8 +45,8 @@ func (m *Mesh) dialled(conn *quic.Conn, theirs *hello, kind connKind, err error)
 	if err != nil {
 		return nil, err
 	}
-	if err = m.cfg.OnHello(theirs.Node, conn.RemoteAddr().String(), theirs.Standing); err == nil {
-		err = m.cfg.VerifyPeer(theirs.Standing)
+	if err = m.cfg.Membership.OnHello(theirs.Node, conn.RemoteAddr().String(), theirs.Standing); err == nil {
+		err = m.cfg.Membership.VerifyPeer(theirs.Standing)
 	}
 	if err != nil {
 		closeWith(conn, err)

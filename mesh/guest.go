@@ -140,7 +140,7 @@ func dialGuest(ctx context.Context, s *socket, addr string, key []byte, number u
 
 // admitGuest serves a guest that proves that it knows the key.
 func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
-	key := m.cfg.GuestKey()
+	key := m.cfg.Membership.GuestKey()
 	if key == nil {
 		return refuse(identity.ErrRefused, "this node has no cluster secret, so it accepts no guests: start it with --cluster and --secret-file")
 	}

@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"net"
 	"net/url"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -60,6 +61,41 @@ func (d *directory) lookup(id wire.NodeID) (string, bool) {
 	defer d.mu.Unlock()
 	a, ok := d.addrs[id]
 	return a, ok
+}
+
+// stub is the Directory and the Membership of one mesh. It accepts every member, and no other node.
+type stub struct {
+	dir          *directory
+	alternatives []string
+	join         func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error)
+	standing     func(wire.NodeID) Standing
+	rejected     func(error)
+}
+
+func newStub(dir *directory) *stub {
+	return &stub{
+		dir: dir, standing: func(wire.NodeID) Standing { return Standing{} }, rejected: func(error) {},
+		join: func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error) {
+			return nil, wire.Errorf(wire.Refused, "this node takes no join requests")
+		},
+	}
+}
+
+func stubOf(cfg *Config) *stub { return cfg.Membership.(*stub) }
+
+func (s *stub) Addr(id wire.NodeID) (string, bool)                 { return s.dir.lookup(id) }
+func (s *stub) Alternatives(wire.NodeID) []string                  { return slices.Clone(s.alternatives) }
+func (*stub) Found(wire.NodeID, string)                            {}
+func (s *stub) Standing(to wire.NodeID) Standing                   { return s.standing(to) }
+func (*stub) OnHello(wire.NodeID, string, Standing) error          { return nil }
+func (*stub) VerifyPeer(Standing) error                            { return nil }
+func (s *stub) OnRejected(err error)                               { s.rejected(err) }
+func (*stub) Refused(wire.NodeID)                                  {}
+func (*stub) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, nil }
+func (*stub) GuestKey() []byte                                     { return nil }
+
+func (s *stub) AdmitJoiner(ctx context.Context, q *JoinRequest, remote net.Addr) (*JoinReply, error) {
+	return s.join(ctx, q, remote)
 }
 
 // cluster creates meshes with certificates of one CA.
@@ -119,23 +155,15 @@ func issueIdentity(t *testing.T, ca *identity.CA, clusterID uint64, id wire.Node
 // test.
 func (c *cluster) start(id wire.NodeID, change ...func(*Config, *Mesh)) *Mesh {
 	c.t.Helper()
+	node := newStub(c.dir)
 	cfg := Config{
-		Bind: "127.0.0.1:0", Identity: c.identity(id), ResetKey: [32]byte{1, byte(id)}, Members: c.dir.lookup,
-		Logger: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("node", uint64(id)),
-
-		Join: func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error) {
-			return nil, wire.Errorf(wire.Refused, "this node takes no join requests")
-		},
-		Elsewhere:  func(wire.NodeID, string) {},
-		Standing:   func(wire.NodeID) Standing { return Standing{} },
-		VerifyPeer: func(Standing) error { return nil },
-		OnRejected: func(error) {},
-		Refused:    func(wire.NodeID) {},
+		Bind: "127.0.0.1:0", Identity: c.identity(id), ResetKey: [32]byte{1, byte(id)}, Directory: node, Membership: node,
+		Logger:    slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("node", uint64(id)),
+		Succeeded: func(context.Context, wire.NodeID, []byte) {},
 		Stream: func(wire.NodeID, []byte) (func(net.Conn), error) {
 			return nil, wire.Errorf(wire.Refused, "no streams here")
 		},
-		GuestKey: func() []byte { return nil },
-		Handler:  newSink(),
+		Handler: newSink(),
 	}
 	for _, f := range change {
 		f(&cfg, nil)

@@ -35,7 +35,7 @@ type JoinRequest struct {
 	CSR      []byte      `cbor:"7,keyasint"` // PKCS #10: the public key, signed with the private key
 	NonVoter bool        `cbor:"8,keyasint,omitempty"`
 	Features uint32      `cbor:"9,keyasint,omitempty"`  // highest feature level of the node; 0 means the first
-	Flags    []byte      `cbor:"10,keyasint,omitempty"` // for Config.Join to check; the mesh passes them on
+	Flags    []byte      `cbor:"10,keyasint,omitempty"` // for Membership.AdmitJoiner to check; the mesh passes them on
 
 	Keys wire.NodeKeys `cbor:"11,keyasint,omitzero"` // without that of the certificates
 
@@ -46,7 +46,7 @@ type JoinRequest struct {
 }
 
 // PublicKey returns the joining node's key, after a check that the node has the private one. The
-// check is expensive. Config.Join therefore checks the token first.
+// check is expensive. Membership.AdmitJoiner therefore checks the token first.
 func (r *JoinRequest) PublicKey() (crypto.PublicKey, error) {
 	csr, err := x509.ParseCertificateRequest(r.CSR)
 	if err != nil {

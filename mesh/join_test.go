@@ -16,7 +16,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// joinPolicy returns a Config.Join that accepts one token.
+// joinPolicy returns a Membership.AdmitJoiner that accepts one token.
 func joinPolicy(c *cluster, stored []byte) func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error) {
 	return func(_ context.Context, r *JoinRequest, _ net.Addr) (*JoinReply, error) {
 		if !r.Token().Check(stored) {
@@ -44,7 +44,7 @@ func joinPolicy(c *cluster, stored []byte) func(context.Context, *JoinRequest, n
 func TestJoin(t *testing.T) {
 	c := newCluster(t)
 	tok := identity.NewToken(c.ca.Hash())
-	a := c.start(1, configure(func(cfg *Config) { cfg.Join = joinPolicy(c, tok.Hash()) }))
+	a := c.start(1, configure(func(cfg *Config) { stubOf(cfg).join = joinPolicy(c, tok.Hash()) }))
 	key := identity.NewKey()
 	base := JoinConfig{Addrs: []string{a.Addr().String()}, Token: tok, Request: JoinRequest{Node: 5, Name: "n5", Addrs: wire.Addrs{Mesh: "127.0.0.1:9"}}, Key: key, Timeout: 3 * time.Second}
 
@@ -103,7 +103,7 @@ func TestJoin(t *testing.T) {
 func TestJoinIsRateLimited(t *testing.T) {
 	c := newCluster(t)
 	tok := identity.NewToken(c.ca.Hash())
-	a := c.start(1, configure(func(cfg *Config) { cfg.Join = joinPolicy(c, nil) }))
+	a := c.start(1, configure(func(cfg *Config) { stubOf(cfg).join = joinPolicy(c, nil) }))
 	a.joins.SetLimit(0.001)
 	key := identity.NewKey()
 	for i := range 25 {
@@ -119,7 +119,7 @@ func TestJoinIsRateLimited(t *testing.T) {
 // theirs after a second.
 func TestSilentJoiners(t *testing.T) {
 	c := newCluster(t)
-	a := c.start(1, configure(func(cfg *Config) { cfg.Join = joinPolicy(c, nil) }))
+	a := c.start(1, configure(func(cfg *Config) { stubOf(cfg).join = joinPolicy(c, nil) }))
 	var leave []func()
 	for i := range joinSlots {
 		free, ok := a.joinFrom("192.0.2.1:1000")
@@ -147,7 +147,7 @@ func TestJoinerDoesNotTrustTheAnswer(t *testing.T) {
 	key := identity.NewKey()
 	other := identity.NewKey()
 	a := c.start(1, configure(func(cfg *Config) {
-		cfg.Join = func(_ context.Context, r *JoinRequest, _ net.Addr) (*JoinReply, error) {
+		stubOf(cfg).join = func(_ context.Context, r *JoinRequest, _ net.Addr) (*JoinReply, error) {
 			cert, err := c.ca.IssueNode(r.Node, other.Public(), time.Hour)
 			return &JoinReply{Code: wire.OK, Cluster: c.ca.Cluster(), CertPEM: cert, CAPEM: c.ca.CertPEM()}, err
 		}

@@ -102,15 +102,15 @@ func (m *Mesh) takeJoin(ctx context.Context, conn *quic.Conn) (*JoinReply, *quic
 	if err != nil {
 		return &JoinReply{Code: wire.BadRequest, Text: err.Error()}, st, nil
 	}
-	reply, err := m.cfg.Join(ctx, req, conn.RemoteAddr())
+	reply, err := m.cfg.Membership.AdmitJoiner(ctx, req, conn.RemoteAddr())
 	if err != nil {
 		e := wire.ErrorOf(err, wire.Internal)
 		reply = &JoinReply{Code: e.Code, Text: e.Text}
 	}
-	// Config.Join logs the rest.
+	// Membership.AdmitJoiner logs the rest.
 	m.log.Debug("a join request was answered", "joiner", req.Node, "name", req.Name, "token", req.TokenID,
 		"addr", conn.RemoteAddr().String(), "code", reply.Code.String(), "reason", reply.Text)
-	// Config.Join may have used all of the time. The answer needs some more.
+	// Membership.AdmitJoiner may have used all of the time. The answer needs some more.
 	_ = st.SetWriteDeadline(time.Now().Add(m.limits.dialTimeout))
 	return reply, st, nil
 }

@@ -29,20 +29,17 @@ func (m *Mesh) DirectAddr(id wire.NodeID) string {
 
 // timeToDial limits one attempt to connect to a member. If locate has to probe, that takes a handshake more.
 func (m *Mesh) timeToDial(id wire.NodeID) time.Duration {
-	if m.cfg.Alternatives != nil && len(m.cfg.Alternatives(id)) > 0 {
+	if len(m.cfg.Directory.Alternatives(id)) > 0 {
 		return 2 * m.limits.dialTimeout
 	}
 	return m.limits.dialTimeout
 }
 
-// locate returns the address to dial for a member: addr, or the first of Config.Alternatives and addr at
+// locate returns the address to dial for a member: addr, or the first of Directory.Alternatives and addr at
 // which the member answers. The probes overlap, so a dead address or name server delays no other. If none
 // succeeds, the error is that of addr.
 func (m *Mesh) locate(ctx context.Context, id wire.NodeID, addr string) (string, error) {
-	var candidates []string
-	if m.cfg.Alternatives != nil {
-		candidates = m.cfg.Alternatives(id)
-	}
+	candidates := m.cfg.Directory.Alternatives(id)
 	if len(candidates) == 0 {
 		return addr, nil
 	}

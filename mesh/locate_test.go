@@ -13,7 +13,7 @@ func TestLocate(t *testing.T) {
 	for i, addrs := range [][]string{{dead, taken, right}, {taken, right, dead}, {right, dead, taken}} {
 		c.dir.set(2, addrs[0])
 		m := c.start(wire.NodeID(4+i), configure(func(cfg *Config) {
-			cfg.Alternatives = func(wire.NodeID) []string { return []string{addrs[1], addrs[2]} }
+			stubOf(cfg).alternatives = addrs[1:]
 		}))
 		if got, err := m.locate(testContext(t), 2, addrs[0]); got != right {
 			t.Errorf("among %v: %q, %v", addrs, got, err)

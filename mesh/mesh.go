@@ -225,7 +225,7 @@ func (m *Mesh) AwaitRaft(ctx context.Context, id wire.NodeID) error {
 	}
 }
 
-// Drop closes the connections and lanes of a node that is no longer a member. Config.Members must
+// Drop closes the connections and lanes of a node that is no longer a member. Directory.Addr must
 // know of the removal before. Otherwise the next contact makes new connections.
 func (m *Mesh) Drop(id wire.NodeID) {
 	m.mu.Lock()
@@ -250,14 +250,14 @@ func (m *Mesh) member(id wire.NodeID) *peer {
 	if p := m.peer(id); p != nil {
 		return p
 	}
-	if _, ok := m.cfg.Members(id); !ok || id == m.self {
+	if _, ok := m.cfg.Directory.Addr(id); !ok || id == m.self {
 		return nil
 	}
 	p := m.addPeer(id)
 	if p == nil {
 		return nil
 	}
-	if _, ok := m.cfg.Members(id); !ok { // the node was removed, and Drop may have come too early
+	if _, ok := m.cfg.Directory.Addr(id); !ok { // the node was removed, and Drop may have come too early
 		m.Drop(id)
 		return nil
 	}

@@ -30,7 +30,7 @@ func listenBehindTunnel(string) (net.PacketConn, error) {
 func TestJoinAndTalkWithSmallMTU(t *testing.T) {
 	c := newCluster(t)
 	token := identity.NewToken(c.ca.Hash())
-	narrow := configure(func(cfg *Config) { cfg.Listen, cfg.Join = listenBehindTunnel, joinPolicy(c, token.Hash()) })
+	narrow := configure(func(cfg *Config) { cfg.Listen, stubOf(cfg).join = listenBehindTunnel, joinPolicy(c, token.Hash()) })
 	a := c.start(1, narrow)
 	wait.Until(t, "a join", func() bool { // on a busy machine, the handshake of a join may take too long
 		_, err := Join(testContext(t), JoinConfig{

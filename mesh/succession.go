@@ -20,11 +20,11 @@ func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) erro
 }
 
 // Resign reports to a member that this node has lost its Raft log, and returns the result of the member's
-// Config.Dismiss. That is 0 after a failure there, and from a member of another lineage.
-// Like Announce, Resign needs no open mesh, so nobody takes this node for a voter meanwhile.
-func (m *Mesh) Resign(ctx context.Context, to wire.NodeID) (floor uint64, err error) {
-	mine := m.hello(to, true)
-	mine.Resign = true
+// Membership.Dismiss. That is 0 after a failure there, and from a member of another lineage.
+// Like Announce, Resign needs no open mesh, so nobody takes this node for a voter meanwhile. It does not
+// call Membership.Standing, because the node has no Raft yet.
+func (m *Mesh) Resign(ctx context.Context, to wire.NodeID, standing Standing) (floor uint64, err error) {
+	mine := &hello{Node: m.self, Process: m.process, Lanes: m.cfg.Lanes, Probe: true, Standing: standing, Relays: true, Resign: true}
 	theirs, err := m.greet(ctx, to, mine)
 	if err != nil {
 		return 0, err
@@ -40,7 +40,7 @@ func (m *Mesh) greet(ctx context.Context, to wire.NodeID, mine *hello) (*hello, 
 	if err != nil {
 		return nil, err
 	}
-	addr, member := m.cfg.Members(to)
+	addr, member := m.cfg.Directory.Addr(to)
 	if !member {
 		return nil, ErrNotMember
 	}
@@ -53,8 +53,8 @@ func (m *Mesh) greet(ctx context.Context, to wire.NodeID, mine *hello) (*hello, 
 
 // takeResignation ignores a clone of a node that runs.
 func (m *Mesh) takeResignation(ctx context.Context, from wire.NodeID, l *link) (floor uint64) {
-	if p := m.member(from); p != nil && m.cfg.Dismiss != nil && p.slots[kindData].twin(l) == nil {
-		floor, _ = m.cfg.Dismiss(ctx, from) // the node asks again, and asks all members
+	if p := m.member(from); p != nil && p.slots[kindData].twin(l) == nil {
+		floor, _ = m.cfg.Membership.Dismiss(ctx, from) // the node asks again, and asks all members
 	}
 	return floor
 }
@@ -63,7 +63,7 @@ func (m *Mesh) takeResignation(ctx context.Context, from wire.NodeID, l *link) (
 // cloned folder proves nothing about the original, so the sender must also have taken over the node's address.
 func (m *Mesh) takeNotice(ctx context.Context, from wire.NodeID, l *link, notice []byte) {
 	p := m.member(from)
-	if p != nil && m.cfg.Succeeded != nil && p.atOwnAddress(ctx, l) && p.slots[kindData].twin(l) == nil {
+	if p != nil && p.atOwnAddress(ctx, l) && p.slots[kindData].twin(l) == nil {
 		m.cfg.Succeeded(ctx, from, notice)
 	}
 }
@@ -73,7 +73,7 @@ func (p *peer) atOwnAddress(ctx context.Context, l *link) bool {
 	m := p.m
 	ctx, cancel := context.WithTimeout(ctx, m.limits.twinWait)
 	defer cancel()
-	addr, _ := m.cfg.Members(p.id)
+	addr, _ := m.cfg.Directory.Addr(p.id)
 	advertised, err := resolve(ctx, addr, m.transport.Conn.LocalAddr())
 	if err != nil {
 		return false

@@ -41,10 +41,10 @@ func (s *slot) twin(l *link) error {
 	return refuse(ErrTwin, "node %v already runs at %s", s.p.id, former.addr)
 }
 
-// refusedForGood calls Config.OnRejected if a peer refused or closed a connection for a reason that
+// refusedForGood calls Membership.OnRejected if a peer refused or closed a connection for a reason that
 // does not pass.
 func (m *Mesh) refusedForGood(err error) {
 	if err = closedBecause(err); errors.Is(err, ErrTwin) || errors.Is(err, ErrRecovered) {
-		m.cfg.OnRejected(err)
+		m.cfg.Membership.OnRejected(err)
 	}
 }

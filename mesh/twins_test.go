@@ -16,7 +16,7 @@ func TestCopyOfRunningNodeIsTurnedAway(t *testing.T) {
 	ident := c.identity(2)
 	twin := func(name string) func(*Config, *Mesh) {
 		return configure(func(cfg *Config) {
-			cfg.Identity, cfg.OnRejected = ident, func(err error) { told[name] <- err }
+			cfg.Identity, stubOf(cfg).rejected = ident, func(err error) { told[name] <- err }
 		})
 	}
 	a, b := c.start(1), c.start(3)

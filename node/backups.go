@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"time"
 
-	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/internal/api/backup"
 	"imroute/node/internal/base/clock"
@@ -133,12 +131,4 @@ func (n *Node) runRestore(ctx context.Context) {
 	if err := n.restore.Run(ctx); err != nil {
 		n.end(err)
 	}
-}
-
-// admitJoiner lets no node in before the restore, because that node would admit clients.
-func (n *Node) admitJoiner(ctx context.Context, q *mesh.JoinRequest, remote net.Addr) (*mesh.JoinReply, error) {
-	if n.restore.Pending() {
-		return nil, wire.Errorf(wire.NotReady, "the cluster is restoring a backup: try again")
-	}
-	return n.member.AdmitJoiner(ctx, q, remote)
 }

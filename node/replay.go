@@ -60,12 +60,6 @@ func (n *Node) lostOnTheWay(to wire.NodeID, m *wire.Forward) {
 	}
 }
 
-// clientsMove is cluster.Parts.Moving.
-func (n *Node) clientsMove() bool {
-	l := n.present.Load()
-	return n.gateway.ClientsMove() || l != nil && l.Replay.ClientsReturn()
-}
-
 func (n *Node) handleReplay(ctx context.Context, from wire.NodeID, q *replay.Request) (*replay.Reply, error) {
 	if l := n.present.Load(); l != nil {
 		return l.Replay.Handle(ctx, from, q)

@@ -108,7 +108,7 @@ func (m *Member) askForAddresses(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var reply whereReply
-	q := whereRequest{Mesh: m.Addrs().Mesh, Direct: true}
+	q := whereRequest{Mesh: m.self.addr, Direct: true}
 	if m.Quorum.Ask(ctx, connected[rand.IntN(len(connected))], wire.CallWhere, q, &reply) == nil {
 		m.self.Peers.noteReported(reply.Direct)
 	}

@@ -13,7 +13,6 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 )
 
 // adminCert is a server certificate for the admin API, signed by the cluster's CA. The node's own
@@ -41,7 +40,7 @@ func (m *Member) AdminCertificate(h *tls.ClientHelloInfo) (*tls.Certificate, err
 	case <-m.adminCert.ready:
 	case <-h.Context().Done():
 	}
-	if c := m.adminCert.cert.Load(); c != nil && walltime.Read(m.Now).Before(c.Leaf.NotAfter) {
+	if c := m.adminCert.cert.Load(); c != nil && m.Clock.Now().Before(c.Leaf.NotAfter) {
 		return c, nil
 	}
 	return &m.self.Identity().Cert, nil
@@ -62,12 +61,12 @@ func (m *Member) keepAdminCertificate(ctx context.Context) {
 		wait := adminCertAgain
 		c := m.adminCert.cert.Load()
 		if c != nil { // leave time for three tries, however short the certificate is valid
-			wait = min(wait, max(time.Second, c.Leaf.NotAfter.Sub(walltime.Read(m.Now))/3))
+			wait = min(wait, max(time.Second, c.Leaf.NotAfter.Sub(m.Clock.Now())/3))
 		}
 		if !clock.Sleep(ctx, wait) {
 			return
 		}
-		now := walltime.Read(m.Now)
+		now := m.Clock.Now()
 		if c != nil && now.After(c.Leaf.NotBefore) && c.Leaf.NotAfter.Sub(now) > c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3 &&
 			bytes.Equal(c.Leaf.AuthorityKeyId, m.self.Identity().Cert.Leaf.AuthorityKeyId) { // the same CA
 			continue

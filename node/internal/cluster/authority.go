@@ -16,7 +16,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -89,7 +88,7 @@ func (m *Member) Problems() (out []string) {
 
 // misdatedCA reports whether the CA of this node's certificate has expired, or is not valid yet.
 func (m *Member) misdatedCA() bool {
-	chain, now := m.self.Identity().Cert.Certificate, walltime.Read(m.Now)
+	chain, now := m.self.Identity().Cert.Certificate, m.Clock.Now()
 	ca, err := x509.ParseCertificate(chain[len(chain)-1])
 	return err == nil && (now.Before(ca.NotBefore) || now.After(ca.NotAfter))
 }
@@ -120,7 +119,7 @@ func (m *Member) addCAKey(ca *identity.CA) error {
 	}
 	keys, _ := m.self.cfg.Dir.Secret(datadir.CAKey) // may have the key of a concurrent call
 	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, slices.Concat(ca.KeyPEM(), keysOf(m.self.cas.Load()), keys)); err != nil {
-		return m.fail(fmt.Errorf("keeping the new CA key: %w", err))
+		return m.Fail(fmt.Errorf("keeping the new CA key: %w", err))
 	}
 	return nil
 }
@@ -171,7 +170,7 @@ func (m *Member) become(cert, cas []byte) error {
 		return err
 	}
 	if err := errors.Join(m.self.cfg.Dir.SetSecret(datadir.CACert, cas), m.self.cfg.Dir.SetSecret(datadir.NodeCert, cert)); err != nil {
-		return m.fail(fmt.Errorf("keeping this node's certificate: %w", err))
+		return m.Fail(fmt.Errorf("keeping this node's certificate: %w", err))
 	}
 	m.self.identity.Store(id)
 	m.self.announce()
@@ -234,7 +233,7 @@ func (m *Member) keepCAKeys(more []byte) (kept bool, err error) {
 		return false, nil
 	}
 	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, keysOf(&cas)); err != nil {
-		return false, m.fail(fmt.Errorf("keeping the CA key: %w", err))
+		return false, m.Fail(fmt.Errorf("keeping the CA key: %w", err))
 	}
 	m.self.cas.Store(&cas)
 	m.keyless.Store(0)

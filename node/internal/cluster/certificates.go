@@ -16,7 +16,6 @@ import (
 	"imroute/node/auth"
 	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -88,7 +87,7 @@ func (m *Member) maySign(from wire.NodeID, q *secretsRequest) (crypto.PublicKey,
 // issue signs a certificate that the node from asked for.
 func (m *Member) issue(from wire.NodeID, ca *identity.CA, q *secretsRequest, pub crypto.PublicKey) ([]byte, error) {
 	m.log.Info("signed a certificate", "peer", q.SignNode, "names", q.SignNames, "asked_by", from)
-	ca = ca.At(walltime.Read(m.Now))
+	ca = ca.At(m.Clock.Now())
 	if len(q.SignNames) > 0 {
 		return ca.IssueServer(q.SignNames, pub, m.self.cfg.CertValidity)
 	}
@@ -161,11 +160,11 @@ func (m *Member) keepSecrets(ctx context.Context) {
 			}
 		}
 		id := m.self.Identity()
-		if id.NeedsRenewal(walltime.Read(m.Now)) {
+		if id.NeedsRenewal(m.Clock.Now()) {
 			if err := m.renewCertificate(ctx, id); err != nil {
 				m.log.Warn("renewing the certificate failed, it is tried again", "err", err, "expires", id.NotAfter())
 				// That leaves time for three tries, however short the certificate is valid.
-				wait = min(time.Minute, max(time.Second, id.NotAfter().Sub(walltime.Read(m.Now))/3))
+				wait = min(time.Minute, max(time.Second, id.NotAfter().Sub(m.Clock.Now())/3))
 			}
 		}
 	}
@@ -199,7 +198,7 @@ func (m *Member) agreeKeys(ctx context.Context) error {
 	}
 	if next != *was {
 		if err := next.store(m.self.cfg.Dir); err != nil {
-			return m.fail(fmt.Errorf("keeping this node's new secrets: %w", err))
+			return m.Fail(fmt.Errorf("keeping this node's new secrets: %w", err))
 		}
 		m.self.secrets.Store(&next)
 	}

@@ -25,7 +25,7 @@ func (m *Member) connectPeers(ctx context.Context) {
 	defer changes.Close()
 	for {
 		if err := m.self.Peers.update(); err != nil {
-			m.Stop(fmt.Errorf("keeping the list of members: %w", err))
+			m.stop(fmt.Errorf("keeping the list of members: %w", err))
 			return
 		}
 		// A table that catches up may gain and lose a member between two rounds, so only the mesh knows all that it has contacted.
@@ -155,7 +155,7 @@ func (m *Member) placesToLook(ctx context.Context) []string {
 			}
 		}
 	}
-	own := m.Addrs().Mesh // --join may name all nodes
+	own := m.self.addr // --join may name all nodes
 	return slices.DeleteFunc(addrs, func(addr string) bool { return addr == own })
 }
 
@@ -188,7 +188,7 @@ func (m *Member) askWhere(ctx context.Context) {
 			continue
 		}
 		var reply whereReply
-		if err := m.Quorum.Ask(ctx, id, wire.CallWhere, whereRequest{Mesh: m.Addrs().Mesh}, &reply); err != nil {
+		if err := m.Quorum.Ask(ctx, id, wire.CallWhere, whereRequest{Mesh: m.self.addr}, &reply); err != nil {
 			m.log.Debug("a member does not say where the others are", "peer", id, "err", err)
 			continue
 		}

@@ -28,7 +28,7 @@ func openMesh(t *testing.T, peers *Peers) *mesh.Mesh {
 	id, err := identity.Load(cert, identity.KeyPEM(key), ca.CertPEM(), identity.NoKeys)
 	check(err)
 	var noMessages struct{ lane.Handler }
-	m, err := mesh.New(mesh.Config{Bind: "127.0.0.1:0", Identity: id, Members: peers.Addr, Handler: noMessages, Logger: slog.New(slog.DiscardHandler)})
+	m, err := mesh.New(mesh.Config{Bind: "127.0.0.1:0", Identity: id, Directory: peers, Membership: loneMember{}, Handler: noMessages, Logger: slog.New(slog.DiscardHandler)})
 	check(err)
 	check(m.Open())
 	t.Cleanup(func() { m.Close() })
@@ -61,3 +61,8 @@ func TestMemberThatComesAndGoesUnseenIsForgotten(t *testing.T) {
 		t.Errorf("the former member is still at %s", addr)
 	}
 }
+
+// loneMember never reaches a peer.
+type loneMember struct{ mesh.Membership }
+
+func (loneMember) Standing(wire.NodeID) mesh.Standing { return mesh.Standing{} }

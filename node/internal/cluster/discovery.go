@@ -148,7 +148,7 @@ type lan struct {
 	file  secretFile
 
 	founded atomic.Int64     // of the cluster, in Unix seconds; 0: unknown, or before Announce
-	now     func() time.Time // Parts.Now; set by New
+	now     func() time.Time // the cluster's time; set by Attach
 }
 
 // listen opens the agent, which hears other nodes and announces this one.
@@ -371,7 +371,7 @@ func (m *Member) checkSecret(ctx context.Context) {
 		s.lan.agent.SetKey(key)
 	}
 	if err := s.replaceKey(key); err != nil {
-		m.Stop(fmt.Errorf("storing the key of the new secret: %w", err))
+		m.stop(fmt.Errorf("storing the key of the new secret: %w", err))
 	}
 }
 
@@ -390,6 +390,7 @@ func (s *Self) NewestKey() *discover.Key { return cmp.Or(s.currentKey(), s.admis
 // Announce tells the LAN that this node can be joined at addr. A node that cannot announce itself
 // only logs that. Call Announce once, before other goroutines use s.
 func (s *Self) Announce(addr string) error {
+	s.addr = addr
 	if s.lan.key == nil {
 		return nil
 	}

@@ -30,6 +30,10 @@ type Clients interface {
 	SetAccepting(accept bool, code wire.Code)
 	Count() int
 	All() []Client
+	// CanMove tells whether another node takes clients, or may do so.
+	CanMove() bool
+	// Moving tells whether clients keep arriving at other nodes.
+	Moving() bool
 	// CloseAll closes every session and returns when nothing more is delivered to any.
 	CloseAll(code wire.Code)
 }
@@ -154,7 +158,7 @@ func (m *Member) restartWhenAsked(ctx context.Context) {
 			defer cancel()
 		}
 		m.StepDown(ctx)
-		m.Stop(ErrRestart)
+		m.stop(ErrRestart)
 	case <-ctx.Done():
 	}
 }
@@ -175,7 +179,7 @@ func (m *Member) StepDown(ctx context.Context) {
 	}
 	leaving := m.clientIDs()
 	m.moveClients(ctx)
-	for m.Clients.Count() > 0 && m.Elsewhere() && (clock.Now() < usualEnd || m.moving()) && clock.Sleep(ctx, 50*time.Millisecond) {
+	for m.Clients.Count() > 0 && m.Clients.CanMove() && (clock.Now() < usualEnd || m.Clients.Moving()) && clock.Sleep(ctx, 50*time.Millisecond) {
 	}
 	m.awaitRoutes(ctx, leaving)
 }
@@ -190,8 +194,6 @@ func (m *Member) stepDownTime(ctx context.Context) time.Duration {
 	}
 	return usualStepDown
 }
-
-func (m *Member) moving() bool { return m.Moving != nil && m.Moving() }
 
 // clientIDs returns who has a session here.
 func (m *Member) clientIDs() (ids []wire.ClientID) {

@@ -60,6 +60,7 @@ type Self struct {
 	Peers  *Peers
 
 	cfg      Config
+	addr     string // at which peers reach the mesh; set by Announce
 	lan      lan
 	unnamed  bool        // cfg.Name is a default that this start has chosen
 	listened bool        // this process has founded the cluster after listening for another one

@@ -19,7 +19,7 @@ const formerRoleFile datadir.Secret = "former-role.txt"
 func (m *Member) becomeNonVoter(ctx context.Context) error {
 	if row, _ := m.Table.Node(m.self.ID); row.Role == raftfsm.RoleAuto || row.Role == raftfsm.RoleVoter {
 		if err := m.self.cfg.Dir.SetSecret(formerRoleFile, []byte(row.Role.String()+"\n")); err != nil {
-			return m.fail(fmt.Errorf("remembering this node's role: %w", err))
+			return m.Fail(fmt.Errorf("remembering this node's role: %w", err))
 		}
 	}
 	return m.takeRole(ctx, raftfsm.RoleNonVoter)
@@ -45,7 +45,7 @@ func (m *Member) restoreRole(ctx context.Context) {
 	}
 	if err == nil || errors.Is(err, datadir.ErrDamaged) {
 		if err := m.self.cfg.Dir.RemoveSecret(formerRoleFile); err != nil {
-			m.Stop(fmt.Errorf("forgetting this node's former role: %w", err))
+			m.stop(fmt.Errorf("forgetting this node's former role: %w", err))
 		}
 	}
 }

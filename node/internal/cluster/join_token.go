@@ -10,12 +10,14 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
-// AdmitJoiner answers a node that asks to become a member. It is mesh.Config.Join.
+// AdmitJoiner answers a node that asks to become a member.
 func (m *Member) AdmitJoiner(ctx context.Context, q *mesh.JoinRequest, remote net.Addr) (*mesh.JoinReply, error) {
+	if m.Restore.Pending() { // the new node would admit clients
+		return nil, wire.Errorf(wire.NotReady, "the cluster is restoring a backup: try again")
+	}
 	if q.Inquiry != nil {
 		return m.answerInquiry(ctx, q)
 	}
@@ -112,7 +114,7 @@ func (m *Member) checkJoinToken(t identity.Token) (listed bool, err error) {
 	if !ok || !t.Check(known.Hash) {
 		return false, wire.Errorf(wire.Refused, "the cluster does not know this token (any more): make a new one with `imctl cluster token create`")
 	}
-	if expires := time.Unix(known.ExpiresUnix, 0); walltime.Read(m.Now).After(expires) {
+	if expires := time.Unix(known.ExpiresUnix, 0); m.Clock.Now().After(expires) {
 		return false, wire.Errorf(wire.Refused, "the token expired at %s: make a new one with `imctl cluster token create`", expires.Format(time.RFC3339))
 	}
 	return true, nil

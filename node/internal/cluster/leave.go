@@ -45,7 +45,7 @@ func (m *Member) Leave(by wire.NodeID) error {
 	m.log.Info("this node was asked to leave the cluster", "asked_at", by)
 	if err := m.recordLeave(); err != nil {
 		m.leave.asked.Store(false)
-		return m.fail(err)
+		return m.Fail(err)
 	}
 	m.leave.now <- struct{}{} // never blocks: only one caller at a time gets past asked
 	return nil
@@ -135,7 +135,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 			m.log.Error("leaving failed; ask again", "err", err)
 		}
 		if err := m.forgetLeave(); err != nil {
-			m.Stop(fmt.Errorf("forgetting that this node leaves: %w", err))
+			m.stop(fmt.Errorf("forgetting that this node leaves: %w", err))
 			return
 		}
 		m.restoreRole(ctx)
@@ -205,7 +205,7 @@ func (m *Member) agreeOnDrain(ctx context.Context) error {
 		return fmt.Errorf("drain: %w", err)
 	}
 	if err := m.self.cfg.Dir.SetLeaving(datadir.DrainAgreed); err != nil {
-		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
+		return m.Fail(fmt.Errorf("remembering that this node leaves: %w", err))
 	}
 	return nil
 }
@@ -222,7 +222,7 @@ func (m *Member) hasDuties(ctx context.Context) bool {
 // because they may have begun to finish before the drain, with more time than that allows.
 func (m *Member) awaitsClients(end time.Duration) bool {
 	now := clock.Now()
-	if now < end || m.moving() {
+	if now < end || m.Clients.Moving() {
 		return m.Clients.Count() > 0
 	}
 	return now < end+time.Minute && slices.ContainsFunc(m.Clients.All(), Client.HandsOver)
@@ -269,7 +269,7 @@ func (m *Member) promoteSuccessor(ctx context.Context) error {
 		return errors.New("no other node that may vote is up to hand over to")
 	}
 	for _, node := range candidates {
-		err := m.Promote(ctx, node.ID)
+		err := m.Leader.Promote(ctx, node.ID)
 		if err == nil || ctx.Err() != nil || !m.Store.IsLeader() {
 			break
 		}

@@ -22,10 +22,11 @@ func TestAStopWaitsForAnotherGoroutineThatEndsTheMembership(t *testing.T) {
 				dir := folder(t)
 				var stops atomic.Int32
 				m := &Member{
-					Parts: Parts{Table: newTable(t), Stop: func(error) {
+					Parts: Parts{Table: newTable(t)},
+					stop: func(error) {
 						stops.Add(1)
 						time.Sleep(c.cleanUp)
-					}},
+					},
 					self:      &Self{cfg: Config{Dir: dir}, Peers: &Peers{dir: dir, kept: map[wire.NodeID]datadir.Member{}}},
 					log:       slog.New(slog.DiscardHandler),
 					cleanedUp: make(chan struct{}),

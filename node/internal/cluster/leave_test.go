@@ -11,7 +11,7 @@ import (
 func TestARepeatedLeaveSucceedsOnlyOnceItIsRecorded(t *testing.T) {
 	memberIn := func(dir *datadir.Dir) *Member {
 		return &Member{
-			Parts: Parts{Stop: func(error) {}},
+			stop:  func(error) {},
 			self:  &Self{cfg: Config{Dir: dir}},
 			log:   slog.New(slog.DiscardHandler),
 			leave: leave{now: make(chan struct{}, 1)},

@@ -85,7 +85,7 @@ func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, em
 // A peer of an earlier lineage is spared if the recovery gave up none of its voters, and did not know some of
 // them. If the peer's majority works too, the recovery was a mistake, and this node stops.
 func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool) error {
-	if l == nil || l.givenUp == "" || theirs.Lineage == 0 || theirs.Lineage >= l.Count() {
+	if l.givenUp == "" || theirs.Lineage == 0 || theirs.Lineage >= l.Count() {
 		return nil
 	}
 	voters := theirs.Quorum.Voters
@@ -101,6 +101,9 @@ func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bo
 
 // Generation is the generation that the recovered cluster has to begin; 0: it was never recovered.
 func (l *Lineage) Generation() uint16 { return l.get().Generation }
+
+// Generation is that of this node's Lineage.
+func (m *Member) Generation() uint16 { return m.Lineage.Generation() }
 
 // Count is the number of recoveries that this node's Raft state descends from, plus one; 0: it has
 // no state yet.

@@ -19,6 +19,8 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/guard"
+	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/routing/leader"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/store/coordinator"
@@ -30,47 +32,41 @@ import (
 // ownership.ErrRemoved.
 var ErrLeft = errors.New("left the cluster")
 
-// Parts are what a Member works with. All fields are required.
+// Parts are what a Member works with. Every field is required unless its comment says otherwise.
 type Parts struct {
-	Table   *raftfsm.FSM
-	Mesh    *mesh.Mesh
-	Store   *raftgroup.Store
-	Quorum  *quorum.Client
-	Clients Clients
-	Owner   *ownership.Owner
-	Lease   *ownership.Lease
-	Audit   *slog.Logger // gets who joined, and who was refused
-
+	Table       *raftfsm.FSM
+	Mesh        *mesh.Mesh
+	Store       *raftgroup.Store
+	Lineage     *Lineage
+	Quorum      *quorum.Client
+	Leader      *leader.Leader
+	Owner       *ownership.Owner
+	Lease       *ownership.Lease
 	Coordinator *coordinator.Coordinator
+	Clock       *walltime.Clock
+	Clients     Clients
+	Restore     Restore
+	Audit       *slog.Logger // gets who joined, and who was refused
 
-	Addrs func() wire.Addrs // where this node can be reached
-	// Elsewhere tells whether another node takes clients, or may do so.
-	Elsewhere func() bool
 	// AdminNames are the names for a certificate of the admin API; see ServerNames. Empty: it needs
 	// none.
-	AdminNames []string
-	// Stop ends the node. It does not wait for the end.
-	Stop func(why error)
-
-	Now func() time.Time // the cluster's time; nil: the machine's
-
-	BeforeWrite func() error // see node.Host; may be nil
-
-	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
+	AdminNames   []string
+	Zone         string        // may be empty
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
+	BeforeWrite  func() error  // see node.Host; may be nil
+}
 
-	// Promote gives a node a vote if it answers.
-	Promote func(context.Context, wire.NodeID) error
-	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
-	Lineage *Lineage
-	// Zone may be empty.
-	Zone string
+// Restore is that of the backup with which the node's cluster begins. *backup.FirstRestore implements it.
+type Restore interface {
+	// Pending tells whether there is such a backup, and it is not restored yet.
+	Pending() bool
 }
 
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.
 type Member struct {
 	Parts
 	ctx  context.Context // ends with the node
+	stop func(why error)
 	self *Self
 	log  *slog.Logger
 
@@ -102,10 +98,10 @@ type Member struct {
 }
 
 // New returns a Member without its Parts. Several of them ask the Member, so it must exist first. Attach comes
-// before any of them starts.
-func New(ctx context.Context, self *Self) *Member {
+// before any of them starts. stop ends the node, and does not wait for the end.
+func New(ctx context.Context, self *Self, stop func(why error)) *Member {
 	m := &Member{
-		ctx: ctx, self: self, log: self.cfg.Log,
+		ctx: ctx, stop: stop, self: self, log: self.cfg.Log,
 		adminCert: adminCert{ready: make(chan struct{})},
 		leave:     leave{now: make(chan struct{}, 1), stays: make(chan struct{}, 1)},
 		rollout:   rollout{released: make(chan struct{})},
@@ -125,7 +121,7 @@ func New(ctx context.Context, self *Self) *Member {
 // Attach completes the Member, which then does nothing yet but answer: see Run.
 func (m *Member) Attach(parts Parts) {
 	m.Parts, m.adminCert.names, m.refusals = parts, parts.AdminNames, guard.NewLog(parts.Audit)
-	m.self.lan.now = parts.Now
+	m.self.lan.now = parts.Clock.Now
 	parts.Mesh.Handle(wire.CallReplication, wire.Answer(m.replication))
 	parts.Mesh.Handle(wire.CallSuperseded, wire.Answer(m.handleSuperseded))
 	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
@@ -151,8 +147,8 @@ func (m *Member) Run(ctx context.Context) {
 	m.margins.surveys.Wait()
 }
 
-// fail stops the node, whose folder can no longer be trusted, and returns err.
-func (m *Member) fail(err error) error {
-	m.Stop(err)
+// Fail stops the node, whose folder can no longer be trusted, and returns err.
+func (m *Member) Fail(err error) error {
+	m.stop(err)
 	return err
 }

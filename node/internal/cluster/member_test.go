@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -83,7 +84,7 @@ func codeOf(err error) wire.Code {
 
 // Only voters answer, and only for members.
 func TestHandleSecrets(t *testing.T) {
-	m := &Member{self: &Self{}, Parts: Parts{Table: newTable(t)}}
+	m := &Member{self: &Self{}, Parts: Parts{Table: newTable(t), Clock: walltime.New(nil)}}
 	if _, err := m.handleSecrets(t.Context(), 2, &secretsRequest{CAKey: true}); codeOf(err) != wire.NotReady {
 		t.Errorf("without the key: %v", err)
 	}

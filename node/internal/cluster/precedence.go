@@ -70,7 +70,7 @@ func (m *Member) rivals() (found []discover.Sighting) {
 // runsApart tells whether a serving node with this cluster's id proves that the cluster exists twice. Only a node that
 // is the only member can know that: no other can get a lease without it. After a recovery, the lineage decides.
 func (m *Member) runsApart(a discover.Announcement) bool {
-	recovered := m.Lineage != nil && m.Lineage.Generation() > 0
+	recovered := m.Lineage.Generation() > 0
 	return len(m.Table.Nodes()) == 1 && !m.Table.Removed(a.Node) && (a.Node == m.self.ID || !recovered)
 }
 

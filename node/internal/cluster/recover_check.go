@@ -49,7 +49,7 @@ const recoveryCheckEvery = 15 * time.Second
 // watchRecovery lets a recovered node look for the cluster that it came from. If that has removed the node, none of
 // its members dials it, and it would go on as a second cluster.
 func (m *Member) watchRecovery(ctx context.Context) {
-	if m.Lineage == nil || m.Lineage.givenUp == "" {
+	if m.Lineage.givenUp == "" {
 		return
 	}
 	for pause := time.Second; clock.Sleep(ctx, pause); pause = min(2*pause, recoveryCheckEvery) {

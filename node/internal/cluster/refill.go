@@ -18,12 +18,12 @@ const (
 )
 
 // GiveUpLog lets a node whose routing log is damaged continue with an empty one, and returns its
-// store.Config.VoteFloor. The mesh must not be open yet.
+// raftgroup.Config.VoteFloor. The mesh must not be open yet.
 //
 // A voter without its log could vote twice, or confirm a deposed leader. So the others first take its
 // vote, which needs a majority without it. Only then does the node set its files aside. If no leader
 // does that within JoinWait, nothing has changed, and the error is the damage.
-func (s *Self) GiveUpLog(ctx context.Context, m *mesh.Mesh, damage error) (floor uint64, err error) {
+func (s *Self) GiveUpLog(ctx context.Context, m *mesh.Mesh, lineage *Lineage, damage error) (floor uint64, err error) {
 	others := s.Peers.Others()
 	if len(others) == 0 || s.cfg.Dir.LastBoot() == 0 {
 		return 0, damage
@@ -33,7 +33,7 @@ func (s *Self) GiveUpLog(ctx context.Context, m *mesh.Mesh, damage error) (floor
 	for end := clock.Now() + s.cfg.JoinWait; clock.Now() < end && clock.Sleep(ctx, resignPause); {
 		for _, id := range others {
 			try, cancel := context.WithTimeout(ctx, resignWait)
-			floor, _ = m.Resign(try, id) // another member may lead
+			floor, _ = m.Resign(try, id, mesh.Standing{Lineage: lineage.Count(), Seen: s.Peers.Boot(id)}) // another member may lead
 			cancel()
 			if floor > 0 {
 				s.cfg.Log.Warn("the damaged routing log is set aside; fetching a new one", "file", s.cfg.Dir.RaftDir()+".damaged")

@@ -66,14 +66,14 @@ func (m *Member) endMembership(how removal) {
 	switch {
 	case m.leave.final.Load():
 		m.log.Info("left the cluster")
-		m.Stop(ErrLeft)
+		m.stop(ErrLeft)
 	case how == removedAutomatically:
-		m.Stop(ErrStartOver)
+		m.stop(ErrStartOver)
 	case how == removedSomehow:
 		m.log.Info("the other members refuse this node", "hint", "if --remove-after has removed it, start it with a valid token or the cluster's secret")
-		m.Stop(ownership.ErrRemoved)
+		m.stop(ownership.ErrRemoved)
 	default:
-		m.Stop(ownership.ErrRemoved)
+		m.stop(ownership.ErrRemoved)
 	}
 }
 
@@ -119,7 +119,7 @@ func (m *Member) IsRemoved(ctx context.Context) bool {
 	return reply.Code == wire.OK && reply.Removed
 }
 
-// Refused takes note that a peer does not count this node as a member. It is mesh.Config.Refused.
+// Refused takes note that a peer does not count this node as a member.
 func (m *Member) Refused(wire.NodeID) {
 	work.Wake(m.refused)
 }

@@ -21,7 +21,7 @@ import (
 // may be given later.
 func (m *Member) inquire(ctx context.Context, answers []answer) (proof *mesh.JoinReply, pending bool) {
 	for _, a := range answers {
-		if !a.refuses() && !a.hasOtherCA() || m.Lineage == nil {
+		if !a.refuses() && !a.hasOtherCA() {
 			continue
 		}
 		token, ok := m.self.tokenFor(a.addr)
@@ -73,7 +73,7 @@ func (s *Self) tokenFor(addr string) (identity.Token, bool) {
 // needs a quorum, because the asking node may delete its state. A node that is missing from the table counts as
 // removed, so both must descend from the same recovery.
 func (m *Member) answerInquiry(ctx context.Context, q *mesh.JoinRequest) (*mesh.JoinReply, error) {
-	if m.Lineage == nil || q.Inquiry.Lineage != 0 && q.Inquiry.Lineage != m.Lineage.Count() {
+	if q.Inquiry.Lineage != 0 && q.Inquiry.Lineage != m.Lineage.Count() {
 		return nil, wire.Errorf(wire.Refused, "the nodes descend from different recoveries of the cluster")
 	}
 	if !m.Table.Removed(q.Node) || m.Table.MayReturn(q.Node) {
@@ -102,7 +102,7 @@ type stranger struct {
 // strangerTime is how long a stranger counts after the last contact.
 const strangerTime = 30 * time.Second
 
-// OnHello is mesh.Config.OnHello.
+// OnHello notes a working cluster whose nodes this one does not know, and refuses a peer that this node would stop.
 func (m *Member) OnHello(peer wire.NodeID, addr string, theirs mesh.Standing) error {
 	if theirs.Quorum == nil || m.Table.Removed(peer) {
 		return nil

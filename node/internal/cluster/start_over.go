@@ -34,11 +34,7 @@ type former struct {
 }
 
 func (m *Member) asFormer() former {
-	f := former{Node: m.self.ID, Cluster: m.self.Identity().Cluster}
-	if m.Lineage != nil {
-		f.Lineage = m.Lineage.Count()
-	}
-	return f
+	return former{Node: m.self.ID, Cluster: m.self.Identity().Cluster, Lineage: m.Lineage.Count()}
 }
 
 func (f former) store(dir *datadir.Dir) error {

@@ -89,7 +89,7 @@ func (m *Member) supersede(by rival) {
 	}
 	m.admitClients(func(*admission) {})
 	if err := s.store(m.self.cfg.Dir); err != nil {
-		m.Stop(fmt.Errorf("noting that another cluster has superseded this one: %w", err))
+		m.stop(fmt.Errorf("noting that another cluster has superseded this one: %w", err))
 		return
 	}
 	m.Clients.CloseAll(wire.Draining)
@@ -130,10 +130,10 @@ func (m *Member) followSupersession(ctx context.Context) {
 		if current := s.leased || m.self.leased.Load(); current && !m.self.stores() && m.self.cfg.mayJoinOther() {
 			s.Joins = true
 			if err := s.store(m.self.cfg.Dir); err != nil {
-				m.Stop(fmt.Errorf("noting that this node joins another cluster: %w", err))
+				m.stop(fmt.Errorf("noting that this node joins another cluster: %w", err))
 				return
 			}
-			m.Stop(errJoinsOther)
+			m.stop(errJoinsOther)
 			return
 		}
 		logRemedy()

@@ -33,14 +33,14 @@ func (m *Member) watchFolder(ctx context.Context) {
 	for count := 1; clock.Tick(ctx, folderEvery); count++ {
 		m.disk.begin()
 		if err := cmp.Or(dir.Check(), m.Store.CheckPresent()); err != nil {
-			m.Stop(err)
+			m.stop(err)
 			return
 		}
 		err := dir.Tick()
 		if err == nil && m.BeforeWrite != nil {
 			err = m.BeforeWrite()
 		}
-		walltime.NoteRun(dir.Path(), walltime.Read(m.Now))
+		walltime.NoteRun(dir.Path(), m.Clock.Now())
 		if count%syncEvery == 0 || synced != nil {
 			synced = datadir.SyncDir(dir.Path())
 		}

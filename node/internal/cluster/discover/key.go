@@ -97,7 +97,7 @@ func makeKey(cluster string, master [32]byte) *Key {
 	}
 }
 
-// Guests returns the key by which nodes and guests recognise each other: see mesh.Config.GuestKey.
+// Guests returns the key by which nodes and guests recognise each other: see mesh.Membership.GuestKey.
 // A nil key has none.
 func (k *Key) Guests() []byte {
 	if k == nil {

@@ -4,18 +4,17 @@ import (
 	"context"
 
 	"imroute/node/admin"
-	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
 // endFormerKeys drops the login keys of former members whose tokens have expired by the cluster's time.
 func (l *Leader) endFormerKeys(ctx context.Context) {
 	keys := l.cfg.Table.FormerKeys()
-	if len(keys) == 0 || l.cfg.KnowsTime != nil && !l.cfg.KnowsTime() {
+	if len(keys) == 0 || !l.cfg.Clock.Settled() {
 		return
 	}
 	var cmd raftfsm.Command
-	switch now := walltime.Read(l.cfg.Now); {
+	switch now := l.cfg.Clock.Now(); {
 	case keys[0].SignedUntil == raftfsm.Unrecorded:
 		cmd = raftfsm.Command{Kind: raftfsm.KindFormerKeysDate, ExpiresUnix: now.Add(admin.MaxTokenTTL).Unix()}
 	case keys[len(keys)-1].SignedUntil <= now.Unix():

@@ -36,7 +36,7 @@ func (l *Leader) beginEnding(ctx context.Context, node wire.NodeID, ends wire.In
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	report := l.cfg.Ending(node, ends)
+	report := l.cfg.Endings.Ending(l.cfg.Table, node, ends)
 	return func(ended bool) {
 		<-l.ending
 		report(ended)

@@ -34,7 +34,9 @@ type Config struct {
 	Log    *slog.Logger
 	Audit  *slog.Logger // gets the recovery of a cluster, and automatic removals
 
-	Redundancy Redundancy
+	Cluster Cluster
+	Endings Endings
+	Clock   *walltime.Clock
 
 	Lease    time.Duration // length of the leases that are granted
 	Margin   time.Duration // a node counts as dead when it was silent for Lease + Margin
@@ -42,27 +44,24 @@ type Config struct {
 
 	// Founding returns the first commands of a new cluster.
 	Founding func() ([]*raftfsm.Command, error)
-	// Leaving tells whether this node is leaving the cluster.
-	Leaving func() bool
-	// Generation returns the lowest generation that the table must have. A recovered cluster begins
-	// a new one.
-	Generation func() uint16
-
-	// Ending is called before the end of an incarnation is proposed. The returned function is
-	// called once. Its argument tells whether the incarnation has ended.
-	Ending func(node wire.NodeID, incarnation wire.Incarnation) (report func(ended bool))
 	// Confirmed observes how long each proof of the term took.
 	Confirmed func(time.Duration)
-
-	Now       func() time.Time // the cluster's time; nil: the machine's
-	KnowsTime func() bool      // whether Now can be trusted yet; nil: always
-
-	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
 }
 
-// Redundancy decides whether the cluster can do without a node. Each method may ask other nodes. *cluster.Member
-// implements it.
-type Redundancy interface {
+// Endings reports the sessions that end with an incarnation. *hooks.Backends implements it.
+type Endings interface {
+	// Ending is called before the end of an incarnation is proposed. report is called once, with whether it has ended.
+	Ending(table *raftfsm.FSM, node wire.NodeID, incarnation wire.Incarnation) (report func(ended bool))
+}
+
+// Cluster is this node as a member of its cluster. *cluster.Member implements it. The methods with a context decide
+// whether the cluster can do without a node, and ask other nodes for that.
+type Cluster interface {
+	// Leaving tells whether this node is leaving the cluster.
+	Leaving() bool
+	// Generation returns the lowest generation that the table must have. A recovered cluster begins a new one.
+	Generation() uint16
+
 	// NeededAsVoter tells whether a node must keep its vote.
 	NeededAsVoter(context.Context, wire.NodeID) bool
 	// SoundVoters returns the voters that are up and could take over, also with their copies of the store.
@@ -271,10 +270,10 @@ func (l *Leader) endDead(ctx context.Context, t *tenure) {
 
 // endBans lifts the bans that are over by the cluster's time.
 func (l *Leader) endBans(ctx context.Context) {
-	if l.cfg.KnowsTime != nil && !l.cfg.KnowsTime() {
+	if !l.cfg.Clock.Settled() {
 		return
 	}
-	now := walltime.Read(l.cfg.Now).Unix()
+	now := l.cfg.Clock.Now().Unix()
 	if !l.extendBans(ctx, now) || !slices.ContainsFunc(l.cfg.Table.Bans(), func(b raftfsm.Ban) bool { return b.Over(now) }) {
 		return
 	}
@@ -285,7 +284,7 @@ func (l *Leader) endBans(ctx context.Context) {
 
 // extendBans gives each ban the time back that a correction has taken, and reports whether all have it.
 func (l *Leader) extendBans(ctx context.Context, now int64) bool {
-	corrections := walltime.ReadCorrections(l.cfg.Corrections)
+	corrections := walltime.Corrections(l.cfg.Clock.Corrections())
 	for _, b := range l.cfg.Table.Bans() {
 		ends := corrections.Deadline(b.BeganUnix*1000, b.EndsUnix*1000) / 1000
 		if b.BeganUnix == 0 || ends <= max(b.EndsUnix, now) {
@@ -330,11 +329,11 @@ func (l *Leader) Expire(ctx context.Context, term uint64, m raftfsm.Node) error 
 // beginGeneration writes the first command of a recovered cluster. It marks every node as down and
 // every route as void, whatever the former cluster did later.
 func (l *Leader) beginGeneration(ctx context.Context) error {
-	want := l.cfg.Generation()
+	want := l.cfg.Cluster.Generation()
 	if l.cfg.Table.Generation() >= want {
 		return nil
 	}
-	r, err := l.apply(ctx, l.cfg.Table.Recovery(want, walltime.Read(l.cfg.Now)))
+	r, err := l.apply(ctx, l.cfg.Table.Recovery(want, l.cfg.Clock.Now()))
 	if err = cmp.Or(err, r.Err()); err != nil {
 		return fmt.Errorf("beginning generation %d: %w", want, err)
 	}

@@ -37,7 +37,7 @@ func CheckRemoveAfter(d, lease time.Duration) error {
 func (l *Leader) keepVoters(ctx context.Context, t *tenure) error {
 	table := l.cfg.Table
 	_, member := table.Node(l.cfg.Self)
-	if table.ClusterID() == 0 || !member && !l.cfg.Leaving() && !table.Removed(l.cfg.Self) {
+	if table.ClusterID() == 0 || !member && !l.cfg.Cluster.Leaving() && !table.Removed(l.cfg.Self) {
 		return l.found(ctx) // repeated after a stop in the middle of the founding
 	}
 	m, err := l.membership(ctx, t)
@@ -72,7 +72,7 @@ func (l *Leader) membership(ctx context.Context, t *tenure) (*membership, error)
 	table := l.cfg.Table
 	nodes := table.Nodes()
 	age := t.ages(l.awake.read(clock.Now()), nodes)
-	r := l.cfg.Redundancy
+	r := l.cfg.Cluster
 	return &membership{
 		self: l.cfg.Self, config: config, nodes: nodes, settings: table.Settings(), level: table.FeatureLevel(),
 		lostAfter: lostAfter * l.cfg.Lease,

@@ -350,7 +350,7 @@ func TestFailStopSaysDown(t *testing.T) {
 		}
 		bob, alice := c.Dial("bob", failing, leader), c.Dial("alice", leader)
 		why := errors.New("the disk is gone")
-		failing.Parts().Member.Stop(why)
+		_ = failing.Parts().Member.Fail(why)
 		if err := failing.Wait(); !errors.Is(err, why) {
 			t.Errorf("the node stopped for %v", err)
 		}

@@ -148,7 +148,7 @@ func TestWriteToFolderMovedAway(t *testing.T) {
 		if err == nil {
 			t.Fatal("a file was written to a folder that is gone")
 		}
-		n.Parts().Member.Stop(err)
+		_ = n.Parts().Member.Fail(err)
 		if err := c.AwaitEnd(n); !errors.Is(err, datadir.ErrGone) {
 			t.Errorf("ended with %v", err)
 		}
