@@ -98,7 +98,7 @@ func (b backupNode) Exchange(ctx context.Context, to wire.NodeID, own backup.Rep
 }
 
 func (b backupNode) Admit(admit bool) {
-	if b.n.member.Leased(admit); admit && !b.n.superseded() {
+	if b.n.member.Leased(admit); admit && !b.n.self.Superseded() {
 		b.n.becameReady()
 	}
 }
@@ -106,7 +106,7 @@ func (b backupNode) Admit(admit bool) {
 // Ready keeps a superseded cluster away from the place, which it may share with the cluster that goes on.
 func (b backupNode) Ready() bool {
 	n := b.n
-	return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() && !n.superseded()
+	return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() && !n.self.Superseded()
 }
 
 func (b backupNode) Peers() map[wire.NodeID]bool {

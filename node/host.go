@@ -10,6 +10,7 @@ import (
 	"imroute/node/datadir"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/store"
 )
 
 // Host replaces parts of the operating system, for simulations. A nil field means the real one. All
@@ -28,12 +29,20 @@ type Host struct {
 	FreeDisk func() (uint64, error)
 }
 
-func (n *Node) freeDisk() (uint64, error) {
+// disk returns the data folder, with the free space that Host reports.
+func (n *Node) disk() store.Disk {
 	if n.cfg.Host.FreeDisk != nil {
-		return n.cfg.Host.FreeDisk()
+		return simulatedDisk{n.dir, n.cfg.Host.FreeDisk}
 	}
-	return n.dir.Free()
+	return n.dir
 }
+
+type simulatedDisk struct {
+	*datadir.Dir
+	free func() (uint64, error)
+}
+
+func (d simulatedDisk) Free() (uint64, error) { return d.free() }
 
 func (h *Host) listen() func(ctx context.Context, network, addr string) (net.Listener, error) {
 	if h.Listen != nil {

@@ -13,7 +13,6 @@ import (
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/listener"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/transport"
 )
 
@@ -136,11 +135,11 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*transport.Front, error) {
 		return nil, err
 	}
 	return mqtt.Fronts(mqtt.Config{
-		Listeners: listeners, Revoked: n.revoked, Version: Version, Now: n.wall.Now,
-		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters, PrivateByDefault: n.policy.PrivateByDefault,
+		Listeners: listeners, Revoked: n.revoked, Version: Version,
+		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Window: o.Window, Hooked: n.policy.ScreensPublishes(),
-		Accounts: n.accounts, Node: n.sessions.MQTT, Store: func() *persist.Store { return n.stored },
+		Accounts: n.accounts, Rules: n.policy, Sessions: n.sessions, Store: n.stored, Clock: n.wall,
 	}), nil
 }
 

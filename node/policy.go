@@ -18,18 +18,12 @@ import (
 // newPolicy makes the part that decides who may do what. It needs the coordinator and the quorum client.
 func (n *Node) newPolicy() *access.Policy {
 	p := access.New(n.ctx, access.Config{
-		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Prove: n.refresh, Accounts: n.accounts,
+		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Members: n.keep, Quorum: n.quorum, Accounts: n.accounts,
 		Defaults: auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
 		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Coordinator: n.keep, Incarnation: n.present.Load},
 		NoEdits:  n.cfg.NoClientEdits, NoStreams: n.cfg.NoClientStreams,
 		// A session is not read while it waits, so its pings get no answer.
 		Wait: min(handler.DefaultTimeout, n.cfg.Idle/3),
-		IsMember: func(ctx context.Context, s access.Membership) (bool, error) {
-			return n.keep.IsMember(ctx, s.Group, s.User)
-		},
-		Ask: func(ctx context.Context, to wire.NodeID, q *access.FenceRequest) error {
-			return n.quorum.Ask(ctx, to, wire.CallFenceGroups, q, &struct{}{})
-		},
 	})
 	n.mesh.Handle(wire.CallFenceGroups, wire.Answer(p.Guard.HandleFence))
 	return p

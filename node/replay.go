@@ -73,12 +73,6 @@ func (n *Node) withdrawFromReplays(gone *purge.Set) {
 	}
 }
 
-func (n *Node) storeSkipped() {
-	if l := n.present.Load(); l != nil {
-		l.Replay.StoreSkipped()
-	}
-}
-
 // ending is raftfsm.FSMConfig.Ending.
 func (n *Node) ending(e *raftfsm.Ending) {
 	n.router.Ending(e)

@@ -1,14 +1,9 @@
 package node
 
 import (
-	"context"
-
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/gateway/handler"
 	"imroute/node/internal/routing/presence"
-	"imroute/node/internal/store"
-	"imroute/node/internal/store/coordinator"
 )
 
 // newSessions makes the part that serves clients. It needs the coordinator, the policy and the stored
@@ -24,32 +19,14 @@ func (n *Node) newSessions() *handler.Clients {
 	})
 }
 
-// laterParts gives sessions and the coordinator the parts that are made after them.
+// laterParts gives sessions the parts that are made after them.
 type laterParts struct{ n *Node }
 
 func (p laterParts) Draining() bool { return p.n.member.Draining() }
 func (p laterParts) Leaving() bool  { return p.n.member.Leaving() }
 
-func (p laterParts) Screens(s coordinator.Session, kind wire.Kind) bool {
-	return p.n.sessions.Screens(s, kind)
-}
-
-func (p laterParts) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
-	return p.n.sessions.ReviewStop(ctx, stop)
-}
-
 // The methods below serve parts that are made before the sessions.
 
 func (n *Node) enterWatch(h presence.Holder, group string, enter func()) *wire.Error {
 	return n.sessions.EnterWatch(h, group, enter)
-}
-
-func (n *Node) keptToShares(op *store.Op) { n.sessions.KeptToShares(op) }
-
-func (n *Node) republish(ctx context.Context, tenant string, all []*mqttmsg.Message) error {
-	return n.sessions.Republish(ctx, tenant, all)
-}
-
-func (n *Node) publishWill(ctx context.Context, tenant string, m *mqttmsg.Message, skip []string) error {
-	return n.sessions.PublishWill(ctx, tenant, m, skip)
 }

@@ -71,12 +71,14 @@ func (g *Guard) Empty(ctx context.Context, group wire.Topic, users []string) err
 }
 
 func (g *Guard) fence(ctx context.Context, q *FenceRequest) error {
-	if err := g.cfg.Prove(ctx); err != nil {
+	if err := g.cfg.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
 	// An incarnation that begins later has the rules, and asks the store after the removal.
 	q.Index = g.cfg.Table.Applied()
-	ask := func(ctx context.Context, node wire.NodeID) error { return g.cfg.Ask(ctx, node, q) }
+	ask := func(ctx context.Context, node wire.NodeID) error {
+		return g.cfg.Quorum.Ask(ctx, node, wire.CallFenceGroups, q, &struct{}{})
+	}
 	var silent []string
 	for _, s := range allnodes.Await(ctx, g.cfg.Table, ask) {
 		silent = append(silent, fmt.Sprintf("node %s: %v", s.Node.Name, s.Err))
@@ -199,7 +201,7 @@ func (g *Guard) expelOutsiders(ctx context.Context, seats []Membership) error {
 			if err := context.Cause(ctx); err != nil {
 				return err
 			}
-			member, err := g.cfg.IsMember(ctx, s)
+			member, err := g.cfg.Members.IsMember(ctx, s.Group, s.User)
 			outside[i] = err == nil && !member
 			return err
 		})

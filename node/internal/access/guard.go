@@ -86,7 +86,7 @@ func (g *Guard) learn(ctx context.Context, s Membership) (member bool, err error
 	g.mu.Lock()
 	p := g.proofs.begin(s)
 	g.mu.Unlock()
-	member, err = g.cfg.IsMember(ctx, s)
+	member, err = g.cfg.Members.IsMember(ctx, s.Group, s.User)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.proofs.end(s, p, member && err == nil)

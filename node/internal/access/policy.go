@@ -63,15 +63,23 @@ type Config struct {
 
 	NoEdits, NoStreams bool // only back ends may edit, or stream, a message
 
-	// IsMember reports whether a user is a persistent member. The answer reflects every change that
-	// any node has acknowledged before the call.
-	IsMember func(ctx context.Context, s Membership) (bool, error)
-	// Wait bounds the time that a client waits for IsMember.
-	Wait time.Duration
-	// Prove returns once Table has every change that was acknowledged before the call.
-	Prove func(ctx context.Context) error
-	// Ask has Guard.HandleFence called on a node, which may be this one.
-	Ask func(ctx context.Context, node wire.NodeID, q *FenceRequest) error
+	Members Roster
+	Wait    time.Duration // bounds the time that a client waits for Members
+	Quorum  Quorum
+}
+
+// Roster knows the persistent members of groups. *coordinator.Coordinator implements it.
+type Roster interface {
+	// IsMember reflects every change that any node has acknowledged before the call.
+	IsMember(ctx context.Context, group wire.Topic, user string) (bool, error)
+}
+
+// Quorum reaches the other nodes. *quorum.Client implements it.
+type Quorum interface {
+	// Refresh returns once the table has every change that was acknowledged before the call.
+	Refresh(ctx context.Context) error
+	// Ask makes a call to a node, which may be this one. Guard.HandleFence must answer wire.CallFenceGroups there.
+	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, req, reply any) error
 }
 
 // Policy decides for one node. Its methods are safe for concurrent use.

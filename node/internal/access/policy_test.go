@@ -2,7 +2,6 @@ package access
 
 import (
 	"cmp"
-	"errors"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -263,9 +262,6 @@ func TestBansAndBlocks(t *testing.T) {
 
 func TestWhatTheStoreTakes(t *testing.T) {
 	r := furnished(t)
-	disk := func(free uint64, err error) func() (uint64, error) {
-		return func() (uint64, error) { return free, err }
-	}
 	for _, tc := range []struct {
 		name      string
 		got, want bool
@@ -277,12 +273,11 @@ func TestWhatTheStoreTakes(t *testing.T) {
 		{"beyond the tenant's quota", Quota{Own: 100, Default: 1000}.MayStore(90, 11), false},
 		{"up to the default quota", Quota{Default: 10}.MayStore(0, 10), true},
 		{"beyond the default quota", Quota{Default: 10}.MayStore(0, 11), false},
-		{"no limit", Capacity{Free: disk(0, nil)}.MayGrow(1 << 40), true},
-		{"below the maximum", Capacity{Max: 100, Free: disk(0, nil)}.MayGrow(99), true},
-		{"at the maximum", Capacity{Max: 100, Free: disk(0, nil)}.MayGrow(100), false},
-		{"the reserve is free", Capacity{MinFree: 10, Free: disk(40, nil)}.MayGrow(0), true},
-		{"less is free", Capacity{MinFree: 10, Free: disk(39, nil)}.MayGrow(0), false},
-		{"the disk cannot be measured", Capacity{MinFree: 10, Free: disk(0, errors.ErrUnsupported)}.MayGrow(0), true},
+		{"no limit", Capacity{}.MayGrow(1<<40, 0), true},
+		{"below the maximum", Capacity{Max: 100}.MayGrow(99, 0), true},
+		{"at the maximum", Capacity{Max: 100}.MayGrow(100, 0), false},
+		{"the reserve is free", Capacity{MinFree: 10}.MayGrow(0, 40), true},
+		{"less is free", Capacity{MinFree: 10}.MayGrow(0, 39), false},
 	} {
 		if tc.got != tc.want {
 			t.Errorf("%s: got %v", tc.name, tc.got)

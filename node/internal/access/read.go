@@ -46,5 +46,6 @@ func (p *Policy) MayReadTopic(ctx context.Context, client wire.ClientID, topic s
 	if !p.ForMembers(client.Tenant, topic) {
 		return true, nil
 	}
-	return p.Guard.cfg.IsMember(ctx, MembershipOf(client, topic))
+	m := MembershipOf(client, topic)
+	return p.Guard.cfg.Members.IsMember(ctx, m.Group, m.User)
 }

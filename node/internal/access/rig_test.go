@@ -34,7 +34,7 @@ type rig struct {
 
 func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
 	r := &rig{t: t}
-	cfg := Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Host: fakeHost{r: r}, IsMember: r.isMember, Wait: time.Minute}
+	cfg := Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Host: fakeHost{r: r}, Members: r, Wait: time.Minute}
 	if change != nil {
 		change(&cfg)
 	}
@@ -75,7 +75,7 @@ func (r *rig) apply(c raftfsm.Command) {
 	}
 }
 
-func (r *rig) isMember(_ context.Context, s Membership) (bool, error) {
+func (r *rig) IsMember(_ context.Context, _ wire.Topic, user string) (bool, error) {
 	r.reads++
 	if r.onRead != nil {
 		r.onRead()
@@ -83,7 +83,7 @@ func (r *rig) isMember(_ context.Context, s Membership) (bool, error) {
 	if r.storeDown {
 		return false, errors.New("no quorum")
 	}
-	return s.User == "ann", nil
+	return user == "ann", nil
 }
 
 // fakeHost answers about room. The fence, which needs the other methods, is tested in clusters.

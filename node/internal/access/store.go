@@ -19,26 +19,20 @@ func (q Quota) MayStore(used, more int64) bool {
 	return most == 0 || used+more <= most
 }
 
-// storeReserve times Room.MinFree is left to the routing table: no message is stored with less.
+// storeReserve times Capacity.MinFree is left to the routing table: no message is stored with less.
 const storeReserve = 4
 
-// Room limits a node's copy of the store. While one copy has no room, the writer refuses whatever
+// Capacity limits a node's copy of the store. While one copy is full, the writer refuses whatever
 // would make the store grow.
 type Capacity struct {
-	Max     uint64                 // bytes of the copy; 0: no limit
-	MinFree uint64                 // bytes on the disk below which the node takes no more clients
-	Free    func() (uint64, error) // bytes on the disk
+	Max     uint64 // bytes of the copy; 0: no limit
+	MinFree uint64 // bytes on the disk below which the node takes no more clients
 }
 
-// MayGrow reports whether a copy of size bytes may store more. A disk that cannot be measured counts
-// as large enough.
-func (r Capacity) MayGrow(size uint64) bool {
-	if r.Max != 0 && size >= r.Max {
-		return false
-	}
-	free, err := r.Free()
-	return err != nil || free >= r.Reserve()
+// MayGrow reports whether a copy of size bytes may store more, on a disk with so many free bytes.
+func (c Capacity) MayGrow(size, free uint64) bool {
+	return (c.Max == 0 || size < c.Max) && free >= c.Reserve()
 }
 
 // Reserve returns the free bytes on the disk below which no copy may grow.
-func (r Capacity) Reserve() uint64 { return storeReserve * r.MinFree }
+func (c Capacity) Reserve() uint64 { return storeReserve * c.MinFree }

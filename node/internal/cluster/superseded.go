@@ -65,6 +65,9 @@ func (joinsOtherError) Error() string {
 
 func (joinsOtherError) Unwrap() error { return ErrStartOver }
 
+// Superseded reports whether the cluster has stopped serving in favour of another one. It stays true.
+func (s *Self) Superseded() bool { return s.superseded.Load() != nil }
+
 // Superseded returns why this node serves nobody although it runs, with the remedy, or "".
 func (m *Member) Superseded() string {
 	s := m.self.superseded.Load()

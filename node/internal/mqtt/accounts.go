@@ -41,7 +41,7 @@ func (c *conn) adopt(account *accounts.Account) auth.Identity {
 }
 
 // restricts returns Message.Restricted for what the client publishes.
-func (c *conn) restricts() bool { return !c.device && c.server.PrivateByDefault() }
+func (c *conn) restricts() bool { return !c.device && c.server.Rules.PrivateByDefault() }
 
 // assignedID returns the client id with which the client reaches this session again.
 func (c *conn) assignedID() string {

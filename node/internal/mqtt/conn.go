@@ -84,7 +84,7 @@ const maxConnect = 384 << 10
 
 func (s *server) newConn(via *Listener, stream transport.ByteStream, host transport.Host) transport.Protocol {
 	return &conn{
-		server: s, via: via, host: host, node: s.Node(host.Holder()), stream: stream,
+		server: s, via: via, host: host, node: s.Sessions.MQTT(host.Holder()), stream: stream,
 		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, room: s.logins},
 		out:    outbound{paused: true},
 	}

@@ -26,7 +26,7 @@ func (s *server) messageOf(props []byte, mustArrive bool) *mqttmsg.Message {
 		m, _ := mqttmsg.Decode(props) // nil after an error
 		return m
 	}
-	m := &mqttmsg.Message{Restricted: s.PrivateByDefault()}
+	m := &mqttmsg.Message{Restricted: s.Rules.PrivateByDefault()}
 	if mustArrive {
 		m.QoS = 1
 	}

@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/mqttmsg"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/mqtt/persist"
 )
 
@@ -136,7 +135,7 @@ func (c *conn) rereadLocked(topic string, s *stale) {
 		defer c.mu.Unlock()
 		return s.number == number
 	}
-	s.reading = c.server.Store().Reread(c.host.Client().Tenant, topic, needed, func(value *persist.Value) {
+	s.reading = c.server.Store.Reread(c.host.Client().Tenant, topic, needed, func(value *persist.Value) {
 		if c.host.CloseCode() != wire.None {
 			return
 		}
@@ -199,7 +198,7 @@ func (c *conn) missingLocked(topic string, last *lastValue, value *persist.Value
 	var needless bool
 	switch {
 	case deleted:
-		needless = last.empty || (&mqttmsg.Message{Expires: last.expires}).Expired(walltime.Read(c.server.Now))
+		needless = last.empty || (&mqttmsg.Message{Expires: last.expires}).Expired(c.server.Clock.Now())
 	case d.m.At <= last.at:
 		needless = true
 	case d.m.At > last.successor:

@@ -130,7 +130,7 @@ func (c *conn) keyFor(r *receipt, topic string) (uint64, *wire.Error) {
 	var key uint64
 	done := make(chan *wire.Error, 1)
 	q := c.publicationOf(r, &mqttmsg.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})
-	c.server.Store().Publish(&c.in.publisher, q, func(result persist.Published, why *wire.Error) {
+	c.server.Store.Publish(&c.in.publisher, q, func(result persist.Published, why *wire.Error) {
 		key = result.At
 		done <- why
 	})

@@ -37,7 +37,7 @@ func (c *conn) handOver(all []*delivery) {
 			b.left = append(b.left, d)
 		}
 	}
-	release, unwatch := c.server.Store().HoldFlush(), c.server.Store().Watch(b)
+	release, unwatch := c.server.Store.HoldFlush(), c.server.Store.Watch(b)
 	b.ended = sync.OnceFunc(func() {
 		unwatch()
 		release()
@@ -95,7 +95,7 @@ type passed struct {
 // Ended leaves the message to a persistent member if no other is connected.
 func (p passed) Ended(_ uint64, o wire.Outcome) {
 	c := p.b.c
-	store := c.server.Store()
+	store := c.server.Store
 	if len(o.Missed.IDs) == 0 || !store.Concerns(p.d.m) {
 		p.b.settle(p.d, o.Code != wire.Delivered && o.Code != wire.Offline)
 		return

@@ -233,7 +233,7 @@ func (c *conn) awaitTurn() bool {
 // first, and from then on, so that no message overtakes the one that was given up.
 func (c *conn) admit(size int) (leave func()) {
 	if !c.in.gaveUp.Load() {
-		leave = c.server.Store().Admit(fencedContext{context.Background(), c.host.Fenced()}, c.host.Client().Tenant, size)
+		leave = c.server.Store.Admit(fencedContext{context.Background(), c.host.Fenced()}, c.host.Client().Tenant, size)
 	}
 	if leave == nil {
 		c.in.gaveUp.Store(true)

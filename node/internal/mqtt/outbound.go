@@ -8,7 +8,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/mqttmsg"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/transport"
@@ -104,7 +103,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 		Forwarded: m.Properties, SubscriptionIDs: d.how.IDs,
 	}
 	if m.Expires != 0 {
-		now := walltime.Read(c.server.Now)
+		now := c.server.Clock.Now()
 		if m.Expired(now) && !d.dup {
 			return dst, wire.Timeout
 		}

@@ -8,7 +8,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/base/mqttmsg"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/persist"
@@ -63,7 +62,7 @@ func (c *conn) onPublish() *wire.Error {
 		return nil
 	}
 	if expiry := p.Properties.MessageExpiry; expiry.Set {
-		m.Expires = expiresAt(walltime.Read(c.server.Now), expiry.Value)
+		m.Expires = expiresAt(c.server.Clock.Now(), expiry.Value)
 	}
 	if to, direct := strings.CutPrefix(topic, directPrefix); direct {
 		return c.sendDirect(r, to, &m, &p.Properties)
@@ -171,7 +170,7 @@ func (c *conn) senderFor(r *receipt, m *mqttmsg.Message) routing.Sender {
 }
 
 // concernsStore takes a copy, so that other messages stay on the stack.
-func (c *conn) concernsStore(m mqttmsg.Message) bool { return c.server.Store().Concerns(&m) }
+func (c *conn) concernsStore(m mqttmsg.Message) bool { return c.server.Store.Concerns(&m) }
 
 // address fills in the message for the router.
 func (c *conn) address(f *wire.Forward, m *mqttmsg.Message, props []byte, asked *request) {
@@ -222,7 +221,7 @@ func (c *conn) publishThroughStore(r *receipt, m mqttmsg.Message, asked *request
 	p.liveShares, p.pins = q.Served, q.Pins
 	p.shared = len(q.Served)+len(q.Mixed) > 0
 	c.in.addStoring(1)
-	c.server.Store().Publish(&c.in.publisher, q, p.stored)
+	c.server.Store.Publish(&c.in.publisher, q, p.stored)
 }
 
 // publicationOf returns the request to store m. By the packet id, a persistent session recognises a
@@ -293,7 +292,7 @@ func (p *publication) stored(result persist.Published, why *wire.Error) {
 // doubt has the store publish a retained message that it may have, since this connection will not.
 func (p *publication) republish() {
 	if c := p.c; p.message.Retain {
-		c.server.Store().Republish(c.host.Client(), c.host.Epoch(), p.message.Topic)
+		c.server.Store.Republish(c.host.Client(), c.host.Epoch(), p.message.Topic)
 	}
 }
 
@@ -368,7 +367,7 @@ func (p *publication) conclude(delivered bool) {
 // storeFor leaves the message to the persistent members of shares whose other members have just gone.
 func (p *publication) storeFor(shares []string, delivered bool) {
 	q := persist.Publication{Tenant: p.c.host.Client().Tenant, Message: p.message, Only: shares}
-	p.c.server.Store().Publish(new(persist.Publisher), q, func(result persist.Published, why *wire.Error) {
+	p.c.server.Store.Publish(new(persist.Publisher), q, func(result persist.Published, why *wire.Error) {
 		if why != nil {
 			p.abort(why)
 			return

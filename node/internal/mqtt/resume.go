@@ -16,7 +16,7 @@ import (
 // previewSession must follow the limits on logins, so that a refused client costs no read.
 func (c *conn) previewSession() {
 	if !c.hello.CleanStart && c.expiry > 0 {
-		c.preview = c.server.Store().Preview(c.host.Client())
+		c.preview = c.server.Store.Preview(c.host.Client())
 	}
 }
 
@@ -32,7 +32,7 @@ func (c *conn) openSession(ctx context.Context, options persist.Options) *wire.E
 	if expected := preview.Subscriptions(ctx); len(expected) > 0 {
 		joining.Go(func() { ahead = c.prepare(expected) })
 	}
-	session, err := c.server.Store().Open(ctx, c.host.Client(), c.host.Epoch(), options, (*receiver)(c))
+	session, err := c.server.Store.Open(ctx, c.host.Client(), c.host.Epoch(), options, (*receiver)(c))
 	joining.Wait()
 	if err != nil {
 		return wire.ErrorOf(err, wire.Unavailable)

@@ -181,7 +181,7 @@ func (c *conn) serveScans(s *scan) {
 		done, why := c.advance(s)
 		switch {
 		case why == persist.ErrOutage: // live messages go on meanwhile
-			c.server.Store().AwaitStore(c.host.Fenced())
+			c.server.Store.AwaitStore(c.host.Fenced())
 		case why != nil:
 			c.host.Close(why.Code, why.Text)
 		case done:

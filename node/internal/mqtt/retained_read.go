@@ -75,7 +75,7 @@ func (c *conn) readRetained(s *scan, others []*scan) (page persist.Page, why *wi
 		filters[i] = other.sub.Filter
 	}
 	why = c.inStore(func(ctx context.Context) (err error) {
-		page, err = c.server.Store().RetainedAhead(ctx, c.host.Client(), s.sub.Filter, s.next, filters)
+		page, err = c.server.Store.RetainedAhead(ctx, c.host.Client(), s.sub.Filter, s.next, filters)
 		return err
 	})
 	if why != nil && why != persist.ErrOutage {

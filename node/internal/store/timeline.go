@@ -65,3 +65,6 @@ func (l Timeline) Count(at At) uint64 {
 	}
 	return l.Changes - min(l.Changes, uint64(l.After-at))
 }
+
+// Distance counts the changes between two positions.
+func (t Timeline) Distance(from, to At) uint64 { return t.Count(to) - min(t.Count(from), t.Count(to)) }

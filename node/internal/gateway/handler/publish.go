@@ -146,3 +146,10 @@ func (c *Clients) KeptToShares(op *store.Op) {
 		c.publishAs(wire.ClientID{Tenant: op.Tenant, ID: op.From}, nil, f, only)
 	})
 }
+
+// StoreSkipped implements coordinator.Clients.
+func (c *Clients) StoreSkipped() {
+	if l := c.Incarnation(); l != nil {
+		l.Replay.StoreSkipped()
+	}
+}

@@ -113,7 +113,7 @@ func (o *outbox) finish(first attempt) error {
 func (st *Store) sendWill(w *mqttstate.Outgoing) error {
 	m, err := mqttstate.MessageOf(&mqttstate.Encoded{At: w.At, Message: w.Message}, st.corrections())
 	if m != nil {
-		err = st.cfg.Publish(st.ctx, w.Tenant, m, w.Served)
+		err = st.subscribers.PublishWill(st.ctx, w.Tenant, m, w.Served)
 	}
 	if err == nil || st.ctx.Err() != nil {
 		return err

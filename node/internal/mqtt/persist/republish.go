@@ -127,7 +127,7 @@ func (st *Store) publishRuns(some []mqttstate.Republish, runs [][]mqttstate.Enco
 	}
 	for tenant, all := range byTenant {
 		slices.SortFunc(all, func(x, y *mqttmsg.Message) int { return cmp.Compare(x.At, y.At) })
-		if err := st.cfg.Republish(st.ctx, tenant, all); err != nil {
+		if err := st.subscribers.Republish(st.ctx, tenant, all); err != nil {
 			return err
 		}
 	}

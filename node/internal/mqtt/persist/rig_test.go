@@ -14,6 +14,7 @@ import (
 	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/mqttstate"
@@ -76,9 +77,9 @@ func inWorld(t *testing.T, test func(*world)) {
 		for i := range w.nodes {
 			v := view{w, wire.NodeID(i + 1)}
 			w.nodes[i] = New(ctx, Config{
-				Self: v.self, Log: slog.New(slog.DiscardHandler), Coordinator: v, Cluster: v, Policy: v, Publish: w.sendWill,
-				Republish: w.republish,
+				Self: v.self, Log: slog.New(slog.DiscardHandler), Coordinator: v, Cluster: v, Policy: v, Clock: walltime.New(nil),
 			})
+			w.nodes[i].Attach(w)
 		}
 		defer func() {
 			cancel()
@@ -90,7 +91,7 @@ func inWorld(t *testing.T, test func(*world)) {
 	})
 }
 
-func (w *world) sendWill(ctx context.Context, _ string, m *mqttmsg.Message, _ []string) error {
+func (w *world) PublishWill(ctx context.Context, _ string, m *mqttmsg.Message, _ []string) error {
 	takes := 50 * time.Millisecond
 	if string(m.Payload) == "slow" {
 		w.change(func() { takes += w.slow })
@@ -102,7 +103,7 @@ func (w *world) sendWill(ctx context.Context, _ string, m *mqttmsg.Message, _ []
 	return w.publish
 }
 
-func (w *world) republish(_ context.Context, _ string, all []*mqttmsg.Message) error {
+func (w *world) Republish(_ context.Context, _ string, all []*mqttmsg.Message) error {
 	w.change(func() {
 		for _, m := range all {
 			w.again = append(w.again, string(m.Payload))

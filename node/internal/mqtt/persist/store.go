@@ -82,21 +82,21 @@ type Config struct {
 	Coordinator Coordinator
 	Cluster     Cluster
 	Policy      Policy
+	Clock       *walltime.Clock
 	Trace       *trace.Log
 
 	Refusals      *refusal.Log
 	WebhookQueues *WebhookQueues
 	ACL           ACL
+}
 
-	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
-	// node has it.
-	Publish func(ctx context.Context, tenant string, m *mqttmsg.Message, skip []string) error
+// Subscribers reaches the live subscribers on all nodes. *handler.Clients implements it.
+type Subscribers interface {
+	// PublishWill brings them a will, but for the shares in skip. It returns once every node has it.
+	PublishWill(ctx context.Context, tenant string, m *mqttmsg.Message, skip []string) error
 	// Republish does the same for retained messages that some nodes may have had. They keep their order, and
 	// go to no share.
-	Republish func(ctx context.Context, tenant string, all []*mqttmsg.Message) error
-
-	Now         func() time.Time             // the cluster's time; nil: the machine's
-	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
+	Republish(ctx context.Context, tenant string, all []*mqttmsg.Message) error
 }
 
 // Store serves the connections of one node. Its methods are safe for concurrent use.
@@ -109,6 +109,8 @@ type Store struct {
 	reads *writerconn.Reader
 	// opens is for the logins that need the store. They may wait for a long batch, and must leave others a turn.
 	opens *writerconn.Reader
+
+	subscribers Subscribers // fixed by Attach
 
 	admission   *admission
 	ahead       atomic.Int64 // see maxAhead
@@ -178,6 +180,9 @@ func New(ctx context.Context, cfg Config) *Store {
 	st.retries = work.Queue[func()]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: st.retry}
 	return st
 }
+
+// Attach names the part that serves clients, which needs the Store and so is made after it. Call it before Start.
+func (st *Store) Attach(subscribers Subscribers) { st.subscribers = subscribers }
 
 // Start makes this node do the maintenance whenever it is the writer. It does nothing while the cluster
 // has no store, and may be repeated.
@@ -284,8 +289,5 @@ var (
 	errNoAnswer = wire.Errorf(wire.Timeout, "the store has not answered in time")
 )
 
-func (st *Store) now() time.Time { return walltime.Read(st.cfg.Now) }
-
-func (st *Store) corrections() walltime.Corrections {
-	return walltime.ReadCorrections(st.cfg.Corrections)
-}
+func (st *Store) now() time.Time                    { return st.cfg.Clock.Now() }
+func (st *Store) corrections() walltime.Corrections { return st.cfg.Clock.Corrections() }

@@ -37,7 +37,7 @@ const (
 
 func (k *Coordinator) handleBackground(_ context.Context, _ wire.NodeID, q *backgroundRequest) (*backgroundReply, error) {
 	r := &backgroundReply{}
-	l := k.cfg.Timeline()
+	l := k.cfg.Router.Incarnation()
 	if l == nil {
 		return r, nil
 	}

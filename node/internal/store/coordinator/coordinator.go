@@ -10,90 +10,45 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"imroute/mesh"
 	"imroute/mesh/wire"
+	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/base/guard"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/hooks/sender"
 	"imroute/node/internal/routing"
-	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/purge"
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/drivers"
 	"imroute/node/internal/store/writerconn"
 	"imroute/raftfsm"
-	"imroute/raftfsm/raftgroup"
 )
 
 // Config is what a Coordinator works with. Every field is required unless its comment says otherwise.
 type Config struct {
-	Self wire.NodeID
-	Dir  string // for this node's copy
-	// Database is the address of a PostgreSQL database that stores conversations. Empty: the nodes
-	// do.
-	Database     string
-	DatabaseFile string // see node.Config.StoreFile
-	Dev          bool   // development mode
+	store.Host
 
-	Log     *slog.Logger
-	Table   *raftfsm.FSM
-	Mesh    *mesh.Mesh
-	Quorum  *quorum.Client
-	Routing *raftgroup.Store // its voters store conversations, too
-	Raft    raftgroup.Config // times and functions for the Raft group of the store
-
-	Redundancy store.Redundancy
-
-	// Generation returns how often the cluster was recovered, even if the table lags behind.
-	Generation func() uint16
-	// Owner and Superseded are those of store.Host. Only a Database needs them.
-	Owner      func() store.Owner
-	Superseded func() bool
-	// WasMember tells whether this node has had a copy before, and NoteMember writes that down.
-	WasMember  func() bool
-	NoteMember func() error
-	// HasRoom tells whether this node can store more messages. size is that of its copy in bytes,
-	// without the log.
-	HasRoom func(size uint64) bool
-	Reserve uint64         // the free disk space in bytes that HasRoom requires
-	Webhook *sender.Sender // hears of messages to users who are away; nil: no back end does
-	// FreeDisk returns the free bytes on the disk of Dir.
-	FreeDisk func() (uint64, error)
+	Dev bool // development mode
 	// Unnoticed is how long a route can outlive the connection of its client.
 	Unnoticed time.Duration
-	// Timeline returns the present incarnation; nil: the node holds no ids.
-	Timeline func() *routing.Incarnation
-	// HasLease tells whether the node has a lease now; nil: it always has.
-	HasLease func() bool
-	// Hides returns the rule by which the queues of MQTT sessions skip a topic now, or nil. It may be nil itself.
-	Hides func() func(client wire.ClientID, topic string) bool
-	// ToFilters is routing.Router.ToFilters; nil: no session has a filter.
-	ToFilters func(group wire.Topic, message func() *wire.Shared)
-	// ToShares gets each message to a group that a sender here has stored; may be nil. It must not block.
-	ToShares func(op *store.Op)
 	// MaxOpenStreams limits the streamed messages that a user has open; 0: no limit.
 	MaxOpenStreams uint32
-	// Withdraw takes recalled and deleted texts out of the node's queues; may be nil. It must not block.
-	Withdraw func(purge.Notice)
-	// Skipped is called when the line leaves changes out, which sessions without sync then never get. It must not block,
-	// and may be nil.
-	Skipped func()
-	// QueueStored gives a message to a session that does not use sync. The cork may be nil.
-	QueueStored func(Session, *ownership.Multicast, *ownership.Cork) wire.Code
 
-	Now func() time.Time // the cluster's time; nil: the machine's
-	// LearnTime reports whether Now can be trusted yet, and may ask other nodes for that. Nil: always.
-	LearnTime   func(context.Context) bool
-	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
+	Quorum   *quorum.Client
+	Router   *routing.Router
+	Lease    Lease
+	Removals *purge.Sweeper      // takes recalled and deleted texts out of the node's queues
+	Accounts *accounts.Directory // has the ACL file; nil: MQTT clients have no accounts
+	Webhook  *sender.Sender      // receives messages to users who are away; nil: no back end does
+}
 
-	Reviewer Reviewer // may be nil
+// Lease is the node's right to deliver. *ownership.Lease implements it.
+type Lease interface {
+	Holds(at time.Duration) bool
 }
 
 // Coordinator stores and brings the messages of this node's clients. It does nothing until a message is
@@ -102,6 +57,8 @@ type Coordinator struct {
 	cfg Config
 	ctx context.Context // of all goroutines
 	log *guard.Log      // for failures that repeat
+
+	clients Clients // fixed by Attach
 
 	group         work.Group
 	begin         sync.Once
@@ -131,12 +88,10 @@ type Coordinator struct {
 	readers map[wire.ClientID][]*Reader // by user
 }
 
-// New returns a Coordinator that ends with ctx. Start must be called if the cluster stores messages.
+// New returns a Coordinator that ends with ctx. Attach must follow, and Start if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Coordinator {
-	k := &Coordinator{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), readers: map[wire.ClientID][]*Reader{}}
-	host := k.host()
-	host.Reserve = cfg.Reserve
-	k.driver = drivers.Choose(host)
+	k := &Coordinator{cfg: cfg, ctx: ctx, log: cfg.Seldom, readers: map[wire.ClientID][]*Reader{}}
+	k.driver = drivers.Choose(cfg.Host, peers{k}, local{k})
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.line = k.newLine()
@@ -151,6 +106,10 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	cfg.Webhook.Recheck(k.stillDue)
 	return k
 }
+
+// Attach names the part that serves clients, which needs the Coordinator and so is made after it. Call it before
+// Start, and before the node listens.
+func (k *Coordinator) Attach(clients Clients) { k.clients = clients }
 
 // whileOpen makes a handler that does not touch the copy after Close.
 func whileOpen[Q, R any](k *Coordinator, f func(context.Context, wire.NodeID, Q) (R, error)) func(context.Context, wire.NodeID, Q) (R, error) {
@@ -168,7 +127,7 @@ func (k *Coordinator) Start() {
 		return
 	}
 	k.begin.Do(func() {
-		all := k.cfg.Timeline() != nil
+		all := k.started()
 		k.group.Go(k.runDriver)
 		k.group.Go(k.followElections)
 		k.group.Go(k.keepWriting)
@@ -177,14 +136,6 @@ func (k *Coordinator) Start() {
 		k.group.Go(func() { k.writer.lines.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.line.Run(all) })
 	})
-}
-
-// choose notes in the routing table where the conversations are. Only the first choice counts.
-func (k *Coordinator) choose(where raftfsm.SettingsChange) error {
-	ctx, cancel := context.WithTimeout(k.ctx, quorum.ProposeTimeout)
-	defer cancel()
-	_, err := k.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindSetSettings, Settings: where})
-	return err
 }
 
 // nudge adds an entry to the routing table's log. Without one, the other founders learn of a choice
@@ -207,7 +158,7 @@ func (k *Coordinator) found() *wire.Error {
 	switch wrong := k.driver.Mismatch(); {
 	case wrong != nil || k.driver.Exists():
 		return wrong
-	case k.cfg.Timeline() == nil:
+	case !k.started():
 		return errStarting
 	}
 	if why := k.cannotFound(); why != nil || !k.founding.CompareAndSwap(false, true) {
@@ -217,7 +168,7 @@ func (k *Coordinator) found() *wire.Error {
 		defer k.founding.Store(false)
 		voters, err := k.storeVoters()
 		if err == nil {
-			err = k.choose(raftfsm.SettingsChange{History: voters})
+			err = peers{k}.Choose(raftfsm.SettingsChange{History: voters})
 		}
 		if err == nil {
 			k.nudge()
@@ -228,6 +179,9 @@ func (k *Coordinator) found() *wire.Error {
 	})
 	return nil
 }
+
+// started reports whether the node holds ids. Before that, its table may be old.
+func (k *Coordinator) started() bool { return k.cfg.Router.Incarnation() != nil }
 
 // errStarting means that this node may not know the settings of the cluster yet.
 var errStarting = wire.Errorf(wire.Unavailable, "this node is starting, or cut off from the others: try again")
@@ -260,7 +214,7 @@ func (k *Coordinator) askStore(ctx context.Context, q store.Query, least store.A
 		return store.Reply{}, wrong
 	}
 	if !k.driver.Exists() {
-		if k.cfg.Timeline() == nil {
+		if !k.started() {
 			return store.Reply{}, errStarting
 		}
 		return store.Reply{}, nil

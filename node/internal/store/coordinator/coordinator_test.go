@@ -8,7 +8,6 @@ import (
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/writerconn"
-	"imroute/raftfsm"
 )
 
 // copyAt is a store that has all changes up to a position.
@@ -51,10 +50,8 @@ func (k callsTo) Call(ctx context.Context, to wire.NodeID, _ wire.CallKind, req 
 func follower(t *testing.T, own, written store.Storage) (k, writer *Coordinator) {
 	writer = &Coordinator{}
 	writer.driver = openDriver{storage: written}
-	k = &Coordinator{cfg: Config{
-		Self: 1, Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
-		Quorum: quorum.New(t.Context(), quorum.Config{Mesh: callsTo{writer}}),
-	}}
+	k = &Coordinator{cfg: withTable()}
+	k.cfg.Self, k.cfg.Quorum = 1, quorum.New(t.Context(), quorum.Config{Mesh: callsTo{writer}})
 	k.reads = writerconn.NewReader(func() wire.NodeID { return 2 }, k.callHistory)
 	k.driver = openDriver{storage: own}
 	return k, writer

@@ -21,7 +21,7 @@ const rulesPause = 50 * time.Millisecond
 // AwaitRules waits until the routing table has every rule that was in force before the call, and returns the rest of the
 // timeout. Call it before Send or Do, unless you have checked the lease.
 func (k *Coordinator) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
-	if k.cfg.HasLease == nil || k.cfg.HasLease() {
+	if k.cfg.Lease.Holds(clock.Now()) {
 		return timeout, nil
 	}
 	deadline := clock.Now() + timeout

@@ -81,7 +81,7 @@ func withLateWriter(t *testing.T, hasLease bool, test func(*testing.T, *lateWrit
 			{Group: "club", Flags: raftfsm.GroupPrivate}, {Group: "lobby", User: "eve", Flags: raftfsm.GroupMuted},
 		}}
 		w.log = guard.NewLog(slog.New(slog.DiscardHandler))
-		w.cfg.HasLease = func() bool { return hasLease }
+		w.cfg.Lease = fixedLease(hasLease)
 		w.cfg.Quorum = quorum.New(w.ctx, quorum.Config{Self: 1, Mesh: &w.cluster, Raft: &w.cluster, Table: &w.cluster, ReadTimeout: defaultTimeout})
 		w.stored.mqttState = mqttstate.New()
 		w.driver = openDriver{storage: &w.stored}

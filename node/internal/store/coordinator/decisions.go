@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/mqttstate"
 )
@@ -14,7 +13,7 @@ func (w *writer) withDecisions(c store.Storage, ops []store.Op) ([]store.Op, err
 	rules, earlier := w.k.rules(), w.wills
 	w.wills = nil
 	concerns := slices.ContainsFunc(ops, func(op store.Op) bool { return op.Kind == store.Command })
-	hides := w.k.hides()
+	hides := w.k.cfg.Accounts.Hides()
 	restricted := rules.Restricts() || hides != nil
 	var speeches, open []mqttstate.Speech // open has the messages to groups that are not for members only
 	for i := range ops {
@@ -55,14 +54,6 @@ func (w *writer) withDecisions(c store.Storage, ops []store.Op) ([]store.Op, err
 	if rules.PrivateByDefault() {
 		decisions.Open = mqttstate.OpenOf(slices.Concat(speeches, open), func(tenant, group string) bool { return !rules.Private(tenant, group) })
 	}
-	decisions.Corrections = walltime.ReadCorrections(w.k.cfg.Corrections)
+	decisions.Corrections = w.k.cfg.Clock.Corrections()
 	return append(ops, store.DecisionsOp(decisions)), nil
-}
-
-// hides returns the rule of Config.Hides, or nil.
-func (k *Coordinator) hides() func(wire.ClientID, string) bool {
-	if k.cfg.Hides == nil {
-		return nil
-	}
-	return k.cfg.Hides()
 }

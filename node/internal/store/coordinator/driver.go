@@ -9,48 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// This file joins the Coordinator to the home of the conversations.
-
-func (k *Coordinator) host() store.Host {
-	cfg := &k.cfg
-	return store.Host{
-		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, DatabaseFile: cfg.DatabaseFile, Log: cfg.Log, Seldom: k.log,
-		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now, Corrections: cfg.Corrections,
-		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
-		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
-		InspectAll: k.inspectAll, Resign: k.resign, Redundancy: cfg.Redundancy, ConfirmWithout: k.confirmWithout,
-		AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
-		Owner: cfg.Owner, Superseded: cfg.Superseded,
-		Started:     func() bool { return cfg.Timeline() != nil },
-		FullChanged: func() { k.line.Wake() },
-		Position:    func() store.At { return store.At(k.position.Load()) },
-	}
-}
-
-// reached tells whether the copy of another node has a change.
-func (k *Coordinator) reached(ctx context.Context, id wire.NodeID, at store.At) bool {
-	return k.callHistory(ctx, id, &askRequest{Known: at}, &store.Reply{}) == nil
-}
-
-func (k *Coordinator) confirmWithout(ctx context.Context, id wire.NodeID) error {
-	return k.prover.confirm.ConfirmWithout(ctx, k.driver.Election().Term(), id)
-}
-
-func (k *Coordinator) inspectAll(ctx context.Context) []Copy {
-	return k.askAll(ctx, maintenanceRequest{Inspect: true})
-}
-
-func (k *Coordinator) resign(ctx context.Context, writer wire.NodeID) (uint64, error) {
-	var r Copy
-	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStore, &maintenanceRequest{Resign: true}, &r)
-	return r.Dismissed, err
-}
-
-func (k *Coordinator) askToCompact(ctx context.Context, id wire.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_ = k.cfg.Quorum.Ask(ctx, id, wire.CallStore, &maintenanceRequest{Compact: true}, &Copy{}) // the caller repeats it
-}
+// This file runs the Driver, and answers for it.
 
 // runDriver opens the store, and looks after it.
 func (k *Coordinator) runDriver() {

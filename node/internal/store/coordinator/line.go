@@ -17,15 +17,23 @@ import (
 func (k *Coordinator) newLine() *writerconn.Client {
 	return writerconn.NewClient(k.ctx, writerconn.ClientConfig{
 		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
-		Local: k.writer.lines, Receiver: &receiver{k: k},
-		Leader: k.leaderOfCopy, Voters: k.storeVoters,
-		Full: k.driver.Full, Cause: k.cause,
+		Local: k.writer.lines, Receiver: &receiver{k: k}, Node: local{k},
 	})
 }
 
-func (k *Coordinator) leaderOfCopy() wire.NodeID {
-	if k.driver.Storage() != nil {
-		if id, ok := k.driver.Election().Leader(); ok {
+// local implements store.Local and writerconn.Node: it is how the driver and the connection see each other.
+type local struct{ k *Coordinator }
+
+func (l local) Started() bool                  { return l.k.started() }
+func (l local) Position() store.At             { return store.At(l.k.position.Load()) }
+func (l local) FullChanged()                   { l.k.line.Wake() }
+func (l local) Full() bool                     { return l.k.driver.Full() }
+func (l local) Cause() string                  { return l.k.cause() }
+func (l local) Voters() ([]wire.NodeID, error) { return l.k.storeVoters() }
+
+func (l local) Leader() wire.NodeID {
+	if l.k.driver.Storage() != nil {
+		if id, ok := l.k.driver.Election().Leader(); ok {
 			return id
 		}
 	}
@@ -114,8 +122,8 @@ func (r *receiver) Position() store.At { return store.At(r.k.position.Load()) }
 func (r *receiver) Skip(at store.At)   { r.k.position.Store(uint64(at)) }
 
 func (r *receiver) Begin(at store.At) {
-	if r.Position() != at && r.k.cfg.Skipped != nil {
-		r.k.cfg.Skipped()
+	if r.Position() != at {
+		r.k.clients.StoreSkipped()
 	}
 	r.k.begins(at)
 	r.k.followsStore.Store(true)
@@ -141,11 +149,7 @@ func (w *writer) Lead() *writerconn.Term {
 	if err != nil {
 		return nil
 	}
-	return &writerconn.Term{
-		Number: term, Store: c,
-		Distance: func(from, to store.At) uint64 { return distance(c, from, to) },
-		Wait:     func(ctx context.Context) error { return w.awaitEnd(ctx, term) },
-	}
+	return &writerconn.Term{Number: term, Store: c}
 }
 
 func (w *writer) Guess() wire.NodeID { return w.k.line.Guess() }
@@ -164,9 +168,9 @@ func (w *writer) Rejection(err error) (cause string, rejected bool) {
 	return f.Cause, true
 }
 
-// awaitEnd returns when this node no longer writes in a term. If it leads again, it may have lost some
+// AwaitEnd returns when this node no longer writes in a term. If it leads again, it may have lost some
 // of a line's ops in between.
-func (w *writer) awaitEnd(ctx context.Context, term uint64) error {
+func (w *writer) AwaitEnd(ctx context.Context, term uint64) error {
 	for l := (raftgroup.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
 		var err error
 		if l, err = w.k.driver.Election().WaitLeadership(ctx, l); err != nil {

@@ -36,9 +36,9 @@ const (
 // last change before the first doubt. So the next writer repeats some events, and leaves out none.
 type pusher struct {
 	store     store.Reading
-	node      string           // the name of this node
-	unnoticed time.Duration    // see Config.Unnoticed
-	wall      func() time.Time // see Config.Now
+	node      string        // the name of this node
+	unnoticed time.Duration // see Config.Unnoticed
+	wall      *walltime.Clock
 	connected func(user wire.ClientID) bool
 	deliver   func([]webhook.Event) bool
 	mayNotify func(user wire.ClientID, from string) bool // nil: everybody may
@@ -82,7 +82,7 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 		return err
 	}
 	timeline := c.Timeline()
-	noted, err := c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
+	noted, err := c.Pushed(ctx, k.cfg.Clock.Now().Add(-firstPush))
 	leads := func() bool {
 		l := k.driver.Election().Leadership()
 		return l.Leading && l.Term == term
@@ -97,7 +97,7 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 	p := pusher{
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Now,
+		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Clock,
 		at: noted, unconfirmed: map[wire.ClientID]*unconfirmed{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -111,7 +111,7 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 		case k.cfg.Webhook.Wants(webhook.Kept) && !k.hasRules(ctx): // a block that was lifted would drop an event for good
 		case c.Timeline() != timeline: // a restored backup may have due messages below the pusher's position
 			timeline, settled = c.Timeline(), nil
-			noted, err = c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
+			noted, err = c.Pushed(ctx, k.cfg.Clock.Now().Add(-firstPush))
 			p.at, p.backlog = noted, pushBacklog{}
 			clear(p.unconfirmed)
 		case clock.Now()-reviewed >= reviewTick:
@@ -157,7 +157,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	if err != nil || len(some) == 0 {
 		return err
 	}
-	if noted, err := p.store.Pushed(ctx, walltime.Read(p.wall).Add(-firstPush)); err != nil || noted > p.at {
+	if noted, err := p.store.Pushed(ctx, p.wall.Now().Add(-firstPush)); err != nil || noted > p.at {
 		p.at = noted // a restored backup brings its own position
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 	"imroute/node/webhook"
 )
@@ -88,7 +87,7 @@ func (k *Coordinator) FeedLag() uint64 {
 	if f == nil || !f.leads() {
 		return 0
 	}
-	return distance(f.c, store.At(f.at.Load()), f.c.Last())
+	return f.c.Timeline().Distance(store.At(f.at.Load()), f.c.Last())
 }
 
 // next waits for events, and returns none when this node stops writing. It reads the store for each
@@ -124,7 +123,7 @@ func (f *feeder) read(ctx context.Context, most int) (events []webhook.Event, er
 	case err != nil:
 		return nil, err
 	case r.Void || r.At < since: // a restored backup brings its own position
-		noted, err := f.c.Pushed(ctx, walltime.Read(f.k.cfg.Now).Add(-firstPush))
+		noted, err := f.c.Pushed(ctx, f.k.cfg.Clock.Now().Add(-firstPush))
 		if noted == since {
 			noted = 0
 		}
@@ -142,7 +141,7 @@ func (f *feeder) read(ctx context.Context, most int) (events []webhook.Event, er
 // gap returns the event that tells the back end where the changes continue, and why.
 func (f *feeder) gap(at store.At, why admin.Status) []webhook.Event {
 	f.upTo = at
-	c := admin.Change{At: uint64(at), Type: admin.ChangeGap, Time: walltime.Read(f.k.cfg.Now).UTC(), Kind: wire.ToUser}
+	c := admin.Change{At: uint64(at), Type: admin.ChangeGap, Time: f.k.cfg.Clock.Now().UTC(), Kind: wire.ToUser}
 	e := f.event(fmt.Sprintf("%s-%d-%d", admin.ChangeGap, f.at.Load(), at), c)
 	e.Reason = string(why)
 	return []webhook.Event{e}

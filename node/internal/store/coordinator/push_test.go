@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/embedded"
 	"imroute/node/webhook"
@@ -39,6 +40,7 @@ func newPhones(t *testing.T) *phones {
 	t.Cleanup(func() { _ = s.Close() })
 	p := &phones{t: t, state: s, online: map[string]bool{}}
 	p.pusher = pusher{
+		wall:  walltime.New(nil),
 		store: p, unnoticed: time.Minute, unconfirmed: map[wire.ClientID]*unconfirmed{},
 		connected: func(user wire.ClientID) bool { return p.online[user.ID] },
 		deliver:   func(e []webhook.Event) bool { p.events = append(p.events, e...); return true },

@@ -17,10 +17,10 @@ func removes(c *store.Change) bool {
 // withdraw takes the texts that a change removes out of the queues of all sessions here.
 func (k *Coordinator) withdraw(c *store.Change) {
 	group := c.To.Kind == wire.ToGroup
-	if k.cfg.Withdraw == nil || group && c.Kind == store.Erase { // each of the user's messages has a recall
+	if group && c.Kind == store.Erase { // each of the user's messages has a recall
 		return
 	}
-	k.cfg.Withdraw(noticeOf(c))
+	k.cfg.Removals.Add(noticeOf(c))
 }
 
 func noticeOf(c *store.Change) purge.Notice {

@@ -19,7 +19,7 @@ var queries = map[wire.Type]func(*Reader, *wire.Frame){
 // f is valid during the call only. Handle does not block.
 func (k *Coordinator) Handle(s Session, groups Groups, f *wire.Frame) {
 	if op, isOp := store.OpOfFrame(f, s.Client(), senderOf(s)); isOp {
-		op.Screened = op.Kind == store.Append && k.screens(s, f.Kind)
+		op.Screened = op.Kind == store.Append && k.clients.Screens(s, f.Kind)
 		k.handleChange(s, groups, f.ID, op)
 	} else if queries[f.Type] != nil {
 		k.handleQuery(s, groups, f)

@@ -19,7 +19,7 @@ func (w *writer) retireSenders(ctx context.Context, c store.Storage, now time.Ti
 	if c.Unmigrated() {
 		return nil
 	}
-	now = walltime.ReadCorrections(w.k.cfg.Corrections).Cutoff(now, store.SenderMemory).Add(store.SenderMemory)
+	now = walltime.Corrections(w.k.cfg.Clock.Corrections()).Cutoff(now, store.SenderMemory).Add(store.SenderMemory)
 	for credit := store.MaxOutdated; credit > 0; {
 		page, err := c.IdleSenders(ctx, now, w.k.nextSender)
 		if err == nil && len(page.Ops) > 0 {

@@ -23,6 +23,8 @@ type Session interface {
 	QueueShared(f *wire.Shared) wire.Code
 	// QueueCorked is QueueShared, but the write may wait for the release of a cork.
 	QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code
+	// QueueStored is QueueCorked for a message to a session that does not use sync. The cork may be nil.
+	QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code
 	Drained() <-chan struct{}
 	// ListStored keeps a change for the client's next session, and ReportLoss reports a gap: see package replay.
 	ListStored(c *ownership.Multicast)
@@ -31,6 +33,18 @@ type Session interface {
 	// Ended tells how a message or another op ended. Answer answers any other frame with an id.
 	Ended(counter uint64, o wire.Outcome)
 	Answer(id uint64, o wire.Outcome)
+}
+
+// Clients serves the sessions of this node. *handler.Clients implements it.
+type Clients interface {
+	// KeptToShares gets each message to a group that a sender here has stored. It must not block.
+	KeptToShares(op *store.Op)
+	// StoreSkipped reports that the writer has left changes out, which sessions without sync then never get. It must not block.
+	StoreSkipped()
+	// Screens reports whether the back end's hook sees a session's messages to a kind of recipient.
+	Screens(s Session, kind wire.Kind) bool
+	// ReviewStop follows store.Unreviewed. It makes stop name the text that the hook allows, if any.
+	ReviewStop(ctx context.Context, stop *store.Op) *wire.Error
 }
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
@@ -59,13 +73,13 @@ func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageI
 }
 
 func (k *Coordinator) mayReachShares(op *store.Op) bool {
-	return op.To.Kind == wire.ToGroup && k.cfg.ToShares != nil && k.cfg.Table.Filters() != nil
+	return op.To.Kind == wire.ToGroup && k.cfg.Table.Filters() != nil
 }
 
 func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.Error)) func(store.Answer, *wire.Error) {
 	return func(a store.Answer, why *wire.Error) {
 		if why == nil && a.Code == wire.Stored {
-			k.cfg.ToShares(&op)
+			k.clients.KeptToShares(&op)
 		}
 		answer(a, why)
 	}
@@ -216,7 +230,7 @@ func (k *Coordinator) dispatch(c *live) {
 	if audience == store.Unheard || c.Kind == store.Erase && c.Seq == 0 { // that group had no messages
 		return
 	}
-	l := k.cfg.Timeline()
+	l := k.cfg.Router.Incarnation()
 	if l != nil && removes(&c.Change) {
 		defer k.withdraw(&c.Change) // after the readers, which may add what waits in them to replay lists
 	}
@@ -230,8 +244,8 @@ func (k *Coordinator) dispatch(c *live) {
 			return
 		}
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
-		if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil && isPlainMessage(&c.Change) {
-			k.cfg.ToFilters(group, c.plain)
+		if k.cfg.Table.Filters() != nil && isPlainMessage(&c.Change) {
+			k.cfg.Router.ToFilters(group, c.plain)
 		}
 		if audience == store.Recipients {
 			k.gathered.add(c, l.Topics.Members(group))
@@ -286,7 +300,7 @@ func (k *Coordinator) give(h ownership.Holder, changes ...*live) {
 	sender := senderOf(s)
 	for _, c := range changes {
 		if isPlainMessage(&c.Change) && c.Sender != sender && !forOtherDevice(s, &c.Change) {
-			_ = k.cfg.QueueStored(s, c.asMulticast(), c.gather.corkOrNil()) // a client that wants to miss nothing uses sync
+			_ = s.QueueStored(c.asMulticast(), c.gather.corkOrNil()) // a client that wants to miss nothing uses sync
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -49,7 +48,7 @@ func (w *writer) tidy(ctx context.Context, c store.Storage) error {
 	default:
 		return store.ErrNotWriter // the next tick tries again
 	}
-	now := walltime.Read(w.k.cfg.Now)
+	now := w.k.cfg.Clock.Now()
 	if err := w.retention.Pass(ctx, c, now, func() bool { return w.tidyAt.Load() == 0 }); err != nil {
 		return err
 	}

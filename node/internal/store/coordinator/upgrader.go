@@ -8,7 +8,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 	"imroute/raftfsm"
 )
@@ -104,7 +103,7 @@ func (k *Coordinator) UpgradeObstacle() error {
 // sure to know. It must not be called while the MQTT state is being read.
 func (k *Coordinator) Restored() time.Time {
 	if c := k.driver.Storage(); c != nil {
-		return c.Timeline().Restored(walltime.Read(k.cfg.Now))
+		return c.Timeline().Restored(k.cfg.Clock.Now())
 	}
 	return time.Time{}
 }

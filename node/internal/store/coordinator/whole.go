@@ -63,7 +63,7 @@ func (k *Coordinator) endToShares(end store.Op, answer func(store.Answer, *wire.
 			if err != nil {
 				k.log.Write(slog.LevelWarn, "shares", "shared subscriptions without a persistent member miss a streamed message", "err", err)
 			} else if len(reply.Changes) > 0 && !reply.Changes[0].Gone {
-				k.cfg.ToShares(&reply.Changes[0].Op)
+				k.clients.KeptToShares(&reply.Changes[0].Op)
 			}
 		})
 		if !started {

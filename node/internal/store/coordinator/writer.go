@@ -272,7 +272,7 @@ func (w *writer) lead(c store.Storage) (term uint64, err error) {
 	case now.Term == w.term.Load() && !c.Fenced() && (!w.mustBegin() || c.Unmigrated()):
 		return now.Term, nil
 	}
-	if learn := w.k.cfg.LearnTime; learn != nil && !learn(w.k.ctx) {
+	if !w.k.cfg.Clock.Settle(w.k.ctx) {
 		return 0, store.ErrNotWriter
 	}
 	if err := c.Claim(w.k.ctx, now.Term); err != nil {

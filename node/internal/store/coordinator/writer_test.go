@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 	"imroute/raftfsm"
 )
@@ -143,4 +144,11 @@ func TestOpsFailAlone(t *testing.T) {
 }
 
 // withTable returns the least that a writer needs.
-func withTable() Config { return Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{})} }
+func withTable() Config {
+	return Config{Host: store.Host{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Clock: walltime.New(nil)}, Lease: fixedLease(true)}
+}
+
+// fixedLease holds always or never.
+type fixedLease bool
+
+func (l fixedLease) Holds(time.Duration) bool { return bool(l) }

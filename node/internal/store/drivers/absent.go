@@ -14,7 +14,7 @@ import (
 )
 
 // Choose returns a driver that never opens. The node reads through the writer, if the others have one.
-func Choose(host store.Host) store.Home { return &absent{host} }
+func Choose(host store.Host, _ store.Peers, _ store.Local) store.Driver { return &absent{host} }
 
 // Recover does nothing, because the node has no copy.
 func Recover(string, bool, raftgroup.Config, []wire.NodeID) error { return nil }
@@ -54,18 +54,18 @@ func (a *absent) Generation(context.Context) (uint16, error) {
 	return 0, nil
 }
 
-func (*absent) Mismatch() *wire.Error          { return nil }
-func (*absent) Storage() store.Storage         { return nil }
-func (*absent) Tend(context.Context) error     { return nil }
-func (*absent) Remedy(context.Context)         {}
-func (*absent) Close() error                   { return nil }
-func (*absent) Status() store.Status           { return store.Status{} }
-func (*absent) Full() bool                     { return false }
-func (*absent) Trouble() *store.Failure        { return nil }
-func (*absent) Problem(context.Context) string { return "" }
-func (*absent) Copied() store.At               { return 0 }
-func (*absent) Compact()                       {}
-func (*absent) Filling() bool                  { return false }
+func (*absent) Mismatch() *wire.Error           { return nil }
+func (*absent) Storage() store.Storage          { return nil }
+func (*absent) Reconcile(context.Context) error { return nil }
+func (*absent) Repair(context.Context)          {}
+func (*absent) Close() error                    { return nil }
+func (*absent) Status() store.Status            { return store.Status{} }
+func (*absent) Full() bool                      { return false }
+func (*absent) Failure() *store.Failure         { return nil }
+func (*absent) Problem(context.Context) string  { return "" }
+func (*absent) Copied() store.At                { return 0 }
+func (*absent) Compact()                        {}
+func (*absent) Filling() bool                   { return false }
 
 // RehearseUpgrade leaves the decision about a database to the nodes that can connect to it.
 func (a *absent) RehearseUpgrade(context.Context) error {

@@ -14,11 +14,11 @@ import (
 )
 
 // Choose returns the driver that a node was started for.
-func Choose(host store.Host) store.Driver {
+func Choose(host store.Host, peers store.Peers, local store.Local) store.Driver {
 	if host.Database != "" {
-		return postgres.NewDriver(host, embedded.OpenDump)
+		return postgres.NewDriver(host, peers, local, embedded.OpenDump)
 	}
-	return embedded.NewDriver(host)
+	return embedded.NewDriver(host, peers, local)
 }
 
 // Recover makes the copy in the folder of a stopped node a member of a group that has only these

@@ -33,7 +33,7 @@ const (
 // the next one misses the log, and repeats all steps.
 func (h *driver) setAside() error {
 	if !h.WasMember() { // a full disk would refuse a second note
-		if err := h.NoteMember(); err != nil {
+		if err := h.RecordMember(); err != nil {
 			return err
 		}
 	}
@@ -120,7 +120,7 @@ func (h *driver) noteAside() {
 func (h *driver) tidyAside(ctx context.Context) {
 	h.noteAside()
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
-	due := clock.Now()-h.soundSince >= asideLasts || !h.HasRoom(0)
+	due := clock.Now()-h.soundSince >= asideLasts || !h.MayGrow(0)
 	if due && len(h.deletableAside()) > 0 && h.Redundancy.CopiesSuffice(h.Survey(ctx)) {
 		h.deleteAside()
 	}

@@ -14,7 +14,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -62,7 +61,7 @@ func (g *Group) RestoreBackup(ctx context.Context, r io.Reader) error {
 		m.mu.RLock()
 		now := m.state.now()
 		m.mu.RUnlock()
-		err = s.renumber(index+1, now, walltime.Read(g.now))
+		err = s.renumber(index+1, now, g.clock.Now())
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
 		return fmt.Errorf("the backup is damaged: %w", err)

@@ -21,6 +21,8 @@ import (
 // the routing table, or a spare.
 type driver struct {
 	store.Host
+	store.Peers
+	store.Local
 
 	copy   atomic.Pointer[member] // nil: this node has none
 	short  atomic.Bool            // the copy votes, and has no room
@@ -45,12 +47,12 @@ type driver struct {
 
 	// Owned by Reconcile.
 	wanted   store.At // a position that the copy did not have
-	isMember bool     // NoteMember was called
+	isMember bool     // RecordMember was called
 }
 
 // NewDriver returns the driver of conversations that are stored on the nodes. It opens nothing yet.
-func NewDriver(host store.Host) store.Driver {
-	return &driver{Host: host, changing: make(chan struct{}, 1)}
+func NewDriver(host store.Host, peers store.Peers, local store.Local) store.Driver {
+	return &driver{Host: host, Peers: peers, Local: local, changing: make(chan struct{}, 1)}
 }
 
 func (h *driver) founders() []wire.NodeID { return h.Table.Settings().History }
@@ -135,8 +137,8 @@ func (h *driver) open(founders []wire.NodeID) error {
 	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
 	raft.Fatal, raft.VoteFloor = h.failed, h.repair.now().floor
 	raft.Spare = h.spareSpace
-	cfg := GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, FreeDisk: h.FreeDisk, Raft: raft}
-	c, err := openGroup(cfg, h.found, h.Reserve/2)
+	cfg := GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, FreeDisk: h.Disk.Free, Raft: raft}
+	c, err := openGroup(cfg, h.found, h.Capacity.Reserve()/2)
 	if err != nil {
 		if was || isDamage(err) || errors.Is(err, wire.ErrNewer) {
 			h.failed(err)
@@ -144,7 +146,7 @@ func (h *driver) open(founders []wire.NodeID) error {
 		}
 		return err
 	}
-	c.now, c.corrections = h.Now, h.Corrections
+	c.clock = h.Clock
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
 	h.noteAside()                      // before lost can see an empty copy
 	h.election.Store(c.Store)
@@ -155,14 +157,14 @@ func (h *driver) open(founders []wire.NodeID) error {
 
 // spareSpace implements store.Config.Spare. A disk that cannot be measured has none.
 func (h *driver) spareSpace() uint64 {
-	free, _ := h.FreeDisk()
-	return free - min(free, h.Reserve)
+	free, _ := h.Disk.Free()
+	return free - min(free, h.Capacity.Reserve())
 }
 
 func (h *driver) noteProgress(c *member) error {
 	last := c.Last()
 	if !h.isMember && last > 0 { // an empty copy would look damaged after a restart
-		if err := h.NoteMember(); err != nil {
+		if err := h.RecordMember(); err != nil {
 			return err
 		}
 		h.isMember = true
@@ -205,7 +207,7 @@ func (h *driver) keepFreeing(ctx context.Context) {
 			continue
 		}
 		var err error
-		if !h.HasRoom(0) { // the disk is short of room, and not only --store-max
+		if !h.MayGrow(0) { // the disk is short of room, and not only --store-max
 			err = c.Shrink(ctx)
 		}
 		err = errors.Join(err, c.Free(ctx))

@@ -25,9 +25,7 @@ import (
 type Group struct {
 	*raftgroup.Store
 	machine *machine
-	now     func() time.Time // see store.Host.Now
-
-	corrections func() []walltime.Correction // see store.Host.Corrections
+	clock   *walltime.Clock // the machine's, until a driver sets the cluster's
 }
 
 // GroupConfig says how to open a Group. The zero value of a time means the default of package
@@ -74,7 +72,7 @@ func openGroup(cfg GroupConfig, report func(error) error, leastFree uint64) (*Gr
 		return nil, errors.Join(err, cfg.Raft.Layer.Close())
 	}
 	m.report, m.leastFree, m.freeDisk = report, leastFree, cfg.FreeDisk
-	g := &Group{machine: m}
+	g := &Group{machine: m, clock: walltime.New(nil)}
 	if g.Store, err = raftgroup.Open(cfg.Raft); err != nil {
 		return nil, errors.Join(err, m.closeState())
 	}
@@ -114,7 +112,7 @@ const closeWait = 5 * time.Second
 
 // Append implements store.Storage.
 func (g *Group) Append(ops []store.Op, done func([]store.Answer, error)) {
-	g.ProposeNext(encodeOps(walltime.Read(g.now), ops), func(result any, err error) {
+	g.ProposeNext(encodeOps(g.clock.Now(), ops), func(result any, err error) {
 		answers, _ := result.([]store.Answer)
 		switch failed, _ := result.(error); {
 		case errors.Is(err, raftgroup.ErrNotLeader):
@@ -305,7 +303,7 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []s
 		return ops, next, err
 	}
 	defer g.machine.leave(&err)
-	return g.machine.state.outdated(now, walltime.ReadCorrections(g.corrections), from)
+	return g.machine.state.outdated(now, g.clock.Corrections(), from)
 }
 
 // Pushed implements store.Storage.

@@ -125,12 +125,12 @@ func (h *driver) suspend(cause string, size uint64) {
 // if too few other copies have room. Otherwise the copy continues on half of the reserve, so that it can
 // still compact, and is then closed. The other half belongs to the routing log.
 func (h *driver) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
-	short := slices.Contains(voters, h.Self) && !h.HasRoom(c.Size()) // the majority does not need other copies
+	short := slices.Contains(voters, h.Self) && !h.MayGrow(c.Size()) // the majority does not need other copies
 	h.short.Store(short)                                             // first, so that two nodes do not rely on each other
-	spared := !h.HasRoom(0) && h.othersSuffice(h.Survey(ctx))
+	spared := !h.MayGrow(0) && h.othersSuffice(h.Survey(ctx))
 	h.spared.Store(spared)
-	if spared && h.freeSpace() < h.Reserve/2 {
-		h.suspend(fmt.Sprintf("its disk has less than %d MiB left", h.Reserve>>21), c.Size())
+	if spared && h.FreeSpace() < h.Capacity.Reserve()/2 {
+		h.suspend(fmt.Sprintf("its disk has less than %d MiB left", h.Capacity.Reserve()>>21), c.Size())
 	}
 	h.setFull(short && !spared)
 }
@@ -164,8 +164,8 @@ func (h *driver) resume(ctx context.Context, now condition) error {
 	spared, size := h.othersSuffice(all), incomingSize(all)
 	h.spared.Store(spared)
 	missed := size - min(size, cmp.Or(now.size, size))
-	free := h.freeSpace()
-	need := h.Reserve + missed
+	free := h.FreeSpace()
+	need := h.Capacity.Reserve() + missed
 	if now.outdated {
 		need = h.spaceNeeded(all)
 	}
@@ -194,7 +194,7 @@ func (h *driver) noteRefusedCopy(ctx context.Context) {
 	if c == nil || c.machine.incoming.progress().ShortBy == 0 {
 		return
 	}
-	if all := h.Survey(ctx); h.othersSuffice(all) && h.freeSpace() < h.spaceNeeded(all) && h.checkSpace(ctx, all) == nil {
+	if all := h.Survey(ctx); h.othersSuffice(all) && h.FreeSpace() < h.spaceNeeded(all) && h.checkSpace(ctx, all) == nil {
 		h.suspend("it is outdated, and a new one does not fit beside it", c.Size())
 		h.repair.in(func(c *condition) { c.outdated = true }, unusable, closed)
 	}
@@ -228,7 +228,7 @@ func (h *driver) closeUnusable() {
 	if err := h.closeCopy(c); err != nil {
 		h.Log.Warn("the copy did not close in order", "err", err)
 	}
-	if c != nil && h.freeSpace() < h.Reserve { // resume would wait for the space that a transfer has taken
+	if c != nil && h.FreeSpace() < h.Capacity.Reserve() { // resume would wait for the space that a transfer has taken
 		if err := c.machine.dropPartialCopy(); err != nil {
 			h.Log.Warn("an incomplete copy of the stored conversations cannot be deleted", "err", err)
 		}
@@ -316,7 +316,7 @@ func (h *driver) heal(ctx context.Context, now phase) error {
 		return err
 	}
 	intact := h.repair.now().intact
-	if intact || h.freeSpace() < h.spaceNeeded(others) {
+	if intact || h.FreeSpace() < h.spaceNeeded(others) {
 		h.deleteAside()
 		h.Log.Warn("the old copy of the stored conversations is deleted to make room for the new one")
 	}
@@ -424,7 +424,7 @@ func (h *driver) Problem(context.Context) string {
 	case now.phase != sound:
 		return fmt.Sprintf("its copy is damaged (%s), and is being replaced. Check its disk", now.cause)
 	case h.short.Load() && h.spared.Load():
-		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there, or delete messages", h.Reserve>>20)
+		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there, or delete messages", h.Capacity.Reserve()>>20)
 	case c != nil && c.machine.refusedCopy.Load() && c.Last() < h.Position():
 		writer, _ := c.Leader()
 		return fmt.Sprintf("it cannot catch up, because the copy that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))

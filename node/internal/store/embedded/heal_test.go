@@ -1,10 +1,8 @@
 package embedded
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,10 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
-	"imroute/raftfsm"
 )
-
-func gigabyte() (uint64, error) { return 1 << 30, nil }
 
 func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 	const mib = 1 << 20
@@ -32,17 +27,8 @@ func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 		"a check finds damage":    {50 * mib, 100 * mib, 2, 1, closed},
 	} {
 		others := []store.Copy{{Status: store.Status{Writes: true, Bytes: c.writer}}, {Status: store.Status{Bytes: 900 * mib}}}
-		h := &driver{Host: store.Host{
-			Self: 3, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Reserve: 256 * mib,
-			FreeDisk:     func() (uint64, error) { return c.free, nil },
-			Survey:       func(context.Context) []store.Copy { return others[:c.sound] },
-			InspectAll:   func(context.Context) []store.Copy { return others[:c.soundOnDisk] },
-			Redundancy:   twoCopies{},
-			AskToCompact: func(context.Context, wire.NodeID) {},
-			Resign:       func(context.Context, wire.NodeID) (uint64, error) { return 7, nil },
-			WasMember:    func() bool { return true },
-			NoteMember:   func() error { return errors.New("the disk is full") },
-		}}
+		node := &fakeNode{free: c.free, surveyed: others[:c.sound], inspected: others[:c.soundOnDisk]}
+		h := node.driver(t, 3, 256*mib)
 		state := filepath.Join(h.Dir, stateDir)
 		succeed(t, errors.Join(os.WriteFile(state, nil, 0o600), os.Truncate(state, 300*mib)))
 		h.repair.condition = condition{phase: closed, intact: true, size: 300 * mib}
@@ -76,13 +62,9 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 		{large, 0, "disk space"},
 		{current, 1 << 60, "disk space"},
 	} {
-		survey := func(context.Context) []store.Copy { return []store.Copy{current, c.third} }
-		h := &driver{Host: store.Host{
-			Dir: t.TempDir(), Log: g.machine.Log, Reserve: c.reserve, Survey: survey, InspectAll: survey,
-			Voters:   func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
-			Position: g.Last, FreeDisk: gigabyte,
-			Redundancy: twoCopies{},
-		}}
+		others := []store.Copy{current, c.third}
+		node := &fakeNode{free: 1 << 30, position: g.Last(), voters: []wire.NodeID{1, 2, 3}, surveyed: others, inspected: others}
+		h := node.driver(t, 0, c.reserve)
 		h.copy.Store(&member{g})
 		h.repair.advance(sound, suspect)
 		err := h.heal(t.Context(), suspect)
@@ -110,12 +92,7 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 		{syscall.ENOSPC, []wire.NodeID{1}, true, false},
 	} {
 		stopped := false
-		h := &driver{Host: store.Host{
-			Self: 1, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
-			Voters:   func() ([]wire.NodeID, error) { return c.voters, nil },
-			Survey:   func(context.Context) []store.Copy { return nil },
-			FreeDisk: gigabyte, Redundancy: twoCopies{},
-		}}
+		h := (&fakeNode{free: 1 << 30, voters: c.voters}).driver(t, 1, 0)
 		h.Raft.Fatal = func(error) { stopped = true }
 		h.failed(fmt.Errorf("append: %w", c.err))
 		h.reconcileRepair(c.voters)
@@ -150,8 +127,3 @@ func TestSenderReliesOnCheckUntilDamageIsFound(t *testing.T) {
 		t.Errorf("the check returns %v, and the copy %v", checking, sending)
 	}
 }
-
-// twoCopies is the redundancy of a store with three voters.
-type twoCopies struct{ store.Redundancy }
-
-func (twoCopies) CopiesSuffice(sound []store.Copy) bool { return len(sound) >= 2 }

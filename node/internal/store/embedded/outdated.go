@@ -71,7 +71,7 @@ func (m *member) withState(use func(*State) error) (err error) {
 // Limits implements store.Storage.
 func (m *member) Limits(_ context.Context, now time.Time) (limits store.Limits, err error) {
 	err = m.withState(func(s *State) (err error) {
-		limits, err = s.limits(now, walltime.ReadCorrections(m.corrections))
+		limits, err = s.limits(now, m.clock.Corrections())
 		return err
 	})
 	return limits, err

@@ -1,7 +1,6 @@
 package embedded
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"os"
@@ -34,11 +33,8 @@ func TestRecoveryKeepsWhatIsSetAside(t *testing.T) {
 			succeed(t, Recover(cfg, two)) // as after an interruption
 
 			voter := store.Copy{Status: store.Status{Votes: true}}
-			h := &driver{Host: store.Host{
-				Dir: dir, Log: log,
-				Voters: func() ([]wire.NodeID, error) { return two, nil },
-				Survey: func(context.Context) []store.Copy { return []store.Copy{voter, voter} },
-			}}
+			h := (&fakeNode{voters: two, surveyed: []store.Copy{voter, voter}}).driver(t, 1, 0)
+			h.Dir = dir
 			h.soundSince = -asideLasts
 			h.tidyAside(t.Context())
 			if !h.replaced.Load() {

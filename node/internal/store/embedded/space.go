@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"math"
 	"path/filepath"
 	"slices"
 
@@ -13,14 +12,6 @@ import (
 )
 
 // This file works out whether a disk has space for a new copy.
-
-// freeSpace counts a disk that cannot be measured as large enough.
-func (h *driver) freeSpace() uint64 {
-	if free, err := h.FreeDisk(); err == nil {
-		return free
-	}
-	return math.MaxUint64
-}
 
 // incomingSize returns the size of the writer's copy. Without a writer, the largest copy may be the next.
 func incomingSize(all []store.Copy) (size uint64) {
@@ -36,13 +27,13 @@ func incomingSize(all []store.Copy) (size uint64) {
 // spaceNeeded returns the free space with which a new copy passes machine.checkSpaceFor, and leaves the reserve.
 func (h *driver) spaceNeeded(all []store.Copy) uint64 {
 	size := incomingSize(all)
-	return size + max(h.Reserve, min(size, spaceAfterCopy)+h.Reserve/2)
+	return size + max(h.Capacity.Reserve(), min(size, spaceAfterCopy)+h.Capacity.Reserve()/2)
 }
 
 // checkSpace refuses a new copy that would not even fit in place of the old one. The writer's files may still have
 // deleted messages, so it is asked to compact them.
 func (h *driver) checkSpace(ctx context.Context, all []store.Copy) error {
-	need, free := h.spaceNeeded(all), h.freeSpace()
+	need, free := h.spaceNeeded(all), h.FreeSpace()
 	if free >= need {
 		return nil
 	}
@@ -53,7 +44,7 @@ func (h *driver) checkSpace(ctx context.Context, all []store.Copy) error {
 	if free+old >= need {
 		return nil
 	}
-	if i := slices.IndexFunc(all, func(c store.Copy) bool { return c.Writes }); i >= 0 && free+old > h.Reserve {
+	if i := slices.IndexFunc(all, func(c store.Copy) bool { return c.Writes }); i >= 0 && free+old > h.Capacity.Reserve() {
 		h.AskToCompact(ctx, all[i].Node.ID)
 		return fmt.Errorf("a new one needs %d MiB of free disk space: free some, or delete messages with `imctl store keep`", (need-old)>>20+1)
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -115,7 +114,7 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []store
 		return nil, err
 	}
 	b.Term = s.term
-	b.Time, b.Last = time.UnixMilli(walltime.Read(s.now).UnixMilli()), b.Before
+	b.Time, b.Last = time.UnixMilli(s.clock.Now().UnixMilli()), b.Before
 	if err := s.renew(b, ops, known); err != nil {
 		return nil, err
 	}

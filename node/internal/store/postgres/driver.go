@@ -21,6 +21,8 @@ import (
 // driver implements store.Driver. The leader of the routing table is the writer.
 type driver struct {
 	store.Host
+	store.Peers
+	store.Local
 	openDump store.OpenDump
 
 	open     atomic.Pointer[storage]       // nil: this node has not connected yet
@@ -31,8 +33,8 @@ type driver struct {
 }
 
 // NewDriver returns the driver of conversations that are stored in host.Database. It does not connect yet.
-func NewDriver(host store.Host, openDump store.OpenDump) store.Driver {
-	return &driver{Host: host, openDump: openDump}
+func NewDriver(host store.Host, peers store.Peers, local store.Local, openDump store.OpenDump) store.Driver {
+	return &driver{Host: host, Peers: peers, Local: local, openDump: openDump}
 }
 
 func (*driver) Exists() bool                 { return true }
@@ -75,7 +77,7 @@ func (h *driver) Reconcile(ctx context.Context) error {
 		h.unopened.Store(store.FailureOf(err))
 		return err
 	}
-	db.now, db.corrections = h.Now, h.Corrections
+	db.clock = h.Clock
 	s := &storage{Store: db, driver: h}
 	ctx, h.stopBeats = context.WithCancel(ctx)
 	h.beats.Go(func() { s.keepOwnership(ctx) })

@@ -233,7 +233,7 @@ func (s *storage) addBeat(q *pgx.Batch) {
 // cluster ends its heartbeats, because the cluster that goes on may be waiting for the database.
 func (s *storage) keepOwnership(ctx context.Context) {
 	defer s.endHeartbeat()
-	for !s.driver.Superseded() {
+	for !s.driver.Identity.Superseded() {
 		if err := s.reconcileOwnership(ctx); err != nil && ctx.Err() == nil && s.Failure() == nil {
 			s.driver.Seldom.Write(slog.LevelDebug, "heartbeat", "cannot write the heartbeat to the database", "err", s.explain(err))
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -71,7 +70,7 @@ func (r *restoration) run(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := r.lock(ctx, conn); err != nil {
 		return err
 	}
-	rows := &loader{ctx: ctx, conn: conn, now: walltime.Read(r.s.now)}
+	rows := &loader{ctx: ctx, conn: conn, now: r.s.clock.Now()}
 	if err := r.replaceRows(rows); err != nil {
 		return err
 	}

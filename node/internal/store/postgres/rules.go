@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -57,7 +56,7 @@ func (s *Store) before(ctx context.Context, t time.Time) (store.At, error) {
 
 // olderThan returns the last change that a rule with this age no longer keeps, or 0 if no such row is left.
 func (s *Store) olderThan(ctx context.Context, age time.Duration, now time.Time) (store.At, error) {
-	old, err := s.ages.OlderThan(age, now, walltime.ReadCorrections(s.corrections), func(after store.At, visit func(store.At, time.Time) bool) error {
+	old, err := s.ages.OlderThan(age, now, s.clock.Corrections(), func(after store.At, visit func(store.At, time.Time) bool) error {
 		return s.times(ctx, after, visit)
 	})
 	if err != nil || old == 0 {

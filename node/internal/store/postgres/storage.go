@@ -43,13 +43,13 @@ func (s *storage) Ask(ctx context.Context, q store.Query, known store.At) (store
 // Claim also notes in the routing table that the cluster uses a database.
 func (s *storage) Claim(ctx context.Context, term uint64) error {
 	h := s.driver
-	if !h.Started() || h.Superseded() { // a node that is starting has an old table
+	if !h.Started() || h.Identity.Superseded() { // a node that is starting has an old table
 		return store.ErrNotWriter
 	}
 	if err := h.choose(); err != nil || h.Mismatch() != nil {
 		return errors.Join(store.ErrNotWriter, err)
 	}
-	err := s.take(ctx, wire.MakeEpoch(h.Host.Generation(), term)) // a recovered cluster may have lower terms
+	err := s.take(ctx, wire.MakeEpoch(h.Recoveries(), term)) // a recovered cluster may have lower terms
 	fenced := errors.Is(err, store.ErrNotWriter)
 	s.occupied.Store(errors.Is(err, errOccupied))
 	s.fenced.Store(fenced)
@@ -62,7 +62,7 @@ func (s *storage) Claim(ctx context.Context, term uint64) error {
 
 func (s *storage) whyFenced() string {
 	switch {
-	case s.driver.Superseded():
+	case s.driver.Identity.Superseded():
 		return "this cluster leaves the database to the one that has superseded it"
 	case s.occupied.Load():
 		return occupiedText
@@ -70,7 +70,7 @@ func (s *storage) whyFenced() string {
 	return fencedText
 }
 
-func (s *storage) Fenced() bool { return s.fenced.Load() || s.driver.Superseded() }
+func (s *storage) Fenced() bool { return s.fenced.Load() || s.driver.Identity.Superseded() }
 
 func (s *storage) Append(ops []store.Op, done func([]store.Answer, error)) {
 	if s.noStamps.Load() {

@@ -32,12 +32,10 @@ type Store struct {
 	health health
 	orders store.Orders[string]
 	ages   store.Ages
-	now    func() time.Time // see store.Host.Now
-
-	corrections func() []walltime.Correction // see store.Host.Corrections
-	hide        *strings.Replacer            // see hider
-	log         *slog.Logger
-	ctx         context.Context // of each Append
+	clock  *walltime.Clock   // the machine's, until a driver sets the cluster's
+	hide   *strings.Replacer // see hider
+	log    *slog.Logger
+	ctx    context.Context // of each Append
 
 	stop    context.CancelFunc // ends watch
 	watcher sync.WaitGroup
@@ -88,7 +86,7 @@ func open(ctx context.Context, from credentials, log *slog.Logger) (*Store, erro
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{log: log, ctx: ctx, hide: hider(from.url, cfg), patience: silence}
+	s := &Store{log: log, clock: walltime.New(nil), ctx: ctx, hide: hider(from.url, cfg), patience: silence}
 	s.link.credentials = from
 	s.link.sockets, s.health.log = map[*socket]struct{}{}, log
 	one := cfg.Copy()

@@ -39,6 +39,18 @@ type Receiver interface {
 	Flush()
 }
 
+// Node is what a Client needs to know of its own node.
+type Node interface {
+	// Leader returns the writer according to this node's copy, or 0.
+	Leader() wire.NodeID
+	// Voters returns the nodes to try if neither the copy nor another node names a writer.
+	Voters() ([]wire.NodeID, error)
+	// Full reports whether this node's copy is full. Call Client.Wake after a change.
+	Full() bool
+	// Cause returns why this node cannot store messages, in words for clients, or "".
+	Cause() string
+}
+
 // ClientConfig is what a Client works with. Every field is required.
 type ClientConfig struct {
 	Self     wire.NodeID
@@ -47,15 +59,7 @@ type ClientConfig struct {
 	Mesh     *mesh.Mesh
 	Local    *Server // this node's own
 	Receiver Receiver
-
-	// Leader returns the writer according to this node's copy, or 0.
-	Leader func() wire.NodeID
-	// Voters returns the nodes to try if neither the copy nor another node names a writer.
-	Voters func() ([]wire.NodeID, error)
-	// Full reports whether this node's copy has no room. Call Client.Wake after a change.
-	Full func() bool
-	// Cause returns why this node cannot store messages, in words for clients, or "".
-	Cause func() string
+	Node     Node
 }
 
 // Client is this node's connection to the writer. It outlives the writer: ops without an answer are
@@ -118,7 +122,7 @@ func (l *Client) Waiting() int {
 	return len(l.open)
 }
 
-// Wake makes the line tell the writer of a change in ClientConfig.Full.
+// Wake makes the line tell the writer of a change in Node.Full.
 func (l *Client) Wake() { work.Wake(l.news) }
 
 // Add sends an op to the writer. answer is called once, from any goroutine. With wire.Timeout the
@@ -179,7 +183,7 @@ func (l *Client) Run(all bool) {
 
 // Guess returns the node that most likely writes.
 func (l *Client) Guess() wire.NodeID {
-	if id := l.cfg.Leader(); id != 0 {
+	if id := l.cfg.Node.Leader(); id != 0 {
 		return id
 	}
 	l.mu.Lock()
@@ -189,7 +193,7 @@ func (l *Client) Guess() wire.NodeID {
 	if hint != 0 {
 		return hint
 	}
-	if ids, err := l.cfg.Voters(); err == nil && len(ids) > 0 {
+	if ids, err := l.cfg.Node.Voters(); err == nil && len(ids) > 0 {
 		return ids[rand.N(len(ids))]
 	}
 	return 0
@@ -200,7 +204,7 @@ func (l *Client) connect(all bool) error {
 	to := l.Guess()
 	ctx, end, _ := l.election.watch(l.ctx, to)
 	defer end(nil)
-	if now := l.cfg.Leader(); now != 0 && now != to { // elected before the watch began
+	if now := l.cfg.Node.Leader(); now != 0 && now != to { // elected before the watch began
 		return errDeposed
 	}
 	conn, err := l.dialWithin(ctx, to)
@@ -297,7 +301,7 @@ func (l *Client) send(ctx context.Context, conn net.Conn, out *bufio.Writer) err
 			return nil
 		}
 		runtime.Gosched() // other sessions may add ops to the same packet
-		if now := l.cfg.Full(); now != full {
+		if now := l.cfg.Node.Full(); now != full {
 			full = now
 			if err := writeBlock(out, frameRoom, []byte{map[bool]byte{false: 1}[full]}); err != nil {
 				return err

@@ -23,6 +23,8 @@ type listStore struct {
 	onFeed  func() // runs once, during the next Feed
 }
 
+func (*listStore) Timeline() store.Timeline { return store.Timeline{} }
+
 func (s *listStore) Last() store.At {
 	if len(s.changes) == 0 {
 		return 0

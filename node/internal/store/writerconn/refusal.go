@@ -107,5 +107,5 @@ func (l *Client) cause() string {
 	if h := l.heard.Load(); h != nil && clock.Now()-h.at < causeLasts {
 		latest = h.cause
 	}
-	return cmp.Or(latest, l.cfg.Cause())
+	return cmp.Or(latest, l.cfg.Node.Cause())
 }

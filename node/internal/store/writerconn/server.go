@@ -21,6 +21,8 @@ import (
 type Writer interface {
 	// Lead returns the term in which this node writes, or nil.
 	Lead() *Term
+	// AwaitEnd returns an error when a term or ctx has ended.
+	AwaitEnd(ctx context.Context, term uint64) error
 	// Guess returns the node that most likely writes, or 0.
 	Guess() wire.NodeID
 	// Add queues an op for a batch, and calls done once. After the end of line, the op must not be
@@ -43,15 +45,12 @@ type Writer interface {
 type Term struct {
 	Number uint64
 	Store  Feed
-	// Distance counts the changes between two positions.
-	Distance func(from, to store.At) uint64
-	// Wait returns an error when the term or ctx has ended.
-	Wait func(ctx context.Context) error
 }
 
-// Feed is the part of history.Store that has the changes in their order.
+// Feed is the part of store.Storage that has the changes in their order.
 type Feed interface {
 	Last() store.At
+	Timeline() store.Timeline
 	Feed(ctx context.Context, after store.At) ([]store.Change, error)
 }
 
@@ -159,7 +158,7 @@ func (w *Server) serve(conn net.Conn, local bool) {
 	}
 	s.outlet = w.outlet(term, welcome.Position, s.news)
 	defer s.outlet.close()
-	for _, f := range []func() error{s.feed, func() error { return term.Wait(s.ctx) }} {
+	for _, f := range []func() error{s.feed, func() error { return w.writer.AwaitEnd(s.ctx, term.Number) }} {
 		if !w.group.Go(func() { s.end(f()) }) {
 			return
 		}
@@ -177,7 +176,7 @@ func (w *Server) welcome(term *Term, hello lineHello) lineWelcome {
 		return lineWelcome{Leader: leader, Cause: w.writer.Cause()}
 	}
 	from, last := hello.Position, term.Store.Last()
-	if from == 0 && !hello.All || last < from || term.Distance(from, last) > maxBehind {
+	if from == 0 && !hello.All || last < from || term.Store.Timeline().Distance(from, last) > maxBehind {
 		from = last
 	}
 	return lineWelcome{Leader: w.self, Position: from, Cause: w.writer.Cause()}
