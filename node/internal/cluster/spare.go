@@ -327,7 +327,7 @@ func (s *Survey) votesInStore(id wire.NodeID) bool {
 	return c.Err != nil || c.Votes || c.Changing || c.Opening || !c.Copy && slices.Contains(s.founders, id)
 }
 
-// SpareWait is how long a command waits until a node can be spared.
+// SpareWait is how long an operator's command waits until a node can be spared.
 const SpareWait = 20 * time.Second
 
 // AwaitSpare returns a refusal unless the cluster can permanently do without a node within a time. It leaves a
