@@ -173,7 +173,7 @@ lint-go: ## check formatting, and run vet and staticcheck
 	$(STATICCHECK) -tags long ./... $(TEST_HELPERS)
 	$(GO) vet -tags imroute_nostore,long ./node/internal/store/drivers ./node/internal/base/nostore ./testdata/tools/nostore
 	$(STATICCHECK) -tags imroute_nostore,long ./node/internal/store/drivers ./testdata/tools/nostore
-	for module in compare apidiff; do (cd testdata/tools/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
+	for module in compare apidiff; do (cd testdata/tools/$$module && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; done
 
 lint-shell: ## run shellcheck
 	@if command -v shellcheck >/dev/null; then scripts=$$(git ls-files '*.sh') && shellcheck .ci/run $$scripts; else $(call missing,shellcheck is not installed); fi

@@ -90,6 +90,7 @@ install_debian() {
 	at_least 3.11 python3 --version
 	has systemd-analyze || from_debian systemd
 	has promtool || unpack prometheus ./usr/bin/prometheus ./usr/bin/promtool
+	has redis-server || from_debian redis-tools
 	has mosquitto || unpack mosquitto ./usr/sbin/mosquitto
 }
 

@@ -13,4 +13,5 @@ find . \( -name node_modules -o -name .git -o -path ./dist \) -prune -o \
 		s{("|go doc )\Q$ENV{OLD}\E(?=/((cli|docs|mesh|node|raftfsm|testdata)\b|\.\.\.|["`]))}{$1$ENV{NEW}}g;
 		s{(-require |-replace )\Q$ENV{OLD}\E(?=[\@=])}{$1$ENV{NEW}}g;
 	' {} +
+(cd testdata/tools/compare && "$go" mod edit -droprequire "$OLD" -dropreplace "$OLD" -require "$NEW@v0.0.0" -replace "$NEW=../../..")
 "$go" list -deps ./... >/dev/null

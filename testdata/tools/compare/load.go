@@ -106,6 +106,11 @@ func (r *run) result() (result, error) {
 		count += t.count
 		t.mu.Unlock()
 	}
+	return resultOf(count, all)
+}
+
+// resultOf takes the number of messages in the measured time, and a sample of their latencies.
+func resultOf(count int, all []time.Duration) (result, error) {
 	if len(all) == 0 {
 		return result{}, errors.New("no message arrived")
 	}

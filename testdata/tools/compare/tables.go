@@ -27,6 +27,7 @@ func tables() []table {
 	return []table{
 		peersTable("etcd", routingRows, etcdVersion),
 		peersTable("nats", natsRows, natsVersion),
+		peersTable("redis", redisRows, redisVersion),
 		peersTable("mqtt", mqttRows, brokerVersions),
 		{"clients", measureClients},
 		scenesTable("slots", holding),
