@@ -44,6 +44,8 @@ type Client struct {
 	// forward only text.
 	triesJSON atomic.Bool
 
+	callsBack atomic.Bool // the application has given SendAsync a function
+
 	resumption resumption
 	dispatched lastDispatched
 

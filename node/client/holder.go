@@ -148,6 +148,20 @@ func (s *session) parkReader() bool {
 	}
 	t.frame = wire.Frame{} // it shares the buffer
 	t.frames.Close()
-	s.slab, s.slabSize = nil, 0
-	return s.slot.Park(func() { s.end(s.read()) })
+	return s.slot.Park(s)
+}
+
+// Resume implements slotmux.Reader.
+func (s *session) Resume() { s.end(s.read()) }
+
+// Take implements slotmux.Reader. It takes the frames of every message, unless they may call the application.
+func (s *session) Take(f *wire.Frame) bool {
+	live := f.Type == wire.TypeDeliver && f.At == 0
+	if !live && (f.Type != wire.TypeResult || f.Code != wire.Delivered || s.c.callsBack.Load()) {
+		return false
+	}
+	if e := s.handle(f); e != nil {
+		s.cancel(e) // closes the slot, which resumes the reader
+	}
+	return true
 }

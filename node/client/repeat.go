@@ -23,7 +23,7 @@ func afterRepeat(r Result, stored bool) Result {
 	return r
 }
 
-// republishing replaces the refusal of a repeat.
+// inDoubt replaces the refusal of a repeat.
 func inDoubt(refusal error) *wire.Error {
 	return &wire.Error{Code: wire.Unknown, Text: fmt.Sprintf("the first attempt got no answer and may have taken effect; its repeat was refused (%v)", refusal)}
 }

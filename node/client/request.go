@@ -19,12 +19,16 @@ type Reply struct {
 	RTT     time.Duration // from the call to the answer
 }
 
-// asking is a request without an answer.
+// asking is a request without an answer. Whoever removes it from Client.asks ends it.
 type asking struct {
 	to    Address
 	reply Reply // only the ID is set before the answer
 	err   error
 	done  chan struct{} // closed when reply and err are there
+
+	// Guarded by Client.mu.
+	deadline   int64
+	handedOver bool
 }
 
 // ToService is the instance of a service that has least to do.
@@ -52,8 +56,8 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		return Reply{}, wire.Errorf(wire.BadRequest, "a request goes to a service or a client, not to %s", to)
 	}
 	var o sendOptions
-	for _, opt := range opts {
-		opt(&o)
+	if len(opts) > 0 {
+		o = o.with(opts)
 	}
 	o.timeout = cmp.Or(o.timeout, c.cfg.Timeout)
 	if deadline, ok := ctx.Deadline(); ok && to.kind == wire.ToClient {
@@ -61,44 +65,26 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace+contextLead)
 	}
 	start := c.now()
-	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, errNoAnswer)
-	defer cancel()
 	a := &asking{to: to, done: make(chan struct{})}
-	result := make(chan Result, 1)
 	f := wire.Frame{Kind: to.kind, To: to.to, Ack: wire.AckOwner, Payload: payload}
 	if to.kind == wire.ToClient {
 		f.Request, f.Once = 1, o.once
 	}
-	id, err := c.enqueueWhenRoom(ctx, &f, o.timeout, func(r Result) { result <- r }, a)
-	if err != nil {
+	if _, err := c.enqueueWhenRoom(ctx, &f, o.timeout, func(r Result) { c.noteResult(a, r) }, a); err != nil {
 		return Reply{}, err
 	}
-	defer c.forgetAsking(id.Counter)
-	for text := "it is not known whether the request arrived"; ; {
-		select {
-		case <-a.done:
-		case r := <-result:
-			if r.Code == wire.Delivered {
-				text = "the request was handed over"
-				continue
-			}
-			select {
-			case <-a.done: // the answer has overtaken the result
-			default:
-				return Reply{ID: id}, r.Err()
-			}
-		case <-ctx.Done():
-			why := &wire.Error{Code: wire.Timeout, Text: text}
-			if errors.Is(ctx.Err(), context.Canceled) {
-				why.Code = wire.Unknown
-			}
-			return Reply{ID: id}, fmt.Errorf("%w: %w", why, context.Cause(ctx))
-		case <-c.done:
-			return Reply{ID: id}, fmt.Errorf("%w: %w", &wire.Error{Code: wire.Unknown}, c.Err())
+	select {
+	case <-a.done:
+	case <-ctx.Done():
+		code := wire.Timeout
+		if errors.Is(ctx.Err(), context.Canceled) {
+			code = wire.Unknown
 		}
-		a.reply.RTT = sinceNanos(start, c.now())
-		return a.reply, a.err
+		c.abandon(a, code, context.Cause(ctx))
+		<-a.done
 	}
+	a.reply.RTT = sinceNanos(start, c.now())
+	return a.reply, a.err
 }
 
 // contextLead is by how much a request's context ends before the node's deadline, whose clock is coarser.
@@ -106,11 +92,39 @@ const contextLead = 50 * time.Millisecond
 
 var errNoAnswer = errors.New("no answer within the time-out")
 
-func (c *Client) forgetAsking(id uint64) {
+// takeAskingLocked reports whether the caller must end a request.
+func (c *Client) takeAskingLocked(a *asking) bool {
+	open := c.asks[a.reply.ID.Counter] == a
+	delete(c.asks, a.reply.ID.Counter)
+	c.freedLocked() // for flush
+	return open
+}
+
+// noteResult takes the result of a request, which the answer may have overtaken.
+func (c *Client) noteResult(a *asking, r Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.asks, id)
-	c.freedLocked() // for flush
+	if r.Code == wire.Delivered {
+		a.handedOver = true
+	} else if c.takeAskingLocked(a) {
+		a.err = r.Err()
+		close(a.done)
+	}
+}
+
+// abandon ends a request without its answer, unless it has ended.
+func (c *Client) abandon(a *asking, code wire.Code, cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.takeAskingLocked(a) {
+		return
+	}
+	why := &wire.Error{Code: code, Text: "it is not known whether the request arrived"}
+	if a.handedOver {
+		why.Text = "the request was handed over"
+	}
+	a.err = fmt.Errorf("%w: %w", why, cause)
+	close(a.done)
 }
 
 // mayAnswer reports whether an answer may come from that client. Only the instances of a service
@@ -129,7 +143,7 @@ func (c *Client) replied(s *session, f *wire.Frame) {
 		c.log.Debug("an unexpected answer is dropped", "from", f.From, "re", f.Re)
 		return
 	}
-	delete(c.asks, f.Re)
+	c.takeAskingLocked(a)
 	c.mu.Unlock()
 	switch toClient := a.to.kind == wire.ToClient; {
 	case f.Fault == 0:

@@ -39,6 +39,10 @@ func (s *session) sendLocked() {
 	if s.writing || s.dead {
 		return
 	}
+	if s.slot != nil {
+		s.sendToSlotLocked()
+		return
+	}
 	conn := s.t.gated()
 	if conn == nil || s.out.bytes > direct.MaxBytes || !s.rhythm.Alone(direct.Now()) || !conn.gate.Begin() {
 		s.kickLocked()
@@ -54,6 +58,16 @@ func (s *session) sendLocked() {
 	s.writing = true
 	s.writers.Add(1)
 	go s.resumeWrite(ch, n, err)
+}
+
+// sendToSlotLocked needs no writer while the connection has room, because that gathers the frames of all slots.
+func (s *session) sendToSlotLocked() {
+	if len(s.out.chunks) != 1 || !s.slot.TryWrite(s.out.chunks[0].b) {
+		s.kickLocked()
+		return
+	}
+	ch := s.out.take()
+	s.writtenLocked(ch, len(ch.b), nil)
 }
 
 // resumeWrite is the writer after a direct write that is not complete.

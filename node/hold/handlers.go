@@ -1,16 +1,14 @@
 package hold
 
 import (
-	"bytes"
 	"context"
-	"runtime"
 	"slices"
-	"strconv"
 	"time"
 
 	"imroute/node/client"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
 )
 
 // change runs f under the lock, and wakes those who await a change.
@@ -56,18 +54,17 @@ func (h *Held) leave() {
 	})
 }
 
-// goHandlers runs the user's code for this id on a new goroutine.
+// goHandlers runs the user's code for this id on a goroutine of its own.
 func (h *Held) goHandlers(handlers func()) {
 	h.enter()
-	go func() {
+	h.program.workers.Go(func(goroutine uint64) {
 		defer h.leave()
-		h.asWorker(handlers)
-	}()
+		h.asWorker(goroutine, handlers)
+	})
 }
 
 // asWorker runs handlers so that calledByHandler recognises them.
-func (h *Held) asWorker(handlers func()) {
-	id := goroutineID()
+func (h *Held) asWorker(id uint64, handlers func()) {
 	h.change(func() { h.workers = append(h.workers, id) })
 	defer h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == id }) })
 	handlers()
@@ -95,20 +92,12 @@ func (p *Program) calledByHandler() bool {
 	return false
 }
 
-// calledByHandler reports whether the caller would wait for itself, if it waited for the handlers of h.
+// calledByHandler reports whether the caller would wait for itself, if it waited for the handlers of h. Release has
+// no argument that could say who calls it.
 func (h *Held) calledByHandler() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.workers) > 0 && slices.Contains(h.workers, goroutineID())
-}
-
-// goroutineID identifies the caller. Release has no argument that could say who calls it.
-func goroutineID() uint64 {
-	var buf [32]byte
-	head := bytes.TrimPrefix(buf[:runtime.Stack(buf[:], false)], []byte("goroutine "))
-	number, _, _ := bytes.Cut(head, []byte(" "))
-	id, _ := strconv.ParseUint(string(number), 10, 64)
-	return id
+	return len(h.workers) > 0 && slices.Contains(h.workers, work.GoroutineID())
 }
 
 // mayBegin decides whether a handler is called.

@@ -21,6 +21,7 @@ type ownID struct {
 	callers  atomic.Int32                       // that wait for a login
 	endLogin atomic.Pointer[context.CancelFunc] // ends the latest attempt
 	closing  atomic.Bool
+	usual    atomic.Pointer[Held] // current, if that is named; otherwise nil
 
 	turn     chan struct{} // guards the fields below, also during a login; capacity 1
 	current  *Held         // takes new calls; nil: the next call logs in
@@ -38,15 +39,6 @@ func (o *ownID) lock(ctx context.Context) bool {
 	}
 }
 
-func (o *ownID) tryLock() bool {
-	select {
-	case o.turn <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
 func (o *ownID) unlock() { <-o.turn }
 
 func (o *ownID) endUnneededLogin() {
@@ -57,6 +49,7 @@ func (o *ownID) endUnneededLogin() {
 
 // retireLocked gives the current id up when its calls have ended.
 func (o *ownID) retireLocked() (former *Held) {
+	o.usual.Store(nil)
 	if former, o.current = o.current, nil; former != nil {
 		former.letGo(handover.Release, wire.Bye)
 	}
@@ -88,12 +81,8 @@ var errNoLogin = wire.Errorf(wire.Unavailable, "this program could not log in wi
 
 // itselfFor is itself within the time-out of a call. It returns the call's options, with the time that is left.
 func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Held, []client.SendOption, error) {
-	if p.self.tryLock() {
-		self := p.self.enterLocked()
-		p.self.unlock()
-		if self != nil {
-			return self, opts, nil
-		}
+	if self := p.self.enterUsual(); self != nil {
+		return self, opts, nil
 	}
 	timeout := client.TimeoutOf(opts...)
 	if timeout < 0 {
@@ -135,6 +124,21 @@ func (p *Program) itself(ctx context.Context) (*Held, error) {
 		return nil, fmt.Errorf("%w: %w", cause, errNoLogin)
 	}
 	return nil, errNoLogin
+}
+
+// enterUsual spares most calls the lock. retireLocked clears usual before the id waits for its calls, so a call that
+// finds usual unchanged after it has entered is waited for.
+func (o *ownID) enterUsual() *Held {
+	self := o.usual.Load()
+	if self == nil {
+		return nil
+	}
+	self.enter()
+	if o.usual.Load() != self || self.ctx.Err() != nil {
+		self.leave()
+		return nil
+	}
+	return self
 }
 
 // enterLocked begins a call of the current id. It returns nil if a login must come first.
@@ -184,6 +188,7 @@ func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {
 	o.current, err = p.hold(ctx, name, Handler{FinishTimeout: handover.MaxTimeout}, login{sender: true})
 	if nameFree {
 		o.named = o.current
+		o.usual.Store(o.current)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
+	"imroute/node/internal/base/work"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -129,7 +130,7 @@ func (h *Held) serveStream(c net.Conn) {
 	case h.handler.Finish == nil: // a release does not wait for this handler
 		h.handleStream(ctx, c)
 	default:
-		h.asWorker(func() { h.handleStream(ctx, c) })
+		h.asWorker(work.GoroutineID(), func() { h.handleStream(ctx, c) })
 	}
 }
 

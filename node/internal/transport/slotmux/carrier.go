@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"slices"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/work"
 )
 
 const (
@@ -30,12 +32,15 @@ type carrier struct {
 	mux      *Mux
 	conn     net.Conn
 	progress chan struct{} // capacity 1: a slot with too many unread frames has been read, or has ended
+	queued   chan struct{} // capacity 1: the writer has frames, or must end
+
+	frame wire.Frame // owned by the reader
 
 	// Guarded by Mux.mu.
 	out     []byte        // frames for the writer
 	spare   []byte        // the buffer of the last write
 	taken   chan struct{} // closed when the writer takes out; nil: nobody waits
-	writing bool
+	writing bool          // the writer will look at out again
 	over    bool
 	clock   wire.PeerClock
 	pinger  *time.Timer
@@ -85,9 +90,9 @@ func (c *carrier) queueLocked(slot *Conn, frames []byte) <-chan struct{} {
 }
 
 func (c *carrier) wakeWriterLocked() {
-	if !c.writing && len(c.out) > 0 {
+	if !c.writing && !c.over && len(c.out) > 0 {
 		c.writing = true
-		c.mux.tasks.Go(c.write) // safe: the reader counts until over is set
+		work.Wake(c.queued)
 	}
 }
 
@@ -101,8 +106,15 @@ func (c *carrier) takeLocked() (frames []byte) {
 	return frames
 }
 
-// write runs while there are frames.
+// write is the writer. It runs until the connection has ended.
 func (c *carrier) write() {
+	for range c.queued {
+		runtime.Gosched() // other slots may add frames to the same write
+		c.writeQueued()
+	}
+}
+
+func (c *carrier) writeQueued() {
 	c.mux.mu.Lock()
 	defer c.mux.mu.Unlock()
 	for len(c.out) > 0 {
@@ -127,6 +139,7 @@ func (c *carrier) read() {
 	m.mu.Lock()
 	c.over, m.current = true, nil
 	c.pinger.Stop()
+	close(c.queued)
 	c.takeLocked()
 	var slots []*Conn
 	for _, slot := range m.slots {

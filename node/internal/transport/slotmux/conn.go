@@ -48,13 +48,53 @@ type Conn struct {
 	err     error         // follows unread
 	owed    int           // bytes that have arrived since the last credit
 	hasRoom func() bool   // see Throttle; may be nil
-	resume  func()        // of the parked reader
+	parked  Reader        // nil: its goroutine runs
 }
 
 var _ net.Conn = (*Conn)(nil)
 
-// receive queues a frame for Read.
+// Reader is the reader of a slot, which needs no goroutine while it is parked.
+type Reader interface {
+	// Take handles a frame on the goroutine of the connection, if that needs no wait. Otherwise it returns false, and
+	// Resume finds the frame. f is valid only during the call.
+	Take(f *wire.Frame) bool
+	// Resume runs on a new goroutine when there is a reason to call Read.
+	Resume()
+}
+
+// costOf returns the credit that the node has counted for a frame.
+func costOf(body []byte) int { return wire.LengthBytes + PrefixBytes + len(body) }
+
+// offer reports whether the parked reader has taken a frame. It does not count as parked meanwhile, because
+// Resume must not run beside Take.
+func (c *Conn) offer(body []byte) (taken bool) {
+	c.mu.Lock()
+	reader := c.parked
+	c.parked = nil
+	c.mu.Unlock()
+	if reader == nil {
+		return false
+	}
+	f := &c.carrier.frame
+	taken = wire.DecodeFrame(body, f) == nil && reader.Take(f)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.parked = reader
+	if taken {
+		c.owed += costOf(body)
+		c.grantLocked()
+	}
+	if c.err != nil {
+		c.wakeReaderLocked()
+	}
+	return taken
+}
+
+// receive hands a frame to the reader, or queues it for Read.
 func (c *Conn) receive(body []byte) {
+	if c.offer(body) {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.awaitReaderLocked(); c.err == nil {
@@ -63,7 +103,7 @@ func (c *Conn) receive(body []byte) {
 		}
 		c.unread.Write(binary.BigEndian.AppendUint32(c.unread.AvailableBuffer(), uint32(len(body))))
 		c.unread.Write(body)
-		c.owed += wire.LengthBytes + PrefixBytes + len(body)
+		c.owed += costOf(body)
 		c.wakeReaderLocked()
 	}
 }
@@ -92,23 +132,22 @@ func (c *Conn) endInput(err error) {
 }
 
 func (c *Conn) wakeReaderLocked() {
-	if c.resume == nil {
+	if c.parked == nil {
 		work.Wake(c.changed)
 		return
 	}
-	go c.resume()
-	c.resume = nil
+	go c.parked.Resume()
+	c.parked = nil
 }
 
-// Park reports whether Read would wait. If so, the reader must return, and resume runs on a new goroutine when
-// there is a reason to read again.
-func (c *Conn) Park(resume func()) bool {
+// Park reports whether Read would wait. If so, the goroutine of the reader must return.
+func (c *Conn) Park(r Reader) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.unread != nil || c.err != nil {
 		return false
 	}
-	c.resume = resume
+	c.parked = r
 	return true
 }
 
@@ -189,6 +228,19 @@ func (c *Conn) Write(frames []byte) (int, error) {
 		m.mu.Lock()
 	}
 	return len(frames), nil
+}
+
+// TryWrite is Write without a wait. It returns false, and writes nothing, if Write might wait or fail.
+func (c *Conn) TryWrite(frames []byte) bool {
+	m := c.carrier.mux
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c.closed || m.slots[c.number] != c || len(c.carrier.out)+len(frames) > mostUnwritten {
+		return false
+	}
+	c.used = true
+	c.carrier.queueLocked(c, frames)
+	return true
 }
 
 // Close ends the slot after the frames that were written. Its id is lost when the node says so.

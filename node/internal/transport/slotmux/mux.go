@@ -78,11 +78,12 @@ func (m *Mux) startLocked(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	c := &carrier{mux: m, conn: conn, progress: make(chan struct{}, 1)}
+	c := &carrier{mux: m, conn: conn, progress: make(chan struct{}, 1), queued: make(chan struct{}, 1)}
 	m.current = c
 	c.pinger = time.AfterFunc(pingEvery, c.ping)
 	c.sendLocked(&wire.Frame{Type: wire.TypePing, Bundles: 1}) // so the node's clock is known before the first welcome
 	m.tasks.Go(c.read)
+	m.tasks.Go(c.write)
 }
 
 // Lose reports the loss of a slot's id to the program, and returns when the program knows of it.

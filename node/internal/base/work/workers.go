@@ -1,0 +1,104 @@
+package work
+
+import (
+	"bytes"
+	"runtime"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// idleFor is how long a worker waits for its next task at least. It ends within twice that time.
+const idleFor = time.Second
+
+// Workers runs short tasks on goroutines that stay while tasks keep coming. A new goroutine for each task would
+// spend much of its time on growing its stack. No task waits for another one, so the caller must bound their number.
+// The zero value is ready, and all methods are safe for concurrent use.
+type Workers struct {
+	mu      sync.Mutex
+	idle    []chan Task // the one that has waited longest comes first
+	unused  int         // so many of idle have had no task since the last sweep
+	sweeper *time.Timer // nil: no worker is idle
+	closed  bool
+}
+
+// Task is work for Workers. goroutine is the GoroutineID of its worker.
+type Task func(goroutine uint64)
+
+// Go runs a task on a goroutine that does nothing else meanwhile.
+func (w *Workers) Go(task Task) {
+	w.mu.Lock()
+	last := len(w.idle) - 1
+	if last < 0 {
+		w.mu.Unlock()
+		go w.work(task)
+		return
+	}
+	worker := w.idle[last]
+	w.idle, w.unused = w.idle[:last], min(w.unused, last)
+	w.mu.Unlock()
+	worker <- task
+}
+
+func (w *Workers) work(task Task) {
+	id, tasks := GoroutineID(), make(chan Task, 1)
+	for ; task != nil; task = <-tasks {
+		task(id)
+		if !w.rest(tasks) {
+			return
+		}
+	}
+}
+
+// rest reports whether the worker is to wait for another task.
+func (w *Workers) rest(worker chan Task) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.closed {
+		return false
+	}
+	w.idle = append(w.idle, worker)
+	if w.sweeper == nil {
+		w.sweeper = time.AfterFunc(idleFor, w.sweep)
+	}
+	return true
+}
+
+func (w *Workers) sweep() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.endLocked(w.unused)
+	if w.unused = len(w.idle); w.unused > 0 {
+		w.sweeper.Reset(idleFor)
+	} else {
+		w.idle, w.sweeper = nil, nil
+	}
+}
+
+func (w *Workers) endLocked(oldest int) {
+	for _, worker := range w.idle[:oldest] {
+		close(worker)
+	}
+	w.idle = slices.Delete(w.idle, 0, oldest)
+}
+
+// Close ends the idle workers. All others, and those of later tasks, end with their task.
+func (w *Workers) Close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.endLocked(len(w.idle))
+	w.closed, w.unused = true, 0
+	if w.sweeper != nil {
+		w.sweeper.Stop()
+	}
+}
+
+// GoroutineID identifies the caller. It costs microseconds.
+func GoroutineID() uint64 {
+	var buf [32]byte
+	head := bytes.TrimPrefix(buf[:runtime.Stack(buf[:], false)], []byte("goroutine "))
+	number, _, _ := bytes.Cut(head, []byte(" "))
+	id, _ := strconv.ParseUint(string(number), 10, 64)
+	return id
+}
