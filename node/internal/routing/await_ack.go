@@ -267,7 +267,7 @@ func (t *inFlightTable) doubted(ref uint64) {
 	}
 }
 
-// republishing reports whether an owner took f and ended without an answer.
+// inDoubt reports whether an owner took f and ended without an answer.
 func (t *inFlightTable) inDoubt(f *inFlight) bool {
 	sh := t.shard(f.ref)
 	sh.mu.Lock()

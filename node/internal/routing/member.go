@@ -12,7 +12,7 @@ import (
 
 // Incarnation is one incarnation of this node, with the ids and the topics that the node holds in it.
 type Incarnation struct {
-	Owned  // *ownership.Number
+	Owned  // *ownership.Incarnation
 	Topics *topic.Registry[*Member]
 
 	// Census is told when a topic gains or loses a member on this node. It must not block, and may be nil.

@@ -83,7 +83,7 @@ type Table interface {
 	WaitApplied(ctx context.Context, index uint64) error
 }
 
-// Owned are the ids that this node holds in one incarnation; *ownership.Number implements it.
+// Owned are the ids that this node holds in one incarnation; *ownership.Incarnation implements it.
 type Owned interface {
 	Number() wire.Incarnation
 	// Find returns the holder that owns an id here under this epoch, or nil.
