@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"imroute/mesh/identity"
-	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 )
 
@@ -81,8 +80,6 @@ type Config struct {
 	// Lanes is the number of lanes to each peer, from 1 to MaxLanes. Zero means 4. If two nodes
 	// differ, the higher number counts.
 	Lanes int
-	// Handler receives the messages of all lanes. Required.
-	Handler lane.Handler
 	// MaxPayload is the largest payload of a message in bytes. Zero means wire.MaxPayload.
 	MaxPayload int
 

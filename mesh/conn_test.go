@@ -427,14 +427,13 @@ func TestProbe(t *testing.T) {
 
 func TestConfigNamesTheField(t *testing.T) {
 	c := newCluster(t)
-	good := Config{Bind: "127.0.0.1:0", Identity: c.identity(1), Directory: newStub(c.dir), Membership: newStub(c.dir), Handler: newSink()}
+	good := Config{Bind: "127.0.0.1:0", Identity: c.identity(1), Directory: newStub(c.dir), Membership: newStub(c.dir)}
 	for field, change := range map[string]func(*Config){
 		"Bind":       func(c *Config) { c.Bind = "" },
 		"Identity":   func(c *Config) { c.Identity = nil },
 		"Directory":  func(c *Config) { c.Directory = nil },
 		"Membership": func(c *Config) { c.Membership = nil },
 		"Lanes":      func(c *Config) { c.Lanes = 65 },
-		"MaxPayload": func(c *Config) { c.MaxPayload = -1 },
 	} {
 		cfg := good
 		change(&cfg)
@@ -442,9 +441,14 @@ func TestConfigNamesTheField(t *testing.T) {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
+	good.MaxPayload = -1
 	m, err := New(good)
 	if err != nil {
 		t.Fatal(err)
+	}
+	m.HandleLanes(newSink())
+	if err := m.Open(); err == nil || !strings.Contains(err.Error(), "MaxPayload") {
+		t.Errorf("MaxPayload: %v", err)
 	}
 	if err := m.Close(); err != nil {
 		t.Errorf("close before open: %v", err)

@@ -163,7 +163,6 @@ func (c *cluster) start(id wire.NodeID, change ...func(*Config, *Mesh)) *Mesh {
 		Stream: func(wire.NodeID, []byte) (func(net.Conn), error) {
 			return nil, wire.Errorf(wire.Refused, "no streams here")
 		},
-		Handler: newSink(),
 	}
 	for _, f := range change {
 		f(&cfg, nil)
@@ -172,6 +171,7 @@ func (c *cluster) start(id wire.NodeID, change ...func(*Config, *Mesh)) *Mesh {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	m.HandleLanes(newSink())
 	m.Handle(wire.CallDetail, echo)
 	m.Handle(wire.CallRenew, echo)
 	m.joins.SetLimit(1000)

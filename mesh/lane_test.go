@@ -41,7 +41,12 @@ func (k *sink) count(l *lane.Session) int {
 }
 
 func withLanes(k *sink, n int) func(*Config, *Mesh) {
-	return configure(func(c *Config) { c.Handler, c.Lanes = k, n })
+	return func(c *Config, m *Mesh) {
+		c.Lanes = n
+		if m != nil {
+			m.HandleLanes(k)
+		}
+	}
 }
 
 func send(t *testing.T, s *lane.Session, counter uint64, payload []byte) {

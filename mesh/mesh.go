@@ -39,6 +39,7 @@ type Mesh struct {
 
 	// Fixed by Open. Announce may bind the socket earlier.
 	handlers  [256]Handler
+	lanes     lane.Handler
 	udp       net.PacketConn
 	transport *quic.Transport
 	listener  *quic.Listener
@@ -84,9 +85,6 @@ func New(cfg Config) (*Mesh, error) {
 		joiners:  map[string]int{},
 		guests:   map[uint64]*Guest{},
 	}
-	if _, err := lane.New(m.laneConfig(0, 0)); err != nil { // now, not with the first lane
-		return nil, fmt.Errorf("mesh: %w", err)
-	}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.identity.Store(cfg.Identity)
 	m.peers.Store(&map[wire.NodeID]*peer{})
@@ -99,12 +97,18 @@ func New(cfg Config) (*Mesh, error) {
 // Handle sets the handler for a kind of call. Call Handle only before Open.
 func (m *Mesh) Handle(kind wire.CallKind, h Handler) { m.handlers[kind] = h }
 
+// HandleLanes sets the handler for the messages of all lanes. It must be called before Open.
+func (m *Mesh) HandleLanes(h lane.Handler) { m.lanes = h }
+
 // Open binds the socket and accepts connections. A mesh can be opened once.
 func (m *Mesh) Open() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.opened || m.ctx.Err() != nil {
 		return errors.New("mesh: Open called twice or after Close")
+	}
+	if _, err := lane.New(m.laneConfig(0, 0)); err != nil { // now, not with the first lane
+		return fmt.Errorf("mesh: %w", err)
 	}
 	if err := m.bindLocked(); err != nil {
 		return err

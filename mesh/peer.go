@@ -81,7 +81,7 @@ func (p *peer) lane(k int) *lane.Session {
 		return l
 	}
 	l, err := lane.New(p.m.laneConfig(p.id, k))
-	if err != nil { // New of the mesh checked the settings
+	if err != nil { // Open checked the settings
 		p.m.log.Error("cannot make a lane", "peer", p.id, "lane", k, "err", err)
 		return nil
 	}
@@ -90,7 +90,7 @@ func (p *peer) lane(k int) *lane.Session {
 }
 
 func (m *Mesh) laneConfig(id wire.NodeID, k int) lane.Config {
-	return lane.Config{Peer: id, Lane: k, Handler: m.cfg.Handler, MaxPayload: m.cfg.MaxPayload, Logger: m.log}
+	return lane.Config{Peer: id, Lane: k, Handler: m.lanes, MaxPayload: m.cfg.MaxPayload, Logger: m.log}
 }
 
 // PeerInfo describes a peer.

@@ -14,9 +14,7 @@ import (
 	"imroute/node/internal/api"
 	"imroute/node/internal/api/server"
 	"imroute/node/internal/base/guard"
-	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/gateway"
-	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport"
 	"imroute/node/web"
 	"imroute/raftfsm"
@@ -35,30 +33,12 @@ func (n *Node) newGateway() (err error) {
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
 		DrainTimeout: n.cfg.DrainTimeout, RestrictSlots: n.cfg.RestrictSlots,
 		Refusals: n.refusals, Now: n.wall.Now,
+		MaxLag: max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32), OwnProcess: n.cfg.OwnProcess,
 	}
-	// These parts are made later.
-	cfg.Overdue = func() bool { return n.own.Overdue() }
-	cfg.Stuck = n.stuck.Report
-	cfg.Moving = func(id wire.ClientID) { n.moves.Announce(id) }
-	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
-	cfg.NoteFenced = func() error { return n.noteGuests() }
-	cfg.Announce = func(ctx context.Context, in ondemand.Instance) error { return n.program.Announce(ctx, in) }
-	cfg.SetBlocked = func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error {
-		return n.ops.SetBlocked(idempotency.With(ctx, idempotency.NewCall(stamp)), user, other, blocked)
-	}
-	cfg.Blocked = func(ctx context.Context, user wire.ClientID) ([]string, error) { return n.ops.Blocked(ctx, user) }
-	cfg.Resume = n.sessions.Resume
-	cfg.CutOff = n.cutOff
-	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
-	cfg.OwnProcess = n.cfg.OwnProcess
-	cfg.Limits.Nodes = n.takingClients
 	if n.verifier, err = n.clientAuth(); err != nil {
 		return err
 	}
 	cfg.Auth = n.verifier
-	if n.cfg.ClientKeys+n.cfg.ClientJWKS == "" {
-		cfg.ConfirmKeys = n.confirmLoginKeys
-	}
 	if c := n.cfg.ClientTLS; c.CertFile != "" || c.KeyFile != "" {
 		if cfg.TLS, err = n.files.Certificate("--client-cert and --client-key", c.CertFile, c.KeyFile); err != nil {
 			return err
@@ -104,17 +84,6 @@ func advertised(b Bind, bound string) string {
 		return b.Advertise
 	}
 	return net.JoinHostPort(b.Advertise, port)
-}
-
-// takingClients returns the number of nodes that take clients. These nodes share each tenant's
-// limits.
-func (n *Node) takingClients() (count int) {
-	for _, node := range n.fsm.Nodes() {
-		if node.State == raftfsm.Up {
-			count++
-		}
-	}
-	return count
 }
 
 // clientMux answers the plain HTTP requests on the WebSocket port. overTLS: the port speaks TLS.

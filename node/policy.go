@@ -7,8 +7,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/access"
-	"imroute/node/internal/api/server"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/gateway/handler"
 	"imroute/node/internal/hooks"
@@ -20,7 +18,7 @@ func (n *Node) newPolicy() *access.Policy {
 	p := access.New(n.ctx, access.Config{
 		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Members: n.keep, Quorum: n.quorum, Accounts: n.accounts,
 		Defaults: auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
-		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Coordinator: n.keep, Incarnation: n.present.Load},
+		Host:     handler.GroupHost{Rules: n.tableRules(), Presence: n.presence, Coordinator: n.keep, Present: &n.present},
 		NoEdits:  n.cfg.NoClientEdits, NoStreams: n.cfg.NoClientStreams,
 		// A session is not read while it waits, so its pings get no answer.
 		Wait: min(handler.DefaultTimeout, n.cfg.Idle/3),
@@ -73,17 +71,6 @@ func (n *Node) clientAuth() (*auth.Verifier, error) {
 	v.SetOptions(described)
 	more = n.files.Follow("--client-jwks", n.cfg.ClientJWKS, v.ReadJWKS)
 	return v, nil
-}
-
-// confirmLoginKeys implements gateway.Config.ConfirmKeys for the cluster's own keys, which are in the table.
-// Without a lease it does not wait, so that the client soon tries another node.
-func (n *Node) confirmLoginKeys() *wire.Error {
-	ctx, cancel := context.WithTimeout(n.ctx, server.KeyWait)
-	defer cancel()
-	if !n.lease.Holds(clock.Now()) || n.own.ConfirmTable(ctx) != nil {
-		return wire.Errorf(wire.NoQuorum, "this node reaches no quorum, so it cannot confirm that the token is valid")
-	}
-	return nil
 }
 
 func (n *Node) keyFileAuth(o auth.Options) (*auth.Verifier, error) {

@@ -3,9 +3,7 @@ package node
 import (
 	"context"
 
-	"imroute/mesh/lane"
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/purge"
 	"imroute/node/internal/routing/replay"
@@ -35,29 +33,12 @@ func (n *Node) newReplay(l *ownership.Incarnation, joins *topic.Joins) *replay.S
 	return sv
 }
 
-func (n *Node) awaitSent(ctx context.Context, to wire.NodeID) error {
-	var lanes []*lane.Session
-	for i := 0; i < n.mesh.Lanes() && to != n.id; i++ {
-		if l := n.mesh.Lane(to, i); l != nil {
-			lanes = append(lanes, l)
-		}
-	}
-	return n.router.AwaitSent(ctx, lanes)
-}
-
 func (n *Node) handleFlush(ctx context.Context, _ wire.NodeID, q *replay.FlushRequest) (*struct{}, error) {
-	err := n.awaitSent(ctx, q.To)
+	err := n.router.AwaitSent(ctx, q.To)
 	if l := n.present.Load(); l != nil && err == nil {
 		err = l.Replay.AwaitLosses(ctx, q.To)
 	}
 	return &struct{}{}, err
-}
-
-// lostOnTheWay is routing.Config.LostOnTheWay.
-func (n *Node) lostOnTheWay(to wire.NodeID, m *wire.Forward) {
-	if l := n.present.Load(); l != nil {
-		l.Replay.NoteLoss(to, m.Incarnation, replay.Address{Tenant: m.Tenant, Kind: m.Kind, To: m.To})
-	}
 }
 
 func (n *Node) handleReplay(ctx context.Context, from wire.NodeID, q *replay.Request) (*replay.Reply, error) {
@@ -75,21 +56,8 @@ func (n *Node) withdrawFromReplays(gone *purge.Set) {
 
 // ending is raftfsm.FSMConfig.Ending.
 func (n *Node) ending(e *raftfsm.Ending) {
-	n.router.Ending(e)
+	n.incarnations.Ending(n.id, e)
 	if l := n.present.Load(); l != nil {
 		l.Replay.NodeEnded()
-	}
-}
-
-// recipients yields the open sessions, and then the ended ones with a replay list. In this order, one that ends
-// meanwhile is not left out.
-func (n *Node) recipients(yield func(routing.Session) bool) {
-	for s := range n.gateway.Sessions {
-		if !yield(s) {
-			return
-		}
-	}
-	if l := n.present.Load(); l != nil {
-		l.Replay.Absent(func(m replay.Member) bool { return yield(m.(*routing.Member).Session) })
 	}
 }

@@ -25,16 +25,14 @@ func (n *Node) shutdown(why error) {
 		if n.gateway != nil {
 			// Sessions close first, while the leader can still be reached, so that their routes are
 			// removed at once.
-			if n.own != nil {
-				n.own.Stop()
-			}
+			n.own.Stop()
 			err := n.gateway.Close(ctx)
 			if n.stored != nil {
 				n.stored.Flush(ctx)
 			}
 			if err == nil { // every guest knows
 				n.sayDown(ctx) // first, because the disk may hang
-				err = n.forgetGuests()
+				err = n.own.ForgetGuests()
 			} else {
 				err = fmt.Errorf("closing the clients' connections: %w", err)
 			}
@@ -111,7 +109,7 @@ func endsWithin(ctx context.Context, f func()) bool {
 // sayDown ends this node's incarnation in the table, now that every session is closed.
 func (n *Node) sayDown(ctx context.Context) {
 	n.resign(ctx)
-	if why := context.Cause(n.ctx); n.own != nil && !errors.Is(why, cluster.ErrLeft) && !errors.Is(why, ownership.ErrRemoved) {
+	if why := context.Cause(n.ctx); !errors.Is(why, cluster.ErrLeft) && !errors.Is(why, ownership.ErrRemoved) {
 		n.own.SayDown(ctx)
 		if !n.failed.Load() {
 			_ = n.dir.NoteFenced(wire.Boot(n.boot.Load())) // otherwise the next process may wait for the lease

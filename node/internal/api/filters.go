@@ -8,8 +8,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/filter"
-	"imroute/node/internal/gateway"
-	"imroute/node/internal/gateway/handler"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/transport"
@@ -64,23 +62,21 @@ func (o *Ops) probe(q wire.ProbeRequest) *probeReply {
 }
 
 func (o *Ops) describeSubscriber(h ownership.Holder, r *probeReply) {
-	transport, topics := handler.TopicsOf(h)
+	if h == nil {
+		return
+	}
+	d := h.Details()
 	var names []string
-	for _, t := range topics {
+	for _, t := range d.Topics {
 		if t.Kind != wire.TopicService {
 			names = append(names, filter.Subscription(t))
 		}
 	}
 	slices.Sort(names)
-	r.Transport, r.Subscribed = transport, uint32(len(names))
+	r.Transport, r.Subscribed = d.Transport, uint32(len(names))
 	r.Subscriptions = names[:min(len(names), maxSubscriptions)]
-	if s, ok := h.(*gateway.Session); ok {
-		if p := s.Protocol(); p != nil {
-			r.Terms = p.Terms()
-		}
-		r.Holder, r.Slot = s.Holder()
-		r.Slots, _ = s.Slots()
-	}
+	r.Terms, r.Slots = d.Terms, d.Slots
+	r.Holder, r.Slot = h.SlotHolder()
 }
 
 func connectionOf(t *transport.Terms) *admin.MQTTConnection {

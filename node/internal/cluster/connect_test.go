@@ -28,8 +28,9 @@ func openMesh(t *testing.T, peers *Peers) *mesh.Mesh {
 	id, err := identity.Load(cert, identity.KeyPEM(key), ca.CertPEM(), identity.NoKeys)
 	check(err)
 	var noMessages struct{ lane.Handler }
-	m, err := mesh.New(mesh.Config{Bind: "127.0.0.1:0", Identity: id, Directory: peers, Membership: loneMember{}, Handler: noMessages, Logger: slog.New(slog.DiscardHandler)})
+	m, err := mesh.New(mesh.Config{Bind: "127.0.0.1:0", Identity: id, Directory: peers, Membership: loneMember{}, Logger: slog.New(slog.DiscardHandler)})
 	check(err)
+	m.HandleLanes(noMessages)
 	check(m.Open())
 	t.Cleanup(func() { m.Close() })
 	return m

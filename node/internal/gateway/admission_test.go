@@ -57,7 +57,7 @@ func TestSilentConnectionsAreTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.conns = guard.NewConns(2, 2)
-	if err := g.Open(t.Context()); err != nil {
+	if err := g.Open(t.Context(), n.services()); err != nil {
 		t.Fatal(err)
 	}
 	g.SetAccepting(true, wire.None)

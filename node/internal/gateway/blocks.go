@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/base/work"
 )
 
@@ -52,10 +53,10 @@ func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
 	case ctx.Err() != nil: // the session has ended
 		return
 	case f.Type == wire.TypeBlocked:
-		list, err = s.g.cfg.Blocked(ctx, user)
+		list, err = s.g.services.Blocks.Blocked(ctx, user)
 	default:
 		stamp := wire.Stamp{Caller: wire.Sender(s.client, s.ID().Instance), Number: f.Order}
-		err = s.g.cfg.SetBlocked(ctx, stamp, user, f.To, f.Type == wire.TypeBlock)
+		err = s.g.services.Blocks.SetBlocked(idempotency.With(ctx, idempotency.NewCall(stamp)), user, f.To, f.Type == wire.TypeBlock)
 	}
 	if err != nil {
 		why := wire.ErrorOf(err, wire.Unavailable)

@@ -77,10 +77,8 @@ func (s *Session) allowSlots(login *wire.Frame, room *wire.Room) *wire.Error {
 	c.bundles = login.Bundles != 0
 	if login.Fenced != 0 {
 		c.fenced, c.terms = true, fencedTerms()
-		if note := s.g.cfg.NoteFenced; note != nil {
-			if err := note(); err != nil {
-				return wire.Errorf(wire.Busy, "this node cannot give leases: %v", err)
-			}
+		if err := s.g.cfg.Backend.NoteFenced(); err != nil {
+			return wire.Errorf(wire.Busy, "this node cannot give leases: %v", err)
 		}
 	}
 	if s.role.program == nil {

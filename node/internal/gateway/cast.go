@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
 )
 
@@ -31,4 +32,9 @@ func (s *Session) describe(o *offer, f *wire.Frame) {
 	if f.Type == wire.TypeDeliver {
 		o.from, o.payload, o.trace = f.From, len(f.Payload), s.stepOf(f)
 	}
+}
+
+// Recipients is Sessions for the router.
+func (g *Gateway) Recipients(yield func(routing.Session) bool) {
+	g.Sessions(func(s *Session) bool { return yield(s) })
 }

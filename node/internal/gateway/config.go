@@ -13,7 +13,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/telemetry/trace"
@@ -49,9 +48,6 @@ type Config struct {
 	Auth    *auth.Verifier // checks login tokens. Required without DevMode
 	DevMode bool           // believes every login without a token that Auth knows. Only for loopback addresses
 
-	// ConfirmKeys is called before Auth. It returns an error if Auth might have a key that was revoked. It may be nil.
-	ConfirmKeys func() *wire.Error
-
 	Idle         time.Duration // a session ends after such a silence. Default 30 s
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
 	DrainTimeout time.Duration // the longest that a session stays after a drain's goaway, while others keep moving. Default 5 min
@@ -59,38 +55,12 @@ type Config struct {
 	RestrictSlots bool          // only a token with the claim slots may ask for slots or a lease
 	TimeToLogIn   time.Duration // for a new connection to send its login. Default 10 s
 
-	// Moving is called before a program gives up an id that is likely to get a successor. It may wait briefly,
-	// and may be nil.
-	Moving func(wire.ClientID)
-	// Stuck is called when a holder reports a handler that does not return. It may be nil.
-	Stuck func(wire.ClientID)
-	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
-	Streaming func(wire.ClientID) bool
-
-	// Resume takes the frame resume, which is valid during the call. It is required if Backend.Login calls UseReplay.
-	Resume func(*Session, *wire.Frame)
-
-	// NoteFenced precedes each login with fenced slots. It writes down that a restart must wait for their leases,
-	// and may be nil.
-	NoteFenced func() error
-	// Announce is hold.Program.Announce. Nil: clients declare no kinds.
-	Announce func(context.Context, ondemand.Instance) error
-
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
 	MaxSessions int // clients at once, slots included. Default 100,000
 	LoginRate   int // logins per second on average. Default: no limit
 
 	MaxConnections int // those of MaxSessions that have a connection of their own. Default: all
 
-	// Overdue reports whether the node's lease is in danger, so that only a trickle of clients may log in.
-	// Nil: it never is.
-	Overdue func() bool
-	// SetBlocked carries out the frames block and unblock in the order of their stamps, and Blocked lists whom a
-	// user blocks. Both are required.
-	SetBlocked func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error
-	Blocked    func(ctx context.Context, user wire.ClientID) ([]string, error)
-	// CutOff reports whether the node reaches no majority of the voters. It must not block. Nil: it reaches one.
-	CutOff func() bool
 	// MaxLag is how long goroutines may wait for a processor before clients are throttled. Default 1 s.
 	MaxLag time.Duration
 	// OwnProcess says that the process has no work beside that of nodes, so all of that wait counts as overload.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -22,15 +21,10 @@ type fencedRig struct {
 
 func newFencedRig(t *testing.T) *fencedRig {
 	r := &fencedRig{clock: newManualClock(), instances: make(chan ondemand.Instance, 1)}
-	r.rig = newRig(t, func(c *Config, _ *fakeNode) {
+	r.rig = newRig(t, func(c *Config, n *fakeNode) {
 		checksTokens(t, c)
 		c.clock, c.Idle, c.DevMode = r.clock, time.Hour, true
-		c.Announce = func(ctx context.Context, in ondemand.Instance) error {
-			r.instances <- in
-			in.Known()
-			<-ctx.Done()
-			return nil
-		}
+		n.instances = r.instances
 	})
 	r.c = r.dial()
 	r.holder = r.loginHolder(r.c, 1)

@@ -98,7 +98,7 @@ func BenchmarkDeliver(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	if err := g.Open(b.Context()); err != nil {
+	if err := g.Open(b.Context(), n.services()); err != nil {
 		b.Fatal(err)
 	}
 	defer func() { _ = g.Close(b.Context()) }()

@@ -30,6 +30,8 @@ import (
 // Gateway owns the client listeners and all sessions. Several goroutines may call its methods. Open
 // and Close are called once each, in this order.
 type Gateway struct {
+	services Services // fixed by Open
+
 	// Fixed after construction.
 	cfg      Config
 	log      *slog.Logger
@@ -115,7 +117,7 @@ func New(cfg Config) (*Gateway, error) {
 	g.refusing.Store(uint32(wire.NoQuorum))
 	g.refusingChanged.Store(new(make(chan struct{})))
 	if l := cfg.Limits; l.File != "" || len(l.Tenants) > 0 || l.Limits != (Limits{}) {
-		g.tenants = newTenants(cfg.Limits, g.reserve)
+		g.tenants = newTenants(cfg.Limits, cfg.Backend, g.reserve)
 	}
 	if cfg.LoginRate > 0 {
 		g.limiter = rate.NewLimiter(rate.Limit(cfg.LoginRate), 2*cfg.LoginRate)
@@ -125,12 +127,13 @@ func New(cfg Config) (*Gateway, error) {
 }
 
 // Open listens. Logins are refused with NoQuorum until SetAccepting allows them.
-func (g *Gateway) Open(ctx context.Context) error {
+func (g *Gateway) Open(ctx context.Context, services Services) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.opened || g.closed {
 		return errors.New("gateway: opened before")
 	}
+	g.services = services
 	if err := g.listenLocked(ctx); err != nil {
 		return err
 	}

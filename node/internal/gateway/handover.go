@@ -147,7 +147,7 @@ const (
 // Gateway.now. It does not wait.
 func (s *Session) sealAfterStreams(code wire.Code, deadline time.Duration) {
 	left := deadline - s.g.now()
-	if streaming := s.g.cfg.Streaming; left > minFinishTime && streaming != nil && streaming(s.client) {
+	if left > minFinishTime && s.g.services.Program.Streaming(s.client) {
 		time.AfterFunc(streamsPoll, func() { s.sealAfterStreams(code, deadline) })
 		return
 	}
@@ -238,9 +238,7 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 		s.mu.Unlock()
 		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
 	case handover.Stuck:
-		if s.g.cfg.Stuck != nil {
-			s.g.cfg.Stuck(s.client)
-		}
+		s.g.services.Moves.ReportStuck(s.client)
 	case handover.Resumed:
 		s.resume()
 	case handover.Finished:
@@ -289,8 +287,8 @@ func (s *Session) handedOver() *wire.Error {
 	if code == wire.Replaced {
 		return nil
 	}
-	if expected && s.g.cfg.Moving != nil {
-		s.g.cfg.Moving(s.client)
+	if expected {
+		s.g.services.Moves.Announce(s.client)
 	}
 	if code == wire.Bye && h.terms.endsItself {
 		return nil

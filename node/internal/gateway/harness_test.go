@@ -17,6 +17,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport"
 	"imroute/testdata/kit/wait"
 )
@@ -110,6 +111,11 @@ type fakeNode struct {
 
 	login func(ctx context.Context, s *Session, waiting func(time.Duration)) (wire.Epoch, error)
 	send  func(s *Session, f *wire.Frame)
+
+	instances chan ondemand.Instance // gets the kinds that clients declare
+	others    int                    // nodes that take clients
+	cutOff    atomic.Bool
+	fenced    atomic.Bool // NoteFenced was called
 
 	mayNot   atomic.Bool // true: the node has no lease
 	mayCount atomic.Int64
@@ -276,7 +282,7 @@ func newRig(t *testing.T, change func(c *Config, n *fakeNode)) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.Open(t.Context()); err != nil {
+	if err := g.Open(t.Context(), n.services()); err != nil {
 		t.Fatal(err)
 	}
 	g.SetAccepting(true, wire.None)

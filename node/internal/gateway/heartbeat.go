@@ -32,11 +32,6 @@ type StreamedMessage struct {
 	Author uint64
 }
 
-// Sender brings a heartbeat to the store without waiting, and calls refused if the store refuses it.
-type HeartbeatSender interface {
-	SendHeartbeat(from wire.ClientID, s StreamedMessage, refused func())
-}
-
 // progress counts the pieces and the pauses of a connection.
 type streamProgress struct {
 	pieces int

@@ -52,7 +52,7 @@ func (s *Session) declare(f *wire.Frame) {
 	prefix, err := ondemand.Prefix(f.To)
 	var why *wire.Error
 	switch c := s.carrier; {
-	case c == nil || !c.fenced || s.g.cfg.Announce == nil:
+	case c == nil || !c.fenced:
 		why = wire.Errorf(wire.BadRequest, "declare: only a connection that has logged in with fenced can, and without slot")
 	case err != nil:
 		why = wire.ErrorOf(err, wire.BadRequest)
@@ -106,7 +106,7 @@ func (c *carrier) addKind(prefix string, f *wire.Frame) *wire.Error {
 func (c *carrier) announce(ctx context.Context, k *kind, id uint64, rebalance bool) {
 	own := c.own
 	announced := false
-	err := own.g.cfg.Announce(ctx, ondemand.Instance{
+	err := own.g.services.Program.Announce(ctx, ondemand.Instance{
 		Prefix: k.prefix, Rebalance: rebalance,
 		Answer: func(q ondemand.Request) ondemand.Reply { return c.answer(k, q) },
 		Known: func() {

@@ -44,7 +44,7 @@ func TestOpenFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.Open(t.Context()); err == nil || !strings.Contains(err.Error(), "WebSocket") {
+	if err := g.Open(t.Context(), Services{}); err == nil || !strings.Contains(err.Error(), "WebSocket") {
 		t.Fatalf("%v", err)
 	}
 	if err := g.Close(t.Context()); err != nil {

@@ -64,7 +64,6 @@ type Limiting struct {
 	Tenants map[string]Limits // by tenant, each in place of all of Limits. Must not change
 	File    string            // has Tenants, see parseTenantLimits. Empty: none
 	Burst   time.Duration     // a rate times Burst may be saved up. Default 1 s, 500 ms to 1 min
-	Nodes   func() int        // nodes that share the limits of tenants, asked once a second. Nil: 1
 }
 
 // Validate reads File and sets defaults.
@@ -146,6 +145,7 @@ type tenant struct {
 
 // tenants holds the tenants that have sessions here, or debts.
 type tenants struct {
+	cluster  Cluster
 	limiting Limiting
 	nodes    atomic.Int64 // that share the limits of a tenant
 	reserve  *wire.Room   // of the gateway
@@ -159,8 +159,11 @@ type tenants struct {
 	left    map[wire.ClientID]*meter // those of clients without a session
 }
 
-func newTenants(l Limiting, reserve *wire.Room) *tenants {
-	t := &tenants{limiting: l, reserve: reserve, share: reserve.Free() / 2, own: l.Tenants, all: map[string]*tenant{}, clients: map[wire.ClientID]*meter{}, left: map[wire.ClientID]*meter{}}
+func newTenants(l Limiting, cluster Cluster, reserve *wire.Room) *tenants {
+	t := &tenants{
+		limiting: l, cluster: cluster, reserve: reserve, share: reserve.Free() / 2, own: l.Tenants,
+		all: map[string]*tenant{}, clients: map[wire.ClientID]*meter{}, left: map[wire.ClientID]*meter{},
+	}
 	t.nodes.Store(1)
 	return t
 }
@@ -247,10 +250,9 @@ func (ts *tenants) leave(t *tenant, client wire.ClientID) {
 
 // count asks how many nodes there are.
 func (ts *tenants) count() int {
-	if ts.limiting.Nodes != nil {
-		ts.nodes.Store(int64(max(1, ts.limiting.Nodes())))
-	}
-	return int(ts.nodes.Load())
+	nodes := max(1, ts.cluster.NodesUp())
+	ts.nodes.Store(int64(nodes))
+	return nodes
 }
 
 // second counts the nodes, and forgets tenants without sessions and debts.

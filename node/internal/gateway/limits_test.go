@@ -55,7 +55,7 @@ func TestBucket(t *testing.T) {
 
 // All sessions of a tenant share one rate.
 func TestTenantBucketShared(t *testing.T) {
-	ts := newTenants(Limiting{Limits: Limits{TenantRate: 9000}, Burst: time.Second, Nodes: func() int { return 3 }}, wire.NewRoom(1))
+	ts := newTenants(Limiting{Limits: Limits{TenantRate: 9000}, Burst: time.Second}, &fakeNode{others: 2}, wire.NewRoom(1))
 	ts.second(0)
 	tn, _, _, err := ts.enter(wire.ClientID{Tenant: "acme", ID: "x"}, 0)
 	if err != nil {
@@ -175,11 +175,11 @@ func TestLimitedMessages(t *testing.T) {
 
 func TestLimitedLogins(t *testing.T) {
 	clock := newManualClock()
-	change := manual(clock, func(c *Config, _ *fakeNode) {
+	change := manual(clock, func(c *Config, n *fakeNode) {
 		c.Limits = Limiting{
 			Tenants: map[string]Limits{"few": {TenantSessions: 5}, "slow": {TenantLogins: 2}},
-			Nodes:   func() int { return 2 },
 		}
+		n.others = 1
 	})
 	both(t, change, func(t *testing.T, r *rig, dial func() client) {
 		in := func(tenant, id string) client {
@@ -338,7 +338,7 @@ func TestBadLimits(t *testing.T) {
 }
 
 func BenchmarkCharge(b *testing.B) {
-	ts := newTenants(Limiting{Limits: Limits{ClientRate: 1e7, ClientBytes: 1e9, TenantRate: 1e7, TenantBytes: 1e9}, Burst: time.Minute}, wire.NewRoom(1))
+	ts := newTenants(Limiting{Limits: Limits{ClientRate: 1e7, ClientBytes: 1e9, TenantRate: 1e7, TenantBytes: 1e9}, Burst: time.Minute}, &fakeNode{}, wire.NewRoom(1))
 	tn, _, _, err := ts.enter(wire.ClientID{Tenant: "acme", ID: "x"}, 0)
 	if err != nil {
 		b.Fatal(err)

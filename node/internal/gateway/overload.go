@@ -28,7 +28,7 @@ const (
 )
 
 func (g *Gateway) overdue() bool {
-	return g.slowLogins.Load() >= manySlowLogins || g.cfg.Overdue != nil && g.cfg.Overdue()
+	return g.slowLogins.Load() >= manySlowLogins || g.cfg.Backend.Overdue()
 }
 
 // watchLogin counts a registration while it is slow, until done is called.

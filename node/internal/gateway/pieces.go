@@ -52,11 +52,10 @@ func (s *Session) ownStreams() *heartbeats {
 // keepStreamsAlive follows a pause in which the session has read nothing, and so no heartbeats either.
 func (s *Session) keepStreamsAlive(pause time.Duration) {
 	streams := s.streams.Load()
-	node, able := s.g.cfg.Backend.(HeartbeatSender)
-	if streams == nil || !able {
+	if streams == nil {
 		return
 	}
 	for _, stream := range streams.Due(pause) {
-		node.SendHeartbeat(s.client, stream, func() { streams.Forget(stream) })
+		s.g.cfg.Backend.SendHeartbeat(s.client, stream, func() { streams.Forget(stream) })
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPiecesLeaveRoomForMessages(t *testing.T) {
-	ts := newTenants(Limiting{Limits: Limits{TenantRate: 30}, Burst: time.Second}, wire.NewRoom(1))
+	ts := newTenants(Limiting{Limits: Limits{TenantRate: 30}, Burst: time.Second}, &fakeNode{}, wire.NewRoom(1))
 	ts.second(0)
 	bot := &Session{g: &Gateway{tenants: ts}, client: wire.ClientID{ID: "bot"}, fenced: make(chan struct{})}
 	close(bot.fenced) // so that no piece waits; the gateway's clock stands still
@@ -34,7 +34,7 @@ func TestPiecesAndMessagesShareASaturatedLimit(t *testing.T) {
 	for _, limits := range []Limits{
 		{TenantRate: rate}, {ClientRate: rate}, {TenantBytes: rate * size}, {ClientBytes: rate * size},
 	} {
-		ts := newTenants(Limiting{Limits: limits, Burst: time.Second}, wire.NewRoom(1))
+		ts := newTenants(Limiting{Limits: limits, Burst: time.Second}, &fakeNode{}, wire.NewRoom(1))
 		shared, own, _, err := ts.enter(wire.ClientID{ID: "bot"}, 0)
 		if err != nil {
 			t.Fatal(err)

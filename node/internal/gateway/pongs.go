@@ -38,13 +38,13 @@ func (g *Gateway) writePongs() {
 	}
 }
 
-// patience is how long a busy node asks its clients not to take its silence for death. Their pings, and their
+// busyWait is how long a busy node asks its clients not to take its silence for death. Their pings, and their
 // logins at other nodes, would only add to the cluster's trouble.
 func (g *Gateway) busyWait() time.Duration { return min(9*time.Second, g.cfg.Idle/3) }
 
 // noteCutOff runs at each tick.
 func (g *Gateway) noteCutOff() {
-	g.cutOff.Store(g.cfg.CutOff != nil && g.cfg.Backend.LeaseLeft() <= 0 && g.cfg.CutOff())
+	g.cutOff.Store(g.cfg.Backend.LeaseLeft() <= 0 && g.cfg.Backend.CutOff())
 }
 
 // asksClientsToWait reports whether the node is in trouble that the client would hardly escape at another node.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,8 +19,7 @@ func (waitingNode) Send(s *Session, f *wire.Frame) {
 }
 
 func TestNodeAsksForPatienceUnlessCutOff(t *testing.T) {
-	var cutOff atomic.Bool
-	setUp := func(c *Config, n *fakeNode) { c.Backend, c.CutOff = waitingNode{n}, cutOff.Load }
+	setUp := func(c *Config, n *fakeNode) { c.Backend = waitingNode{n} }
 	r := newRig(t, setUp)
 	message := &wire.Frame{Type: wire.TypeSend, ID: 1, To: "bob", Ack: wire.AckOwner, Payload: []byte("hi")}
 
@@ -40,9 +38,9 @@ func TestNodeAsksForPatienceUnlessCutOff(t *testing.T) {
 		expect(t, c, wire.TypeResult)
 		c.send(&wire.Frame{Type: wire.TypePing})
 		if answer := expect(t, c, wire.TypePong).RetryMS; early != want || answer != want {
-			t.Errorf("cut off %v: retry_ms %d and %d, want %d", cutOff.Load(), early, answer, want)
+			t.Errorf("cut off %v: retry_ms %d and %d, want %d", r.node.cutOff.Load(), early, answer, want)
 		}
-		cutOff.Store(true)
+		r.node.cutOff.Store(true)
 		r.onTick()
 	}
 }

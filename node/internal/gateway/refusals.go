@@ -50,7 +50,7 @@ func (s *Session) noteEnd() {
 	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase
 	s.mu.Unlock()
 	e := refusal.Of(s, refusal.Session, "", why)
-	e.Holder, _ = s.Holder()
+	e.Holder, _ = s.SlotHolder()
 	e.Lasted = s.g.cfg.clock.Now().Sub(s.since)
 	switch {
 	case was == open:
@@ -104,7 +104,7 @@ func (s *Session) noteLogin(epoch wire.Epoch) {
 	s.g.st.Logins.Add(wire.OK)
 	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
 		step := trace.Step{Event: admin.TraceLogin, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: epoch, Text: s.RemoteAddr()}
-		step.Holder, _ = s.Holder()
+		step.Holder, _ = s.SlotHolder()
 		steps.Add(step)
 	}
 	s.note("login", "ok", true)

@@ -190,7 +190,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		if !s.replay.link.Resumes() {
 			return wire.Errorf(wire.ProtocolError, "resume: only a session whose welcome has resume sends this")
 		}
-		s.g.cfg.Resume(s, f)
+		s.g.cfg.Backend.Resume(s, f)
 	case wire.TypeDeclare:
 		s.declare(f)
 	case wire.TypeStart:

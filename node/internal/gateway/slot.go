@@ -95,9 +95,9 @@ func (s *Session) slot() *slot {
 	return sl
 }
 
-// Holder returns the id of the connection that carries a slot, and the slot's number. Both are zero for a session
+// SlotHolder returns the id of the connection that carries a slot, and the slot's number. Both are zero for a session
 // with a connection of its own.
-func (s *Session) Holder() (holder wire.ClientID, number uint32) {
+func (s *Session) SlotHolder() (holder wire.ClientID, number uint32) {
 	if sl, ok := s.out.(*slot); ok && s.conn.front == holderSlots {
 		return sl.c.own.client, sl.number
 	}

@@ -15,9 +15,10 @@ func TestRestrictedSlotsNeedTheClaim(t *testing.T) {
 	r := newRig(t, func(c *Config, _ *fakeNode) {
 		checksTokens(t, c)
 		c.RestrictSlots = true
-		c.NoteFenced = func() error {
+	})
+	t.Cleanup(func() {
+		if r.node.fenced.Load() {
 			t.Error("a refused lease slows the next restart")
-			return nil
 		}
 	})
 	signed := func(f *wire.Frame, claim any) *wire.Frame {

@@ -89,7 +89,7 @@ func TestSlotsAreSessions(t *testing.T) {
 		if n, _ := holder.Slots(); n != 2 || r.Count() != 3 || r.Stats().Connections.Load() != 1 {
 			t.Errorf("%d slots, %d sessions, %d connections", n, r.Count(), r.Stats().Connections.Load())
 		}
-		by, number := bob.Holder()
+		by, number := bob.SlotHolder()
 		if bob.Transport() != "slot" || bob.RemoteAddr() != holder.RemoteAddr() || by != holder.Client() || number != 1 {
 			t.Errorf("bob comes by %s from %s, in slot %d of %v", bob.Transport(), bob.RemoteAddr(), number, by)
 		}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ownership"
 )
 
 // Drop is a reason why something was refused or not written.
@@ -68,4 +69,14 @@ func (s *Stats) Drops() map[Drop]uint64 {
 		}
 	}
 	return out
+}
+
+// Details implements ownership.Holder.
+func (s *Session) Details() ownership.Details {
+	d := ownership.Details{Transport: s.Transport(), Topics: s.g.cfg.Backend.Topics(s)}
+	d.Slots, _ = s.Slots()
+	if p := s.Protocol(); p != nil {
+		d.Terms = p.Terms()
+	}
+	return d
 }

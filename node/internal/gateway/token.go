@@ -42,10 +42,8 @@ func (s *Session) believed(token string) bool {
 
 // verify checks a token for a login or a renewal.
 func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
-	if confirm := s.g.cfg.ConfirmKeys; confirm != nil {
-		if why := confirm(); why != nil {
-			return auth.Identity{}, why
-		}
+	if why := s.g.cfg.Backend.ConfirmKeys(); why != nil {
+		return auth.Identity{}, why
 	}
 	id, err := s.g.cfg.Auth.Verify(token, client, s.g.timeOfDay())
 	if err == nil {

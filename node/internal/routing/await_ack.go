@@ -124,7 +124,7 @@ func (r *Router) ended(f *inFlight, node wire.NodeID, o wire.Outcome) {
 		o = wire.Outcome{Code: wire.Unknown, Text: textDoubt + ", and the successor has not taken it"}
 	}
 	if o.Code != wire.Delivered && !r.blocked(&f.m) { // a back end would wake the recipient's phone
-		r.Undelivered(&f.m, o.Code)
+		r.Webhook.Undelivered(&f.m, o.Code)
 	}
 	if f.m.Ack != wire.AckNone {
 		r.stats.Took.add(o.Code, clock.Now()-f.began)

@@ -275,12 +275,16 @@ func (m *fanoutMessage) recipients(yield func(Session) bool) {
 		m.r.audienceOf(m.incarnation, *a).each(yield)
 		return
 	}
-	m.r.Sessions(func(s Session) bool {
+	l := m.r.Incarnation()
+	if l == nil {
+		return
+	}
+	l.sessions(func(s Session) bool {
 		c := s.Client()
 		skip := c.Tenant != a.tenant ||
 			a.kind == wire.ToPrefix && !strings.HasPrefix(c.ID, a.to) ||
 			a.kind == wire.ToOthers && m.sentBy(s) ||
-			m.r.Blocks != nil && m.r.Blocks(c, m.from)
+			m.r.Rules.Blocks(c, m.from)
 		return skip || yield(s)
 	})
 }

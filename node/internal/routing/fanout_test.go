@@ -24,7 +24,7 @@ func (l *listener) Awaits(wire.MessageID) bool { return l.awaits }
 func (l *listener) DeliverMulticast(*ownership.Multicast) wire.Code { return l.code }
 
 func (g *routerRig) join(t wire.Topic, s Session) {
-	g.incarnation.NewMember(s).Join(t, func(why *wire.Error) {
+	g.Incarnation().NewMember(s).Join(t, func(why *wire.Error) {
 		if why != nil {
 			g.t.Error(why)
 		}

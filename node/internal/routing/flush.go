@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/lane"
+	"imroute/mesh/wire"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 )
@@ -24,9 +25,15 @@ func (s *sending) begin() *atomic.Int64 {
 	return count
 }
 
-// AwaitSent returns when the messages to many whose targets were chosen before the call have left, and when the peer of
-// these lanes has taken them.
-func (r *Router) AwaitSent(ctx context.Context, lanes []*lane.Session) error {
+// AwaitSent returns when the messages to many whose targets were chosen before the call have left, and when a node
+// has taken those for it.
+func (r *Router) AwaitSent(ctx context.Context, to wire.NodeID) error {
+	var lanes []*lane.Session
+	for i := 0; i < r.Mesh.Lanes() && to != r.Self; i++ {
+		if l := r.Mesh.Lane(to, i); l != nil {
+			lanes = append(lanes, l)
+		}
+	}
 	for i := range uint32(2) {
 		poll(ctx, func() bool {
 			r.sending.current.Store(1 - i)

@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,23 +27,26 @@ func TestFlushWaitsForSendsThatHaveChosenTheirTargets(t *testing.T) {
 				g := newPublishRig(t)
 				g.op(2, raftfsm.Op{Kind: raftfsm.Join, Topic: wire.Topic{Kind: wire.TopicGroup, Name: "room"}})
 				toPeer, chosen, proceed := g.peer(2, 1<<20), make(chan struct{}), make(chan struct{})
-				g.Lane = func(wire.NodeID, wire.ClientID) *lane.Session {
-					close(chosen)
-					<-proceed
+				var began atomic.Bool
+				g.Mesh = hookedMesh{g.routerRig, func() *lane.Session {
+					if !began.Swap(true) { // the message asks first
+						close(chosen)
+						<-proceed
+					}
 					return toPeer
-				}
-				flush := func(lanes ...*lane.Session) error {
+				}}
+				flush := func(to wire.NodeID) error {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 					defer cancel()
-					return g.AwaitSent(ctx, lanes)
+					return g.AwaitSent(ctx, to)
 				}
 				go send(g, &wire.Forward{Kind: wire.ToGroup, To: "room", From: "ann", Instance: 1, Counter: 1})
 				<-chosen
-				if err := flush(toPeer); !errors.Is(err, context.DeadlineExceeded) {
+				if err := flush(2); !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("a flush has ended before the message was in its lane: %v", err)
 				}
 				close(proceed)
-				if err := flush(); err != nil || toPeer.Stats().LastSeq != 1 {
+				if err := flush(rigSelf); err != nil || toPeer.Stats().LastSeq != 1 {
 					t.Errorf("a flush after the send: %v, with %d messages in the lane", err, toPeer.Stats().LastSeq)
 				}
 			})

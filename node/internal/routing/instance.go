@@ -97,7 +97,7 @@ func (r *Router) receiveRequest(m *wire.Forward, to ownership.Receipt, cork *own
 	switch {
 	case l == nil || l.Number() != m.Incarnation:
 		return wire.NotOwner
-	case !r.HasLease():
+	case !r.Lease.Likely():
 		return wire.NotReady
 	case !valid(m):
 		return wire.BadRequest

@@ -5,8 +5,8 @@ import "imroute/mesh/wire"
 // noteFailure follows when a message has failed on its way to a node, with this code. Nobody repeats a message to many,
 // so its recipients there must get a gap. After NotOwner, they have ended with their node's incarnation.
 func (r *Router) noteFailure(to wire.NodeID, m *wire.Forward, code wire.Code) {
-	if code != wire.NotOwner && m.Kind.Cast() && m.Kind != wire.ToTopic && r.LostOnTheWay != nil {
-		r.LostOnTheWay(to, m)
+	if l := r.Incarnation(); l != nil && code != wire.NotOwner && m.Kind.Cast() && m.Kind != wire.ToTopic {
+		l.Replay.LostOnTheWay(to, m)
 	}
 }
 

@@ -7,25 +7,7 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/routing/topic"
 )
-
-// Incarnation is one incarnation of this node, with the ids and the topics that the node holds in it.
-type Incarnation struct {
-	Owned  // *ownership.Incarnation
-	Topics *topic.Registry[*Member]
-
-	// Census is told when a topic gains or loses a member on this node. It must not block, and may be nil.
-	Census interface {
-		Count(t wire.Topic, change int)
-	}
-}
-
-func (l *Incarnation) count(t wire.Topic, change int) {
-	if l.Census != nil {
-		l.Census.Count(t, change)
-	}
-}
 
 // Member represents a session in groups and services. All methods are safe for concurrent use.
 type Member struct {

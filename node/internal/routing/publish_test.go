@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/topic"
@@ -49,21 +50,19 @@ func newPublishRig(t testing.TB) *publishRig {
 		}
 	}
 	g.Table = g.fsm
-	g.incarnation.Topics = topic.New[*Member](func(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+	g.Incarnation().Topics = topic.New[*Member](func(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 		answered(g.op(rigSelf, op), nil)
 	})
-	g.Subscriptions = &Subscriptions{
-		Filters: g.fsm.Filters,
-		Private: func(group wire.Topic) bool { return group.Name == "secret" },
-		Enter: func(_ context.Context, c wire.ClientID, _ string, enter func()) *wire.Error {
-			why := g.access(c.ID)
-			if why == nil {
-				enter()
-			}
-			return why
-		},
-	}
+	g.Incarnation().Guard = g
 	return g
+}
+
+func (g *publishRig) Enter(_ context.Context, m access.Membership, _ bool, enter func(bool)) *wire.Error {
+	why := g.access(m.User)
+	if why == nil {
+		enter(true)
+	}
+	return why
 }
 
 func (g *publishRig) apply(c *raftfsm.Command) raftfsm.Result {
@@ -143,7 +142,7 @@ func (s *subscriber) has(t *testing.T, want ...string) {
 
 func (g *publishRig) subscribe(id string, subscriptions ...string) *subscriber {
 	s := &subscriber{id: id}
-	s.member = g.incarnation.NewMember(s)
+	s.member = g.Incarnation().NewMember(s)
 	for _, subscription := range subscriptions {
 		g.join(s, filter.Row("", subscription))
 	}

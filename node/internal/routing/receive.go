@@ -18,7 +18,7 @@ func (r *Router) deliver(m *wire.Forward, to receipts, cork *ownership.Cork) wir
 	if l == nil || l.Number() != m.Incarnation {
 		return wire.NotOwner
 	}
-	if !r.HasLease() {
+	if !r.Lease.Likely() {
 		return wire.NotReady
 	}
 	if r.blocked(m) { // the table of the sender's node is behind
@@ -44,7 +44,7 @@ func (r *Router) deliver(m *wire.Forward, to receipts, cork *ownership.Cork) wir
 			m.Memo.V = h
 		}
 	}
-	if m.IsRequest() && r.HandsOver != nil && r.HandsOver(h) {
+	if m.IsRequest() && h.HandsOver() {
 		to = programReceipts{to}
 	}
 	code := h.Deliver(m, to, cork)
@@ -256,8 +256,8 @@ func (r *Router) senderOf(m *wire.Forward) Sender {
 		return nil
 	}
 	from := wire.ClientID{Tenant: m.Tenant, ID: m.From}
-	s, ok := l.Current(from).(Session)
-	if !ok || wire.MulticastSender(wire.Sender(from, s.ID().Instance), m.Kind, m.To) != m.Instance {
+	s := l.Current(from)
+	if s == nil || wire.MulticastSender(wire.Sender(from, s.ID().Instance), m.Kind, m.To) != m.Instance {
 		return nil
 	}
 	return r.followAgain(s, m)
@@ -278,7 +278,7 @@ func (r *Router) NodeEnded(node wire.NodeID, inc wire.Incarnation) {
 // stopAwaiting gives up on a node's answers to the messages that match.
 func (r *Router) stopAwaiting(node wire.NodeID, match func(*inFlight) bool) {
 	for f, had := range r.inFlight.doubtAll(node, match) {
-		if l := r.Lane(node, wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}); l != nil {
+		if l := r.laneTo(node, wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}); l != nil {
 			// Earlier messages without ack may still be in the lane, and f now overtakes them.
 			if st := l.Stats(); st.AckedSeq < st.LastSeq {
 				r.overtaken.note(endedPath{ownPair(&f.m), node, had}, overtaking{l, st.LastSeq, f.m.Counter})

@@ -283,7 +283,7 @@ func (q *retryQueue) locate(
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, deadline-clock.Now())
 	defer cancel()
-	return r.Locate(ctx, to)
+	return r.Quorum.Locate(ctx, to)
 }
 
 // textDoubt begins the texts of messages that a former session may have delivered.

@@ -45,16 +45,6 @@ type formerClients struct {
 	all    func() []wire.ClientID // reads the former table once
 }
 
-// Ending is raftfsm.FSMConfig.Ending.
-func (r *Router) Ending(e *raftfsm.Ending) {
-	if !e.Orderly {
-		r.expired.note(e)
-	}
-	if e.Node == r.Self || r.Incarnation() != nil { // otherwise the node is starting, and replays an old entry
-		r.returning.expect(e)
-	}
-}
-
 func (rs *returning) expect(e *raftfsm.Ending) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -157,7 +147,7 @@ func (r *Router) leavesOut(m *wire.Forward, id wire.ClientID) bool {
 		return false
 	}
 	_, back := r.Table.Lookup(id)
-	return !back && (r.Blocks == nil || !r.Blocks(id, m.From))
+	return !back && !r.Rules.Blocks(id, m.From)
 }
 
 // absent follows a linearizable read at index that found no recipient. It ends the messages that cannot wait

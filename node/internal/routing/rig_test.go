@@ -32,18 +32,17 @@ type routerRig struct {
 	stop  context.CancelFunc
 	ended chan struct{}
 
-	mu          sync.Mutex
-	routes      map[string]raftfsm.Route // the local table
-	applied     uint64
-	truth       func(id string) (quorum.Location, error) // the linearizable read
-	refresh     func(context.Context) error
-	reads       int
-	noLease     bool
-	lanes       map[wire.NodeID]*lane.Session
-	open        map[wire.ClientID]*fakeSession
-	over        map[wire.NodeID]bool // nodes whose incarnation has ended
-	down        map[wire.NodeID]bool // nodes without a connection
-	incarnation *Incarnation
+	mu      sync.Mutex
+	routes  map[string]raftfsm.Route // the local table
+	applied uint64
+	truth   func(id string) (quorum.Location, error) // the linearizable read
+	refresh func(context.Context) error
+	reads   int
+	noLease bool
+	lanes   map[wire.NodeID]*lane.Session
+	open    map[wire.ClientID]*fakeSession
+	over    map[wire.NodeID]bool // nodes whose incarnation has ended
+	down    map[wire.NodeID]bool // nodes without a connection
 }
 
 const (
@@ -61,38 +60,13 @@ func newRouterRig(t testing.TB) *routerRig {
 		r, ok := g.routes[id]
 		return quorum.Location{Route: r, Found: ok, Index: g.applied}, nil
 	}
-	g.incarnation = newIncarnation(g)
 	ctx, stop := context.WithCancel(t.Context())
 	g.stop = stop
 	g.Router = New(ctx, Config{
-		Self: rigSelf, Table: rigTable{g}, MaxBytes: 1 << 20, Undelivered: func(*wire.Forward, wire.Code) {},
-		Incarnation: func() *Incarnation { return g.incarnation },
-		HasLease: func() bool {
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			return !g.noLease
-		},
-		Lane: func(owner wire.NodeID, _ wire.ClientID) *lane.Session {
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			return g.lanes[owner]
-		},
-		Connected: func(id wire.NodeID) bool {
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			return !g.down[id]
-		},
-		Refresh: func(ctx context.Context) error { return g.refresh(ctx) },
-		Locate: func(ctx context.Context, c wire.ClientID) (quorum.Location, error) {
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			g.reads++
-			if err := ctx.Err(); err != nil {
-				return quorum.Location{}, err
-			}
-			return g.truth(c.ID)
-		},
+		Self: rigSelf, Incarnations: &Incarnations{}, Table: rigTable{g}, Rules: g, Quorum: g, Mesh: g, Lease: g, Starter: g, Webhook: g,
+		Counts: &topic.Counts{}, MaxBytes: 1 << 20,
 	})
+	g.SetIncarnation(newIncarnation(g))
 	go func() {
 		defer close(g.ended)
 		g.Run()
@@ -105,6 +79,61 @@ func newRouterRig(t testing.TB) *routerRig {
 	})
 	return g
 }
+
+func (g *routerRig) Likely() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.noLease
+}
+
+func (g *routerRig) Lanes() int { return 1 }
+
+func (g *routerRig) Lane(owner wire.NodeID, _ int) *lane.Session {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.lanes[owner]
+}
+
+func (g *routerRig) Connected(id wire.NodeID) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.down[id]
+}
+
+func (g *routerRig) Refresh(ctx context.Context) error { return g.refresh(ctx) }
+
+func (g *routerRig) Locate(ctx context.Context, c wire.ClientID) (quorum.Location, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.reads++
+	if err := ctx.Err(); err != nil {
+		return quorum.Location{}, err
+	}
+	return g.truth(c.ID)
+}
+
+func (g *routerRig) Start(context.Context, wire.ClientID, <-chan struct{}) (raftfsm.Route, *wire.Error) {
+	return raftfsm.Route{}, &wire.Error{Code: wire.Offline}
+}
+
+func (g *routerRig) Blocks(wire.ClientID, string) bool    { return false }
+func (g *routerRig) ForMembersOnly(_, group string) bool  { return group == "secret" }
+func (g *routerRig) Undelivered(*wire.Forward, wire.Code) {}
+
+// noReplay keeps no lists.
+type noReplay struct{}
+
+func (noReplay) Absent(func(Session) bool)               {}
+func (noReplay) LostOnTheWay(wire.NodeID, *wire.Forward) {}
+
+// hookedMesh has the test choose each lane.
+type hookedMesh struct {
+	Mesh
+	lane func() *lane.Session
+}
+
+func (hookedMesh) Lanes() int                            { return 1 }
+func (m hookedMesh) Lane(wire.NodeID, int) *lane.Session { return m.lane() }
 
 func (g *routerRig) Number() wire.Incarnation { return rigInc }
 
@@ -124,9 +153,9 @@ func (g *routerRig) Current(c wire.ClientID) ownership.Holder {
 	return nil
 }
 
-// newIncarnation returns a life whose cluster agrees to every Join and Leave at once.
+// newIncarnation returns an incarnation whose cluster agrees to every Join and Leave at once.
 func newIncarnation(o Owned) *Incarnation {
-	return &Incarnation{Owned: o, Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+	return &Incarnation{Owned: o, Replay: noReplay{}, Topics: topic.New[*Member](func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 		answered(raftfsm.OpResult{Code: raftfsm.OpOK}, nil)
 	})}
 }
@@ -175,6 +204,7 @@ func (g rigTable) Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.De
 }
 
 func (g rigTable) Holders(wire.Topic, []raftfsm.Holder) []raftfsm.Holder { return nil }
+func (g rigTable) Filters() *raftfsm.Filters                             { return nil }
 func (g rigTable) Nodes() []raftfsm.Node                                 { return nil }
 
 func (g rigTable) NameOf(id wire.NodeID) string { return fmt.Sprintf("n%d", id) }
@@ -284,4 +314,5 @@ func (s *fakeSession) wants(t *testing.T, want string) {
 
 func (g *routerRig) retriesEmpty() bool { return g.retries.n.Load() == 0 }
 
+func (*fakeSession) HandsOver() bool      { return false }
 func (*fakeSession) CloseCode() wire.Code { return wire.None }

@@ -19,95 +19,28 @@ import (
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/work"
-	"imroute/node/internal/routing/ownership"
-	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/routing/topic"
 	"imroute/node/internal/telemetry/trace"
-	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
 
-// Config has the settings of a Router. Every field is required.
+// Config has the settings of a Router. Every field but Trace is required.
 type Config struct {
-	Self  wire.NodeID
-	Table Table
+	*Incarnations
 
-	// Locate asks the leader for the owner of an id. Refresh returns once Table holds every change
-	// acknowledged before the call. See quorum.Client.
-	Locate  func(context.Context, wire.ClientID) (quorum.Location, error)
-	Refresh func(context.Context) error
-
-	Incarnation func() *Incarnation // the node's present incarnation; nil: there is none
-	HasLease    func() bool
-
-	// Lane returns the lane that leads to an id on another node, or nil if that node is no member.
-	Lane      func(wire.NodeID, wire.ClientID) *lane.Session
-	Connected func(wire.NodeID) bool
-
-	Sessions func(yield func(Session) bool) // all that are logged in here, or have a replay list
+	Self    wire.NodeID
+	Table   Table
+	Rules   Rules
+	Quorum  Quorum
+	Mesh    Mesh
+	Lease   Lease
+	Starter Starter
+	Webhook Webhook
+	Counts  *topic.Counts // of the members of shares and services
+	Trace   *trace.Log    // nil: nothing is traced
 
 	MaxBytes   int64 // memory of all messages that wait on this node
 	MaxPayload int   // bytes of the largest payload that this node allows; 0: wire.MaxPayload
-
-	// Members returns how many members a share or a service has on a node that holds it. Nil: one.
-	Members func(t wire.Topic, node wire.NodeID, inc wire.Incarnation) int
-
-	Trace *trace.Log // nil: nothing is traced
-
-	// Undelivered is called for each message to one client that was not delivered.
-	Undelivered func(m *wire.Forward, code wire.Code)
-
-	// LostOnTheWay is called for a message to many that a node may not have got. It must not block, and may be nil.
-	LostOnTheWay func(to wire.NodeID, m *wire.Forward)
-
-	// Blocks reports whether the user of a client blocks that of a sender. Nil: nobody does.
-	Blocks func(client wire.ClientID, sender string) bool
-
-	Subscriptions *Subscriptions // nil: there are no filters and shares
-
-	// Start has a program open an id that nobody holds: see ondemand.Starter.Start. Nil: none does.
-	Start func(ctx context.Context, id wire.ClientID, stop <-chan struct{}) (raftfsm.Route, *wire.Error)
-	// HandsOver reports whether a holder takes answers while it refuses other messages. Nil: none does.
-	HandsOver func(ownership.Holder) bool
-}
-
-// Table is this node's copy of the state machine; *raftfsm.FSM implements it.
-type Table interface {
-	Lookup(wire.ClientID) (raftfsm.Route, bool)
-	Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device
-	Holders(t wire.Topic, buf []raftfsm.Holder) []raftfsm.Holder
-	NameOf(wire.NodeID) string
-	Nodes() []raftfsm.Node
-	Incarnation(wire.NodeID) (inc wire.Incarnation, live bool)
-	Applied() uint64
-	FeatureLevel() uint32
-	WaitApplied(ctx context.Context, index uint64) error
-}
-
-// Owned are the ids that this node holds in one incarnation; *ownership.Incarnation implements it.
-type Owned interface {
-	Number() wire.Incarnation
-	// Find returns the holder that owns an id here under this epoch, or nil.
-	Find(wire.ClientID, wire.Epoch) ownership.Holder
-	// Current returns the holder that owns an id here, or nil.
-	Current(wire.ClientID) ownership.Holder
-}
-
-// Session is a holder that also sends messages and joins groups; *gateway.Session implements it.
-type Session interface {
-	ownership.Holder
-	Sender
-
-	// QueueShared queues a stored message, for which nobody awaits a receipt.
-	QueueShared(f *wire.Shared) wire.Code
-	// Awaits tells whether the outcome of a message that the session took is still open.
-	Awaits(wire.MessageID) bool
-
-	// ReportLoss tells a client with resume, or its replay list, that a message to many is missing.
-	ReportLoss()
-
-	// Left and NoInstance tell the client that it was removed from a group or a service.
-	Left(group string, code wire.Code, text string)
-	NoInstance(service string, code wire.Code, text string)
 }
 
 // Router routes the messages of this node's senders, and takes messages from other nodes to the
@@ -120,9 +53,7 @@ type Router struct {
 	inFlight   *inFlightTable
 	retries    retryQueues
 	overtaken  overtaken
-	returning  returning
 	unanswered unanswered
-	expired    expired
 	groups     groupQueues
 	sending    sending
 	fanout     fanout
@@ -140,9 +71,6 @@ type Router struct {
 func New(ctx context.Context, cfg Config) *Router {
 	r := &Router{Config: cfg, ctx: ctx, inFlight: newInFlightTable(cfg.MaxBytes)}
 	r.MaxPayload = cmp.Or(cfg.MaxPayload, wire.MaxPayload)
-	if r.Members == nil {
-		r.Members = func(wire.Topic, wire.NodeID, wire.Incarnation) int { return 1 }
-	}
 	r.retries.by = map[pair]*retryQueue{}
 	r.unanswered.by, r.unanswered.instance = map[wire.MessageID]awaitedAnswer{}, wire.NewID()
 	r.groups.by = map[uint64][]*groupMessage{}
@@ -280,4 +208,9 @@ func (r *Router) start(running *atomic.Int64, f func()) wire.Code {
 }
 
 // near tells whether a connection to the node exists, so that messages can leave at once.
-func (r *Router) near(node wire.NodeID) bool { return node == r.Self || r.Connected(node) }
+func (r *Router) near(node wire.NodeID) bool { return node == r.Self || r.Mesh.Connected(node) }
+
+// laneTo returns the lane for an id on another node, or nil. One recipient has one lane, so that its messages stay in order.
+func (r *Router) laneTo(node wire.NodeID, to wire.ClientID) *lane.Session {
+	return r.Mesh.Lane(node, int(to.Hash()%uint64(r.Mesh.Lanes())))
+}

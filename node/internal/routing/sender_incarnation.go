@@ -44,7 +44,7 @@ func replaced(s Sender) bool {
 // while its sender owns its id under the lease. It waits while that lease may come back.
 func (r *Router) awaitSender(s Sender, incarnation *Incarnation, deadline time.Duration) bool {
 	for try := 0; clock.Now() < deadline; try++ {
-		leased := r.HasLease() // first: the next incarnation has a lease too
+		leased := r.Lease.Likely() // first: the next incarnation has a lease too
 		switch {
 		case incarnation == nil:
 			return true

@@ -30,7 +30,7 @@ func TestWaitingMessageOfAnEndedIncarnation(t *testing.T) {
 	carol := g.login("carol", 12)
 	g.sendMsg(alice, "bob", 1, wire.AckOwner, patience)
 	g.Send(carol, nil, carol.message(wire.ToGroup, "lobby", 1, wire.AckOwner), patience)
-	g.incarnation = newIncarnation(g)
+	g.SetIncarnation(newIncarnation(g))
 	close(free)
 	alice.wants(t, "1 unavailable")
 	carol.wants(t, "1 unavailable")

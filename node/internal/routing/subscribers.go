@@ -11,26 +11,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/filter"
 	"imroute/raftfsm"
 )
 
-// Subscriptions is what a Router needs for filters and shares. Every field is required.
-type Subscriptions struct {
-	Filters func() *raftfsm.Filters
-
-	// Private reports whether only its members may read a group. Enter calls enter if a client may
-	// read it, and otherwise returns why not. Enter may wait for the store.
-	Private func(group wire.Topic) bool
-	Enter   func(ctx context.Context, client wire.ClientID, group string, enter func()) *wire.Error
-}
-
 // filtersFor returns the table's filters if one of them may match an address, and otherwise nil.
 func (r *Router) filtersFor(a address) *raftfsm.Filters {
-	if r.Subscriptions == nil {
-		return nil
-	}
-	f := r.Subscriptions.Filters()
+	f := r.Table.Filters()
 	if f == nil || a.kind != wire.ToTopic && (a.kind != wire.ToGroup || !filter.IsGroup(a.to)) {
 		return nil
 	}
@@ -157,7 +145,7 @@ func (a audience) guests() (guests []*Member) {
 
 // private reports whether an address is a private group.
 func (r *Router) private(a address) bool {
-	return a.kind == wire.ToGroup && r.Subscriptions.Private(a.group())
+	return a.kind == wire.ToGroup && r.Rules.ForMembersOnly(a.tenant, a.to)
 }
 
 // guarded reports whether an audience has sessions whose access must be checked. The members of a
@@ -181,7 +169,7 @@ func (r *Router) admit(group string, guests []*Member, give func(Session)) (deci
 	checks.SetLimit(admitAtOnce)
 	for _, m := range guests {
 		checks.Go(func() error {
-			why := r.Subscriptions.Enter(ctx, m.Client(), group, func() { give(m.Session) })
+			why := m.ifAdmitted(ctx, group, func() { give(m.Session) })
 			if why != nil && why.Code != wire.Forbidden {
 				open.Store(true)
 			}
@@ -190,4 +178,9 @@ func (r *Router) admit(group string, guests []*Member, give func(Session)) (deci
 	}
 	_ = checks.Wait() // no check returns an error
 	return !open.Load()
+}
+
+// ifAdmitted calls do if the session may read a private group, and otherwise returns why not. It may wait for the store.
+func (m *Member) ifAdmitted(ctx context.Context, group string, do func()) *wire.Error {
+	return m.incarnation.Guard.Enter(ctx, access.MembershipOf(m.Client(), group), true, func(bool) { do() })
 }

@@ -119,7 +119,7 @@ func (r *Router) sendToNode(node wire.NodeID, key wire.ClientID, m *wire.Forward
 	if m.Traced {
 		began = clock.Now()
 	}
-	l = r.Lane(node, key)
+	l = r.laneTo(node, key)
 	code, seq = r.put(l, m, c)
 	if m.Traced {
 		r.noteSent(m, node, code, began)

@@ -122,7 +122,7 @@ func (r *Router) refreshFor(all []*groupMessage) bool {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, last-clock.Now())
 	defer cancel()
-	return r.Refresh(ctx) == nil
+	return r.Quorum.Refresh(ctx) == nil
 }
 
 // leaveQueue sends g. If g may no longer leave, leaveQueue ends it instead.
@@ -324,7 +324,7 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 	default:
 		sum.Code = wire.Offline
 	}
-	if sum.Code == wire.Delivered && p.chosenIn != nil && (!p.r.HasLease() || p.r.Incarnation() != p.chosenIn) {
+	if sum.Code == wire.Delivered && p.chosenIn != nil && (!p.r.Lease.Likely() || p.r.Incarnation() != p.chosenIn) {
 		p.confirmLater(counter, sum)
 		return
 	}

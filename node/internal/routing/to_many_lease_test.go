@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,17 +32,14 @@ func TestMessageToManyIsConfirmedOnlyUnderTheLease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newPublishRig(t)
-			var incarnation atomic.Pointer[Incarnation]
-			incarnation.Store(g.incarnation)
-			g.Incarnation = incarnation.Load
 			enter := func(s state) {
 				if s.nextIncarnation {
-					incarnation.Store(newIncarnation(g))
+					g.SetIncarnation(newIncarnation(g))
 				}
 				g.set(func() { g.noLease = s.noLease })
 			}
 			bob := &slowMember{multicasts: make(chan *ownership.Multicast, 1)}
-			g.incarnation.NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
+			g.Incarnation().NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
 			timeout := patience
 			if test.later.noLease {
 				timeout = 5 * time.Second // the test waits for its end

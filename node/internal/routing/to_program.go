@@ -16,13 +16,13 @@ import (
 // program open the id, and fills in at. After an error the queue must look again.
 func (q *retryQueue) startRecipient(r *Router, batch []*inFlight, at *quorum.Location) error {
 	isCall := func(f *inFlight) bool { return f.m.Re == 0 }
-	if r.Start == nil || r.blocked(&batch[0].m) || !slices.ContainsFunc(batch, isCall) {
+	if r.blocked(&batch[0].m) || !slices.ContainsFunc(batch, isCall) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, latest(batch)-clock.Now())
 	defer cancel()
 	// An answer must not wait for the start, which may be waiting for that answer.
-	route, why := r.Start(ctx, wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}, q.answers)
+	route, why := r.Starter.Start(ctx, wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}, q.answers)
 	switch {
 	case why == nil:
 		at.Route, at.Found = route, true
@@ -54,7 +54,7 @@ func isAhead(m *wire.Forward) bool { return m.Epoch == 0 && m.Re != 0 }
 // sendAhead offers the answers that wait after other messages, once for each holder. last is the route of the
 // queue's last round.
 func (q *retryQueue) sendAhead(r *Router, last raftfsm.Route) {
-	if r.HandsOver == nil || !q.hasAnswers.Load() {
+	if !q.hasAnswers.Load() {
 		return
 	}
 	if route, found := r.Table.Lookup(wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}); found && route.Epoch > last.Epoch {
@@ -87,7 +87,7 @@ func (q *retryQueue) blockedAnswers(epoch wire.Epoch) (answers []*inFlight) {
 
 func (r *Router) deliverAhead(l *Incarnation, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
 	h := l.Current(wire.ClientID{Tenant: m.Tenant, ID: m.To})
-	if h == nil || r.HandsOver == nil || !r.HandsOver(h) {
+	if h == nil || !h.HandsOver() {
 		return wire.NotOwner
 	}
 	return h.Deliver(m, to, cork)

@@ -180,7 +180,7 @@ func (q *request) wait() {
 	q.rounds++
 	if !q.proven {
 		ctx, cancel := context.WithTimeout(r.ctx, q.deadline-clock.Now())
-		q.proven = r.Refresh(ctx) == nil
+		q.proven = r.Quorum.Refresh(ctx) == nil
 		cancel()
 	}
 	if r.ctx.Err() != nil {

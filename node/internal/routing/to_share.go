@@ -275,7 +275,7 @@ func (r *Router) receiveForShare(m *wire.Forward, to ownership.Receipt, cork *ow
 		}
 	}
 	switch {
-	case !valid(m) || r.Subscriptions == nil:
+	case !valid(m):
 		return wire.BadRequest
 	case !r.private(addressOfShare(m)):
 		answer(m, r.giveToShare(m, to, cork, false))
@@ -301,7 +301,7 @@ func (r *Router) giveToShare(m *wire.Forward, to ownership.Receipt, cork *owners
 	switch {
 	case l == nil || l.Number() != m.Incarnation:
 		return wire.NotOwner
-	case !r.HasLease():
+	case !r.Lease.Likely():
 		return wire.NotReady
 	case isPinned(m):
 		return r.givePinned(m, func(m *wire.Forward) wire.Code { return r.giveToMember(l, m, to, cork, private) })
@@ -331,10 +331,10 @@ func (r *Router) giveToMember(l *Incarnation, m *wire.Forward, to ownership.Rece
 	}
 	refusal, start := wire.Offline, r.shares.members.next(first, len(members))
 	for i := range members {
-		s := members[(start+i)%len(members)].Session
+		s := members[(start+i)%len(members)]
 		var code wire.Code
 		if private {
-			code = r.deliverPrivately(ctx, s, &one, to)
+			code = s.deliverPrivately(ctx, &one, to)
 		} else {
 			code = s.Deliver(&one, to, cork)
 		}
@@ -351,8 +351,8 @@ func (r *Router) giveToMember(l *Incarnation, m *wire.Forward, to ownership.Rece
 }
 
 // deliverPrivately gives a message of a private group to a session that may read it.
-func (r *Router) deliverPrivately(ctx context.Context, s Session, m *wire.Forward, to ownership.Receipt) (code wire.Code) {
-	why := r.Subscriptions.Enter(ctx, s.Client(), m.To, func() { code = s.Deliver(m, to, nil) })
+func (m *Member) deliverPrivately(ctx context.Context, f *wire.Forward, to ownership.Receipt) (code wire.Code) {
+	why := m.ifAdmitted(ctx, f.To, func() { code = m.Deliver(f, to, nil) })
 	if why != nil {
 		return why.Code
 	}

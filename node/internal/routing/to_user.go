@@ -190,7 +190,7 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Dur
 		ctx, cancel := context.WithTimeout(r.ctx, timeout/2)
 		defer cancel()
 		code := wire.Offline
-		if r.Refresh(ctx) == nil && r.awaitSender(u.sender, incarnation, deadline-timeout/2) {
+		if r.Quorum.Refresh(ctx) == nil && r.awaitSender(u.sender, incarnation, deadline-timeout/2) {
 			r.sendToLateDevices(u, &copied, deadline)
 		} else {
 			code = wire.Unavailable // the sender learns the outcome for the known devices

@@ -15,10 +15,10 @@ func TestSentPrecedesItsResult(t *testing.T) {
 	bob, m := wire.ClientID{ID: "bob"}, &wire.Forward{To: "bob", Counter: 1, Traced: true}
 	var r Router
 	r.Trace = new(trace.Log)
-	r.Lane = func(wire.NodeID, wire.ClientID) *lane.Session {
+	r.Mesh = hookedMesh{lane: func() *lane.Session {
 		r.note(admin.TraceTold, m, wire.NotOwner)
 		return nil
-	}
+	}}
 	if _, err := r.Trace.Read(bob, 0, true); err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func (t *turns) next(row wire.Topic, n int) int {
 // membersOf returns how many members a topic has on these nodes, which hold it.
 func (r *Router) membersOf(t wire.Topic, nodes []raftfsm.Holder) (sum int) {
 	for _, h := range nodes {
-		sum += r.Members(t, h.Node, h.Incarnation)
+		sum += r.Counts.Members(t, h.Node, h.Incarnation)
 	}
 	return sum
 }
@@ -31,7 +31,7 @@ func (r *Router) membersOf(t wire.Topic, nodes []raftfsm.Holder) (sum int) {
 // holderAt returns the index of the node that has a member, if the members of all are numbered from 0.
 func (r *Router) holderAt(t wire.Topic, nodes []raftfsm.Holder, member int) int {
 	for i, h := range nodes {
-		if member -= r.Members(t, h.Node, h.Incarnation); member < 0 {
+		if member -= r.Counts.Members(t, h.Node, h.Incarnation); member < 0 {
 			return i
 		}
 	}

@@ -146,7 +146,7 @@ func (r *Router) withoutHolder(waiting map[holderAt][]wire.MessageID) (lost []wi
 	refresh := sync.OnceValue(func() error {
 		ctx, cancel := context.WithTimeout(r.ctx, time.Second)
 		defer cancel()
-		return r.Refresh(ctx)
+		return r.Quorum.Refresh(ctx)
 	})
 	for h, ids := range waiting {
 		if !holds(h) && refresh() == nil && !holds(h) {

@@ -2,14 +2,14 @@ package handler
 
 import (
 	"context"
-	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
+	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/base/backoff"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/hooks"
 	"imroute/node/internal/hooks/admission"
@@ -21,8 +21,8 @@ import (
 	"imroute/node/internal/store/coordinator"
 	"imroute/node/internal/store/lastseen"
 	"imroute/node/internal/telemetry/refusal"
-	transports "imroute/node/internal/transport"
 	"imroute/raftfsm"
+	"imroute/raftfsm/raftgroup"
 )
 
 // Config is what Clients work with. Every field but Hooks and Accounts is required.
@@ -33,13 +33,17 @@ type Config struct {
 	CloseWait time.Duration     // how long the node waits for its sessions when it closes
 	Addrs     func() wire.Addrs // that this node advertises
 
-	MaxPayload int // bytes
+	MaxPayload  int  // bytes
+	KeysInTable bool // login tokens are checked with the cluster's own keys
 
-	Table       *raftfsm.FSM
-	Quorum      *quorum.Client
-	Lease       *ownership.Lease
-	Incarnation func() *Incarnation // the present incarnation; nil: the node is not up
-	Member      Member
+	Table   *raftfsm.FSM
+	Raft    *raftgroup.Store
+	Mesh    *mesh.Mesh
+	Quorum  *quorum.Client
+	Lease   *ownership.Lease
+	Owner   *ownership.Owner
+	Present *atomic.Pointer[Incarnation] // holds nil while the node is not up
+	Member  Member
 
 	Policy   *access.Policy
 	Hooks    *admission.Hooks // has the queues in which frames wait for the policy
@@ -73,11 +77,9 @@ type Clients struct {
 }
 
 var (
-	// The parts find these on a holder or a sender.
-	_ routing.Session     = (*gateway.Session)(nil)
-	_ routing.Hider       = (*gateway.Session)(nil)
-	_ routing.Restricted  = (*gateway.Session)(nil)
-	_ coordinator.Session = (*gateway.Session)(nil)
+	// The router finds these on a sender.
+	_ routing.Hider      = (*gateway.Session)(nil)
+	_ routing.Restricted = (*gateway.Session)(nil)
 )
 
 // New returns Clients whose waits end with ctx.
@@ -87,33 +89,3 @@ func New(ctx context.Context, cfg Config) *Clients {
 
 // Wait returns when all goroutines have ended. The context given to New must have ended.
 func (c *Clients) Wait() { c.reviews.group.Wait() }
-
-func (c *Clients) LeaseLeft() time.Duration { return c.Lease.Left(clock.Now()) }
-
-func (c *Clients) NodeName() string { return c.Name }
-
-// Alternatives returns the other nodes that take clients. The order is random, so that these nodes
-// share the load.
-func (c *Clients) Alternatives(transport string) (addrs []string) {
-	for _, node := range c.Table.Nodes() {
-		if node.ID == c.Self || node.State != raftfsm.Up {
-			continue
-		}
-		if addr := transports.AddrOf(node.Addrs, transport); addr != "" {
-			addrs = append(addrs, addr)
-		}
-	}
-	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-	return addrs
-}
-
-// Advertised returns this node's own address for the welcome of a client.
-func (c *Clients) Advertised(transport string) string {
-	switch transport {
-	case transports.TCP:
-		return c.Addrs().ClientTCP
-	case transports.WS:
-		return c.Addrs().ClientWS
-	}
-	return ""
-}

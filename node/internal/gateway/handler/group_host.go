@@ -2,10 +2,10 @@ package handler
 
 import (
 	"context"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
-	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/presence"
 	"imroute/node/internal/store/coordinator"
@@ -16,44 +16,40 @@ type GroupHost struct {
 	Rules       access.TableRules
 	Presence    *presence.Presence
 	Coordinator *coordinator.Coordinator
-	Incarnation func() *Incarnation // as in Config
+	Present     *atomic.Pointer[Incarnation] // as in Config
 }
 
-var _ access.Client = (*gateway.Session)(nil)
-
 func (h GroupHost) HasRoom(topic wire.Topic, most int) bool {
-	l := h.Incarnation()
+	l := h.Present.Load()
 	return l == nil || l.Routed.Topics.HasRoom(topic, most)
 }
 
 func (h GroupHost) Has(topic wire.Topic) bool {
-	l := h.Incarnation()
+	l := h.Present.Load()
 	return l != nil && l.Routed.Topics.Count(topic) > 0
 }
 
 func (h GroupHost) Groups() []wire.Topic {
 	groups := h.Presence.WatchedGroups()
-	if l := h.Incarnation(); l != nil {
+	if l := h.Present.Load(); l != nil {
 		groups = append(groups, l.Routed.Topics.Groups()...)
 	}
 	return groups
 }
 
 func (h GroupHost) members(group wire.Topic) []*routing.Member {
-	if l := h.Incarnation(); l != nil {
+	if l := h.Present.Load(); l != nil {
 		return l.Routed.Topics.Members(group)
 	}
 	return nil
 }
 
 func watching(w presence.Holder) access.Visitor {
-	client, _ := w.(access.Client)
-	return access.Visitor{User: w.Client().User(), Client: client, Watches: true}
+	return access.Visitor{User: w.Client().User(), Client: w, Watches: true}
 }
 
 func present(m *routing.Member) access.Visitor {
-	client, _ := m.Session.(access.Client)
-	return access.Visitor{User: m.Client().User(), Client: client}
+	return access.Visitor{User: m.Client().User(), Client: m.Session}
 }
 
 func (h GroupHost) Visitors(group wire.Topic) (all []access.Visitor) {

@@ -44,7 +44,7 @@ func (c *Clients) Leave(s *gateway.Session, group string, id uint64) {
 	s.Result(id, wire.Left, "", "")
 }
 
-// Resume is gateway.Config.Resume. The frame follows the joins that wait for a hook.
+// Resume implements gateway.Backend. The frame follows the joins that wait for a hook.
 func (c *Clients) Resume(s *gateway.Session, f *wire.Frame) {
 	ticket, received, stored := strings.Clone(f.Ticket), f.Received, f.Count
 	hooked{c}.inTurn(s, 0, &admission.Step{Run: func() {

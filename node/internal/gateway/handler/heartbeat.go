@@ -6,9 +6,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-var _ gateway.HeartbeatSender = (*Clients)(nil)
-
-// SendHeartbeat implements heartbeat.Sender.
+// SendHeartbeat implements gateway.Backend.
 func (c *Clients) SendHeartbeat(from wire.ClientID, s gateway.StreamedMessage, refused func()) {
 	op := store.Op{
 		Kind: store.Append, Tenant: from.Tenant, From: from.ID,

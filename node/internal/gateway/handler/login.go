@@ -26,7 +26,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	if grants != nil {
 		s.Restrict(grants)
 	}
-	l := c.Incarnation()
+	l := c.Present.Load()
 	if l == nil || !c.Lease.Holds(clock.Now()) {
 		return 0, &wire.Error{Code: wire.NoQuorum, Text: "this node has no lease at the moment and may not take clients"}
 	}

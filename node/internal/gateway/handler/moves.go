@@ -2,7 +2,6 @@ package handler
 
 import (
 	"context"
-	"iter"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +9,8 @@ import (
 	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
+	"imroute/node/internal/routing"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/routing/quorum"
 	"imroute/raftfsm"
 )
@@ -34,15 +35,15 @@ type Program interface {
 	Streaming(wire.ClientID) bool
 }
 
-// Config names the parts of the node. Every field is required.
+// MovesConfig names the parts of the node. Every field is required.
 type MovesConfig struct {
-	Self     wire.NodeID
-	Table    *raftfsm.FSM
-	Quorum   *quorum.Client
-	Program  Program
-	Sessions iter.Seq[*gateway.Session]
-	Declared func(wire.ClientID) bool // whether a call would start the id
-	Expect   func(wire.ClientID)      // makes this node's messages wait for the id's successor
+	Self    wire.NodeID
+	Table   *raftfsm.FSM
+	Quorum  *quorum.Client
+	Program Program
+	Gateway *gateway.Gateway
+	Starter *ondemand.Starter
+	Router  *routing.Router
 }
 
 // Moves is safe for concurrent use.
@@ -51,10 +52,11 @@ type Moves struct {
 	ctx       context.Context
 	notifying chan struct{} // one place for each running Announce
 	closing   atomic.Bool
+	stuck     ondemand.StuckIDs
 	last      atomic.Int64 // when an id last left, on the clock of package clock
 }
 
-// New returns the Moves of a node that ends with ctx.
+// NewMoves returns the Moves of a node that ends with ctx.
 func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
 	return &Moves{cfg: cfg, ctx: ctx, notifying: make(chan struct{}, noticesAtOnce)}
 }
@@ -62,10 +64,10 @@ func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
 // Announce makes all nodes wait for the successor of an id, unless a call would start one anyway.
 func (m *Moves) Announce(id wire.ClientID) {
 	m.last.Store(int64(clock.Now()))
-	if m.cfg.Declared(id) {
+	if m.cfg.Starter.Declared(id) {
 		return
 	}
-	m.cfg.Expect(id)
+	m.cfg.Router.Expect(id)
 	ctx, cancel := context.WithTimeout(m.ctx, noticeWait)
 	defer cancel()
 	select {
@@ -81,9 +83,15 @@ func (m *Moves) Announce(id wire.ClientID) {
 	})
 }
 
+// ReportStuck notes an id whose handler does not return.
+func (m *Moves) ReportStuck(id wire.ClientID) { m.stuck.Report(id) }
+
+// Hints tells operators of those ids.
+func (m *Moves) Hints() []string { return m.stuck.Hints() }
+
 // Handle answers wire.CallMoving, which another node's Announce sends.
 func (m *Moves) Handle(_ context.Context, _ wire.NodeID, id *wire.ClientID) (*struct{}, error) {
-	m.cfg.Expect(*id)
+	m.cfg.Router.Expect(*id)
 	return &struct{}{}, nil
 }
 
@@ -101,7 +109,7 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	remote, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m.closing.Store(true)
-	for s := range m.cfg.Sessions {
+	for s := range m.cfg.Gateway.Sessions {
 		if s.Leased() {
 			s.Goaway(wire.ShuttingDown, limit)
 		}
@@ -125,7 +133,7 @@ func (m *Moves) Pending() bool {
 }
 
 func (m *Moves) hasSession(matches func(*gateway.Session) bool) bool {
-	for s := range m.cfg.Sessions {
+	for s := range m.cfg.Gateway.Sessions {
 		if matches(s) {
 			return true
 		}

@@ -149,7 +149,7 @@ func (c *Clients) KeptToShares(op *store.Op) {
 
 // StoreSkipped implements coordinator.Clients.
 func (c *Clients) StoreSkipped() {
-	if l := c.Incarnation(); l != nil {
+	if l := c.Present.Load(); l != nil {
 		l.Replay.StoreSkipped()
 	}
 }

@@ -178,7 +178,7 @@ func (c *Clients) Hints() (hints []string) {
 	}
 	slices.Sort(hints)
 	hints = hints[:min(len(hints), maxHints)]
-	if incarnation := c.Incarnation(); incarnation != nil {
+	if incarnation := c.Present.Load(); incarnation != nil {
 		if used := incarnation.Routed.Topics.Stats().Memberships; quota.Limit(mostTopics).Near(used) {
 			hints = append(hints, quota.Limit(mostTopics).Warning("subscriptions and memberships at node "+c.Name, used, "add nodes"))
 		}

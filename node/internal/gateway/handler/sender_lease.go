@@ -21,7 +21,7 @@ var leasePauses = backoff.Every(10 * time.Millisecond)
 
 // owns reports whether the lease holds, and is the one under which the session logged in.
 func (c *Clients) owns(a *state, now time.Duration) bool {
-	return c.Lease.Holds(now) && c.Incarnation() == a.incarnation
+	return c.Lease.Holds(now) && c.Present.Load() == a.incarnation
 }
 
 // awaitLease waits until the session may send, and returns what is left of the time-out. If the

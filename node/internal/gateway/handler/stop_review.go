@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/gateway"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/coordinator"
 )
@@ -14,8 +13,7 @@ var errUnreadable = wire.Errorf(wire.Unavailable,
 
 // Screens implements coordinator.Reviewer.
 func (c *Clients) Screens(s coordinator.Session, kind wire.Kind) bool {
-	client, isClient := s.(*gateway.Session)
-	return isClient && c.Policy.ScreensMessages(client, kind) && c.Hooks.WantsWholeStreams()
+	return c.Policy.ScreensMessages(s, kind) && c.Hooks.WantsWholeStreams()
 }
 
 // ReviewStop implements coordinator.Reviewer. A replacement is left to the regular review at the author's node,

@@ -4,7 +4,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/gateway"
-	"imroute/node/internal/routing/ownership"
 )
 
 // subscribe gives a session the messages that match a filter, or its part of those of a share. It
@@ -80,15 +79,11 @@ func (c *Clients) unsubscribe(s *gateway.Session, subscription string) {
 	}
 }
 
-// TopicsOf returns the transport and the topics of a session. h may be nil.
-func TopicsOf(h ownership.Holder) (transport string, topics []wire.Topic) {
-	s, ok := h.(*gateway.Session)
-	if !ok {
-		return "", nil
-	}
-	topics = stateOf(s).member.Topics()
+// Topics implements gateway.Backend.
+func (c *Clients) Topics(s *gateway.Session) []wire.Topic {
+	topics := stateOf(s).member.Topics()
 	for _, name := range s.OwnTopics() {
 		topics = append(topics, groupOf(s, name))
 	}
-	return s.Transport(), topics
+	return topics
 }

@@ -2,7 +2,6 @@ package handler
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/access"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing/presence"
 )
@@ -13,21 +12,24 @@ func (c *Clients) Watch(s *gateway.Session, f *wire.Frame) { c.watcher(s).Watch(
 func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 	a := stateOf(s)
 	if a.watcher == nil {
-		a.watcher = c.Presence.NewWatcher(s, func(kind wire.Kind, id, list string) *wire.Error {
-			return c.Policy.MayWatch(s, kind, id, list)
-		})
+		a.watcher = c.Presence.NewWatcher(s, watchPolicy{c, s})
 	}
 	return a.watcher
 }
 
-// EnterWatch is presence.Config.Enter.
-func (c *Clients) EnterWatch(h presence.Holder, group string, enter func()) *wire.Error {
-	s, ok := h.(*gateway.Session)
-	if !ok {
-		return c.Policy.Guard.Enter(c.ctx, access.MembershipOf(h.Client(), group), true, func(bool) { enter() })
-	}
-	joined := func() bool { return stateOf(s).member.Has(groupOf(s, group)) }
-	why := c.Policy.EnterWatch(c.ctx, s, group, joined, func(bool) { enter() })
-	closeIfUndecided(s, why)
+// watchPolicy implements presence.Policy for one session.
+type watchPolicy struct {
+	c *Clients
+	s *gateway.Session
+}
+
+func (p watchPolicy) MayWatch(kind wire.Kind, id, list string) *wire.Error {
+	return p.c.Policy.MayWatch(p.s, kind, id, list)
+}
+
+func (p watchPolicy) Enter(group string, enter func()) *wire.Error {
+	joined := func() bool { return stateOf(p.s).member.Has(groupOf(p.s, group)) }
+	why := p.c.Policy.EnterWatch(p.c.ctx, p.s, group, joined, func(bool) { enter() })
+	closeIfUndecided(p.s, why)
 	return why
 }

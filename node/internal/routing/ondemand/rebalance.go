@@ -38,7 +38,7 @@ func (s *Starter) Rebalance(ctx context.Context, prefix string) {
 }
 
 func (s *Starter) rebalance(ctx context.Context, prefix string) {
-	all := s.cfg.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
+	all := s.cfg.Table.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
 	average, emptiest, fullest := s.survey(ctx, all)
 	if fullest == nil {
 		return

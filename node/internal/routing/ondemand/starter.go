@@ -25,8 +25,13 @@ const (
 
 // Config is what a Starter works with. Every field is required.
 type Config struct {
-	Devices func(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device // from the local table
-	Dial    func(context.Context, raftfsm.Route) (net.Conn, error)          // opens a stream to a holder
+	Table Table
+	Dial  func(context.Context, raftfsm.Route) (net.Conn, error) // opens a stream to a holder
+}
+
+// Table is this node's copy of the state machine; *raftfsm.FSM implements it.
+type Table interface {
+	Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device
 }
 
 // Starter starts ids for the callers at one node. Its methods are safe for concurrent use.
@@ -104,7 +109,7 @@ func (s *Starter) kindsOf(id wire.ClientID) iter.Seq[[]raftfsm.Device] {
 		}
 		user := kindUser + id.ID[:min(len(id.ID), maxPrefix)]
 		for ; len(user) > len(kindUser); user = user[:len(user)-1] {
-			if all := s.cfg.Devices(wire.ClientID{ID: user}, nil); len(all) > 0 && !yield(all) {
+			if all := s.cfg.Table.Devices(wire.ClientID{ID: user}, nil); len(all) > 0 && !yield(all) {
 				return
 			}
 		}

@@ -18,6 +18,7 @@ import (
 
 // tidyHolder is a holder that is fenced as soon as it is closed.
 type tidyHolder struct {
+	Holder
 	id     wire.SessionID
 	epoch  wire.Epoch
 	closed bool
@@ -142,3 +143,8 @@ func (*tidyHolder) LacksInstanceID() bool     { return false }
 func (*tidyHolder) InBackground() bool        { return false }
 func (*tidyHolder) HandsOver() bool           { return false }
 func (*tidyHolder) CloseCode() wire.Code      { return wire.None }
+
+func (*tidyHolder) LoginAge() (time.Duration, bool) { return 0, false }
+func (*tidyHolder) LoginWait() time.Duration        { return time.Hour }
+func (*tidyHolder) Wanted(time.Duration)            {}
+func (*tidyHolder) HandOver(context.Context)        {}

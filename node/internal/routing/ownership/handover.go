@@ -15,12 +15,12 @@ import (
 // ends before its answer shows that the taker has given up or is out of reach.
 const handOverStep = revokeTry / 2
 
-// takerWaits returns how long the client of a login still waits, or 0 if nobody can say.
-func (o *Owner) takerWaits(taker Holder) time.Duration {
-	if taker == nil || o.cfg.TakerWaits == nil {
+// takerWaits returns how long the client of a login still waits, or 0 if there is no taker.
+func takerWaits(taker Holder) time.Duration {
+	if taker == nil {
 		return 0
 	}
-	return o.cfg.TakerWaits(taker)
+	return taker.LoginWait()
 }
 
 // handOver lets the holder of an id finish its work, unless its epoch is above upTo. That only delays a
@@ -29,21 +29,20 @@ func (o *Owner) takerWaits(taker Holder) time.Duration {
 // wait is the taker's time. handOver then returns after one step, and the taker calls it again until the holder
 // has finished. If ctx ends, the taker has given up. A wait of 0 means that no client waits, so the holder gets all of ctx.
 func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
-	cfg := &l.o.cfg
 	h, epoch := l.entries.open(id)
-	if h == nil || epoch > upTo || cfg.HandOver == nil {
+	if h == nil || epoch > upTo {
 		return true, nil
 	}
-	if wait == 0 || cfg.Wanted == nil {
-		cfg.HandOver(ctx, h)
+	if wait == 0 {
+		h.HandOver(ctx)
 		return true, context.Cause(ctx)
 	}
-	cfg.Wanted(h, wait)
+	h.Wanted(wait)
 	step, cancel := context.WithTimeout(ctx, handOverStep)
 	defer cancel()
-	cfg.HandOver(step, h)
+	h.HandOver(step)
 	if ctx.Err() != nil {
-		cfg.Wanted(h, 0)
+		h.Wanted(0)
 	}
 	return step.Err() == nil, context.Cause(ctx)
 }
@@ -51,7 +50,7 @@ func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, upTo wire.
 // handOverHere is handOver for a taker at the holder's own node.
 func (l *Incarnation) handOverHere(ctx context.Context, taker Holder) error {
 	for {
-		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, l.o.takerWaits(taker))
+		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, taker.LoginWait())
 		if finished || err != nil {
 			return err
 		}
@@ -76,7 +75,7 @@ func (o *Owner) withdraw(ctx context.Context, q wire.RevokeRequest, at wire.Node
 
 // withdrawn is the other end of withdraw.
 func (l *Incarnation) withdrawn(id wire.ClientID, upTo wire.Epoch) {
-	if h, epoch := l.entries.open(id); h != nil && epoch <= upTo && l.o.cfg.Wanted != nil {
-		l.o.cfg.Wanted(h, 0)
+	if h, epoch := l.entries.open(id); h != nil && epoch <= upTo {
+		h.Wanted(0)
 	}
 }

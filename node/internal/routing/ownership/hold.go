@@ -49,7 +49,7 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 	}
 	before, _ := l.neighbours(h.Client(), h)
 	*met = true
-	if replaces && l.hasNewer(h.Client(), h, h.ID(), o.lateMS(h)) {
+	if replaces && l.hasNewer(h.Client(), h, h.ID(), lateMS(h)) {
 		return 0, errNewerLogin
 	}
 	l.letFinish(ctx, h.Client(), h)

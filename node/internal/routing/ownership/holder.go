@@ -1,11 +1,13 @@
 package ownership
 
 import (
+	"context"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport"
 )
 
 // Holder owns an id on this node. It is a session of the gateway, also for an id that a Go program
@@ -13,8 +15,7 @@ import (
 //
 // Incarnation.Hold registers a holder, and Incarnation.Release reports its end. In between the node opens the
 // holder, delivers messages to it, and closes it when another holder takes the id over. All methods
-// may be called from several goroutines and must not block. Only the channel of Fenced is waited
-// for.
+// may be called from several goroutines and must not block, except for HandOver.
 type Holder interface {
 	// Client returns the id that is held. It never changes.
 	Client() wire.ClientID
@@ -30,8 +31,24 @@ type Holder interface {
 	LacksInstanceID() bool
 	// InBackground reports whether the client's application is out of its user's sight.
 	InBackground() bool
-	// HandsOver reports whether the holder finishes its work before its id moves.
+	// Details returns what operators see of the holder's connection and subscriptions.
+	Details() Details
+	// Program reports whether the holder belongs to a program of the cluster. owner is nil for the node's own.
+	Program() (owner any, ok bool)
+	// SlotHolder returns the id of the connection that carries a slot, and the slot's number. Otherwise both are zero.
+	SlotHolder() (wire.ClientID, uint32)
+
+	// LoginAge returns how long ago the user logged in. With late, the holder must not replace a newer login.
+	LoginAge() (age time.Duration, late bool)
+	// LoginWait returns how long the client still waits for its welcome, and at least a millisecond.
+	LoginWait() time.Duration
+	// HandsOver reports whether the holder finishes its work before its id moves. It then takes answers while it
+	// refuses other messages.
 	HandsOver() bool
+	// Wanted tells the holder how long a taker waits for its id, or 0 if the taker has given up.
+	Wanted(wait time.Duration)
+	// HandOver returns when the holder has finished its work, or when ctx ends.
+	HandOver(ctx context.Context)
 
 	// Open tells the holder that it owns the id under epoch. It has no effect after Close.
 	Open(epoch wire.Epoch)
@@ -52,6 +69,18 @@ type Holder interface {
 	Deliver(m *wire.Forward, receipt Receipt, cork *Cork) wire.Code
 	// DeliverMulticast is Deliver for a message that many holders share.
 	DeliverMulticast(c *Multicast) wire.Code
+	// QueueStored gives a stored message to a holder that does not use sync. The cork may be nil.
+	QueueStored(c *Multicast, cork *Cork) wire.Code
+	// Ended gives the holder the outcome of a message that it has sent.
+	Ended(counter uint64, o wire.Outcome)
+}
+
+// Details describes a holder for operators.
+type Details struct {
+	Transport string
+	Topics    []wire.Topic
+	Terms     *transport.Terms // of an MQTT client
+	Slots     int              // that the connection carries
 }
 
 // Receipt gets the outcomes of accepted messages.
@@ -104,7 +133,7 @@ type Multicast struct {
 	Number atomic.Uint64 // belongs to the replay lists; 0: none has the message
 }
 
-// Corking is the Receipt of a cast whose holders may delay their output until a cork is released.
+// Corking is the Receipt of a multicast whose holders may delay their output until a cork is released.
 type Corking interface {
 	Cork() *Cork // may return nil
 }

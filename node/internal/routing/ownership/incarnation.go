@@ -162,7 +162,7 @@ func (o *Owner) comeUp(ctx context.Context) (wire.Incarnation, error) {
 	if err := o.awaitSuccession(ctx, addrs.Mesh); err != nil {
 		return 0, err
 	}
-	boot, err := o.cfg.Boots.Boot()
+	boot, err := o.cfg.Dir.Boot()
 	if err != nil {
 		return 0, o.fail(fmt.Errorf("raising the boot counter: %w", err))
 	}
@@ -211,7 +211,7 @@ func (o *Owner) awaitSuccession(ctx context.Context, addr string) error {
 		if err := o.cfg.Host.Prepare(ctx); err != nil {
 			return fmt.Errorf("%w: %w", errNotYet, err)
 		}
-		if restart.MayReplace(row, len(o.cfg.Table.Nodes()), addr, o.cfg.SameLock()) {
+		if restart.MayReplace(row, len(o.cfg.Table.Nodes()), addr, o.cfg.Dir.SameLock()) {
 			return nil
 		}
 		if row.Boot == o.cfg.Fenced { // no leader heard the former process when it stopped
@@ -228,13 +228,13 @@ func (o *Owner) awaitSuccession(ctx context.Context, addr string) error {
 
 // CheckBoot stops the node if somebody has seen a later start of it than the data folder knows.
 func (o *Owner) CheckBoot(seen wire.Boot) error {
-	if seen <= o.cfg.Boots.LastBoot() {
+	if seen <= o.cfg.Dir.LastBoot() {
 		return nil
 	}
 	return o.fail(fmt.Errorf("the data folder is an older copy, for example from a backup: the cluster has seen start %d "+
 		"of this node, and the folder knows only start %d. The folder lacks the later promises of the node. "+
 		"Keep it, and start with a new one: `imctl node remove %s` removes the old member, then the node joins anew",
-		seen, o.cfg.Boots.LastBoot(), o.cfg.Name))
+		seen, o.cfg.Dir.LastBoot(), o.cfg.Name))
 }
 
 func (o *Owner) fail(err error) error {

@@ -10,10 +10,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/quorum"
 	"imroute/raftfsm"
@@ -31,12 +33,10 @@ type Config struct {
 	Version string // of this program
 	Zone    string // may be empty
 
-	// SameLock is datadir.Dir.SameLock: see restart.MayReplace.
-	SameLock func() bool
-	// Fenced is datadir.Dir.Fenced: the boot of a former process that stopped in order, or 0.
+	// Fenced is the boot of a former process that stopped in order, or 0.
 	Fenced wire.Boot
 
-	Boots  Boots
+	Dir    *datadir.Dir
 	Store  *raftgroup.Store
 	Table  *raftfsm.FSM
 	Quorum *quorum.Client
@@ -62,25 +62,7 @@ type Config struct {
 	// far as they can be reached. Until then, none of its ids is given up. It may be nil.
 	Announced <-chan struct{}
 
-	// HandOver lets a holder finish its work before a takeover closes it. It may be nil.
-	HandOver func(context.Context, Holder)
-	// TakerWaits returns how long the client of a login still waits, and at least a millisecond. Wanted tells that
-	// time to the holder of the id, or 0 if the client has given up. Both are set, or neither.
-	TakerWaits func(taker Holder) time.Duration
-	Wanted     func(h Holder, wait time.Duration)
-	// LateBy returns the age of a login that must not replace a newer one, or 0. Newer reports whether h is such a
-	// one; taker is nil if it is at another node. Both are set, or neither.
-	LateBy func(taker Holder) time.Duration
-	Newer  func(h, taker Holder, than time.Duration) bool
-
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
-}
-
-// Boots counts the starts of this node, on disk; *datadir.Dir implements it.
-type Boots interface {
-	LastBoot() wire.Boot
-	// Boot raises the counter and returns it.
-	Boot() (wire.Boot, error)
 }
 
 // Host is the node around the Owner.
@@ -125,6 +107,8 @@ type Owner struct {
 	overdueAt atomic.Int64 // see Overdue
 	confirmed Lease        // see ConfirmTable; only its end is used
 
+	noteGuests func() error // runs once
+
 	stats Stats
 }
 
@@ -133,10 +117,11 @@ func New(cfg Config) *Owner {
 	return &Owner{
 		cfg: cfg, endings: newEndings(cfg.Table), voters: cfg.Store.Voters,
 		takeoverLimiter: newTakeoverLimiter(cfg.TakeoverBurst, cfg.TakeoverEvery), check: make(chan struct{}, 1),
+		noteGuests: sync.OnceValue(func() error { return cfg.Dir.SetSecret(datadir.Guests, []byte("yes\n")) }),
 	}
 }
 
-// Incarnation returns the present incarnation, or nil.
+// Current returns the present incarnation, or nil.
 func (o *Owner) Current() *Incarnation { return o.present.Load() }
 
 // Stop prevents further incarnations. The present one continues.
@@ -163,6 +148,18 @@ func (o *Owner) SayDown(ctx context.Context) {
 	if _, err := o.cfg.Quorum.Propose(ctx, cmd); err != nil {
 		o.cfg.Log.Info("no leader heard that this node stops; its lease will run out", "err", err)
 	}
+}
+
+// NoteGuests records on disk that other processes hold ids under this node's lease, so that a restart waits for them.
+func (o *Owner) NoteGuests() error { return o.noteGuests() }
+
+// ForgetGuests spares the next process that wait, unless the guests of an earlier one may still hold ids.
+// The guests of this process must have given theirs up.
+func (o *Owner) ForgetGuests() error {
+	if clock.Now() < o.cfg.HeldUntil {
+		return nil
+	}
+	return o.cfg.Dir.RemoveSecret(datadir.Guests)
 }
 
 // Stats counts since the start of the process.

@@ -52,8 +52,8 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		var reply wire.RevokeReply
 		err := turns.take(over, tell)
 		if err == nil {
-			q.WaitMS = uint32(o.takerWaits(taker).Milliseconds())
-			q.AgeMS = o.lateMS(taker)
+			q.WaitMS = uint32(takerWaits(taker).Milliseconds())
+			q.AgeMS = lateMS(taker)
 			try, stop := context.WithTimeout(over, revokeTry)
 			err = o.cfg.Quorum.Ask(try, at, wire.CallRevoke, q, &reply)
 			stop()

@@ -19,7 +19,7 @@ func (p *Presence) storedLastSeen(ids []wire.ClientID) map[wire.ClientID]int64 {
 	if p.cfg.LastSeen == nil {
 		return nil
 	}
-	return p.cfg.LastSeen(p.ctx, slices.DeleteFunc(slices.Clone(ids), func(id wire.ClientID) bool {
+	return p.cfg.LastSeen.LastSeen(p.ctx, slices.DeleteFunc(slices.Clone(ids), func(id wire.ClientID) bool {
 		_, online := p.newest(id)
 		return online
 	}))

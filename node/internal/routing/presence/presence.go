@@ -32,30 +32,23 @@ import (
 	"imroute/raftfsm"
 )
 
-// Config has the settings of a Presence. All fields except Friends and Blocks are required.
+// Config has the settings of a Presence. All fields except Friends, Blocks and LastSeen are required.
 type Config struct {
 	Table Table
 	// Events are those of Table, from before the first watch on. Run closes them.
 	Events *raftfsm.Subscription
-	// Refresh returns once Table holds every change acknowledged before the call.
-	Refresh func(ctx context.Context) error
-	// Ages returns the age of each session, and 0 where the age is unknown.
-	Ages func(ctx context.Context, of []raftfsm.Route) []time.Duration
+	Quorum Quorum
+	Owner  Owner
 	// Open opens a stream to an incarnation of a node, which calls Tell there.
 	Open func(ctx context.Context, to raftfsm.Holder) (net.Conn, error)
-	// Enter calls enter if a holder has access to a group, and otherwise returns why not. It may
-	// wait. Expel finds every watch that Enter has let in. Nil: all groups are open.
-	Enter func(h Holder, group string, enter func()) *wire.Error
-	// NodeName returns a node's name for people.
-	NodeName func(wire.NodeID) string
 	// Friends returns the clients that a client sees when it watches its friends. Nil: clients
 	// cannot watch friends.
 	Friends FriendSource
 	Log     *slog.Logger
 	// Blocks hides users from watchers. Events must include BlocksChanged then.
 	Blocks Blocks
-	// LastSeen returns when users were last connected. Nil: presence does not report that.
-	LastSeen func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]int64
+	// LastSeen is nil if the operator has not asked for these times.
+	LastSeen LastSeen
 
 	Now func() time.Time // the cluster's time; nil: the machine's
 }
@@ -66,6 +59,24 @@ type Table interface {
 	Lookup(wire.ClientID) (raftfsm.Route, bool)
 	Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device
 	Holders(group wire.Topic, buf []raftfsm.Holder) []raftfsm.Holder
+	NameOf(wire.NodeID) string
+}
+
+// Quorum reaches the leader; *quorum.Client implements it.
+type Quorum interface {
+	// Refresh returns once Table holds every change acknowledged before the call.
+	Refresh(context.Context) error
+}
+
+// Owner asks the owners of ids; *ownership.Owner implements it.
+type Owner interface {
+	// Ages returns the age of each session, and 0 where the age is unknown.
+	Ages(ctx context.Context, of []raftfsm.Route) []time.Duration
+}
+
+// LastSeen knows when users were last connected; *lastseen.Tracker implements it.
+type LastSeen interface {
+	LastSeen(ctx context.Context, users []wire.ClientID) map[wire.ClientID]int64
 }
 
 // Presence tells the holders on this node which clients are online. All methods are safe for
@@ -287,7 +298,7 @@ func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
 	if epoch, hidden := s.hidden[w]; hidden {
 		f.Epoch = epoch
 	} else if s.online {
-		f.Online, f.Node, f.Since = 1, p.cfg.NodeName(s.node), uint64(s.since)
+		f.Online, f.Node, f.Since = 1, p.cfg.Table.NameOf(s.node), uint64(s.since)
 	} else {
 		f.LastSeen = uint64(s.lastSeen)
 	}

@@ -65,6 +65,7 @@ func (f *table) set(id string, node wire.NodeID, epoch wire.Epoch) {
 
 // holder has room for a limited number of states.
 type holder struct {
+	Holder
 	mu      sync.Mutex
 	room    int
 	got     []wire.Frame
@@ -112,16 +113,12 @@ func TestSlowHolder(t *testing.T) {
 		tab := &table{by: map[wire.ClientID]raftfsm.Route{}}
 		ctx, stop := context.WithCancel(t.Context())
 		p := New(ctx, Config{
-			Table: tab, Events: fsm.Subscribe(1), NodeName: func(id wire.NodeID) string { return fmt.Sprintf("n%d", id) },
-			Refresh: func(context.Context) error { return nil },
-			Ages: func(_ context.Context, of []raftfsm.Route) []time.Duration {
-				return slices.Repeat([]time.Duration{5 * time.Second}, len(of))
-			},
+			Table: tab, Events: fsm.Subscribe(1), Quorum: cluster{}, Owner: cluster{},
 		})
 		var running sync.WaitGroup
 		running.Go(p.Run)
 		h := &holder{room: 3}
-		w := p.NewWatcher(h, func(wire.Kind, string, string) *wire.Error { return nil })
+		w := p.NewWatcher(h, allowAll{})
 		ids := []string{"a", "b", "c", "d", "e"}
 		tab.set("a", 1, 7)
 		start := uint64(time.Now().UnixMilli())
@@ -243,4 +240,24 @@ func TestFriendSourceErrors(t *testing.T) {
 	ask(t.Context(), p, &Refused{"not for guests"}, "refuses: not for guests", 2)
 	ask(t.Context(), p, inside, plain, 3)
 	ask(t.Context(), p, nil, "", 4)
+}
+
+func (*table) NameOf(id wire.NodeID) string { return fmt.Sprintf("n%d", id) }
+
+// cluster has a table that is always current, and sessions that are five seconds old.
+type cluster struct{}
+
+func (cluster) Refresh(context.Context) error { return nil }
+
+func (cluster) Ages(_ context.Context, of []raftfsm.Route) []time.Duration {
+	return slices.Repeat([]time.Duration{5 * time.Second}, len(of))
+}
+
+type allowAll struct{}
+
+func (allowAll) MayWatch(wire.Kind, string, string) *wire.Error { return nil }
+
+func (allowAll) Enter(_ string, enter func()) *wire.Error {
+	enter()
+	return nil
 }

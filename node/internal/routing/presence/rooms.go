@@ -59,16 +59,16 @@ type progress struct {
 func (w *Watcher) watchGroup(name string, stop bool) (wire.Code, string) {
 	p, t, text := w.p, wire.Topic{Tenant: w.holder.Client().Tenant, Kind: wire.TopicGroup, Name: name}, ""
 	if !stop {
-		if why := w.may(wire.ToGroup, name, ""); why != nil {
+		if why := w.policy.MayWatch(wire.ToGroup, name, ""); why != nil {
 			return why.Code, why.Text
 		}
 		text = p.refresh()
 	}
-	if stop || p.cfg.Enter == nil {
+	if stop {
 		return w.setWatch(t, stop, text)
 	}
 	var code wire.Code
-	if why := p.cfg.Enter(w.holder, name, func() { code, text = w.setWatch(t, false, text) }); why != nil {
+	if why := w.policy.Enter(name, func() { code, text = w.setWatch(t, false, text) }); why != nil {
 		return why.Code, why.Text
 	}
 	return code, text

@@ -80,7 +80,7 @@ func (w *world) start(id wire.NodeID) {
 	}
 	n.incarnation = w.apply(&raftfsm.Command{Kind: raftfsm.KindNodeUp, Node: id, Boot: boot, Version: "v", Addrs: wire.Addrs{Mesh: "a:1"}}).Incarnation
 	n.topics = topic.New[*routing.Member](n.propose)
-	n.Presence = New(ctx, Config{Table: w.fsm, Events: w.fsm.Subscribe(4096), Refresh: func(context.Context) error { return nil }, Open: w.open})
+	n.Presence = New(ctx, Config{Table: w.fsm, Events: w.fsm.Subscribe(4096), Quorum: cluster{}, Open: w.open})
 	n.running.Go(func() { n.topics.Run(ctx) })
 	n.running.Go(n.Run)
 	w.mu.Lock()
@@ -162,6 +162,7 @@ func (w *world) want() []string {
 
 // testHolder follows the members frames as a client does.
 type testHolder struct {
+	Holder
 	t       testing.TB
 	refuses func() bool // it has no room
 
@@ -220,8 +221,6 @@ func (h *testHolder) members() []string {
 	return slices.Sorted(maps.Keys(h.now))
 }
 
-func may(wire.Kind, string, string) *wire.Error { return nil }
-
 // settle waits for longer than any news takes in this world.
 func settle() {
 	time.Sleep(10 * time.Second)
@@ -261,7 +260,7 @@ func randomRoom(t *testing.T, seed uint64) {
 		v := &watching{n: w.nodes[id], h: newHolder(t)}
 		slow := rand.New(rand.NewPCG(seed, uint64(len(watchers)))) // guarded by the holder's mu
 		v.h.refuses = func() bool { return slow.IntN(3) == 0 }
-		v.w = v.n.NewWatcher(v.h, may)
+		v.w = v.n.NewWatcher(v.h, allowAll{})
 		v.w.Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
 		watchers = append(watchers, v)
 	}
@@ -329,7 +328,7 @@ func TestCrowdComesAtOnce(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()
 		h := newHolder(t)
-		w.nodes[1].NewWatcher(h, may).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
+		w.nodes[1].NewWatcher(h, allowAll{}).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
 		settle()
 		for i := range 1000 {
 			w.nodes[1+i%3].join(fmt.Sprint("user", i))
@@ -347,7 +346,7 @@ func TestMoveIsNoGoodbye(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()
 		h := newHolder(t)
-		w.nodes[1].NewWatcher(h, may).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
+		w.nodes[1].NewWatcher(h, allowAll{}).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
 		w.nodes[2].join("bob")
 		settle()
 		w.nodes[2].leave("bob")
@@ -374,7 +373,7 @@ func TestVeryLargeGroup(t *testing.T) {
 			w.nodes[1].join(fmt.Sprint("user", i))
 		}
 		h := newHolder(t)
-		w.nodes[2].NewWatcher(h, may).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
+		w.nodes[2].NewWatcher(h, allowAll{}).Watch(&wire.Frame{Type: wire.TypeWatch, Kind: wire.ToGroup, IDs: nil, To: "lobby", ID: 1})
 		settle()
 		if n := len(h.members()); n != maxMembers {
 			t.Errorf("%d members", n)

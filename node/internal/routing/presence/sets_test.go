@@ -13,7 +13,10 @@ import (
 )
 
 // sink is a holder that keeps nothing.
-type sink struct{ id string }
+type sink struct {
+	Holder
+	id string
+}
 
 func (s sink) Client() wire.ClientID                  { return wire.ClientID{ID: s.id} }
 func (sink) Presence(*wire.Frame) bool                { return true }
@@ -48,13 +51,13 @@ func TestBytesOfAWatcher(t *testing.T) {
 			}
 			p := New(t.Context(), Config{
 				Table:   &table{},
-				Refresh: func(context.Context) error { return nil },
+				Quorum:  cluster{},
 				Friends: func(context.Context, wire.ClientID) ([]string, error) { return draw(), nil },
 			})
 			before := liveBytes()
 			var watchers []*Watcher
 			for i := range users {
-				w := p.NewWatcher(sink{fmt.Sprint("user-", i)}, func(wire.Kind, string, string) *wire.Error { return nil })
+				w := p.NewWatcher(sink{id: fmt.Sprint("user-", i)}, allowAll{})
 				watchers = append(watchers, w)
 				if c.list != "" {
 					w.Watch(&wire.Frame{Type: wire.TypeWatch, To: c.list})

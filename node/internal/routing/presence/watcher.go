@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/base/work"
 	"imroute/raftfsm"
@@ -25,18 +26,27 @@ const (
 
 // Holder has the methods that a watcher needs of its holder. No method may block.
 type Holder interface {
-	Client() wire.ClientID
+	access.Client
 	// Presence takes a state. It returns false if there is no room at the moment.
 	Presence(f *wire.Frame) bool
 	// Result answers the request with that id.
 	Result(id uint64, code wire.Code, owner, text string)
 }
 
+// Policy decides what one holder may watch.
+type Policy interface {
+	// MayWatch returns why the holder may not watch an id or a group, or nil. list is the list that has the id, or "".
+	MayWatch(kind wire.Kind, id, list string) *wire.Error
+	// Enter calls enter if the holder has access to a group, and otherwise returns why not. It may
+	// wait. Expel finds every watch that Enter has let in.
+	Enter(group string, enter func()) *wire.Error
+}
+
 // Watcher is one holder's part of a Presence. All methods are safe for concurrent use.
 type Watcher struct {
 	p        *Presence
 	holder   Holder
-	may      func(kind wire.Kind, id, list string) *wire.Error
+	policy   Policy
 	requests work.Queue[wire.Frame]
 	late     atomic.Bool // the watcher has entries in Presence.late; set under the mu of Presence
 
@@ -48,10 +58,9 @@ type Watcher struct {
 	ended bool
 }
 
-// NewWatcher returns the watcher of a holder. may returns an error if the holder must not watch an
-// id or a group.
-func (p *Presence) NewWatcher(h Holder, may func(kind wire.Kind, id, list string) *wire.Error) *Watcher {
-	w := &Watcher{p: p, holder: h, may: may, groups: map[wire.Topic]struct{}{}}
+// NewWatcher returns the watcher of a holder.
+func (p *Presence) NewWatcher(h Holder, policy Policy) *Watcher {
+	w := &Watcher{p: p, holder: h, policy: policy, groups: map[wire.Topic]struct{}{}}
 	w.requests = work.Queue[wire.Frame]{Group: &p.work, Limit: maxRequests, Batch: 1, Do: func(f []wire.Frame) { w.do(&f[0]) }}
 	return w
 }
@@ -110,7 +119,7 @@ func (w *Watcher) watch(ids []string, list string) (wire.Code, string) {
 	}
 	keys := make([]wire.ClientID, 0, len(ids))
 	for _, id := range ids {
-		if why := w.may(wire.ToClient, id, list); why != nil {
+		if why := w.policy.MayWatch(wire.ToClient, id, list); why != nil {
 			if list != "" {
 				continue // the client sees those friends only that it may watch
 			}
@@ -136,7 +145,7 @@ func (w *Watcher) watch(ids []string, list string) (wire.Code, string) {
 func (p *Presence) refresh() string {
 	ctx, cancel := context.WithTimeout(p.ctx, watchTimeout)
 	defer cancel()
-	if p.cfg.Refresh(ctx) != nil {
+	if p.cfg.Quorum.Refresh(ctx) != nil {
 		return "without a quorum: as far as this node knows"
 	}
 	return ""
@@ -166,7 +175,7 @@ func (p *Presence) began(ids []wire.ClientID) map[wire.Epoch]int64 {
 	ctx, cancel := context.WithTimeout(p.ctx, watchTimeout)
 	defer cancel()
 	began := make(map[wire.Epoch]int64, len(unknown))
-	for i, age := range p.cfg.Ages(ctx, unknown) {
+	for i, age := range p.cfg.Owner.Ages(ctx, unknown) {
 		if age > 0 {
 			began[unknown[i].Epoch] = walltime.Read(p.cfg.Now).Add(-age).UnixMilli()
 		}
@@ -239,7 +248,7 @@ func (p *Presence) unwatch(w *Watcher, id wire.ClientID, list string) {
 func (w *Watcher) recheck() {
 	for _, id := range w.watched() {
 		// Whether an id had to come from the list was settled when its watch began.
-		if w.may(wire.ToClient, id, wire.FriendsList) != nil {
+		if w.policy.MayWatch(wire.ToClient, id, wire.FriendsList) != nil {
 			w.unwatch([]string{id}, "")
 		}
 	}
@@ -247,9 +256,9 @@ func (w *Watcher) recheck() {
 	groups := slices.Collect(maps.Keys(w.groups))
 	w.p.rooms.mu.Unlock()
 	for _, t := range groups {
-		why := w.may(wire.ToGroup, t.Name, "")
-		if why == nil && w.p.cfg.Enter != nil {
-			why = w.p.cfg.Enter(w.holder, t.Name, func() {})
+		why := w.policy.MayWatch(wire.ToGroup, t.Name, "")
+		if why == nil {
+			why = w.policy.Enter(t.Name, func() {})
 		}
 		if why != nil {
 			w.watchGroup(t.Name, true)

@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/work"
+	"imroute/node/internal/routing"
 	"imroute/raftfsm"
 )
 
@@ -99,7 +100,7 @@ func (c *Client) endFormerList() {
 }
 
 // Absent yields the ended sessions whose lists collect messages.
-func (sv *Service) Absent(yield func(Member) bool) {
+func (sv *Service) Absent(yield func(routing.Session) bool) {
 	for _, l := range sv.absentLists() {
 		if !yield(l.client.member) {
 			return

@@ -36,6 +36,11 @@ type losses struct {
 	by map[source]map[Address]struct{}
 }
 
+// LostOnTheWay implements routing.Replay.
+func (sv *Service) LostOnTheWay(to wire.NodeID, m *wire.Forward) {
+	sv.NoteLoss(to, m.Incarnation, Address{Tenant: m.Tenant, Kind: m.Kind, To: m.To})
+}
+
 // NoteLoss follows when an incarnation may not have got a message to many from this node. It does not block.
 func (sv *Service) NoteLoss(node wire.NodeID, incarnation wire.Incarnation, a Address) {
 	ls, to := &sv.losses, source{node, incarnation}

@@ -3,11 +3,12 @@ package coordinator
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/mqttmsg"
+	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 )
 
 // forOtherDevice reports whether c is a message to the user of s whose sender may reach only another device.
-func forOtherDevice(s Session, c *store.Change) bool {
+func forOtherDevice(s ownership.Holder, c *store.Change) bool {
 	if !c.HasProps || c.Kind != store.Send || c.To.Kind != wire.ToClient {
 		return false
 	}

@@ -49,7 +49,7 @@ func (l *live) encoded() *live {
 
 // senderOf is the Sender of the changes that this run of a client's program makes. It gets their
 // results instead of the changes.
-func senderOf(s Session) uint64 { return wire.Sender(s.Client(), s.ID().Instance) }
+func senderOf(s ownership.Holder) uint64 { return wire.Sender(s.Client(), s.ID().Instance) }
 
 // Reader is a session that reads stored conversations. After a sync it gets every change of its
 // user's conversations once, in order. A client that reads slowly, or was away, first gets what it

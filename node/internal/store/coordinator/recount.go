@@ -34,9 +34,8 @@ func (r *Reader) noteRecountLocked(c *store.Change) {
 
 // noteDeletedUser plans a head whose client is store.Nobody. The recalls of a deleted user's messages in a group
 // come before the store removes the name from them, so only this head makes a view read them again.
-func (k *Coordinator) noteDeletedUser(h ownership.Holder, group store.Address) {
-	s, ok := h.(Session)
-	if !ok {
+func (k *Coordinator) noteDeletedUser(s ownership.Holder, group store.Address) {
+	if s == nil {
 		return
 	}
 	if r := k.syncedReader(s); r != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
@@ -17,21 +18,19 @@ import (
 // Session is a client's connection. *gateway.Session implements it.
 type Session interface {
 	ownership.Holder
+	access.Client
 	// Queue puts a frame behind the messages that wait to be written. With wire.Overloaded there is
 	// no room until Drained is closed. Any other code means that the session has ended.
 	Queue(f *wire.Frame) wire.Code
 	QueueShared(f *wire.Shared) wire.Code
 	// QueueCorked is QueueShared, but the write may wait for the release of a cork.
 	QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code
-	// QueueStored is QueueCorked for a message to a session that does not use sync. The cork may be nil.
-	QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code
 	Drained() <-chan struct{}
 	// ListStored keeps a change for the client's next session, and ReportLoss reports a gap: see package replay.
 	ListStored(c *ownership.Multicast)
 	ReportLoss()
 
-	// Ended tells how a message or another op ended. Answer answers any other frame with an id.
-	Ended(counter uint64, o wire.Outcome)
+	// Answer answers a frame with an id that is neither a message nor another op.
 	Answer(id uint64, o wire.Outcome)
 }
 
@@ -288,9 +287,8 @@ func (k *Coordinator) dispatch(c *live) {
 
 // give passes changes to a session. One that does not use sync gets messages only while it has
 // room.
-func (k *Coordinator) give(h ownership.Holder, changes ...*live) {
-	s, ok := h.(Session)
-	if !ok {
+func (k *Coordinator) give(s ownership.Holder, changes ...*live) {
+	if s == nil {
 		return
 	}
 	if r := k.syncedReader(s); r != nil {
@@ -306,7 +304,7 @@ func (k *Coordinator) give(h ownership.Holder, changes ...*live) {
 }
 
 // syncedReader returns the Reader of a session that uses sync, or nil.
-func (k *Coordinator) syncedReader(s Session) *Reader {
+func (k *Coordinator) syncedReader(s ownership.Holder) *Reader {
 	for _, r := range k.readersOf(wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}) {
 		if r.s == s && r.synced.Load() {
 			return r

@@ -18,6 +18,7 @@ import (
 // registering is a session without a connection. It measures the cost of a login after the
 // handshake.
 type registering struct {
+	ownership.Holder
 	client wire.ClientID
 	id     wire.SessionID
 	epoch  atomic.Uint64
@@ -140,3 +141,8 @@ func (*registering) LacksInstanceID() bool     { return false }
 func (*registering) InBackground() bool        { return false }
 func (*registering) HandsOver() bool           { return false }
 func (*registering) CloseCode() wire.Code      { return wire.None }
+
+func (*registering) LoginAge() (time.Duration, bool) { return 0, false }
+func (*registering) LoginWait() time.Duration        { return time.Hour }
+func (*registering) Wanted(time.Duration)            {}
+func (*registering) HandOver(context.Context)        {}

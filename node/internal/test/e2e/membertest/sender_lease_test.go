@@ -1,6 +1,7 @@
 package membertest
 
 import (
+	"context"
 	"errors"
 	"runtime"
 	"testing"
@@ -119,3 +120,8 @@ func TestNoSendingWithoutLease(t *testing.T) {
 		}
 	})
 }
+
+func (*slowFence) LoginAge() (time.Duration, bool) { return 0, false }
+func (*slowFence) LoginWait() time.Duration        { return time.Hour }
+func (*slowFence) Wanted(time.Duration)            {}
+func (*slowFence) HandOver(context.Context)        {}
