@@ -215,7 +215,10 @@ var dutyPauses = backoff.Policy{First: 50 * time.Millisecond, Max: 500 * time.Mi
 
 // hasDuties tells whether the others still count on this node's vote, its copy of the store, or its key of the CA.
 func (m *Member) hasDuties(ctx context.Context) bool {
-	return m.isVoter(m.self.ID) || m.MustStay() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil
+	if m.isVoter(m.self.ID) || m.DelayLeave != nil && m.DelayLeave() {
+		return true
+	}
+	return m.MustStay() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil
 }
 
 // awaitsClients reports whether a leave still waits for sessions to end. A program's ids get up to a minute more,

@@ -54,6 +54,9 @@ type Parts struct {
 	Zone         string        // may be empty
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
 	BeforeWrite  func() error  // see node.Host; may be nil
+
+	// DelayLeave is for tests, and may be nil. While it returns true, a node that has lost its vote does not remove itself.
+	DelayLeave func() bool
 }
 
 // Restore is that of the backup with which the node's cluster begins. *backup.FirstRestore implements it.

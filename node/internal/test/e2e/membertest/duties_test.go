@@ -377,7 +377,7 @@ func TestLeaveCancelledAtTheEnd(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		n3.Parts().Member.Needed = func() bool { // the last question before the removal
+		n3.Parts().Member.DelayLeave = func() bool { // the last question before the removal
 			if !votes() {
 				cancel()
 			}

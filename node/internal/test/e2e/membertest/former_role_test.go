@@ -34,7 +34,7 @@ func TestLeaveCancelledBeforeARestart(t *testing.T) {
 					_, err := n3.Parts().PromoteNode(c.Ctx, "n3")
 					c.Must(err)
 				}
-				n3.Parts().Member.Needed = func() bool { return true } // delays the removal
+				n3.Parts().Member.DelayLeave = func() bool { return true } // delays the removal
 				_, err := n3.Parts().LeaveNode(c.Ctx, "n3", false)
 				c.Must(err)
 				awaitRole(c, n1, n3.ID(), raftfsm.RoleNonVoter)
@@ -70,7 +70,7 @@ func TestCancelledLeaveOfANonVoter(t *testing.T) {
 				}
 				asked := make(chan struct{})
 				noteAsked := sync.OnceFunc(func() { close(asked) })
-				n3.Parts().Member.Needed = func() bool {
+				n3.Parts().Member.DelayLeave = func() bool {
 					noteAsked()
 					return true
 				}
