@@ -35,8 +35,8 @@ is no such answer (exit code 4). --consistency local asks one node for what it k
 code is 3 if the client is not connected.
 
 Get also shows why the client's last session ended and what it was last refused, as long as a node
-remembers that. For an MQTT client it shows the user name, protocol version, keep-alive, will,
-subscriptions and queue.`,
+remembers that, and how many stored messages its user has not read. For an MQTT client it shows
+the user name, protocol version, keep-alive, will, subscriptions and queue.`,
 		ValidArgsFunction: a.CompleteClients(1),
 	}, func(ctx context.Context, id wire.ClientID) error {
 		if consistency != admin.Linearizable && consistency != admin.Local {
@@ -104,6 +104,9 @@ func printRoute(a *kit.App, r admin.Route) {
 			a.Printf("  subscribed to %s\n", name)
 		}
 	}
+	if r.Waiting != nil {
+		a.Printf("%s\n", waitingText(r.Waiting))
+	}
 	for _, in := range r.Incidents {
 		a.Printf("%s\n", incidentText(&in))
 	}
@@ -125,6 +128,16 @@ func printRoute(a *kit.App, r admin.Route) {
 		}
 		a.Print(t.String())
 	}
+}
+
+func waitingText(w *admin.WaitingMessages) string {
+	switch {
+	case w.Error != "":
+		return "stored messages waiting: unknown (" + w.Error + ")"
+	case w.More:
+		return fmt.Sprintf("stored messages waiting: %d or more", w.Count)
+	}
+	return fmt.Sprintf("stored messages waiting: %d", w.Count)
 }
 
 // addConnection adds what an MQTT client has said in its CONNECT.

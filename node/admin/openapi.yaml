@@ -3341,6 +3341,9 @@ components:
             - mqtt-ws
             - program
             - slot
+        waiting:
+          $ref: '#/components/schemas/WaitingMessages'
+          description: in a linearizable answer, unless the client's user has read all stored messages
       required:
         - client
         - consistency
@@ -4549,6 +4552,22 @@ components:
         - os
         - protocol_version
         - version
+      type: object
+    WaitingMessages:
+      description: WaitingMessages counts the stored messages that a user has not marked as read.
+      properties:
+        count:
+          format: int64
+          minimum: 0
+          type: integer
+        error:
+          description: why they could not be counted
+          type: string
+        more:
+          description: 'there may be more: at most 1,000 count in each of at most 5,000 conversations'
+          type: boolean
+      required:
+        - count
       type: object
     Webhook:
       description: Webhook is the state of one back end, as one node sees it.

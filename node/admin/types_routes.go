@@ -49,6 +49,8 @@ type Route struct {
 	Subscribed    uint32   `json:"subscribed,omitempty"` // the number of all of them
 	// in a linearizable answer, also while the client is away
 	Stored *StoredSession `json:"stored,omitzero"`
+	// in a linearizable answer, unless the client's user has read all stored messages
+	Waiting *WaitingMessages `json:"waiting,omitzero"`
 	// in a linearizable answer: the last of each kind that nodes remember, the newest first
 	Incidents []Incident `json:"incidents,omitempty"`
 	// of a confirmed MQTT client
@@ -59,6 +61,14 @@ type Route struct {
 	Holder Holder `json:"holder,omitzero"` // of a confirmed slot
 	Slot   uint32 `json:"slot,omitempty"`  // its number there
 	Slots  uint32 `json:"slots,omitempty"` // that the connection of a confirmed client carries
+}
+
+// WaitingMessages counts the stored messages that a user has not marked as read.
+type WaitingMessages struct {
+	Count uint32 `json:"count"`
+	// there may be more: at most 1,000 count in each of at most 5,000 conversations
+	More  bool   `json:"more,omitempty"`
+	Error string `json:"error,omitempty"` // why they could not be counted
 }
 
 // Holder names a connection that carries slots.

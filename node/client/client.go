@@ -48,6 +48,7 @@ type Client struct {
 
 	resumption resumption
 	dispatched lastDispatched
+	unread     atomic.Pointer[unread] // set once, by a held id with hold.Sync
 
 	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any
 

@@ -31,6 +31,7 @@ func (c *Client) attachHolder() {
 	c.in.transient, c.inFlight.byRecipient = true, map[string]int{}
 	c.in.forgetAfter = &c.cfg.Holder.ForgetAfter
 	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
+	c.cfg.Holder.Sync = c.syncUnread
 	c.cfg.Holder.Waiting = func() int { return int(c.in.waiting.Load()) }
 }
 
@@ -98,7 +99,7 @@ func (s *session) heardStep(f *wire.Frame) {
 func (c *Client) flush(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for last := c.counter; c.ended == nil && ctx.Err() == nil && c.awaitsLocked(last); {
+	for last := c.counter; c.ended == nil && ctx.Err() == nil && (c.awaitsLocked(last) || c.awaitsMarksLocked()); {
 		if c.room == nil {
 			c.room = make(chan struct{})
 		}

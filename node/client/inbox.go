@@ -24,7 +24,7 @@ type inbox struct {
 
 	// transient makes each return when the inbox is empty. claim says when to call it again.
 	transient bool
-	waiting   atomic.Int32 // messages that the application has not taken, if the inbox is transient
+	waiting   atomic.Int32 // live messages that the application has not taken, if the inbox is transient
 
 	slot atomic.Pointer[slotmux.Conn] // that fills it, or nil
 
@@ -107,7 +107,7 @@ func (q *inbox) put(m *Message) (room bool) {
 	}
 	b.m[b.to] = *m
 	b.to++
-	if q.transient {
+	if q.transient && m.At == 0 {
 		q.waiting.Add(1)
 	}
 	room = q.bytes.Add(m.cost()) < q.limit
@@ -202,7 +202,7 @@ func (q *inbox) claim() bool {
 
 // taken gives the room of a message back.
 func (q *inbox) taken(m *Message) {
-	if q.transient {
+	if q.transient && m.At == 0 {
 		q.waiting.Add(-1)
 	}
 	cost := m.cost()

@@ -89,9 +89,12 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 func (c *Client) dispatch() {
 	c.in.each(c.closing, func(m *Message) {
 		m.turn = c.dispatched.next()
-		if c.cfg.Holder == nil {
+		switch {
+		case c.cfg.Holder == nil:
 			c.cfg.OnMessage(*m)
-		} else if !c.handleHeld(m) {
+		case m.At != 0:
+			c.handleStored(m)
+		case !c.handleHeld(m):
 			return
 		}
 		c.changes.wasHandled(m)

@@ -26,6 +26,9 @@ type Handler struct {
 	Stream func(ctx context.Context, c net.Conn)
 	// Groups are joined before the id is held.
 	Groups []string
+	// Sync also gives Message the stored messages that have waited for the id. With nil, it gets only those that are
+	// stored while the id is held.
+	Sync *Sync
 
 	// Finish saves the state before an orderly move: a release, a takeover, a drain, a leave or a close. By
 	// then Message has handled all that was delivered, and the streams have been ended. The id is still held,
@@ -57,7 +60,10 @@ func (h *Handler) complete() error {
 	if h.ForgetAfter != 0 && h.ForgetAfter < time.Minute {
 		return wire.Errorf(wire.BadRequest, "ForgetAfter is %v: want at least a minute, or 0 for no limit", h.ForgetAfter)
 	}
-	return nil
+	if h.Sync != nil && h.Message == nil {
+		return wire.Errorf(wire.BadRequest, "Sync needs a Message handler: the stored messages would count as done")
+	}
+	return h.Sync.validate()
 }
 
 // Held is an id that this program holds. Its Client sends in the name of the id, and joins groups.

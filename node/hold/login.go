@@ -62,6 +62,11 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
+	if err := h.beginSync(&handler); err != nil {
+		h.change(func() { h.stopped = true })
+		_ = h.Close(ctx) // err is the reason
+		return nil, fmt.Errorf("holding %q: %w", id, err)
+	}
 	h.epoch = h.State().Epoch
 	p.track(h)
 	if how.step != 0 && (life.Err() != nil || a.moves != p.moves.Load()) { // Shutdown or Move may have missed it
@@ -79,7 +84,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 		program: p, name: id, handler: handler, sender: how.sender, opening: how.step == handover.Paused, busy: 1,
 	}}
 	h.link = handover.Link{
-		Login: how.step, Timeout: handler.FinishTimeout,
+		Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil, Leaves: h.leavesStored,
 		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
 		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
 		Panicked: func(value any) { h.onPanic("Message", value) },

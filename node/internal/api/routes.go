@@ -60,7 +60,7 @@ func (o *Ops) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 		out.Devices = o.devices(q.Client)
 	}
 	if linearizable {
-		out.Stored = o.storedSession(ctx, q.Client)
+		out.Stored, out.Waiting = o.storedSession(ctx, q.Client), o.waitingMessages(ctx, q.Client)
 	}
 	if !out.Found && out.Stored != nil && out.Stored.Subscriptions > 0 {
 		out.StoredSubscriptions = o.storedSubscriptions(ctx, q.Client)

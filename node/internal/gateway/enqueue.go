@@ -80,6 +80,9 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	if code := s.handoverRefusalLocked(o); code != wire.None {
 		return code, false
 	}
+	if code := s.unreadRefusalLocked(o); code != wire.None {
+		return code, false
+	}
 	if o.stored && o.multicast != nil && s.replay.hasReplayed(o.shared.Frame()) {
 		s.g.st.drop(DropDuplicate, 1)
 		return wire.None, false

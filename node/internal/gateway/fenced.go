@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -27,6 +28,9 @@ func (s *Session) Leased() bool { return s.role.handover == fencedHandover }
 func (c *carrier) pinged(pong *wire.Frame, sent uint64, bundles bool) {
 	if bundles && c.own.phase == carrying { // it has no login to ask with
 		c.bundles = c.own.role.program.owner != nil // within the process, bundles would save nothing
+	}
+	if c.own.phase == carrying { // for the age of stored messages
+		pong.Time = uint64(walltime.Read(c.own.g.cfg.Now).UnixMilli())
 	}
 	if sent != 0 && c.fenced {
 		c.grant(pong, sent)

@@ -18,6 +18,7 @@ type handoverState struct {
 	// The other fields are guarded by Session.mu.
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
+	unread  unreadPhase
 
 	// Set by seal.
 	finished chan struct{} // closed when done is set, or when the session resumes; nil: it is not sealed

@@ -34,6 +34,9 @@ func (n *native) welcome(epoch wire.Epoch) {
 	if s.HandsOver() {
 		f.Handover = handover.Offer
 	}
+	if s.OffersUnread() {
+		f.Keep = 1
+	}
 	if s.receipts {
 		f.Receipts = 1
 	}

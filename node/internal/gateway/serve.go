@@ -146,6 +146,9 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	}
 	if f.Type.QueriesStore() {
 		s.pace()
+		if f.Type == wire.TypeSync && s.AboutUnread(f) {
+			s.beginCatchingUp()
+		}
 		node.Stored(s, f)
 		return nil
 	}
@@ -311,6 +314,9 @@ func (s *Session) identify(f *wire.Frame) *wire.Error {
 	s.acceptReceipts(f)
 	s.mu.Unlock()
 	if p := s.role.program; p != nil { // it needs no token, and no limit applies
+		if f.Keep != 0 && s.OffersUnread() {
+			s.beginCatchingUp()
+		}
 		return (*native)(s).checkLogin(f, p.owner == nil && f.Handover == 0)
 	}
 	if why := s.mayTry(); why != nil {

@@ -66,7 +66,7 @@ func (m *waitingMessage) late() bool {
 func (m *waitingMessage) forward() *wire.Forward {
 	from := m.s.Client()
 	return &wire.Forward{
-		Tenant: from.Tenant, From: from.ID, Kind: m.f.Kind, To: m.f.To,
+		Tenant: from.Tenant, From: senderOf(m.s, m.f).ID, Kind: m.f.Kind, To: m.f.To,
 		Instance: wire.Sender(from, m.s.ID().Instance), Counter: m.f.ID, Ack: m.f.Ack, Trace: m.f.Trace, Props: m.f.Props,
 	}
 }

@@ -11,6 +11,10 @@ import (
 )
 
 func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
+	if why := checkNotStoredSender(s); why != nil {
+		c.Registrations.Add(why.Code)
+		return 0, why
+	}
 	account := accountOf(s)
 	if why := c.Accounts.Enter(s, account); why != nil {
 		c.Registrations.Add(why.Code)
@@ -39,7 +43,11 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	s.CheckReplayWith(a.replay.Forbids)
 	s.Attachment = a
 	c.Coordinator.Opened(s)
-	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
+	switch {
+	case f.Keep == 0: // otherwise the client asks for stored messages by sync, and gets none before
+	case s.OffersUnread():
+		a.replay.UseSync(c.Coordinator.ExpectUnread(s, lastingGroups{a.member, c, s}))
+	default:
 		a.replay.UseSync(c.Coordinator.Expect(s, lastingGroups{a.member, c, s}))
 	}
 	if len(f.Groups) > 0 {

@@ -63,7 +63,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 		return
 	}
 	if f.Keep != 0 {
-		a.m.Terms = wire.TermsOf(f)
+		a.m.From, a.m.Terms = senderOf(s, f).ID, wire.TermsOf(f)
 		id := storedID(s, a.sender, f)
 		c.Coordinator.Send(c.Router.FollowStored(s, a.m, id), a.m, id, f.Refs, timeout)
 		return
@@ -117,7 +117,7 @@ func (c *Clients) afterWait(g *groupCheck, deadline time.Duration) *wire.Error {
 // storedID returns the id of a message with keep. sender is the instance in the session's messages.
 func storedID(s *gateway.Session, sender uint64, f *wire.Frame) wire.MessageID {
 	if key := f.Instance; key != 0 && key != s.ID().Instance && key != sender {
-		owner := s.Client()
+		owner := senderOf(s, f)
 		if f.Exclusive != 0 { // the devices of a user compete for it
 			owner.ID = owner.User()
 		}

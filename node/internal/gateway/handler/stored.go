@@ -32,6 +32,14 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 	if f.Type == wire.TypeSync {
 		a.replay.UseSync(c.Coordinator.ReaderOf(s, lastingGroups{a.member, c, s}))
 	}
+	switch unread := s.AboutUnread(f); {
+	case unread && f.Type == wire.TypeSync:
+		c.Coordinator.SyncUnread(s, lastingGroups{a.member, c, s})
+		return
+	case unread && f.Kind == wire.ToGroup && !a.member.Lasting(groupOf(s, f.To)): // only members have a read mark
+		s.Ended(f.ID, wire.Outcome{Code: wire.OK})
+		return
+	}
 	if f.Type.CarriesText() {
 		if why := c.maySpeak(s, a, f); why != nil {
 			s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text})

@@ -74,8 +74,9 @@ type Reader struct {
 	// Owned by the goroutine that has the turn.
 	whole         store.At // see store.SyncQuery
 	resets        resets
-	fresh         bool // the device had nothing when it sent sync
-	visitedAtSync bool // the session was in a group that it did not follow when the sync came
+	marks         *readMarks // at which the sync began, until the reader has caught up; nil: it began at a position
+	fresh         bool       // the device had nothing when it sent sync
+	visitedAtSync bool       // the session was in a group that it did not follow when the sync came
 
 	mu      sync.Mutex
 	at      store.At    // the client has every change up to here
@@ -126,10 +127,14 @@ func (k *Coordinator) ReaderOf(s Session, groups Groups) *Reader {
 // Expect prepares for a client that will use sync. Until then it gets no stored messages. If the client has had a
 // session before, Merge must follow.
 func (k *Coordinator) Expect(s Session, groups Groups) *Reader {
+	return k.expect(s, groups, s.ID().Attempt > 1)
+}
+
+func (k *Coordinator) expect(s Session, groups Groups, awaitsReplay bool) *Reader {
 	r := k.ReaderOf(s, groups)
 	r.mu.Lock()
 	r.behind = true
-	if s.ID().Attempt > 1 {
+	if awaitsReplay {
 		r.visits.replayed = make(chan struct{})
 	}
 	r.mu.Unlock()
@@ -332,6 +337,23 @@ const usualLimit = 100
 func (r *Reader) sync(f *wire.Frame) {
 	r.turn <- struct{}{}
 	defer func() { <-r.turn }()
+	r.begin(f)
+	limit, syncs := cmp.Or(int(f.Limit), usualLimit), r.syncs
+	if err := r.catchUp(limit); err != nil {
+		r.result(f.ID, 0, err)
+		if !errors.Is(err, errEnded) {
+			r.k.group.Go(func() { r.keepTrying(limit, syncs) })
+		}
+		return
+	}
+	r.mu.Lock()
+	at := r.at
+	r.mu.Unlock()
+	r.result(f.ID, at, nil)
+}
+
+// begin puts the reader at the position of a sync. The caller has the turn.
+func (r *Reader) begin(f *wire.Frame) {
 	if f.FromNow != 0 && f.At == 0 {
 		f.At = uint64(r.k.positionAt(r.began))
 	}
@@ -348,18 +370,6 @@ func (r *Reader) sync(f *wire.Frame) {
 	if !r.fresh && f.Limit == 0 {
 		r.whole = 1 // a client that names a position and no limit gets everything after it
 	}
-	limit, syncs := cmp.Or(int(f.Limit), usualLimit), r.syncs
-	if err := r.catchUp(limit); err != nil {
-		r.result(f.ID, 0, err)
-		if !errors.Is(err, errEnded) {
-			r.k.group.Go(func() { r.keepTrying(limit, syncs) })
-		}
-		return
-	}
-	r.mu.Lock()
-	at := r.at
-	r.mu.Unlock()
-	r.result(f.ID, at, nil)
 }
 
 func headFrame(h *store.Head) *wire.Frame {
@@ -411,6 +421,7 @@ func (r *Reader) catchUp(limit int) error {
 		r.mu.Unlock()
 		switch {
 		case caughtUp:
+			r.marks = nil
 			r.joined.Store(true)
 			return nil
 		case missed:

@@ -29,7 +29,7 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 			c := &changes[i]
 			own := c.Sender == r.sender && !revises(c) // the client has got its result
 			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && told.has(c, user))
-			if wanted && (c.Kind == store.Leave || r.may(c.To)) && !r.withheld(reply, c) {
+			if wanted && !r.marks.covers(c, user) && (c.Kind == store.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 				if err := r.passVisits(c.At - 1); err != nil {
 					return passed, err
 				}

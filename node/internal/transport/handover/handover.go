@@ -36,6 +36,10 @@ const (
 
 	// In a ping, every StuckEvery.
 	Stuck uint32 = 12 // a handler has been running for StuckAfter
+
+	// In a sync that begins at the read marks, and in the marks that follow. A node offers that to a Go program
+	// with keep in its welcome.
+	Unread uint32 = 13
 )
 
 // When and how often a holder reports Stuck.
@@ -64,6 +68,8 @@ type Link struct {
 	// Set by package hold.
 	Login     uint32 // Offer, Paused or 0
 	Timeout   time.Duration
+	Syncs     bool                   // Sync will follow the login
+	Leaves    func() bool            // precedes each message of that sync; true: the next holder gets it and all later ones
 	Context   func() context.Context // ends with the id
 	Go        func(handlers func())  // runs handlers on a new goroutine
 	MayBegin  func() bool            // precedes each handler, and may wait
@@ -77,8 +83,10 @@ type Link struct {
 
 	// Tell sends a step. It returns false if the session has ended, or has not agreed on a handover.
 	Tell func(step uint32, code wire.Code, timeout time.Duration) bool
-	// Flush waits for the results of the messages sent so far, and for the answers to requests.
+	// Flush waits for the results of the messages sent so far, for the answers to requests, and for the read marks.
 	Flush func(context.Context)
-	// Waiting counts the messages that have arrived and not begun.
+	// Waiting counts the live messages that have arrived and not begun.
 	Waiting func() int
+	// Sync asks for the unread stored messages: see hold.Sync. It may be called once.
+	Sync func(maxAge time.Duration) error
 }

@@ -43,6 +43,7 @@ type carrier struct {
 	writing bool          // the writer will look at out again
 	over    bool
 	clock   wire.PeerClock
+	wall    clusterClock
 	pinger  *time.Timer
 	acks    map[string][]*Conn // that wait for others, by the frame's body
 }
@@ -188,6 +189,7 @@ func (c *carrier) readFrames() (kick []byte, err error) {
 		case wire.TypePong:
 			c.mux.mu.Lock()
 			c.clock.Heard(int64(f.Clock), c.mux.nowMS())
+			c.wall.heard(&f)
 			c.mux.mu.Unlock()
 		}
 	}

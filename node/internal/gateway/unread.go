@@ -1,0 +1,51 @@
+package gateway
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
+)
+
+// unreadPhase is how far a program's id is with the stored messages that have waited for it: see node/hold/DESIGN.md.
+type unreadPhase uint8
+
+const (
+	withoutSync unreadPhase = iota
+	catchingUp              // live messages wait in their senders' retry queues
+	caughtUp
+)
+
+// OffersUnread reports whether the session may sync from its read marks.
+func (s *Session) OffersUnread() bool { return s.role.program != nil && s.HandsOver() }
+
+// AboutUnread reports whether f is the sync or a read mark of a program's id that syncs from its read marks.
+func (s *Session) AboutUnread(f *wire.Frame) bool {
+	return f.Handover == handover.Unread && s.OffersUnread()
+}
+
+// beginCatchingUp follows a login with keep, and the sync of an id that was started on demand. That sync precedes
+// the step Ready, so no live message slips in between.
+func (s *Session) beginCatchingUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handover.unread = catchingUp
+}
+
+// CaughtUp admits live messages, which now follow all stored ones that have waited.
+func (s *Session) CaughtUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handover.unread = caughtUp
+}
+
+// unreadRefusalLocked returns why a message must not pass the stored ones, or None. Messages to many pass, because
+// nobody would repeat them. So do those for which the handler may be waiting: answers, and its own.
+func (s *Session) unreadRefusalLocked(o *offer) wire.Code {
+	switch phase := s.handover.unread; {
+	case phase == withoutSync:
+	case o.stored && o.multicast != nil: // it was dispatched to a session without sync, and the sync will bring it
+		return wire.Superseded
+	case phase == catchingUp && o.epoch != 0 && !o.answer && o.id.Instance != wire.Sender(s.client, s.id.Instance):
+		return wire.NotReady
+	}
+	return wire.None
+}
