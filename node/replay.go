@@ -15,19 +15,7 @@ import (
 func (n *Node) newReplay(l *ownership.Incarnation, joins *topic.Joins) *replay.Service {
 	sv := replay.New(replay.Config{
 		Self: n.id, Incarnation: l.Number(), Table: n.fsm, Memory: n.cfg.ResumeMemory, Stats: &n.metrics.replays,
-		Ask: n.quorum.Ask, Connected: n.mesh.Connected,
-		AwaitFanout: n.router.AwaitFanout, AwaitStore: n.keep.AwaitChanges, AwaitSweep: n.removals.Await, FollowsStore: n.keep.FollowsStore,
-		AwaitJoins: func(ctx context.Context) error {
-			registered := l.Agreed()
-			if err := joins.Wait(ctx); err != nil {
-				return err
-			}
-			return n.fsm.WaitApplied(ctx, registered)
-		},
-		ReportLoss:   n.router.ReportLoss,
-		Blocks:       n.tableRules().Blocks,
-		Banned:       func(id wire.ClientID) bool { return n.policy.MayConnect(id) != nil },
-		FreeSessions: func() int { return n.cfg.MaxSessions - n.gateway.Count() },
+		Owned: l, Joins: joins, Mesh: n.mesh, Router: n.router, Removals: n.removals, Quorum: n.quorum, Store: n.keep, Gateway: n.gateway,
 	})
 	l.Go(sv.Run)
 	return sv

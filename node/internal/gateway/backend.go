@@ -87,6 +87,8 @@ type Cluster interface {
 	// NoteFenced precedes each login with fenced slots. It records that a restart must wait for their leases.
 	NoteFenced() error
 
+	// StoreWriter returns the node that stored messages come from, for traces. It takes no lock.
+	StoreWriter() wire.NodeID
 	// NodesUp returns how many nodes take clients, and so share the limits of a tenant.
 	NodesUp() int
 	// Advertised returns the address that this node publishes for a transport, or "".

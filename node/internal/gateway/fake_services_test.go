@@ -10,6 +10,7 @@ import (
 func (n *fakeNode) Overdue() bool            { return false }
 func (n *fakeNode) CutOff() bool             { return n.cutOff.Load() }
 func (n *fakeNode) ConfirmKeys() *wire.Error { return nil }
+func (n *fakeNode) StoreWriter() wire.NodeID { return 0 }
 func (n *fakeNode) NodesUp() int             { return 1 + n.others }
 
 func (n *fakeNode) NoteFenced() error {

@@ -225,6 +225,9 @@ func (g *Gateway) addrLocked(front string) string {
 // Count returns the number of sessions that are logged in.
 func (g *Gateway) Count() int { return int(g.st.sessions.Load()) }
 
+// FreeSessions returns how many more clients could log in.
+func (g *Gateway) FreeSessions() int { return g.cfg.MaxSessions - g.Count() }
+
 // Has reports whether s is still at the gateway. A session that is fenced stays until its connection
 // is closed. Once Has is false, Count leaves s out.
 func (g *Gateway) Has(s *Session) bool {

@@ -13,13 +13,16 @@ import (
 
 func (g *Gateway) newGate() *overload.Gate {
 	return overload.New(overload.Config{
-		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag, Shared: !g.cfg.OwnProcess,
-		Overdue:  g.overdue,
-		OverRate: g.isOverRate,
-		Delayed:  func() { g.st.Paced.Add(1) },
-		Shed:     func() { g.st.drop(dropShed, 1) },
+		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag, Shared: !g.cfg.OwnProcess, Host: gateHost{g},
 	})
 }
+
+// gateHost implements overload.Host.
+type gateHost struct{ *Gateway }
+
+func (g gateHost) OverRate() bool { return g.isOverRate() }
+func (g gateHost) Delayed()       { g.st.Paced.Add(1) }
+func (g gateHost) Shed()          { g.st.drop(dropShed, 1) }
 
 // With manySlowLogins that have each waited for the cluster for slowLogin, further ones would only time out.
 const (
@@ -27,7 +30,7 @@ const (
 	manySlowLogins = 32
 )
 
-func (g *Gateway) overdue() bool {
+func (g gateHost) Overdue() bool {
 	return g.slowLogins.Load() >= manySlowLogins || g.cfg.Backend.Overdue()
 }
 

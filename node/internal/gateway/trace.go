@@ -40,8 +40,8 @@ func (s *Session) traceHop(step *trace.Step, f *wire.Frame, c *ownership.Multica
 		return
 	}
 	var via wire.NodeID
-	if f.Seq != 0 && steps.Writer != nil {
-		via = steps.Writer()
+	if f.Seq != 0 {
+		via = s.g.cfg.Backend.StoreWriter()
 	} else if c != nil {
 		via = c.Via
 	}

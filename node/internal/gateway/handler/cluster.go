@@ -59,6 +59,8 @@ func (c *Clients) CutOff() bool {
 	return !quorum.IsMajority(reached, len(voters))
 }
 
+func (c *Clients) StoreWriter() wire.NodeID { return c.Coordinator.Writer() }
+
 func (c *Clients) NodesUp() (count int) {
 	for _, node := range c.Table.Nodes() {
 		if node.State == raftfsm.Up {

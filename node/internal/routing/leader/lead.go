@@ -122,14 +122,14 @@ func New(ctx context.Context, cfg Config) *Leader {
 	l.gone = map[wire.NodeID]wire.Boot{}
 	l.proven, l.ending, l.promoting = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	l.confirm = quorum.NewConfirmer(ctx, quorum.ConfirmConfig{
-		Self: cfg.Self, Leading: l.Term, Timeout: max(cfg.Election, 250*time.Millisecond), Took: cfg.Confirmed,
-		Voters: cfg.Store.Voters,
-		Ask: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (r wire.ConfirmReply, err error) {
-			return r, cfg.Quorum.Ask(ctx, to, wire.CallConfirm, q, &r)
-		},
+		Self: cfg.Self, Group: l, Peers: cfg.Quorum, Call: wire.CallConfirm,
+		Timeout: max(cfg.Election, 250*time.Millisecond), Took: cfg.Confirmed,
 	})
 	return l
 }
+
+// Voters implements quorum.Group.
+func (l *Leader) Voters() ([]wire.NodeID, error) { return l.cfg.Store.Voters() }
 
 // Wait returns when every proof has ended. The context given to New must have ended.
 func (l *Leader) Wait() { l.confirm.Wait() }

@@ -52,9 +52,7 @@ func unprovenLeader(t *testing.T, commands ...*raftfsm.Command) *Leader {
 	}
 
 	l := New(t.Context(), Config{Self: 1, Store: s, Table: table, Log: log, Lease: time.Second})
-	l.confirm = quorum.NewConfirmer(t.Context(), quorum.ConfirmConfig{
-		Leading: l.Term, Voters: func() ([]wire.NodeID, error) { return nil, errors.New("no voters") },
-	})
+	l.confirm = quorum.NewConfirmer(t.Context(), quorum.ConfirmConfig{Group: withoutVoters{l}})
 	t.Cleanup(l.Wait)
 	for _, cmd := range commands {
 		result, err := l.apply(ctx, cmd)
@@ -106,3 +104,7 @@ func TestNodeUpFromElsewhereWaitsForTheLease(t *testing.T) {
 		}
 	}
 }
+
+type withoutVoters struct{ *Leader }
+
+func (withoutVoters) Voters() ([]wire.NodeID, error) { return nil, errors.New("no voters") }

@@ -24,11 +24,22 @@ type Confirmer struct {
 // ConfirmConfig has the settings of a Confirmer. Every field is required.
 type ConfirmConfig struct {
 	Self    wire.NodeID
-	Leading func() (term uint64, ok bool) // ok: this node leads term and has passed its barrier
-	Voters  func() ([]wire.NodeID, error) // of the latest Raft configuration
-	Ask     func(context.Context, wire.NodeID, wire.ConfirmRequest) (wire.ConfirmReply, error)
+	Group   Group
+	Peers   Peers
+	Call    wire.CallKind       // asks a voter for its term in Group
 	Timeout time.Duration       // of one round; a few times as long while the node goes on leading
 	Took    func(time.Duration) // observes the duration of each successful round
+}
+
+// Group is a Raft group as its leader sees it.
+type Group interface {
+	Term() (term uint64, ok bool)   // ok: this node leads term and has passed its barrier
+	Voters() ([]wire.NodeID, error) // of the latest Raft configuration
+}
+
+// Peers calls other nodes; *Client implements it.
+type Peers interface {
+	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
 }
 
 // NewConfirmer returns a confirmer whose rounds end with ctx.
@@ -62,11 +73,11 @@ func (c *Confirmer) Confirm(ctx context.Context, term uint64) error {
 const patientTimes = 4
 
 func (c *Confirmer) round(ctx context.Context) (uint64, error) {
-	term, ok := c.cfg.Leading()
+	term, ok := c.cfg.Group.Term()
 	if !ok {
 		return 0, ErrNotLeader
 	}
-	voters, err := c.cfg.Voters()
+	voters, err := c.cfg.Group.Voters()
 	if err != nil {
 		return 0, fmt.Errorf("reading the voters: %w", err)
 	}
@@ -84,7 +95,7 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 // their majority the change can be neither committed nor taken back. Earlier answers do not show that majority: asking all
 // nodes takes seconds if one is dead, and another may die meanwhile.
 func (c *Confirmer) ConfirmWithout(ctx context.Context, term uint64, id wire.NodeID) error {
-	voters, err := c.cfg.Voters()
+	voters, err := c.cfg.Group.Voters()
 	if err != nil {
 		return fmt.Errorf("reading the voters: %w", err)
 	}
@@ -114,7 +125,8 @@ func (c *Confirmer) ConfirmBy(ctx context.Context, term uint64, voters []wire.No
 			continue
 		}
 		asked.Go(func() {
-			reply, err := c.cfg.Ask(ctx, v, wire.ConfirmRequest{Nonce: nonce, Term: term})
+			var reply wire.ConfirmReply
+			err := c.cfg.Peers.Ask(ctx, v, c.cfg.Call, wire.ConfirmRequest{Nonce: nonce, Term: term}, &reply)
 			votes <- err == nil && Confirms(reply, nonce, term)
 		})
 	}
@@ -128,7 +140,7 @@ func (c *Confirmer) ConfirmBy(ctx context.Context, term uint64, voters []wire.No
 				no++
 			}
 		case <-late.C:
-			if now, ok := c.cfg.Leading(); !ok || now != term {
+			if now, ok := c.cfg.Group.Term(); !ok || now != term {
 				cancel()
 			}
 		}

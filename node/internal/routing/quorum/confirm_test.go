@@ -12,6 +12,25 @@ import (
 	"imroute/node/internal/base/clock"
 )
 
+// scriptedGroup is a Raft group as node 1 sees it.
+type scriptedGroup struct {
+	term   func() (uint64, bool)
+	voters func() ([]wire.NodeID, error)
+	answer func(context.Context, wire.NodeID, wire.ConfirmRequest) (wire.ConfirmReply, error)
+}
+
+func (g scriptedGroup) Term() (uint64, bool)           { return g.term() }
+func (g scriptedGroup) Voters() ([]wire.NodeID, error) { return g.voters() }
+
+func (g scriptedGroup) Ask(ctx context.Context, to wire.NodeID, _ wire.CallKind, request, reply any) (err error) {
+	*reply.(*wire.ConfirmReply), err = g.answer(ctx, to, request.(wire.ConfirmRequest))
+	return err
+}
+
+func newConfirmer(ctx context.Context, g scriptedGroup) *Confirmer {
+	return NewConfirmer(ctx, ConfirmConfig{Self: 1, Group: g, Peers: g, Timeout: time.Second, Took: func(time.Duration) {}})
+}
+
 // A question must not be settled by answers from an earlier round, because a newer leader may have
 // been elected in between.
 func TestConfirmJoinsTheNextRound(t *testing.T) {
@@ -20,11 +39,10 @@ func TestConfirmJoinsTheNextRound(t *testing.T) {
 		var voters atomic.Uint64 // their term
 		voters.Store(led)
 		ctx, cancel := context.WithCancel(t.Context())
-		c := NewConfirmer(ctx, ConfirmConfig{
-			Self: 1, Timeout: time.Second, Took: func(time.Duration) {},
-			Leading: func() (uint64, bool) { return led, true },
-			Voters:  func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
-			Ask: func(ctx context.Context, _ wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
+		c := newConfirmer(ctx, scriptedGroup{
+			term:   func() (uint64, bool) { return led, true },
+			voters: func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
+			answer: func(ctx context.Context, _ wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
 				reply := wire.ConfirmReply{Nonce: q.Nonce, Term: voters.Load()}
 				clock.Sleep(ctx, 500*time.Millisecond) // the way back
 				return reply, nil
@@ -84,10 +102,9 @@ func TestConfirmer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, end := context.WithCancel(t.Context())
 				leads := true
-				cf := NewConfirmer(ctx, ConfirmConfig{
-					Self: self, Timeout: time.Second, Took: func(time.Duration) {},
-					Leading: func() (uint64, bool) { return 7, leads },
-					Voters: func() (ids []wire.NodeID, _ error) {
+				cf := newConfirmer(ctx, scriptedGroup{
+					term: func() (uint64, bool) { return 7, leads },
+					voters: func() (ids []wire.NodeID, _ error) {
 						if c.self {
 							ids = append(ids, self)
 						}
@@ -96,7 +113,7 @@ func TestConfirmer(t *testing.T) {
 						}
 						return ids, nil
 					},
-					Ask: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
+					answer: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
 						if to == self {
 							t.Error("asked itself")
 						}
@@ -136,11 +153,10 @@ func TestSlowVotersCountWhileTheNodeLeads(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			began := time.Now()
-			c := NewConfirmer(ctx, ConfirmConfig{
-				Self: 1, Timeout: time.Second, Took: func(time.Duration) {},
-				Leading: func() (uint64, bool) { return 7, time.Since(began) < leadsFor },
-				Voters:  func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
-				Ask: func(ctx context.Context, _ wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
+			c := newConfirmer(ctx, scriptedGroup{
+				term:   func() (uint64, bool) { return 7, time.Since(began) < leadsFor },
+				voters: func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
+				answer: func(ctx context.Context, _ wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
 					clock.Sleep(ctx, 1500*time.Millisecond)
 					return wire.ConfirmReply(q), ctx.Err()
 				},

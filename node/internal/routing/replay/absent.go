@@ -286,7 +286,7 @@ func (sv *Service) noteLogin(route raftfsm.Route) {
 // giveWayToLogins ends the lists for which the limit of sessions has no place, and returns the others. The tenant with
 // the most lists loses its oldest one first.
 func (sv *Service) giveWayToLogins(lists []*List) []*List {
-	free := max(sv.cfg.FreeSessions(), 0)
+	free := max(sv.cfg.Gateway.FreeSessions(), 0)
 	if len(lists) <= free {
 		return lists
 	}

@@ -86,17 +86,17 @@ func (sv *Service) Handle(ctx context.Context, from wire.NodeID, q *Request) (*R
 		return &Reply{Lists: make([]listReply, len(q.Lists))}, nil
 	case q.Step == stepLose:
 		for _, a := range q.Lost {
-			sv.cfg.ReportLoss(a.Tenant, a.Kind, a.To)
+			sv.cfg.Router.ReportLoss(a.Tenant, a.Kind, a.To)
 		}
 	case q.Step == stepFetch:
-		if err := sv.cfg.AwaitFanout(ctx); err != nil {
+		if err := sv.cfg.Router.AwaitFanout(ctx); err != nil {
 			return nil, err
 		}
 	}
 	b := replyBuilder{memory: &sv.memory, indexes: map[messageKey]uint32{}}
 	if q.Step == stepFetch || q.Step == stepSalvage {
 		b.stale = !sv.awaitStore(ctx, q)
-		if err := sv.cfg.AwaitSweep(ctx); err != nil {
+		if err := sv.cfg.Removals.Await(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -110,7 +110,7 @@ func (sv *Service) send(ctx context.Context, key callKey, batch []*call) (failed
 			q.Lists = append(q.Lists, c.key)
 		}
 		var reply Reply
-		if sv.cfg.Ask(ctx, key.node, wire.CallReplay, q, &reply) != nil {
+		if sv.cfg.Quorum.Ask(ctx, key.node, wire.CallReplay, q, &reply) != nil {
 			return batch
 		}
 		answers, position, err := sv.take(&reply, q.Lists)
@@ -129,9 +129,9 @@ func (sv *Service) send(ctx context.Context, key callKey, batch []*call) (failed
 // flush reports whether a source has taken every message that may have left out the sessions here.
 func (sv *Service) flush(ctx context.Context, to wire.NodeID) bool {
 	ask := func(ctx context.Context, node wire.NodeID) error {
-		return sv.cfg.Ask(ctx, node, wire.CallFlush, FlushRequest{to}, &struct{}{})
+		return sv.cfg.Quorum.Ask(ctx, node, wire.CallFlush, FlushRequest{to}, &struct{}{})
 	}
-	return sv.cfg.AwaitJoins(ctx) == nil && len(allnodes.Await(ctx, sv.cfg.Table, ask)) == 0
+	return sv.awaitJoins(ctx) == nil && len(allnodes.Await(ctx, sv.cfg.Table, ask)) == 0
 }
 
 var errBadReply = errors.New("the reply does not fit its request")

@@ -69,7 +69,7 @@ func (sv *Service) reportLosses(to source) {
 		q := Request{Step: stepLose, Incarnation: to.incarnation, Lost: lost}
 		for pending := true; pending; {
 			ctx, cancel := context.WithTimeout(sv.ctx, announceTimeout)
-			pending = sv.lives(to) && sv.cfg.Ask(ctx, to.node, wire.CallReplay, q, new(Reply)) != nil
+			pending = sv.lives(to) && sv.cfg.Quorum.Ask(ctx, to.node, wire.CallReplay, q, new(Reply)) != nil
 			cancel()
 			if !clock.Sleep(sv.ctx, lossPause) {
 				return

@@ -285,12 +285,27 @@ func TestSkippedChangesAreAGapWithoutSync(t *testing.T) {
 	}
 }
 
+// storeDown counts the waits for a store that never answers.
+type storeDown struct{ waits *int }
+
+func (storeDown) FollowsStore() bool { return false }
+
+func (s storeDown) AwaitChanges(context.Context, uint64) error {
+	*s.waits++
+	return context.DeadlineExceeded
+}
+
+// fixedReply is the answer of every node.
+type fixedReply Reply
+
+func (r fixedReply) Ask(_ context.Context, _ wire.NodeID, _ wire.CallKind, _, reply any) error {
+	*reply.(*Reply) = Reply(r)
+	return nil
+}
+
 func TestStoreThatIsDownIsAwaitedOnce(t *testing.T) {
 	sv, waits := newService(1<<20), 0
-	sv.cfg.AwaitStore = func(context.Context, uint64) error {
-		waits++
-		return context.DeadlineExceeded
-	}
+	sv.cfg.Store = storeDown{&waits}
 	for _, what := range []step{stepSalvage, stepFetch, stepFetch, stepSalvage} {
 		if sv.awaitStore(t.Context(), &Request{Step: what, Lists: []listKey{{Stored: needsMessages}}}) {
 			t.Fatal("the lists count as current")
@@ -324,13 +339,10 @@ func TestSweepDecodesOnlyWhatItMayConcern(t *testing.T) {
 
 func TestLaggingNodeLeavesStoredMessagesOut(t *testing.T) {
 	sv := newService(1 << 20)
-	sv.cfg.AwaitStore = func(context.Context, uint64) error { return context.DeadlineExceeded }
-	sv.cfg.Ask = func(_ context.Context, _ wire.NodeID, _ wire.CallKind, _, reply any) error {
-		*reply.(*Reply) = Reply{
-			Lists:    []listReply{{Complete: true, Messages: []uint32{0}}, {Complete: true, Messages: []uint32{0, 1}}},
-			Messages: []messageReply{{Frame: encode(*multicast(1, 10).Frame.Frame())}, {Frame: encode(*storedMulticast("room", 2).Frame.Frame())}},
-		}
-		return nil
+	sv.cfg.Store = storeDown{new(int)}
+	sv.cfg.Quorum = fixedReply{
+		Lists:    []listReply{{Complete: true, Messages: []uint32{0}}, {Complete: true, Messages: []uint32{0, 1}}},
+		Messages: []messageReply{{Frame: encode(*multicast(1, 10).Frame.Frame())}, {Frame: encode(*storedMulticast("room", 2).Frame.Frame())}},
 	}
 	batch := []*call{{answer: make(chan answer, 1)}, {answer: make(chan answer, 1)}}
 	if failed := sv.send(t.Context(), callKey{step: stepSalvage}, batch); len(failed) > 0 {

@@ -164,7 +164,7 @@ func (c *Client) awaitRequest(ctx context.Context) *resumeRequest {
 
 // awaitGroups reports whether the session is in all its groups, and all nodes know that. limit is for the former.
 func (c *Client) awaitGroups(ctx context.Context, limit time.Duration) bool {
-	return c.await(ctx, limit, func() bool { return !c.awaitsGroups() && c.joined() }) && c.sv.cfg.AwaitJoins(ctx) == nil
+	return c.await(ctx, limit, func() bool { return !c.awaitsGroups() && c.joined() }) && c.sv.awaitJoins(ctx) == nil
 }
 
 func (c *Client) joined() bool { return !c.member.Joining() }
@@ -212,7 +212,7 @@ func (c *Client) Forbids(multicast *ownership.Multicast) bool {
 	if f.Kind == wire.ToGroup {
 		return !c.member.Has(c.group(f.To))
 	}
-	return c.sv.cfg.Blocks(c.member.Client(), f.From)
+	return c.sv.cfg.Table.Blocks(c.member.Client(), f.From)
 }
 
 // release ends the hold with the messages that the session may get.

@@ -52,10 +52,10 @@ func (sv *Service) announce() {
 	ctx, cancel := context.WithTimeout(sv.ctx, announceTimeout)
 	defer cancel()
 	allnodes.Each(sv.cfg.Table.Nodes(), func(_ int, n raftfsm.Node) {
-		if n.ID == sv.cfg.Self || n.State != raftfsm.Down && sv.cfg.Connected(n.ID) {
+		if n.ID == sv.cfg.Self || n.State != raftfsm.Down && sv.cfg.Mesh.Connected(n.ID) {
 			// A node that misses this fetches nothing, and senders learn who has missed their messages.
 			q := Request{Step: stepAnnounce, Incarnation: sv.cfg.Incarnation}
-			_ = sv.cfg.Ask(ctx, n.ID, wire.CallReplay, q, new(Reply))
+			_ = sv.cfg.Quorum.Ask(ctx, n.ID, wire.CallReplay, q, new(Reply))
 		}
 	})
 }

@@ -76,7 +76,7 @@ func (c *Client) storedNeed() storedNeed {
 // askForStored adds what the session needs to a key, once its node gets all further stored messages or has had its time.
 func (c *Client) askForStored(ctx context.Context, k *listKey) {
 	if k.Stored = c.storedNeed(); k.Stored != 0 {
-		c.await(ctx, lineWait, c.sv.cfg.FollowsStore)
+		c.await(ctx, lineWait, c.sv.cfg.Store.FollowsStore)
 	}
 	if k.Stored == needsChanges {
 		k.NextAt = c.syncing().Position() + 1
@@ -188,7 +188,7 @@ func (sv *Service) awaitStore(ctx context.Context, q *Request) bool {
 func (sv *Service) reaches(ctx context.Context, position uint64, wait time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return sv.cfg.AwaitStore(ctx, position) == nil
+	return sv.cfg.Store.AwaitChanges(ctx, position) == nil
 }
 
 // awaitOwnCopies lets this node dispatch the stored messages of a reply, up to a position. The sessions then hold back

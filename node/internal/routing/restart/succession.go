@@ -57,15 +57,19 @@ type Mesh interface {
 	Call(ctx context.Context, to wire.NodeID, kind wire.CallKind, req []byte) ([]byte, error)
 }
 
+// Peers knows the members, also before the table is loaded. *cluster.Peers implements it.
+type Peers interface {
+	Others() []wire.NodeID
+	// Boot returns the latest boot of a member that this node knows of.
+	Boot(wire.NodeID) wire.Boot
+}
+
 // Config is what Notices work with. Every field is required.
 type Config struct {
-	Self wire.NodeID
-	Mesh Mesh
-	// Others lists the other members, also before the table is loaded.
-	Others func() []wire.NodeID
-	// Boot returns the latest boot of a member that this node knows of.
-	Boot func(wire.NodeID) wire.Boot
-	// Elections has store.Store.ReplaceLeader of each Raft group.
+	Self  wire.NodeID
+	Mesh  Mesh
+	Peers Peers
+	// Elections has raftgroup.Store.ReplaceLeader of each Raft group.
 	Elections []func(ctx context.Context, gone wire.NodeID)
 	// Expire is leader.Leader.Gone.
 	Expire func(wire.NodeID, wire.Boot)
@@ -150,7 +154,7 @@ func (s *Notices) Handle(_ context.Context, _ wire.NodeID, encoded []byte) ([]by
 
 // current is false for a late notice, and for one from an older copy of a data folder.
 func (s *Notices) current(n notice) bool {
-	known := s.cfg.Boot(n.Node)
+	known := s.cfg.Peers.Boot(n.Node)
 	return n.Node != s.cfg.Self && known != 0 && n.Boot >= known
 }
 
@@ -166,7 +170,7 @@ func (s *Notices) take(n notice) <-chan struct{} {
 func (s *Notices) handlingOf(n notice) *handling {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.latest, func(id wire.NodeID, _ []*handling) bool { return s.cfg.Boot(id) == 0 }) // no longer a member
+	maps.DeleteFunc(s.latest, func(id wire.NodeID, _ []*handling) bool { return s.cfg.Peers.Boot(id) == 0 }) // no longer a member
 	known := s.latest[n.Node]
 	for _, h := range known {
 		if h.notice == n {
@@ -210,7 +214,7 @@ func (s *Notices) broadcast(ctx context.Context, n notice) {
 // toOthers runs send concurrently for each member that a notice is not about, and waits for all.
 func (s *Notices) toOthers(n notice, send func(to wire.NodeID, encoded []byte)) {
 	encoded, _ := wire.Marshal(n) // numbers always encode
-	allnodes.Each(s.cfg.Others(), func(_ int, id wire.NodeID) {
+	allnodes.Each(s.cfg.Peers.Others(), func(_ int, id wire.NodeID) {
 		if id != n.Node {
 			send(id, encoded)
 		}

@@ -26,8 +26,7 @@ func TestEachCurrentNoticeCountsOnce(t *testing.T) {
 	var expiries atomic.Int32
 	s := New(t.Context(), Config{
 		Self: 1, Mesh: &m,
-		Others: func() []wire.NodeID { return []wire.NodeID{2, 3} },
-		Boot:   func(wire.NodeID) wire.Boot { return 5 },
+		Peers:  twoPeers{},
 		Expire: func(wire.NodeID, wire.Boot) { expiries.Add(1) },
 	})
 	withGuests := notice{Node: 2, Boot: 5, Successor: 10}
@@ -44,3 +43,8 @@ func TestEachCurrentNoticeCountsOnce(t *testing.T) {
 		t.Errorf("%d drops, %d calls and %d expiries, want 2, 2 and 1", m.drops.Load(), m.calls.Load(), expiries.Load())
 	}
 }
+
+type twoPeers struct{}
+
+func (twoPeers) Others() []wire.NodeID      { return []wire.NodeID{2, 3} }
+func (twoPeers) Boot(wire.NodeID) wire.Boot { return 5 }

@@ -21,7 +21,7 @@ import (
 // those nodes turns in proportion to these counts. A count that is late or missing makes the parts less
 // equal for a moment, and loses nothing. So counts go straight from node to node.
 
-// report is a wire.CallCensus. It has the topics with more than one member.
+// censusReport is a wire.CallCensus. It has the topics with more than one member.
 type censusReport struct {
 	Incarnation wire.Incarnation `cbor:"1,keyasint"`
 	Version     uint64           `cbor:"2,keyasint"`
@@ -38,13 +38,18 @@ func byHash(c count, hash uint64) int { return cmp.Compare(c.Hash, hash) }
 // maxTopics bounds a report. Further topics count as having one member.
 const maxTopics = 50_000
 
-// Counts has what the nodes have reported. The zero value is ready for concurrent use.
+// Counts has what the nodes have reported. Its methods are safe for concurrent use.
 type Counts struct {
-	// InCluster, if set before the first use, lets each report delete those of nodes that have left.
-	InCluster func(wire.NodeID) bool
+	// Peers lets each report delete those of nodes that have left. Handle and a Reporter require it.
+	Peers Peers
 
 	mu     sync.Mutex // for changes
 	latest atomic.Pointer[map[wire.NodeID]*censusReport]
+}
+
+// Peers knows the members of the cluster; *cluster.Peers implements it.
+type Peers interface {
+	Addr(wire.NodeID) (addr string, member bool)
 }
 
 // Members returns how many members a topic has on a node that holds it: at least one.
@@ -79,21 +84,21 @@ func (c *Counts) note(from wire.NodeID, r *censusReport) {
 	if old := next[from]; old != nil && old.Incarnation == r.Incarnation && old.Version > r.Version {
 		return
 	}
-	if c.InCluster != nil {
-		maps.DeleteFunc(next, func(id wire.NodeID, _ *censusReport) bool { return !c.InCluster(id) })
-	}
+	maps.DeleteFunc(next, func(id wire.NodeID, _ *censusReport) bool {
+		_, member := c.Peers.Addr(id)
+		return !member
+	})
 	next[from] = r
 	c.latest.Store(&next)
 }
 
-// Config is what a Reporter works with. Every field is required.
+// ReporterConfig is what a Reporter works with. Every field is required.
 type ReporterConfig struct {
 	Self        wire.NodeID
 	Incarnation wire.Incarnation
 	Counts      *Counts // of this node
-	// Nodes returns the members of the cluster.
-	Nodes func() []raftfsm.Node
-	Ask   func(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
+	Table       Table
+	Quorum      Quorum
 }
 
 // Reporter counts the members of one incarnation. Its methods are safe for concurrent use.
@@ -187,7 +192,7 @@ func (r *Reporter) renew(old *censusReport) *censusReport {
 
 // behind returns the idle peers that lack a version, and marks them as busy.
 func (r *Reporter) behind(version uint64) map[wire.NodeID]*censusPeer {
-	nodes := r.cfg.Nodes()
+	nodes := r.cfg.Table.Nodes()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	up, behind := map[raftfsm.Holder]*censusPeer{}, map[wire.NodeID]*censusPeer{}
@@ -214,7 +219,7 @@ const callWait = 2 * time.Second
 func (r *Reporter) send(ctx context.Context, to wire.NodeID, p *censusPeer, sent *censusReport) {
 	ctx, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
-	err := r.cfg.Ask(ctx, to, wire.CallCensus, sent, &struct{}{})
+	err := r.cfg.Quorum.Ask(ctx, to, wire.CallCensus, sent, &struct{}{})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p.busy = false; err != nil {

@@ -17,14 +17,15 @@ import (
 func TestCountsReachEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var counts [4]Counts // by node; node 3 is cut off at first
+		for i := range counts {
+			counts[i].Peers = memberSet{1: true, 2: true, 3: true}
+		}
 		var healed atomic.Bool
 		var calls atomic.Int64
 		r := NewReporter(ReporterConfig{
 			Self: 1, Incarnation: 7, Counts: &counts[1],
-			Nodes: func() []raftfsm.Node {
-				return []raftfsm.Node{{ID: 1, State: raftfsm.Up}, {ID: 2, State: raftfsm.Up}, {ID: 3, State: raftfsm.Up}}
-			},
-			Ask: func(ctx context.Context, to wire.NodeID, _ wire.CallKind, request, _ any) error {
+			Table: nodesTable{{ID: 1, State: raftfsm.Up}, {ID: 2, State: raftfsm.Up}, {ID: 3, State: raftfsm.Up}},
+			Quorum: askFunc(func(ctx context.Context, to wire.NodeID, _ wire.CallKind, request, _ any) error {
 				calls.Add(1)
 				if to == 3 && !healed.Load() {
 					<-ctx.Done()
@@ -33,7 +34,7 @@ func TestCountsReachEveryNode(t *testing.T) {
 				b, err := wire.Marshal(request)
 				_, refused := counts[to].Handle(ctx, 1, b)
 				return errors.Join(err, refused)
-			},
+			}),
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -76,7 +77,7 @@ func TestCountsReachEveryNode(t *testing.T) {
 
 func TestReportsOfFormerNodesGo(t *testing.T) {
 	cluster := map[wire.NodeID]bool{1: true, 2: true, 3: true}
-	c := Counts{InCluster: func(id wire.NodeID) bool { return cluster[id] }}
+	c := Counts{Peers: memberSet(cluster)}
 	c.note(1, &censusReport{})
 	c.note(2, &censusReport{})
 	delete(cluster, 2)
@@ -84,4 +85,24 @@ func TestReportsOfFormerNodesGo(t *testing.T) {
 	if kept := *c.latest.Load(); len(kept) != 2 || kept[2] != nil {
 		t.Errorf("it keeps %v", kept)
 	}
+}
+
+type memberSet map[wire.NodeID]bool
+
+func (m memberSet) Addr(id wire.NodeID) (string, bool) { return "", m[id] }
+
+type nodesTable []raftfsm.Node
+
+func (nodesTable) Applied() uint64         { return 1 }
+func (t nodesTable) Nodes() []raftfsm.Node { return t }
+
+// askFunc is a Quorum that agrees to every command.
+type askFunc func(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
+
+func (f askFunc) Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error {
+	return f(ctx, to, kind, request, reply)
+}
+
+func (askFunc) Propose(context.Context, *raftfsm.Command) (raftfsm.Result, error) {
+	return raftfsm.Result{}, nil
 }

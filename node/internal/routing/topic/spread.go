@@ -17,22 +17,37 @@ import (
 // may be confirmed only once every node has applied it, or has lost its lease. Subscriptions are
 // far rarer than messages, and all that wait share one round of questions.
 
-// Propose brings an operation to the table. See topic.Propose.
-type ProposeJoins = func(op raftfsm.Op, answered func(raftfsm.OpResult, error))
-
-// Config is what Joins works with. All fields are required.
+// JoinsConfig is what Joins works with. All fields are required.
 type JoinsConfig struct {
-	Propose ProposeJoins
-	// Applied is the index of this node's table.
-	Applied func() uint64
+	Incarnation Proposer
+	Table       Table
+	Quorum      Quorum
+	Cluster     Cluster
+}
+
+// Proposer brings operations to the table; *ownership.Incarnation implements it.
+type Proposer interface {
+	Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) // see the type Propose
 	// Agreed returns an index that covers every operation that Propose has begun to answer. It never falls.
-	Agreed func() uint64
+	Agreed() uint64
+}
+
+// Table is this node's copy of the state machine; *raftfsm.FSM implements it.
+type Table interface {
+	Applied() uint64
+	Nodes() []raftfsm.Node
+}
+
+// Quorum reaches the leader and the other nodes; *quorum.Client implements it.
+type Quorum interface {
+	Propose(context.Context, *raftfsm.Command) (raftfsm.Result, error)
+	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
+}
+
+// Cluster waits for all nodes; *api.Ops implements it.
+type Cluster interface {
 	// Everywhere returns once each node has applied an index or has lost its lease.
-	Everywhere func(ctx context.Context, index uint64) error
-	// Nudge adds an entry to the log. Without one, followers learn of a commit up to 100 ms later.
-	Nudge func(ctx context.Context)
-	// Publishers reports whether any node takes clients that publish.
-	Publishers func() bool
+	Everywhere(ctx context.Context, index uint64) error
 }
 
 const (
@@ -59,24 +74,24 @@ type Joins struct {
 	checked    uint64 // one more than the index at which publishers was read
 }
 
-// New returns the Joins of an incarnation that has joined nothing.
+// NewJoins returns the Joins of an incarnation that has joined nothing.
 func NewJoins(cfg JoinsConfig) *Joins { return &Joins{cfg: cfg, wake: make(chan struct{}, 1)} }
 
-// Propose is Config.Propose for the incarnation's topics. Where clients publish, it also holds back
+// Propose is Proposer.Propose for the incarnation's topics. Where clients publish, it also holds back
 // the answer to the join of a group for a moment, so that a member that has joined gets their
 // messages as a subscriber does.
 func (j *Joins) Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 	if !Awaited(op) {
-		j.cfg.Propose(op, answered)
+		j.cfg.Incarnation.Propose(op, answered)
 		return
 	}
 	group := op.Topic.Kind == wire.TopicGroup
-	j.cfg.Propose(op, func(res raftfsm.OpResult, err error) {
+	j.cfg.Incarnation.Propose(op, func(res raftfsm.OpResult, err error) {
 		if err != nil || res.Code != raftfsm.OpOK {
 			answered(res, err)
 			return
 		}
-		j.agreed.Store(j.cfg.Agreed())
+		j.agreed.Store(j.cfg.Incarnation.Agreed())
 		if !group || !j.hasPublishers() {
 			answered(res, nil)
 			return
@@ -93,8 +108,8 @@ func (j *Joins) Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 func (j *Joins) hasPublishers() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if now := j.cfg.Applied() + 1; now != j.checked {
-		j.publishers, j.checked = j.cfg.Publishers(), now
+	if now := j.cfg.Table.Applied() + 1; now != j.checked {
+		j.publishers, j.checked = HasPublishers(j.cfg.Table), now
 	}
 	return j.publishers
 }
@@ -174,10 +189,17 @@ func (j *Joins) round(ctx context.Context) *wire.Error {
 	var nudge sync.WaitGroup
 	defer nudge.Wait()
 	defer cancel()
-	nudge.Go(func() { j.cfg.Nudge(ctx) })
-	if err := j.cfg.Everywhere(ctx, agreed); err != nil {
+	nudge.Go(func() { j.nudge(ctx) })
+	if err := j.cfg.Cluster.Everywhere(ctx, agreed); err != nil {
 		return wire.Errorf(wire.Unavailable, "not all nodes have confirmed the subscription: %v", err)
 	}
 	j.known.Store(agreed)
 	return nil
+}
+
+// nudge adds an entry to the log. Without one, followers learn of a commit up to 100 ms later.
+func (j *Joins) nudge(ctx context.Context) {
+	if !j.hasPublishers() { // otherwise the leader has added an entry, a round trip sooner
+		_, _ = j.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop}) // it only saves time
+	}
 }

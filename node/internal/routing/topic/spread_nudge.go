@@ -12,7 +12,7 @@ func Awaited(op raftfsm.Op) bool {
 	return op.Kind == raftfsm.Join && op.Topic.Kind != wire.TopicService
 }
 
-// HasPublishers is Config.Publishers for a table.
-func HasPublishers(table *raftfsm.FSM) bool {
+// HasPublishers reports whether any node takes clients that publish.
+func HasPublishers(table Table) bool {
 	return slices.ContainsFunc(table.Nodes(), func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" })
 }

@@ -13,28 +13,34 @@ import (
 
 // run returns Joins whose cluster agrees at once, and whose rounds end with the values of rounds.
 func run(t *testing.T, publishers bool) (j *Joins, rounds chan error) {
-	rounds = make(chan error)
-	var index uint64
-	j = NewJoins(JoinsConfig{
-		Propose: func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
-			index++
-			answered(raftfsm.OpResult{Code: raftfsm.OpOK}, nil)
-		},
-		Applied: func() uint64 { return 1 },
-		Agreed:  func() uint64 { return index },
-		Everywhere: func(ctx context.Context, _ uint64) error {
-			select {
-			case err := <-rounds:
-				return err
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		},
-		Nudge:      func(context.Context) {},
-		Publishers: func() bool { return publishers },
-	})
+	c, table := &agreeable{rounds: make(chan error)}, nodesTable{{ID: 1}}
+	if publishers {
+		table[0].Addrs.MQTT = "127.0.0.1:1883"
+	}
+	j = NewJoins(JoinsConfig{Incarnation: c, Table: table, Quorum: askFunc(nil), Cluster: c})
 	go j.Run(t.Context())
-	return j, rounds
+	return j, c.rounds
+}
+
+type agreeable struct {
+	index  uint64
+	rounds chan error
+}
+
+func (c *agreeable) Agreed() uint64 { return c.index }
+
+func (c *agreeable) Propose(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+	c.index++
+	answered(raftfsm.OpResult{Code: raftfsm.OpOK}, nil)
+}
+
+func (c *agreeable) Everywhere(ctx context.Context, _ uint64) error {
+	select {
+	case err := <-c.rounds:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func join(j *Joins, kind wire.TopicKind) chan struct{} {

@@ -35,22 +35,19 @@ func (p *prover) init(k *Coordinator) {
 	p.k = k
 	p.waiting = work.Queue[chan<- proof]{Group: &k.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: p.round}
 	p.confirm = quorum.NewConfirmer(k.ctx, quorum.ConfirmConfig{
-		Self: k.cfg.Self, Timeout: proofWait, Took: func(time.Duration) {},
-		// Only writing asks for a confirmation, and it has found a copy.
-		Voters: func() ([]wire.NodeID, error) { return k.driver.Election().Voters() },
-		Leading: func() (uint64, bool) {
-			now := k.driver.Election().Leadership()
-			return now.Term, now.Leading
-		},
-		Ask: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
-			var r wire.ConfirmReply
-			err := k.cfg.Quorum.Ask(ctx, to, wire.CallStoreTerm, q, &r)
-			return r, err
-		},
+		Self: k.cfg.Self, Group: p, Peers: k.cfg.Quorum, Call: wire.CallStoreTerm, Timeout: proofWait, Took: func(time.Duration) {},
 	})
 	k.cfg.Mesh.Handle(wire.CallStoreLast, wire.Answer(whileOpen(k, p.handleLast)))
 	k.cfg.Mesh.Handle(wire.CallStoreTerm, wire.Answer(whileOpen(k, p.handleTerm)))
 }
+
+// Term and Voters implement quorum.Group. Only writing asks for a confirmation, and it has found a copy.
+func (p *prover) Term() (uint64, bool) {
+	now := p.k.driver.Election().Leadership()
+	return now.Term, now.Leading
+}
+
+func (p *prover) Voters() ([]wire.NodeID, error) { return p.k.driver.Election().Voters() }
 
 // Read answers a question. The reply reflects every op that any node answered before the call. If
 // this node cannot prove that within some seconds, the error is wire.Unavailable.

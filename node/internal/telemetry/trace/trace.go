@@ -81,8 +81,6 @@ const (
 type Log struct {
 	// Exports the messages with a trace context; nil: nowhere. Fixed before the first use.
 	Spans *Spans
-	// Writer returns the node that stored messages come from, without taking a lock. It may be nil. Fixed before the first use.
-	Writer func() wire.NodeID
 
 	on atomic.Pointer[clients] // nil: nobody is traced
 

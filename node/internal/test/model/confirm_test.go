@@ -46,30 +46,43 @@ func (c *confirmCase) confirmed(t *testing.T, how confirmMutation) bool {
 		t.Fatalf("voter %v was asked and is none", v)
 		return 0
 	}
-	r := quorum.NewConfirmer(t.Context(), quorum.ConfirmConfig{
-		Self: confirmLeader, Timeout: 1 << 40, Took: func(time.Duration) {},
-		Leading: func() (uint64, bool) { return term, true },
-		Voters:  func() ([]wire.NodeID, error) { return c.voters, nil },
-		Ask: func(_ context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
-			i := at(to)
-			// one answer counts as if it were the leader's own
-			if how == countsItselfAlways && to == c.voters[0] {
-				return wire.ConfirmReply{Nonce: q.Nonce, Term: term}, nil
-			}
-			if c.stale&(1<<i) != 0 {
-				reply := wire.ConfirmReply{Nonce: q.Nonce + 1, Term: term}
-				if how == takesOldAnswers {
-					reply.Nonce = q.Nonce
-				}
-				return reply, nil
-			}
-			if c.electors&(1<<i) != 0 && c.elected <= c.answers[i] {
-				return wire.ConfirmReply{Nonce: q.Nonce, Term: term + 1}, nil
-			}
+	group := scriptedGroup{term, c.voters, func(to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
+		i := at(to)
+		// one answer counts as if it were the leader's own
+		if how == countsItselfAlways && to == c.voters[0] {
 			return wire.ConfirmReply{Nonce: q.Nonce, Term: term}, nil
-		},
+		}
+		if c.stale&(1<<i) != 0 {
+			reply := wire.ConfirmReply{Nonce: q.Nonce + 1, Term: term}
+			if how == takesOldAnswers {
+				reply.Nonce = q.Nonce
+			}
+			return reply, nil
+		}
+		if c.electors&(1<<i) != 0 && c.elected <= c.answers[i] {
+			return wire.ConfirmReply{Nonce: q.Nonce, Term: term + 1}, nil
+		}
+		return wire.ConfirmReply{Nonce: q.Nonce, Term: term}, nil
+	}}
+	r := quorum.NewConfirmer(t.Context(), quorum.ConfirmConfig{
+		Self: confirmLeader, Group: group, Peers: group, Timeout: 1 << 40, Took: func(time.Duration) {},
 	})
 	return r.Confirm(t.Context(), term) == nil
+}
+
+// scriptedGroup is a Raft group that this node leads, and whose voters answer as the test says.
+type scriptedGroup struct {
+	term   uint64
+	voters []wire.NodeID
+	answer func(wire.NodeID, wire.ConfirmRequest) (wire.ConfirmReply, error)
+}
+
+func (g scriptedGroup) Term() (uint64, bool)           { return g.term, true }
+func (g scriptedGroup) Voters() ([]wire.NodeID, error) { return g.voters, nil }
+
+func (g scriptedGroup) Ask(_ context.Context, to wire.NodeID, _ wire.CallKind, request, reply any) (err error) {
+	*reply.(*wire.ConfirmReply), err = g.answer(to, request.(wire.ConfirmRequest))
+	return err
 }
 
 // eachConfirmCase calls f with every case of a configuration.

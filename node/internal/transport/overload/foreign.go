@@ -44,7 +44,7 @@ func (g *Gate) measureLag() time.Duration {
 // learnForeignLag extends a pause that has met a lag. It learns nothing if requests pass in the meantime.
 func (g *Gate) learnForeignLag(lag time.Duration) {
 	f := &g.foreign
-	if !g.cfg.Shared || lag < leastForeign || g.before(&f.restUntil) || g.cfg.Overdue() {
+	if !g.cfg.Shared || lag < leastForeign || g.before(&f.restUntil) || g.cfg.Host.Overdue() {
 		return
 	}
 	before := f.requests.Load()
@@ -60,7 +60,7 @@ func (g *Gate) learnForeignLag(lag time.Duration) {
 // tolerated returns how much lag says nothing about the node's own load.
 func (g *Gate) tolerated() time.Duration {
 	estimate := time.Duration(g.foreign.estimate.Load())
-	if estimate == 0 || g.cfg.Overdue() {
+	if estimate == 0 || g.cfg.Host.Overdue() {
 		return 0
 	}
 	return 2 * estimate

@@ -20,12 +20,16 @@ type Config struct {
 	Timeout time.Duration // the longest wait for a login's first turn
 	MaxLag  time.Duration // a longer wait for the scheduler throttles connected clients
 	Shared  bool          // the process may have other work than the node's: see foreignLag
+	Host    Host
+}
 
-	Overdue  func() bool // whether the cluster is late with this node's lease, or with many registrations
-	OverRate func() bool // whether the next login would be refused anyway
+// Host is the node behind a Gate.
+type Host interface {
+	Overdue() bool  // whether the cluster is late with this node's lease, or with many registrations
+	OverRate() bool // whether the next login would be refused anyway
 
-	Delayed func() // counts a pause in the admission of new clients
-	Shed    func() // counts a connection that is closed unserved
+	Delayed() // counts a pause in the admission of new clients
+	Shed()    // counts a connection that is closed unserved
 }
 
 // Gate is shared by all listeners of a node. Its methods are safe for concurrent use.
@@ -129,7 +133,7 @@ func (g *Gate) Pass(stage Stage) bool {
 // chargeFor makes each new client count for more while the node is in trouble. A login without TLS takes
 // almost no time in its turns, but its registration is work for every node.
 func (g *Gate) chargeFor(stage Stage) time.Duration {
-	if stage == arriving && (g.cfg.Overdue() || g.before(&g.throttledUntil)) {
+	if stage == arriving && (g.cfg.Host.Overdue() || g.before(&g.throttledUntil)) {
 		return slice / 2
 	}
 	return loginCharge
@@ -172,8 +176,8 @@ func (g *Gate) pauseLogins() (allowance time.Duration) {
 	held, foreign := g.yield()
 	allowance = max(slice, held/8, foreign/2)
 	if held > 0 || g.before(&g.congestedUntil) {
-		g.cfg.Delayed()
-		if g.cfg.Overdue() || g.cfg.OverRate() || g.before(&g.backlogUntil) {
+		g.cfg.Host.Delayed()
+		if g.cfg.Host.Overdue() || g.cfg.Host.OverRate() || g.before(&g.backlogUntil) {
 			time.Sleep(tricklePause)
 			allowance = slice
 		}

@@ -11,14 +11,17 @@ import (
 
 // newGate returns a gate with one place.
 func newGate(overdue bool) *Gate {
-	g := New(Config{
-		Timeout: 10 * time.Second, MaxLag: 100 * time.Millisecond,
-		Overdue: func() bool { return overdue }, OverRate: func() bool { return false },
-		Delayed: func() {}, Shed: func() {},
-	})
+	g := New(Config{Timeout: 10 * time.Second, MaxLag: 100 * time.Millisecond, Host: fakeHost{overdue}})
 	g.logins.places = func() int { return 1 }
 	return g
 }
+
+type fakeHost struct{ overdue bool }
+
+func (h fakeHost) Overdue() bool { return h.overdue }
+func (fakeHost) OverRate() bool  { return false }
+func (fakeHost) Delayed()        {}
+func (fakeHost) Shed()           {}
 
 type caller struct {
 	net.Conn

@@ -152,7 +152,7 @@ func (q *queue) shed(at *list.Element) {
 	if q.shedCount++; q.shedCount > fewShed {
 		g.prolong(&g.sheddingUntil)
 	}
-	g.cfg.Shed()
+	g.cfg.Host.Shed()
 	q.newestFirst = true
 	q.remove(at).refuse()
 }
