@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"imroute/node/auth"
+	"imroute/node/internal/gateway"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/listener"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/transport"
 )
 
 // MQTTOptions configure MQTT at a node.
@@ -121,7 +121,7 @@ func (o *MQTTOptions) certGrants() (*auth.Grants, error) {
 
 // mqttFronts returns the gateway's fronts for MQTT, if the node listens for it. encrypt is the TLS
 // configuration of the other listeners, or nil.
-func (n *Node) mqttFronts(encrypt *tls.Config) ([]*transport.Front, error) {
+func (n *Node) mqttFronts(encrypt *tls.Config) ([]*gateway.Front, error) {
 	if !n.cfg.servesMQTT() {
 		return nil, nil
 	}
@@ -134,13 +134,14 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*transport.Front, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mqtt.Fronts(mqtt.Config{
+	server := mqtt.NewServer(mqtt.Config{
 		Listeners: listeners, Revoked: n.revoked, Version: Version,
 		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Window: o.Window, Hooked: n.policy.ScreensPublishes(),
-		Accounts: n.accounts, Rules: n.policy, Sessions: n.sessions, Store: n.stored, Clock: n.wall,
-	}), nil
+		Accounts: n.accounts, Rules: n.policy, Store: n.stored, Clock: n.wall,
+	})
+	return n.sessions.MQTTFronts(server), nil
 }
 
 // servesMQTT reports whether the node has a listener for MQTT.

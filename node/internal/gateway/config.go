@@ -16,7 +16,6 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/telemetry/trace"
-	"imroute/node/internal/transport"
 )
 
 // Config configures a Gateway. New copies it. A zero value means the default that is named here.
@@ -25,8 +24,8 @@ type Config struct {
 	TCP string // length-prefixed CBOR
 	WS  string // HTTP and WebSocket
 
-	// Fronts are further ways for clients to connect. Only package node can make them.
-	Fronts []*transport.Front
+	// Fronts are further ways for clients to connect.
+	Fronts []*Front
 
 	TLS *tls.Config  // certificate of both listeners. Nil: no encryption
 	Mux http.Handler // answers HTTP requests for other paths than PathWS. Nil: 404

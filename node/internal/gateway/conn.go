@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"crypto/tls"
 	"net"
 
 	"imroute/mesh/wire"
@@ -13,12 +14,46 @@ import (
 type conn struct {
 	transport.Transport
 	transport.Codec
-	front *transport.Front
+	front *Front
+}
+
+// Front is one way for clients to connect. It has OverStream, OverWebSocket or Speak.
+type Front struct {
+	Name  string // in logs, in the API and in Session.Transport
+	Title string // in messages for people
+
+	// OverStream makes the codec for a connection to Addr, where the front has a TCP listener of
+	// its own. An empty address is off.
+	OverStream func(*transport.Stream) transport.Codec
+	Addr       string
+	Network    string // of Addr; empty: tcp
+
+	// OverWebSocket makes the codec for a WebSocket at Path of the gateway's HTTP port. Clients
+	// must offer Subprotocol, or one of its Aliases. A client that offers Preferred gets that instead.
+	OverWebSocket func(*transport.WebSocket) transport.Codec
+	Path          string
+	Subprotocol   string
+	Aliases       []string
+	Preferred     string
+
+	// Speak makes the protocol for a connection to Addr, or to Path if the front has one. With both, Addr
+	// is an HTTP port of the front's own, which takes its WebSockets at every path.
+	Speak func(*Session, transport.ByteStream, transport.Host) transport.Protocol
+
+	// TLS is for the listener at Addr. Nil: that of the gateway, or with Plain none.
+	TLS   *tls.Config
+	Plain bool
+
+	// Listener names the listener at Addr where several fronts have the same Name.
+	Listener string
+
+	// AnyOrigin lets web pages of any origin connect.
+	AnyOrigin bool
 }
 
 // fronts lists the ways in which clients connect.
-func (c *Config) fronts() []*transport.Front {
-	return append([]*transport.Front{
+func (c *Config) fronts() []*Front {
+	return append([]*Front{
 		{Name: transport.TCP, Title: "TCP", OverStream: transport.NewBinary, Addr: c.TCP},
 		{
 			Name: transport.WS, Title: "WebSocket", OverWebSocket: transport.NewWebSocketCodec, Path: transport.PathWS,
@@ -27,7 +62,7 @@ func (c *Config) fronts() []*transport.Front {
 	}, c.Fronts...)
 }
 
-func streamConn(f *transport.Front, raw net.Conn, e transport.Encryption) conn {
+func streamConn(f *Front, raw net.Conn, e transport.Encryption) conn {
 	stream := e.Stream(raw)
 	if f.Speak != nil {
 		return conn{stream, nil, f}
@@ -35,7 +70,7 @@ func streamConn(f *transport.Front, raw net.Conn, e transport.Encryption) conn {
 	return conn{stream, f.OverStream(stream), f}
 }
 
-func webSocketConn(f *transport.Front, ws *transport.WebSocket) conn {
+func webSocketConn(f *Front, ws *transport.WebSocket) conn {
 	if f.Speak != nil {
 		return conn{ws.Bytes(), nil, f}
 	}

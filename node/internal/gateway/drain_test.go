@@ -107,7 +107,7 @@ func TestDrainLetsAStickyProxyTryAnotherNode(t *testing.T) {
 	mqtt := httptest.NewRequest("GET", "/mqtt", nil)
 	mqtt.RemoteAddr = "127.0.0.1:1"
 	mqtt.Header.Set("Sec-WebSocket-Protocol", "mqtt")
-	r.serveWS(&transport.Front{Name: "mqtt", Subprotocol: "mqtt", AnyOrigin: true}, httptest.NewRecorder(), mqtt) // must not use up the close
+	r.serveWS(&Front{Name: "mqtt", Subprotocol: "mqtt", AnyOrigin: true}, httptest.NewRecorder(), mqtt) // must not use up the close
 	if answers() {
 		t.Error("a proxy that has led a client back gets a response")
 	}

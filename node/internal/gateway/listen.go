@@ -59,15 +59,15 @@ func (g *Gateway) listenLocked(ctx context.Context) error {
 		if g.cfg.Mux != nil {
 			mux.Handle("/", g.withCORS(g.cfg.Mux))
 		}
-		g.serveHTTPLocked(l, g.encryption(new(transport.Front)), g.bySubprotocol(mux))
+		g.serveHTTPLocked(l, g.encryption(new(Front)), g.bySubprotocol(mux))
 	}
 	return nil
 }
 
-func listenerName(f *transport.Front) string { return cmp.Or(f.Listener, f.Name) }
+func listenerName(f *Front) string { return cmp.Or(f.Listener, f.Name) }
 
 // sharesHTTP reports whether a front is served at Config.WS.
-func sharesHTTP(f *transport.Front) bool { return f.Path != "" && f.Addr == "" }
+func sharesHTTP(f *Front) bool { return f.Path != "" && f.Addr == "" }
 
 func closeAll(listeners map[string]net.Listener) {
 	for _, l := range listeners {
@@ -76,7 +76,7 @@ func closeAll(listeners map[string]net.Listener) {
 }
 
 // serveStreams accepts the connections of a front until its listener is closed.
-func (g *Gateway) serveStreams(f *transport.Front, l net.Listener) {
+func (g *Gateway) serveStreams(f *Front, l net.Listener) {
 	for {
 		raw, err := l.Accept()
 		if err != nil {
@@ -143,12 +143,12 @@ func newWSListener(g *Gateway, l net.Listener, e transport.Encryption) *wsListen
 	return &wsListener{g.behindGate(l, e), g, e}
 }
 
-func (g *Gateway) encryption(f *transport.Front) transport.Encryption {
+func (g *Gateway) encryption(f *Front) transport.Encryption {
 	return transport.Encryption{Config: g.tlsOf(f), RecordSize: g.cfg.TLSRecordSize, Gate: g.gate}
 }
 
 // tlsOf returns the configuration of a front's listener, or nil.
-func (g *Gateway) tlsOf(f *transport.Front) *tls.Config {
+func (g *Gateway) tlsOf(f *Front) *tls.Config {
 	if f.Plain {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (l *wsListener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-func (g *Gateway) serveWS(f *transport.Front, w http.ResponseWriter, r *http.Request) {
+func (g *Gateway) serveWS(f *Front, w http.ResponseWriter, r *http.Request) {
 	subprotocol := agreed(r, f)
 	if subprotocol == "" {
 		w.Header().Set("Access-Control-Allow-Origin", "*") // a page may ask whether a node answers here
@@ -194,7 +194,7 @@ func (g *Gateway) serveWS(f *transport.Front, w http.ResponseWriter, r *http.Req
 }
 
 // agreed returns the best name for a front's subprotocol that the client offers, or "".
-func agreed(r *http.Request, f *transport.Front) string {
+func agreed(r *http.Request, f *Front) string {
 	if f.Preferred != "" && offers(r, f.Preferred) {
 		return f.Preferred
 	}

@@ -93,11 +93,11 @@ func loginByLines(t *testing.T, unwritten chan int) (r *rig, s *Session, exchang
 
 // dialByLines connects to a new gateway. exchange sends a text, and demands an answer.
 func dialByLines(t *testing.T, unwritten chan int) (r *rig, exchange func(say, want string)) {
-	speak := func(s transport.ByteStream, h transport.Host) transport.Protocol {
+	speak := func(_ *Session, s transport.ByteStream, h transport.Host) transport.Protocol {
 		return &lines{host: h, in: bufio.NewReader(s.Reader()), unwritten: unwritten}
 	}
 	r = newRig(t, func(c *Config, _ *fakeNode) {
-		c.Fronts = []*transport.Front{{Name: "lines", Addr: "127.0.0.1:0", Speak: speak}}
+		c.Fronts = []*Front{{Name: "lines", Addr: "127.0.0.1:0", Speak: speak}}
 	})
 	conn, err := net.Dial("tcp", r.Addr("lines"))
 	if err != nil {

@@ -19,7 +19,7 @@ type program struct {
 }
 
 // programs is the front of programs. It has no listener: see Connect and Take.
-var programs = &transport.Front{Name: TransportProgram, OverStream: transport.NewBinary}
+var programs = &Front{Name: TransportProgram, OverStream: transport.NewBinary}
 
 func (p *program) Remote() string {
 	if p.owner == nil {

@@ -33,7 +33,7 @@ type packetConn struct {
 func (o *socket) speak() {
 	s, p := o.s, &packetConn{socket: o}
 	s.out, s.proto = p, p
-	p.Protocol = s.conn.front.Speak(s.conn.Transport.(transport.ByteStream), host{s, p})
+	p.Protocol = s.conn.front.Speak(s, s.conn.Transport.(transport.ByteStream), host{s, p})
 	p.handling.Store(true) // until the client is welcome
 	s.conn.Codec = protocolCodec{protocol: p.Protocol}
 }
@@ -208,7 +208,6 @@ type host struct {
 	packetConn *packetConn
 }
 
-func (h host) Holder() any { return h.Session }
 func (h host) Verify(token string) (auth.Identity, *wire.Error) {
 	if h.believed(token) {
 		return auth.Identity{}, nil

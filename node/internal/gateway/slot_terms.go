@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"imroute/node/internal/transport"
 	"imroute/node/internal/transport/handover"
 	"imroute/node/internal/transport/slotmux"
 )
@@ -12,7 +11,7 @@ import (
 // slotTerms has the values in which the slots of holders, fenced holders and Go programs differ. They are chosen once
 // for each connection.
 type slotTerms struct {
-	front            *transport.Front // names their transport; it has no listener
+	front            *Front // names their transport; it has no listener
 	mostSlots        int
 	mostMessageBytes int64 // in the queues of all slots
 
@@ -33,8 +32,8 @@ type slotTerms struct {
 }
 
 var (
-	holderSlots  = &transport.Front{Name: transportSlot}
-	programSlots = &transport.Front{Name: TransportProgram}
+	holderSlots  = &Front{Name: transportSlot}
+	programSlots = &Front{Name: TransportProgram}
 )
 
 func holderTerms() slotTerms {

@@ -21,7 +21,7 @@ import (
 // held.
 type conn struct {
 	// Fixed after construction.
-	server *server
+	server *Server
 	via    *Listener
 	host   transport.Host
 	node   Node
@@ -82,9 +82,10 @@ type terms struct {
 // maxConnect limits a CONNECT in bytes. Each of its five fields may have 64 KiB.
 const maxConnect = 384 << 10
 
-func (s *server) newConn(via *Listener, stream transport.ByteStream, host transport.Host) transport.Protocol {
+// NewConn returns the protocol for a connection that has come through a listener.
+func (s *Server) NewConn(via *Listener, stream transport.ByteStream, host transport.Host, node Node) transport.Protocol {
 	return &conn{
-		server: s, via: via, host: host, node: s.Sessions.MQTT(host.Holder()), stream: stream,
+		server: s, via: via, host: host, node: node, stream: stream,
 		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, room: s.logins},
 		out:    outbound{paused: true},
 	}

@@ -21,7 +21,7 @@ func appendProps(dst []byte, m *mqttmsg.Message) []byte {
 
 // messageOf begins the message for props, which it keeps. A sender without MQTT has none: its
 // message has QoS 1 if it must arrive. The result is nil if props cannot be read.
-func (s *server) messageOf(props []byte, mustArrive bool) *mqttmsg.Message {
+func (s *Server) messageOf(props []byte, mustArrive bool) *mqttmsg.Message {
 	if props != nil {
 		m, _ := mqttmsg.Decode(props) // nil after an error
 		return m
@@ -34,7 +34,7 @@ func (s *server) messageOf(props []byte, mustArrive bool) *mqttmsg.Message {
 }
 
 // fromForward copies a message for one client.
-func (s *server) fromForward(f *wire.Forward) *mqttmsg.Message {
+func (s *Server) fromForward(f *wire.Forward) *mqttmsg.Message {
 	all := make([]byte, 0, len(f.Props)+len(f.To)+len(f.From)+len(f.Payload)) // one allocation
 	props, all := cut(append(all, f.Props...))
 	m := s.messageOf(props, f.Ack != wire.AckNone)
@@ -64,7 +64,7 @@ func fixed(b []byte) string {
 
 // fromFrame makes the *mqttmsg.Message that all clients of this node share. It is nil if they must
 // not get it.
-func (s *server) fromFrame(tenant string, f *wire.Frame) any {
+func (s *Server) fromFrame(tenant string, f *wire.Frame) any {
 	m := s.messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
 	if m == nil || f.Code == wire.Gone {
 		return (*mqttmsg.Message)(nil)
@@ -94,7 +94,7 @@ func makeSafe(m *mqttmsg.Message) {
 
 // isRepeat notes a stored message, and reports whether it was published live before: as a will whose
 // sender has died, or as a message with QoS 2 whose publisher has reconnected.
-func (s *server) isRepeat(m *mqttmsg.Message) bool {
+func (s *Server) isRepeat(m *mqttmsg.Message) bool {
 	return m.At != 0 && s.arrived.Seen(routing.StoredKey{At: m.At}, sourceOf(m))
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestStoredMessageGoesLiveOnce(t *testing.T) {
-	s := &server{latest: newLatest()}
+	s := &Server{latest: newLatest()}
 	passes := func(at uint64, qos uint8) bool {
 		return s.fromFrame("", &wire.Frame{To: "t", Props: Props(&mqttmsg.Message{At: at, QoS: qos})}).(*mqttmsg.Message) != nil
 	}

@@ -54,7 +54,7 @@ func TestCorrectionBelongsToOneCopyOfAValue(t *testing.T) {
 	value := func(at uint64) *mqttmsg.Message {
 		return &mqttmsg.Message{Topic: "t", Retain: true, At: at, Payload: []byte("x")}
 	}
-	c := &conn{host: &meter{}, server: &server{latest: newLatest()}}
+	c := &conn{host: &meter{}, server: &Server{latest: newLatest()}}
 	s := &stale{reading: true}
 	c.out.stale = map[string]*stale{"t": s}
 	write := func(at uint64) {

@@ -15,7 +15,7 @@ func TestSharedMessageIsMadeSafeOnce(t *testing.T) {
 	props := Props(&mqttmsg.Message{Properties: risky.Forwarded()})
 	for topic, safe := range map[string]bool{"plain": true, "bell\a": false} {
 		f := &wire.Frame{Kind: wire.ToTopic, To: topic, Props: props, Payload: []byte("\xff")}
-		m := new(server).fromFrame("", f).(*mqttmsg.Message)
+		m := new(Server).fromFrame("", f).(*mqttmsg.Message)
 		if m.Topic != topic || m.Safe != safe || !bytes.Equal(m.Properties, want.Forwarded()) {
 			t.Errorf("to %q: %+v", topic, m)
 		}

@@ -148,9 +148,6 @@ const (
 
 // Host is a session as its Protocol sees it. Its methods do not wait, unless they say so.
 type Host interface {
-	// Holder returns the *gateway.Session, for the node.
-	Holder() any
-
 	// These are the methods of gateway.Session.
 	Client() wire.ClientID
 	Epoch() wire.Epoch

@@ -1,6 +1,6 @@
 // Package transport has the sockets and the codecs below the gateway's sessions.
 //
-// A Transport moves bytes with deadlines. A Codec turns those bytes into frames and back. A Front
+// A Transport moves bytes with deadlines. A Codec turns those bytes into frames and back. A gateway.Front
 // gives a pair of them a name and a place to listen. Everything else exists once, in the gateway:
 // admission, login, queues, the writer, the lease checks and the fence.
 //
@@ -9,46 +9,11 @@
 package transport
 
 import (
-	"crypto/tls"
 	"errors"
 	"time"
 
 	"imroute/mesh/wire"
 )
-
-// Front is one way for clients to connect. It has OverStream, OverWebSocket or Speak.
-type Front struct {
-	Name  string // in logs, in the API and in Session.Transport
-	Title string // in messages for people
-
-	// OverStream makes the codec for a connection to Addr, where the front has a TCP listener of
-	// its own. An empty address is off.
-	OverStream func(*Stream) Codec
-	Addr       string
-	Network    string // of Addr; empty: tcp
-
-	// OverWebSocket makes the codec for a WebSocket at Path of the gateway's HTTP port. Clients
-	// must offer Subprotocol, or one of its Aliases. A client that offers Preferred gets that instead.
-	OverWebSocket func(*WebSocket) Codec
-	Path          string
-	Subprotocol   string
-	Aliases       []string
-	Preferred     string
-
-	// Speak makes the protocol for a connection to Addr, or to Path if the front has one. With both, Addr
-	// is an HTTP port of the front's own, which takes its WebSockets at every path.
-	Speak func(ByteStream, Host) Protocol
-
-	// TLS is for the listener at Addr. Nil: that of the gateway, or with Plain none.
-	TLS   *tls.Config
-	Plain bool
-
-	// Listener names the listener at Addr where several fronts have the same Name.
-	Listener string
-
-	// AnyOrigin lets web pages of any origin connect.
-	AnyOrigin bool
-}
 
 // Transport moves the bytes of one connection. Its codec reads from it.
 //

@@ -22,11 +22,6 @@ type mqttSession struct {
 	s *gateway.Session
 }
 
-// MQTT is mqtt.Config.Node.
-func (c *Clients) MQTT(holder any) mqtt.Node {
-	return mqttSession{c, holder.(*gateway.Session)}
-}
-
 func (m mqttSession) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, *wire.Error) {
 	id, err := m.c.Backends.Authenticate(ctx, clientID, userName, password)
 	if err != nil {
