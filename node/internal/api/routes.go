@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/allnodes"
+	"imroute/node/internal/routing/quorum"
 	"imroute/raftfsm"
 )
 
@@ -22,13 +23,9 @@ func (o *Ops) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 	var early *earlyProbe
 	if linearizable {
 		early = o.probeEarly(q.Client)
-		at, err := o.Quorum.Locate(ctx, q.Client)
+		at, err := o.locate(ctx, q.Client)
 		if err != nil {
-			return out, &admin.Error{
-				Code: wire.Unavailable, Status: admin.StatusUnavailable, Err: err,
-				Text: "without a quorum nobody can say where " + q.Client.ID + " is",
-				Hint: "`imctl cluster health` says what is missing; --consistency local shows what this node last knew",
-			}
+			return out, err
 		}
 		route, out.Found, out.Index = at.Route, at.Found, at.Index
 	} else {
@@ -38,18 +35,9 @@ func (o *Ops) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 		out.Index = o.Table.Applied()
 		route, out.Found = o.Table.Lookup(q.Client)
 	}
-	if leader, known := o.Store.Leader(); known { // after the answer, which may have waited for a new one
-		out.Leader = o.Table.NameOf(leader)
-	}
-	if out.Found {
-		row := o.row(route)
-		out.Node, out.Incarnation, out.Session, out.Epoch = row.Node, row.Incarnation, row.Session, row.Epoch
-		if node, ok := o.Table.Node(route.Node); ok {
-			out.NodeState = node.State.String()
-		}
-		if linearizable {
-			o.checkOwner(ctx, route, early, &out)
-		}
+	o.describeRoute(route, &out)
+	if out.Found && linearizable {
+		o.checkOwner(ctx, route, early, &out)
 	}
 	if q.Client.User() == q.Client.ID {
 		if linearizable {
@@ -72,6 +60,49 @@ func (o *Ops) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 		out.Nodes = o.views(ctx, q.Client)
 	}
 	return out, nil
+}
+
+// Where is a linearizable look-up that asks only the leader. It lists the devices of an id that nobody holds.
+func (o *Ops) Where(ctx context.Context, client wire.ClientID) (admin.Route, error) {
+	out := admin.Route{Client: client.ID, Tenant: client.Tenant, Consistency: admin.Linearizable, OwnerCheck: admin.OwnerSkipped}
+	at, err := o.locate(ctx, client)
+	if err != nil {
+		return out, err
+	}
+	out.Found, out.Index = at.Found, at.Index
+	o.describeRoute(at.Route, &out)
+	if at.Devices {
+		err = o.Table.WaitApplied(ctx, at.Index)
+		out.Devices = o.devices(client)
+	}
+	return out, err
+}
+
+func (o *Ops) locate(ctx context.Context, client wire.ClientID) (quorum.Location, error) {
+	at, err := o.Quorum.Locate(ctx, client)
+	if err != nil {
+		return at, &admin.Error{
+			Code: wire.Unavailable, Status: admin.StatusUnavailable, Err: err,
+			Text: "without a quorum nobody can say where " + client.ID + " is",
+			Hint: "`imctl cluster health` says what is missing; --consistency local shows what this node last knew",
+		}
+	}
+	return at, nil
+}
+
+// describeRoute adds what this node knows about the result of a look-up.
+func (o *Ops) describeRoute(route raftfsm.Route, out *admin.Route) {
+	if leader, known := o.Store.Leader(); known { // after the answer, which may have waited for a new one
+		out.Leader = o.Table.NameOf(leader)
+	}
+	if !out.Found {
+		return
+	}
+	out.Incarnation, out.Session, out.Epoch = route.Incarnation, route.Session.String(), route.Epoch
+	out.Node = o.Table.NameOf(route.Node)
+	if node, ok := o.Table.Node(route.Node); ok {
+		out.NodeState = node.State.String()
+	}
 }
 
 func (o *Ops) row(r raftfsm.Route) admin.RouteRow {

@@ -90,7 +90,7 @@ func TestSeedThatTakesTooMuchMemoryFails(t *testing.T) {
 	needsOverlay(t)
 	inSample(t)
 	out, err := command(t, "-memory 64 . TestGrowth")
-	if err == nil || !strings.Contains(out, "more than the 64 MiB") || !strings.Contains(out, "TestGrowth.func1") {
+	if err == nil || !strings.Contains(out, "more than the 64 MiB") || !strings.Contains(out, "synctest bubble") {
 		t.Errorf("want the cause, and the goroutines: %v\n%s", err, out)
 	}
 }

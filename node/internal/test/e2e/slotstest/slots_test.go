@@ -13,6 +13,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/internal/api"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/internal/transport/handover"
 	"imroute/testdata/kit/wait"
@@ -83,7 +84,7 @@ func TestOperatorsSeeSlotsAndTheirHolders(t *testing.T) {
 		},
 	} {
 		wait.For(t, "the route of "+id, func() error {
-			route, err := c.Nodes[0].Where(t.Context(), id)
+			route, err := c.Nodes[0].Parts().Route(t.Context(), api.RouteQuery{Client: wire.ClientID{ID: id}, Consistency: admin.Linearizable})
 			if err == nil && !right(route) {
 				return fmt.Errorf("%+v", route)
 			}
