@@ -1,5 +1,5 @@
 // Package admin has the types of a node's HTTP/JSON API, and the Go client that imctl uses. Package
-// admin/server answers the API. docs/build/backends.md is the guide for back ends, openapi.yaml describes each
+// internal/api/server answers the API. docs/build/backends.md is the guide for back ends, openapi.yaml describes each
 // call.
 //
 // # Rules of the API

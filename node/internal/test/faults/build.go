@@ -14,7 +14,7 @@ import (
 const buildTimeout = 5 * time.Minute
 
 // builtDir is the folder for the built binaries. Main removes the folder.
-var builtDir = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "imroute-nodetest-") })
+var builtDir = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "imroute-faults-") })
 
 var built = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("IMCTL"); path != "" {

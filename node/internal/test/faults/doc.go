@@ -1,10 +1,10 @@
 // Package faults is not for users. It runs a cluster of real imctl processes under load, causes
 // faults and checks the results.
 //
-//	c := nodetest.Start(t, nodetest.Options{})
-//	w := c.Load(t, nodetest.LoadOptions{})
+//	c := faults.Start(t, faults.Options{})
+//	w := c.Load(t, faults.LoadOptions{})
 //	c.Nodes[0].Kill(t)
-//	w.AwaitServed(t, nodetest.Now(), 10*time.Second)
+//	w.AwaitServed(t, faults.Now(), 10*time.Second)
 //	c.Nodes[0].Start(t)
 //	w.Finish(t) // settles, stops, and runs every checker over the history and the owners' journals
 //

@@ -10,7 +10,7 @@ import (
 
 const supported = false
 
-var errUnsupported = errors.New("nodetest starts processes on Linux only")
+var errUnsupported = errors.New("package faults starts processes on Linux only")
 
 func pauseProcess(*os.Process) error  { return errUnsupported }
 func resumeProcess(*os.Process) error { return errUnsupported }
