@@ -1,15 +1,22 @@
-// Package node embeds imroute in a Go program, so that exactly one of its instances has each room, agent or
-// document.
+// Package node embeds imroute in a Go program, so that exactly one of its instances has each device, room, agent or
+// document, and every instance can reach it.
 //
-// Call [Start] in every instance, say how to open an id, and call that id from anywhere:
+// Call [Start] in every instance. Take an id with [Node.Hold], and call it from anywhere with [Node.Send] or
+// [Node.Request]:
 //
 //	n, err := node.Start(ctx, cfg, slog.Default())
-//	err = n.Declare(ctx, node.Kind{Pattern: "room-*", Open: openRoom})
-//	reply, err := n.Request(ctx, client.ToClient("room-7"), payload)
+//	held, err := n.Hold(ctx, "tracker-7", node.Handler{Message: func(m node.Message) { m.Reply(answer) }})
+//	defer held.Release()
 //
-// To stop an instance, call [Node.StepDown] and [Node.Close]. Its ids finish their work and move to the
-// others. [Node.Leave] takes it out of the cluster permanently.
+//	reply, err := n.Request(ctx, client.ToClient("tracker-7"), command)
+//	if errors.Is(err, node.ErrOffline) { … }
 //
-// Package hold describes the calls for ids, package guest runs them without a disk, and package local starts a
-// node for a test. The guide is docs/build/go-programs.md, and node/README.md maps the parts for contributors.
+// With [Node.Declare], an id opens on demand when it is first called. [Node.Dial] opens a stream to its holder.
+// [Node.Where], [Node.List] and [Node.Watch] tell which ids are online, and at which instance.
+//
+// Exit when [Node.Done] is closed. To stop an instance yourself, call [Node.StepDown] and [Node.Close]: its ids finish
+// their work and move to the others. [Node.Leave] takes it out of the cluster permanently.
+//
+// Package guest has the same calls without a disk, and package local starts a cluster for a test. The guide is
+// docs/build/go-programs.md, and node/README.md maps the parts for contributors.
 package node

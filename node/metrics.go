@@ -23,7 +23,7 @@ type nodeMetrics struct {
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = metrics.ForNode(metrics.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
-		Replays: &n.metrics.replays, Figures: figures{n},
+		Replays: &n.metrics.replays, Figures: figures{n}, Program: n.program.Metrics(),
 	})
 	return err
 }

@@ -74,6 +74,9 @@ func printRoute(a *kit.App, r admin.Route) {
 		if r.Addr != "" {
 			t.Field("address", r.Addr)
 		}
+		if r.Description != "" {
+			t.Field("description", r.Description)
+		}
 		if r.Transport != "" {
 			t.Field("transport", r.Transport)
 		}

@@ -133,6 +133,10 @@ func stepText(s *admin.TraceStep) string {
 		return "kept for the next session of " + s.Client
 	case admin.TraceWritten:
 		return "written to " + s.Client
+	case admin.TraceHandling:
+		return "the handler of " + s.Client + " began"
+	case admin.TraceHandled:
+		return "the handler of " + s.Client + " ended: " + s.Text
 	case admin.TraceAcknowledged:
 		return "acknowledged by " + s.Client
 	case admin.TraceDropped:

@@ -218,6 +218,10 @@ type ProbeReply struct {
 	// With OK, if the client has a connection: its address, and the last messages to it.
 	Addr   string     `cbor:"3,keyasint,omitempty"`
 	Latest []Received `cbor:"4,keyasint,omitempty"`
+
+	// With OK, if a program holds the id. The keys in between belong to the reply of the admin API, which embeds this one.
+	Description string `cbor:"20,keyasint,omitempty"`
+	Guest       bool   `cbor:"21,keyasint,omitempty"` // the program is a guest, and Addr names it
 }
 
 // Received is a message to a client.

@@ -141,6 +141,13 @@ func (e *Error) Error() string {
 	return e.Code.String() + ": " + e.Text
 }
 
+// Is reports whether target is an *Error with the same code and no text. So errors.Is finds a code, whatever its
+// explanation.
+func (e *Error) Is(target error) bool {
+	t, ok := target.(*Error)
+	return ok && e != nil && t != nil && t.Code == e.Code && t.Text == ""
+}
+
 // Errorf makes an *Error.
 func Errorf(c Code, format string, args ...any) *Error {
 	return &Error{c, fmt.Sprintf(format, args...)}

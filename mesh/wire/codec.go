@@ -69,6 +69,7 @@ func FrameSize(f *Frame) int {
 	n += 48 + len(f.Data) + len(f.OwnData) + len(f.Claim) // 48: the keys and numbers that come with these
 	n += 49                                               // the fields of slots
 	n += 21 + len(f.Ticket)                               // and of resume
+	n += 5 + len(f.Description)
 	for _, list := range [...][]string{f.Addrs, f.Groups, f.IDs, f.MissedIDs, f.Left} {
 		for _, s := range list {
 			n += 3 + len(s)
@@ -266,7 +267,7 @@ func DeliverSize(m *Forward) int { return LengthBytes + ForwardSize(m) }
 // Clone returns a copy of f that shares no memory with f.
 func (f *Frame) Clone() *Frame {
 	g := *f
-	for _, s := range [...]*string{&g.Client, &g.To, &g.From, &g.Node, &g.Token, &g.Text, &g.Tenant, &g.Addr, &g.Ticket} {
+	for _, s := range [...]*string{&g.Client, &g.To, &g.From, &g.Node, &g.Token, &g.Text, &g.Tenant, &g.Addr, &g.Ticket, &g.Description} {
 		*s = strings.Clone(*s)
 	}
 	g.Data, g.StoppableBy = strings.Clone(f.Data), strings.Clone(f.StoppableBy)

@@ -253,6 +253,8 @@ type Frame struct {
 	// Handover is a step in the orderly move of an id that a Go program or a fenced slot holds.
 	// Nodes ignore it from other clients.
 	Handover uint32 `cbor:"110,keyasint,omitempty"`
+	// Description in a login, or with the step Ready, is what such a holder says about its id, for operators.
+	Description string `cbor:"140,keyasint,omitempty"`
 	// WaitMS in a login is how long the client waits for its welcome. 0: it names no limit.
 	WaitMS uint32 `cbor:"111,keyasint,omitempty"`
 

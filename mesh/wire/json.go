@@ -89,6 +89,7 @@ var jsonFields = [...]struct {
 	{"background", func(f *Frame) any { return &f.Background }},
 	{"foreground", func(f *Frame) any { return &f.Foreground }},
 	{"handover", func(f *Frame) any { return &f.Handover }},
+	{"description", func(f *Frame) any { return &f.Description }},
 	{"wait_ms", func(f *Frame) any { return &f.WaitMS }},
 	{"progress", func(f *Frame) any { return &f.Progress }},
 	{"revised", func(f *Frame) any { return &f.Revised }},

@@ -289,7 +289,7 @@ func fullFrame() Frame {
 		Exclusive: 1, Stopped: 1, Author: 1 << 60, StoppableBy: "größe", Claim: ClaimWon,
 		Muted: 1, OwnData: "größe", OwnAt: 1 << 51, SetMuted: 1, SetOwnData: 1, LastSeen: 1 << 41, Imported: 1,
 		Read: 8, Seen: 9, First: 10, TokenMS: 11, Revision: 12, Replayed: 1, FromNow: 1, Recount: 1, Request: 1, Once: 1, Background: 1,
-		Foreground: 1, Progress: 1, Handover: 1, WaitMS: 3000, Addr: "n1:7902", Left: []string{"dan", "größe"},
+		Foreground: 1, Progress: 1, Handover: 1, Description: "größe", WaitMS: 3000, Addr: "n1:7902", Left: []string{"dan", "größe"},
 		Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", Payload: []byte("hello"),
 	}
 }

@@ -385,6 +385,8 @@ func (f *Frame) sizes() error {
 		return fmt.Errorf("token is %d bytes long: at most %d", len(f.Token), maxToken)
 	case len(f.Text) > MaxText:
 		return fmt.Errorf("text is %d bytes long: at most %d", len(f.Text), MaxText)
+	case len(f.Description) > MaxDescription:
+		return fmt.Errorf("description is %d bytes long: at most %d", len(f.Description), MaxDescription)
 	case f.Type == TypeResume && len(f.Ticket) > maxTicket:
 		return fmt.Errorf("ticket is %d bytes long: at most %d", len(f.Ticket), maxTicket)
 	case len(f.Node) > maxNodeName:

@@ -42,6 +42,8 @@ type Route struct {
 	Nodes   []RouteView `json:"nodes,omitempty"`   // with all_nodes
 	Devices []RouteRow  `json:"devices,omitempty"` // of the user with this id
 
+	// what the program that holds a confirmed id says about it
+	Description string `json:"description,omitempty"`
 	// of a confirmed client: tcp, ws, mqtt, mqtt-ws, program or slot
 	Transport string `json:"transport,omitempty"`
 	// the groups and filters of a confirmed client, the first 20 by name

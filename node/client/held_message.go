@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
 )
 
 // answerGrace is the most by which a caller's time-out outlasts the deadline that it names: see appendSendLocked.
@@ -20,6 +21,8 @@ func (m Message) Deadline() (deadline time.Time, ok bool) {
 
 // handleHeld calls OnMessage for an id of package hold, and reports whether it has returned.
 func (c *Client) handleHeld(m *Message) (handled bool) {
+	step := handover.Skipped
+	defer func() { c.noteHandler(m, step) }()
 	if !c.cfg.Holder.MayBegin() {
 		if m.deadline != 0 {
 			m.ReplyFault(&Fault{wire.FaultDropped, "the id has moved or failed before it began this request"})
@@ -39,6 +42,9 @@ func (c *Client) handleHeld(m *Message) (handled bool) {
 		}
 		c.cfg.Holder.Panicked(value)
 	}()
+	c.noteHandler(m, handover.Began)
+	step = handover.Panicked
 	c.cfg.OnMessage(*m)
+	step = m.returnStep()
 	return true
 }

@@ -57,7 +57,14 @@ func (c *Client) tellStep(step uint32, code wire.Code, timeout time.Duration) bo
 	if s == nil || !s.handsOver || c.ended != nil {
 		return false
 	}
-	s.out.append(&wire.Frame{Type: wire.TypePing, Handover: step, Code: code, TimeoutMS: uint32(timeout.Milliseconds())})
+	f := wire.Frame{Type: wire.TypePing, Handover: step, Code: code, TimeoutMS: uint32(timeout.Milliseconds())}
+	switch reason := c.cfg.Holder.Reason.Load(); {
+	case step == handover.Ready:
+		f.Description = c.cfg.Holder.Description
+	case reason != nil && (step == handover.Release || step == handover.Move):
+		f.Text = *reason
+	}
+	s.out.append(&f)
 	s.kickLocked()
 	return true
 }
@@ -93,6 +100,8 @@ func (s *session) heardStep(f *wire.Frame) {
 		holder.Wanted(time.Duration(left) * time.Millisecond)
 	case handover.Withdrawn:
 		holder.Withdrawn()
+	case handover.Traced:
+		s.traceMark = f.Clone()
 	}
 }
 

@@ -400,7 +400,7 @@ func (c *Client) report(st State) {
 	c.state = st
 	c.mu.Unlock()
 	level := slog.LevelInfo
-	if c.cfg.Holder != nil && st.Kind == Closed && st.Code.Class() != wire.Final { // all ids of the program end alike
+	if c.cfg.Holder != nil && st.Code != wire.Kicked { // the ids of a program come and go by the thousand
 		level = slog.LevelDebug
 	}
 	c.log.Log(context.Background(), level, fmt.Sprint(st.Kind), "state", st)

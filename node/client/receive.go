@@ -46,6 +46,8 @@ type Message struct {
 	c   *Client // set if the sender wants an acknowledgement
 	via *Client // for Reply
 
+	traceMark *wire.Frame // nil unless an operator traces the message: see handover.Traced
+
 	deadline int64  // of a request, as a time of Client.now; 0: none is known
 	turn     uint64 // see lastDispatched; 0: it did not go to OnMessage
 }

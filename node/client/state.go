@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -54,11 +53,3 @@ func (s State) String() string {
 	}
 	return "closed: " + why
 }
-
-var (
-	// ErrClosed ends the calls that were in flight when Close was called.
-	ErrClosed = errors.New("client is closed")
-	// ErrOverloaded means that QueueBytes or MaxInFlight is reached, and that nothing was sent.
-	// Wait for results, or for the connection.
-	ErrOverloaded error = &wire.Error{Code: wire.Overloaded, Text: "too much is waiting in this client: wait for results, or raise QueueBytes or MaxInFlight"}
-)

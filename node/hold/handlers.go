@@ -136,8 +136,5 @@ func (h *Held) onMessage(m client.Message) {
 func (h *Held) endMessage(began time.Duration) {
 	h.began.Store(0)
 	h.handled.Add(1)
-	if h.kind != nil {
-		h.kind.counts.handled.Add(1)
-		h.kind.counts.handlerTime.Add(int64(clock.Now() - began))
-	}
+	h.countHandled(clock.Now() - began)
 }

@@ -24,6 +24,9 @@ type Handler struct {
 	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
 	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
 	Stream func(ctx context.Context, c net.Conn)
+	// Description tells people about the holder, such as the address and firmware of a device. List and
+	// `imctl route get` show its first 200 bytes, with spaces in place of control characters.
+	Description string
 	// Groups are joined before the id is held.
 	Groups []string
 	// Sync also gives Message the stored messages that have waited for the id. With nil, it gets only those that are
@@ -52,6 +55,7 @@ const defaultFinishTimeout = 5 * time.Second
 
 // complete checks a handler and fills in its defaults.
 func (h *Handler) complete() error {
+	h.Description = wire.Printable(h.Description, wire.MaxDescription)
 	h.FinishTimeout = cmp.Or(h.FinishTimeout, defaultFinishTimeout)
 	if h.FinishTimeout < time.Millisecond || h.FinishTimeout > handover.MaxTimeout {
 		return wire.Errorf(wire.BadRequest, "FinishTimeout is %v: want 1ms to %v, or 0 for the default",
@@ -119,7 +123,8 @@ type state struct {
 // paused cannot be told in time: see Epoch.
 func (h *Held) Lost() <-chan struct{} { return h.ctx.Done() }
 
-// Context returns a context that ends with Lost.
+// Context returns a context that ends with Lost. context.Cause then says why the id was lost, for errors.Is with
+// client.ErrReplaced, ErrReleased, ErrKicked, ErrDrained, ErrShuttingDown or ErrLeaseLost. Package node has the same errors.
 func (h *Held) Context() context.Context { return h.ctx }
 
 // Epoch is a number that rises with each holder of an id. Pass it on with every write to your own
@@ -136,7 +141,12 @@ func (h *Held) Epoch() wire.Epoch { return h.epoch }
 //
 // Called by Message, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
 // rest follows when that function has returned. With Finish, it also returns at once to Stream.
-func (h *Held) Release() error {
+func (h *Held) Release() error { return h.ReleaseWith("") }
+
+// ReleaseWith is Release with a reason for operators, such as "no heartbeat for 90 s". `imctl route get` shows it
+// while the id is absent, within the limits of Handler.Description. The reason is ignored if the id is already moving.
+func (h *Held) ReleaseWith(reason string) error {
+	h.noteReason(reason)
 	deadline := h.letGo(handover.Release, wire.Bye)
 	if h.calledByHandler() {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"net"
 	"sync"
 	"time"
@@ -46,6 +47,10 @@ type Instance interface {
 	// stream to such an id starts it in one of the instances with the fewest, unless somebody holds it.
 	// ctx counts for the declaration only.
 	Declare(ctx context.Context, k Kind) error
+	// List yields the ids with a prefix that are online anywhere in the cluster: see node.Node.List.
+	List(ctx context.Context, prefix string) iter.Seq2[Holder, error]
+	// Watch reports those ids, and then each change, until ctx ends: see node.Node.Watch.
+	Watch(ctx context.Context, prefix string, report func(Event)) error
 }
 
 const (

@@ -85,6 +85,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 	}}
 	h.link = handover.Link{
 		Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil, Leaves: h.leavesStored,
+		Description: handler.Description, Outcomes: &p.counts.outcomes,
 		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
 		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
 		Panicked: func(value any) { h.onPanic("Message", value) },
@@ -102,9 +103,9 @@ type attempt struct {
 
 func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	p := a.held.program
-	lost, lose := context.WithCancel(context.Background())
+	lost, lose := context.WithCancelCause(context.Background())
 	a.held.ctx, a.moves = lost, p.moves.Load()
-	conn, err := p.cfg.Connect(ctx, lose)
+	conn, err := p.cfg.Connect(ctx, func(why wire.Code) { lose(a.held.causeOf(why)) })
 	if isFull(err) {
 		a.cancel(err) // another login would meet the same limit
 	}

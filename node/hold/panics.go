@@ -30,6 +30,8 @@ func (h *Held) onPanic(handler string, value any) {
 	}
 	h.program.log.Error("a handler panicked, and its id is given up without Finish", "client", h.name,
 		"name", handler, "panic", fmt.Sprintf("%v\n%s", value, debug.Stack()))
+	h.program.counts.panics.Add(1)
+	h.noteReason("a handler panicked")
 	h.change(func() {
 		h.stopped, h.panicked = true, true
 		if h.kind != nil {

@@ -3,6 +3,9 @@ package hold
 import (
 	"sync/atomic"
 	"time"
+
+	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/transport/handover"
 )
 
 // KindStats describes a kind in one instance. The counts begin with its declaration.
@@ -17,9 +20,50 @@ type KindStats struct {
 	HandlerTime  time.Duration // of all those calls
 }
 
+// HandlerStats describes all ids of one instance, those of kinds included. The counts begin with its start.
+type HandlerStats struct {
+	IDs     int // that it holds, without its own ids such as "node:NAME"
+	Waiting int // messages that they have taken and not begun
+
+	Handled     uint64        // calls of Handler.Message that have ended
+	Refused     uint64        // of those, the ones that refused their message
+	Skipped     uint64        // messages that were dropped before their handler began
+	Panics      uint64        // in handlers and in Kind.Open
+	HandlerTime time.Duration // of all calls of Handler.Message
+}
+
+type handlerCounts struct {
+	outcomes        handover.Outcomes
+	handled, panics atomic.Uint64
+	handlerTime     atomic.Int64
+}
+
 type kindCounts struct {
 	starts, failedStarts, panics, handled atomic.Uint64
 	handlerTime                           atomic.Int64
+}
+
+func (h *Held) countHandled(took time.Duration) {
+	h.program.counts.handled.Add(1)
+	h.program.counts.handlerTime.Add(int64(took))
+	if h.kind != nil {
+		h.kind.counts.handled.Add(1)
+		h.kind.counts.handlerTime.Add(int64(took))
+	}
+}
+
+// Handlers describes the program's ids.
+func (p *Program) Handlers() HandlerStats {
+	c := &p.counts
+	s := HandlerStats{
+		Handled: c.handled.Load(), Refused: c.outcomes.Refused.Load(), Skipped: c.outcomes.Skipped.Load(), Panics: c.panics.Load(),
+		HandlerTime: time.Duration(c.handlerTime.Load()),
+	}
+	for _, h := range p.heldIf(func(h *Held) bool { return !ondemand.IsInternal(h.name) }) {
+		s.IDs++
+		s.Waiting += h.link.Waiting()
+	}
+	return s
 }
 
 // Kinds describes the declared kinds, by their patterns.

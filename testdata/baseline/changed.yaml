@@ -10,6 +10,10 @@ fields.txt:
   node/internal/cluster Secrets json admin_token: "A node serves only at"
   node/internal/cluster Secrets json client_keys: "A node serves only at"
 go.txt:
+  "./node: Node.IDs: removed": "The field `IDs`"
+  "./node/guest: Guest.IDs: removed": "The field `IDs`"
+  "./node/hold: Instance.List: added": "`hold.Instance` has"
+  "./node/hold: Instance.Watch: added": "`hold.Instance` has"
   "./node: (*Node).StepDown: changed from func(context.Context) to func(context.Context) error": "`Node.StepDown` returns an error"
   "./node/admin: Detail.RefusesAudiences: removed": "`admin.Detail.RefusesAudiences`"
   "./node/auth: (*Verifier).SawAudience: removed": "`auth.Verifier.SawAudience`"

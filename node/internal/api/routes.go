@@ -135,7 +135,7 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyP
 	}
 	out.OwnerCheck, out.Addr = admin.OwnerConfirmed, reply.Addr
 	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
-	out.MQTT = connectionOf(reply.Terms)
+	out.Description, out.MQTT = reply.Description, connectionOf(reply.Terms)
 	out.Holder, out.Slot, out.Slots = holderOf(reply.Holder), reply.Slot, uint32(reply.Slots)
 	answered := o.now().Add(-age)
 	out.Incidents = latest(incidentsOf(out.Node, reply.Last, answered))

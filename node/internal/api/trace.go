@@ -181,7 +181,7 @@ func causes(a, b *placed, first bool) bool {
 	switch {
 	case a.node == b.node: // the answer can overtake the note about the write
 		confirmed := b.Event == admin.TraceTold && b.Code == wire.Delivered && b.Ack == wire.AckClient
-		return a.Event == admin.TraceWritten && (b.Event == admin.TraceAcknowledged || confirmed)
+		return a.Event == admin.TraceWritten && (b.Event == admin.TraceAcknowledged || b.Event == admin.TraceHandling || b.Event == admin.TraceHandled || confirmed)
 	case a.Event == admin.TraceReceived:
 		return true
 	case a.Event == admin.TraceSent:

@@ -89,7 +89,7 @@ func (c *carrier) endLeaseLocked() {
 // beforeFence returns when the holder begins no more work for the slot.
 func (sl *slot) beforeFence() {
 	c := sl.c
-	c.terms.lost(sl.number)
+	c.terms.lost(sl.number, sl.s.CloseCode())
 	if !c.fenced || sl.s.Epoch() == 0 {
 		return
 	}

@@ -16,6 +16,7 @@ type handoverState struct {
 	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
 
 	// The other fields are guarded by Session.mu.
+	texts   *holderTexts
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 	unread  unreadPhase
@@ -67,6 +68,7 @@ var (
 func newHandover(login *wire.Frame, terms *handoverTerms) (h handoverState) {
 	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
 		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
+		h.noteTexts(login.Description, "")
 		if login.Handover == handover.Paused {
 			h.refusal = wire.NotReady
 		}
@@ -236,10 +238,13 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 	case handover.Release, handover.Move:
 		s.mu.Lock()
 		s.handover.timeout = finishTimeout(f, s.handover.timeout)
+		s.handover.noteTexts("", f.Text)
 		s.mu.Unlock()
 		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
 	case handover.Stuck:
 		s.g.services.Moves.ReportStuck(s.client)
+	case handover.Began, handover.Returned, handover.Refused, handover.Panicked, handover.Skipped:
+		s.traceHandler(f)
 	case handover.Resumed:
 		s.resume()
 	case handover.Finished:
@@ -257,6 +262,7 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 	}
 	s.mu.Lock()
 	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
+	s.handover.noteTexts(step.Description, "")
 	if refusal != wire.None && !s.handover.terms.endsItself {
 		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
 		s.rearmLocked()

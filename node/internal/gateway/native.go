@@ -143,6 +143,7 @@ func (n *native) deliverLocked(m *wire.Forward, o *offer) wire.Code {
 	if code, admitted := s.admitLocked(o); !admitted {
 		return code
 	}
+	s.markTracedLocked(o)
 	var c *chunk
 	if overtakes {
 		c = s.dlv.urgentChunk()
@@ -191,6 +192,7 @@ func (n *native) queueShared(f *wire.Shared, o *offer, cork *ownership.Cork) wir
 	o.size, o.shared = s.conn.SharedSize(f, s.epoch), f
 	code, admitted := s.admitLocked(o)
 	if admitted {
+		s.markTracedLocked(o)
 		o.dueReceipts = s.addSharedLocked(s.acceptLocked(o), o.dueReceipts)
 		s.out.wakeTogetherLocked(cork)
 	} else if o.multicast != nil {
@@ -212,13 +214,14 @@ func (n *native) queue(f *wire.Frame) wire.Code {
 	if code, admitted := s.admitLocked(&o); !admitted {
 		return code
 	}
+	s.describe(&o, f)
+	s.traceHop(o.trace, f, nil)
+	s.markTracedLocked(&o)
 	c := s.out.chunkFor(&s.dlv, o.size)
 	b, err := s.conn.Append(c.buf, f)
 	if err != nil {
 		return wire.BadRequest
 	}
-	s.describe(&o, f)
-	s.traceHop(o.trace, f, nil)
 	s.dlv.added(c, b, s.acceptLocked(&o))
 	if f.Kind == wire.ToGroup && f.Type != wire.TypeDeliver && f.Type != wire.TypeEntry && f.Type != wire.TypeHead {
 		s.dlv.markCommon() // a change that all members get

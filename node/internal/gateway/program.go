@@ -15,7 +15,7 @@ type program struct {
 	*transport.Stream
 	owner any // nil: the program around this node
 	ended func()
-	lost  func(slot uint32) // nil unless it only carries slots
+	lost  func(slot uint32, why wire.Code) // nil unless it only carries slots
 }
 
 // programs is the front of programs. It has no listener: see Connect and Take.
@@ -33,7 +33,7 @@ func (p *program) Remote() string {
 
 // ConnectSlot opens a slot for one login of the program around this node. ended is called before the session is
 // fenced, and may be called again.
-func (g *Gateway) ConnectSlot(ctx context.Context, ended func()) (net.Conn, error) {
+func (g *Gateway) ConnectSlot(ctx context.Context, ended func(why wire.Code)) (net.Conn, error) {
 	conn, err := g.ownSlots.Open(ctx, ended)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (g *Gateway) connectOwnSlots(context.Context) (net.Conn, error) {
 
 // TakeSlots serves the slots of a program elsewhere: see package slotmux. Session.Program returns the owner. lost
 // precedes the fence of each slot, and may take seconds.
-func (g *Gateway) TakeSlots(nc net.Conn, owner any, lost func(slot uint32)) {
+func (g *Gateway) TakeSlots(nc net.Conn, owner any, lost func(slot uint32, why wire.Code)) {
 	g.admitProgram(&program{Stream: transport.NewStream(nc, nil), owner: owner, ended: func() {}, lost: lost})
 }
 

@@ -22,7 +22,7 @@ func (s *Session) HidesRefusal(ack wire.AckMode) bool {
 	return p != nil && p.HidesRefusal(ack)
 }
 
-// attributeClaim names a client that is refused before the node knows who it is. Operators look for it under
+// noteClaim names a client that is refused before the node knows who it is. Operators look for it under
 // the id and the tenant in its login, which is f, or in its token.
 func (s *Session) noteClaim(f *wire.Frame) {
 	if claimed := s.proto.claimed(f); claimed != s.client && claimed.Validate() == nil {
@@ -44,12 +44,21 @@ func (s *Session) namedBy(token string) wire.ClientID {
 	return s.g.cfg.Auth.Claimed(token)
 }
 
-// attributeEnd reports a refused login, or the end of a session that was open.
+// isRoutineForPrograms reports whether a code ends the ids or the logins of a program that works as it should.
+func isRoutineForPrograms(code wire.Code) bool {
+	return code == wire.Replaced || code == wire.AlreadyOnline || code == wire.Draining || code == wire.ShuttingDown
+}
+
+// noteEnd reports a refused login, or the end of a session that was open.
 func (s *Session) noteEnd() {
 	s.mu.Lock()
 	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase
+	if why.Code == wire.Bye {
+		why.Text = cmp.Or(s.handover.told().reason, why.Text)
+	}
 	s.mu.Unlock()
 	e := refusal.Of(s, refusal.Session, "", why)
+	e.Routine = s.role.program != nil && isRoutineForPrograms(why.Code)
 	e.Holder, _ = s.SlotHolder()
 	e.Lasted = s.g.cfg.clock.Now().Sub(s.since)
 	switch {

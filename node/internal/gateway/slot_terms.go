@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
 	"imroute/node/internal/transport/slotmux"
 )
@@ -26,9 +27,9 @@ type slotTerms struct {
 	dropsLate     bool // a frame for a slot that has ended gets no error
 	movesAlone    bool // a goaway concerns one slot, and not its connection
 
-	handover   *handoverTerms    // nil: those of the connection
-	firstLease time.Duration     // in which the holder must ask for a lease: see fenced.go
-	lost       func(slot uint32) // precedes the fence of each slot
+	handover   *handoverTerms                   // nil: those of the connection
+	firstLease time.Duration                    // in which the holder must ask for a lease: see fenced.go
+	lost       func(slot uint32, why wire.Code) // precedes the fence of each slot
 }
 
 var (
@@ -39,7 +40,7 @@ var (
 func holderTerms() slotTerms {
 	return slotTerms{
 		front: holderSlots, mostSlots: maxSlots, mostMessageBytes: mostMessageBytes, creditPerFrame: 1,
-		firstLease: never, lost: func(uint32) {},
+		firstLease: never, lost: func(uint32, wire.Code) {},
 	}
 }
 

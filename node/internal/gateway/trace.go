@@ -6,6 +6,7 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/telemetry/trace"
 	"imroute/node/internal/transport"
+	"imroute/node/internal/transport/handover"
 )
 
 // queuedStep returns the step in which m is queued, or nil if the message is not traced.
@@ -99,4 +100,35 @@ func (s *Session) traceSession(event, text string) {
 	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
 		steps.Add(trace.Step{Event: event, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: s.epoch, Text: text})
 	}
+}
+
+// markTracedLocked asks a Go program to report what its handler does with a traced message, which is queued next.
+// The caller must not have chosen a chunk yet. A message that only has a trace context gets no such steps.
+func (s *Session) markTracedLocked(o *offer) {
+	m := o.trace
+	if m != nil && s.handover.terms == programHandover && !o.answer && s.g.cfg.Trace.Follows(m.Tenant, m.From, s.client.ID, "") {
+		s.sendStepLocked(&wire.Frame{
+			Type: wire.TypePong, Handover: handover.Traced, Instance: m.ID.Instance, ID: m.ID.Counter,
+			Client: m.From, To: m.To, Kind: m.Kind, Ack: m.Ack, Count: uint32(m.Size), Seq: m.Seq,
+		})
+	}
+}
+
+var handlerEnds = map[uint32]string{
+	handover.Returned: "returned", handover.Refused: "refused", handover.Panicked: "panicked", handover.Skipped: "skipped",
+}
+
+// traceHandler records such a report.
+func (s *Session) traceHandler(f *wire.Frame) {
+	if s.handover.terms != programHandover || !s.g.cfg.Trace.Follows(s.client.Tenant, f.Client, s.client.ID, "") {
+		return
+	}
+	step := trace.Of(admin.TraceHandled, &wire.Forward{
+		Tenant: s.client.Tenant, From: f.Client, To: f.To, Kind: f.Kind, Instance: f.Instance, Counter: f.ID, Ack: f.Ack, Epoch: s.Epoch(),
+	})
+	step.Client, step.Size, step.Seq, step.Text = s.client.ID, int(f.Count), f.Seq, handlerEnds[f.Handover]
+	if f.Handover == handover.Began {
+		step.Event = admin.TraceHandling
+	}
+	s.g.cfg.Trace.Add(step)
 }

@@ -102,7 +102,7 @@ func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range v.descs {
 		ch <- d
 	}
-	for _, h := range m.histograms {
+	for _, h := range m.collectors {
 		h.Describe(ch)
 	}
 }
@@ -114,7 +114,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	for _, one := range v.metrics {
 		ch <- one
 	}
-	for _, h := range m.histograms {
+	for _, h := range m.collectors {
 		h.Collect(ch)
 	}
 }

@@ -17,7 +17,7 @@ type Metrics struct {
 	Takeover    prometheus.Observer // seconds that a login waited for the former owner to be fenced
 
 	registry   *prometheus.Registry // of this node alone: tests run several nodes in one process
-	histograms []prometheus.Collector
+	collectors []prometheus.Collector
 	read       func(*Values)
 }
 
@@ -29,7 +29,7 @@ func New(read func(*Values)) *Metrics {
 		h := prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(first, 2, 16),
 		})
-		m.histograms = append(m.histograms, h)
+		m.collectors = append(m.collectors, h)
 		return h
 	}
 	m.ConfirmTerm = histogram("imroute_confirm_term_seconds", "Time of each round that confirmed the leader's term.", 50e-6)

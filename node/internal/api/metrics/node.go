@@ -3,9 +3,10 @@ package metrics
 import (
 	"fmt"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/hold"
 	"imroute/node/internal/api"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/hooks"
@@ -27,6 +28,7 @@ type Parts struct {
 	Registrations *wire.CodeCounts
 	Replays       *replay.Stats
 	Figures       Figures
+	Program       prometheus.Collector // of the handlers in the program around the node
 }
 
 // Figures are those that the node gathers itself.
@@ -34,7 +36,6 @@ type Figures interface {
 	// AdminRefused counts the refused calls of the HTTP API.
 	AdminRefused() uint64
 	Upkeep() Upkeep
-	Kinds() map[string]hold.KindStats
 }
 
 // ForNode makes the values of a node readable for Prometheus.
@@ -44,7 +45,6 @@ func ForNode(p Parts) (*Metrics, error) {
 		p.refusals(v)
 		p.messages(v)
 		p.replays(v)
-		p.kinds(v)
 		p.hooks(v)
 		p.cluster(v)
 		p.quorum(v)
@@ -52,6 +52,7 @@ func ForNode(p Parts) (*Metrics, error) {
 		p.history(v)
 		p.stored(v)
 	})
+	m.collectors = append(m.collectors, p.Program)
 	return m, m.Register()
 }
 

@@ -36,6 +36,11 @@ func Prefix(pattern string) (string, error) {
 // ProgramPrefixes begin the ids of programs themselves.
 var ProgramPrefixes = []string{kindUser, "node:", "guest:"}
 
+// IsInternal reports whether an id begins with one of ProgramPrefixes.
+func IsInternal(id string) bool {
+	return slices.ContainsFunc(ProgramPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
+}
+
 // startable excludes devices, which would get their user's messages, and the ids of programs themselves.
 func startable(id string) bool {
 	return !strings.Contains(id, "/") && !slices.ContainsFunc(ProgramPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })

@@ -17,21 +17,48 @@ const maxAges = wire.MaxWatches
 type agesRequest struct {
 	Clients []wire.ClientID `cbor:"1,keyasint"`
 	Epochs  []wire.Epoch    `cbor:"2,keyasint"`
+	Texts   bool            `cbor:"3,keyasint,omitempty"` // nodes of 0.8.0 ignore it
 }
 
 type agesReply struct {
-	MS []int64 `cbor:"1,keyasint"` // at least 1; 0: there is no such holder
+	MS    []int64 `cbor:"1,keyasint"` // at least 1; 0: there is no such holder
+	Texts []Texts `cbor:"2,keyasint,omitempty"`
+}
+
+// Texts describe a holder for people.
+type Texts struct {
+	Description string `cbor:"1,keyasint,omitempty"` // as its program has given it
+	Guest       string `cbor:"2,keyasint,omitempty"` // names that program, if it is a guest
+}
+
+// Listing is what only the owner of an id knows. It is zero if no answer came.
+type Listing struct {
+	Age time.Duration
+	Texts
 }
 
 // Ages asks the owners of ids how long they have held them. The age is 0 if no answer came.
 func (o *Owner) Ages(ctx context.Context, of []raftfsm.Route) []time.Duration {
-	out := make([]time.Duration, len(of))
+	ages := make([]time.Duration, len(of))
+	for i, d := range o.askOwners(ctx, of, false) {
+		ages[i] = d.Age
+	}
+	return ages
+}
+
+// Listings is Ages with the texts of the holders.
+func (o *Owner) Listings(ctx context.Context, of []raftfsm.Route) []Listing {
+	return o.askOwners(ctx, of, true)
+}
+
+func (o *Owner) askOwners(ctx context.Context, of []raftfsm.Route, texts bool) []Listing {
+	out := make([]Listing, len(of))
 	byNode := map[wire.NodeID][]int{}
 	for i, r := range of {
 		byNode[r.Node] = append(byNode[r.Node], i)
 	}
 	allnodes.Each(slices.Collect(maps.Keys(byNode)), func(_ int, node wire.NodeID) {
-		q, at := agesRequest{}, byNode[node]
+		q, at := agesRequest{Texts: texts}, byNode[node]
 		for _, i := range at[:min(len(at), maxAges)] {
 			q.Clients, q.Epochs = append(q.Clients, of[i].Client), append(q.Epochs, of[i].Epoch)
 		}
@@ -39,8 +66,11 @@ func (o *Owner) Ages(ctx context.Context, of []raftfsm.Route) []time.Duration {
 		if err := o.cfg.Quorum.Ask(ctx, node, wire.CallAges, q, &reply); err != nil {
 			return
 		}
-		for j, v := range reply.MS[:min(len(reply.MS), len(q.Clients))] {
-			out[at[j]] = time.Duration(v) * time.Millisecond
+		for j, ms := range reply.MS[:min(len(reply.MS), len(q.Clients))] {
+			out[at[j]].Age = time.Duration(ms) * time.Millisecond
+			if j < len(reply.Texts) {
+				out[at[j]].Texts = reply.Texts[j]
+			}
 		}
 	})
 	return out
@@ -54,8 +84,20 @@ func (o *Owner) HandleAges(_ context.Context, _ wire.NodeID, q *agesRequest) (*a
 	out := &agesReply{}
 	for i, c := range q.Clients {
 		out.MS = append(out.MS, o.Age(c, q.Epochs[i]).Milliseconds())
+		if q.Texts {
+			out.Texts = append(out.Texts, o.textsOf(c, q.Epochs[i]))
+		}
 	}
 	return out, nil
+}
+
+func (o *Owner) textsOf(client wire.ClientID, epoch wire.Epoch) Texts {
+	var r wire.ProbeReply
+	o.Describe(client, epoch, &r)
+	if r.Guest {
+		return Texts{Description: r.Description, Guest: r.Addr}
+	}
+	return Texts{Description: r.Description}
 }
 
 // Age returns how long an id has been held under an epoch: at least a millisecond, or 0 if it is

@@ -70,7 +70,7 @@ func (l *limitedLog) admit(e *Event, now time.Time) (times int) {
 // itself.
 func (l *limitedLog) write(e *Event, now time.Time) {
 	level, times := slog.LevelDebug, 0
-	if e.Code != wire.Bye && e.Code != wire.ConnectionLost || e.What == Message {
+	if !e.Routine && (e.Code != wire.Bye && e.Code != wire.ConnectionLost || e.What == Message) {
 		times = l.admit(e, now)
 		if times == 0 && e.What != Session {
 			return

@@ -6,7 +6,6 @@ package refusal
 
 import (
 	"log/slog"
-	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -50,11 +49,12 @@ type Event struct {
 	Code   wire.Code
 	Text   string
 
-	Conn   Conn          // nil: the client is not connected here
-	Remote string        // the client's address, if there is no Conn
-	Holder wire.ClientID // of a session or a login in a slot
-	Lasted time.Duration // of a session or a login
-	Traced bool          // the trace has this already, as the outcome of a message
+	Conn    Conn          // nil: the client is not connected here
+	Remote  string        // the client's address, if there is no Conn
+	Holder  wire.ClientID // of a session or a login in a slot
+	Lasted  time.Duration // of a session or a login
+	Routine bool          // it is part of normal operation, so only the level debug logs it
+	Traced  bool          // the trace has this already, as the outcome of a message
 }
 
 // Of returns the event in which the client of c is refused something.
@@ -98,7 +98,7 @@ func (b *Log) Report(e Event) {
 		return
 	}
 	b.counts[e.What].Add(e.Code)
-	e.Target, e.Text = clip(e.Target, maxTarget), clip(e.Text, wire.MaxText)
+	e.Target, e.Text = wire.Printable(e.Target, maxTarget), wire.Printable(e.Text, wire.MaxText)
 	now := time.Now()
 	b.trace(&e)
 	b.memory.put(&e, now)
@@ -148,14 +148,3 @@ func (e *Event) remote() string {
 
 // maxTarget limits the bytes of a target that are kept. A topic may have 64 KiB.
 const maxTarget = 255
-
-// clip returns a copy of the start of a text that a client may have chosen. It is fit for a terminal.
-func clip(text string, most int) string {
-	text = strings.ToValidUTF8(text[:min(len(text), most)], "")
-	return strings.Clone(strings.Map(func(r rune) rune {
-		if r < ' ' || r >= 0x7f && r < 0xa0 {
-			return ' '
-		}
-		return r
-	}, text))
-}

@@ -40,6 +40,16 @@ const (
 	// In a sync that begins at the read marks, and in the marks that follow. A node offers that to a Go program
 	// with keep in its welcome.
 	Unread uint32 = 13
+
+	// In a pong to a Go program, just before a message that an operator traces. The other fields describe that message.
+	Traced uint32 = 20
+
+	// In a ping with the fields of Traced: what the handler has done with the message.
+	Began    uint32 = 21
+	Returned uint32 = 22
+	Refused  uint32 = 23
+	Panicked uint32 = 24
+	Skipped  uint32 = 25 // the handler was not called
 )
 
 // When and how often a holder reports Stuck.
@@ -61,9 +71,14 @@ const FailureTime = 100 * time.Millisecond
 // Lease is how long a guest, or a holder of fenced slots, may hold its ids after a sign of life, as its node counts.
 const Lease = 3 * time.Second
 
+// Outcomes counts the messages of all ids of a program that were not handled as usual.
+type Outcomes struct{ Refused, Skipped atomic.Uint64 }
+
 // Link connects a held id with its client.
 type Link struct {
 	ForgetAfter atomic.Int64 // see hold.Handler. An id on demand gets it after its login
+
+	Reason atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
 
 	// Set by package hold.
 	Login     uint32 // Offer, Paused or 0
@@ -78,6 +93,9 @@ type Link struct {
 	Wanted    func(left time.Duration)
 	Withdrawn func()
 	Panicked  func(value any) // is called by a deferred function of the handler of messages
+
+	Description string // goes with the login, or with Ready
+	Outcomes    *Outcomes
 
 	// Set by client.Dial, before it connects.
 

@@ -150,7 +150,7 @@ func (c *carrier) read() {
 	}
 	m.mu.Unlock()
 	for _, slot := range slots {
-		m.forget(slot)
+		m.forget(slot, reasonOf(kick))
 		if kick != nil {
 			slot.receive(kick)
 		}
@@ -158,6 +158,15 @@ func (c *carrier) read() {
 	}
 	c.interrupt()
 	_ = c.conn.Close()
+}
+
+// reasonOf returns the code in the body of a kick, which may be nil.
+func reasonOf(kick []byte) wire.Code {
+	var f wire.Frame
+	if kick == nil || wire.DecodeFrame(kick, &f) != nil {
+		return wire.ConnectionLost
+	}
+	return f.Code
 }
 
 // readFrames returns why the connection has ended. kick is the body of the node's last frame, if that says so.
@@ -216,7 +225,7 @@ func (c *carrier) handOver(number uint32, body []byte, bundled bool) {
 	}
 	last := wire.Type(body[0]) == wire.TypeKick
 	if last {
-		c.mux.forget(slot)
+		c.mux.forget(slot, reasonOf(body))
 	}
 	slot.bundled.Store(bundled)
 	slot.receive(body)

@@ -33,7 +33,7 @@ var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 type Conn struct {
 	carrier *carrier
 	number  uint32
-	ended   func()
+	ended   func(why wire.Code)
 	changed chan struct{} // capacity 1: Read has something to return
 	bundled atomic.Bool   // its last frame was also for other slots
 
@@ -258,7 +258,7 @@ func (c *Conn) Close() error {
 	}
 	m.mu.Unlock()
 	if !used {
-		m.forget(c)
+		m.forget(c, wire.Bye)
 	}
 	c.endInput(net.ErrClosed)
 	return nil

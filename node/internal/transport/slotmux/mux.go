@@ -43,8 +43,8 @@ func New(dial func(context.Context) (net.Conn, error)) *Mux {
 }
 
 // Open returns a new slot, whose first frame must be a login. Unless Open fails, ended is called once the slot's id
-// is lost, perhaps several times. It must not wait.
-func (m *Mux) Open(ctx context.Context, ended func()) (*Conn, error) {
+// is lost, perhaps several times; the first call has the reason. It must not wait.
+func (m *Mux) Open(ctx context.Context, ended func(why wire.Code)) (*Conn, error) {
 	select {
 	case m.dialing <- struct{}{}:
 		defer func() { <-m.dialing }()
@@ -87,9 +87,9 @@ func (m *Mux) startLocked(conn net.Conn) {
 }
 
 // Lose reports the loss of a slot's id to the program, and returns when the program knows of it.
-func (m *Mux) Lose(slot uint32) {
+func (m *Mux) Lose(slot uint32, why wire.Code) {
 	if c := m.slot(slot); c != nil {
-		c.ended()
+		c.ended(why)
 	}
 }
 
@@ -100,8 +100,8 @@ func (m *Mux) slot(number uint32) *Conn {
 }
 
 // forget frees the number of a slot. The program learns of the loss first, because Lose finds no slot afterwards.
-func (m *Mux) forget(c *Conn) {
-	c.ended()
+func (m *Mux) forget(c *Conn, why wire.Code) {
+	c.ended(why)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.slots[c.number] == c {

@@ -45,7 +45,7 @@ func withRig(t *testing.T, test func(*rig)) {
 // open returns a slot that has sent its login, and a context that ends with its id.
 func (r *rig) open() (*Conn, context.Context) {
 	held, lose := context.WithCancel(context.Background())
-	c, err := r.Open(r.t.Context(), lose)
+	c, err := r.Open(r.t.Context(), func(wire.Code) { lose() })
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestClosedSlotHoldsItsIDUntilTheNodeSaysOtherwise(t *testing.T) {
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, net.ErrClosed) || held.Err() != nil {
 			t.Errorf("Read: %v; the id: %v", err, held.Err())
 		}
-		if r.Lose(c.number); held.Err() == nil {
+		if r.Lose(c.number, wire.Bye); held.Err() == nil {
 			t.Error("the id is still held")
 		}
 	})

@@ -1,0 +1,81 @@
+package hold
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// metric reads one value from statistics of the type S.
+type metric[S any] struct {
+	desc  *prometheus.Desc
+	kind  prometheus.ValueType
+	value func(S) float64
+}
+
+func handlerMetric(kind prometheus.ValueType, name, help string, value func(HandlerStats) float64) metric[HandlerStats] {
+	return metric[HandlerStats]{prometheus.NewDesc(name, help, nil, nil), kind, value}
+}
+
+func kindMetric(kind prometheus.ValueType, name, help string, value func(KindStats) float64) metric[KindStats] {
+	return metric[KindStats]{prometheus.NewDesc(name, help, []string{"kind"}, nil), kind, value}
+}
+
+const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+
+var handlerMetrics = []metric[HandlerStats]{
+	handlerMetric(gauge, "imroute_handler_ids", "Ids that this program holds.",
+		func(s HandlerStats) float64 { return float64(s.IDs) }),
+	handlerMetric(gauge, "imroute_handler_waiting_messages", "Messages that this program's ids have taken and not begun.",
+		func(s HandlerStats) float64 { return float64(s.Waiting) }),
+	handlerMetric(counter, "imroute_handler_messages_total", "Messages whose handler in this program has ended.",
+		func(s HandlerStats) float64 { return float64(s.Handled) }),
+	handlerMetric(counter, "imroute_handler_refused_total", "Messages that a handler of this program has refused.",
+		func(s HandlerStats) float64 { return float64(s.Refused) }),
+	handlerMetric(counter, "imroute_handler_skipped_total", "Messages that this program has dropped before their handler began.",
+		func(s HandlerStats) float64 { return float64(s.Skipped) }),
+	handlerMetric(counter, "imroute_handler_panics_total", "Panics in the handlers of this program.",
+		func(s HandlerStats) float64 { return float64(s.Panics) }),
+	handlerMetric(counter, "imroute_handler_seconds_total", "Time in this program's handlers of messages.",
+		func(s HandlerStats) float64 { return s.HandlerTime.Seconds() }),
+}
+
+var kindMetrics = []metric[KindStats]{
+	kindMetric(gauge, "imroute_kind_ids", "Ids of a kind that this node's program holds.",
+		func(s KindStats) float64 { return float64(s.IDs) }),
+	kindMetric(gauge, "imroute_kind_waiting_messages", "Messages that those ids have taken and not begun.",
+		func(s KindStats) float64 { return float64(s.Waiting) }),
+	kindMetric(counter, "imroute_kind_starts_total", "Ids of a kind that this node's program has opened.",
+		func(s KindStats) float64 { return float64(s.Starts) }),
+	kindMetric(counter, "imroute_kind_failed_starts_total", "Ids of a kind that this node's program has failed to open.",
+		func(s KindStats) float64 { return float64(s.FailedStarts) }),
+	kindMetric(counter, "imroute_kind_panics_total", "Panics in the opening and the handlers of a kind.",
+		func(s KindStats) float64 { return float64(s.Panics) }),
+	kindMetric(counter, "imroute_kind_messages_total", "Messages whose handler has ended, by kind.",
+		func(s KindStats) float64 { return float64(s.Handled) }),
+	kindMetric(counter, "imroute_kind_handler_seconds_total", "Time in those handlers.",
+		func(s KindStats) float64 { return s.HandlerTime.Seconds() }),
+}
+
+// Metrics returns the values of Handlers and Kinds for Prometheus.
+func (p *Program) Metrics() prometheus.Collector { return collector{p} }
+
+type collector struct{ program *Program }
+
+func (collector) Describe(to chan<- *prometheus.Desc) {
+	for _, m := range handlerMetrics {
+		to <- m.desc
+	}
+	for _, m := range kindMetrics {
+		to <- m.desc
+	}
+}
+
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	collect(to, handlerMetrics, c.program.Handlers())
+	for pattern, stats := range c.program.Kinds() {
+		collect(to, kindMetrics, stats, pattern)
+	}
+}
+
+func collect[S any](to chan<- prometheus.Metric, metrics []metric[S], stats S, labels ...string) {
+	for _, m := range metrics {
+		to <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(stats), labels...) // a pattern is valid UTF-8
+	}
+}
