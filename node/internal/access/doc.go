@@ -10,7 +10,7 @@
 //	mode.go    is a group open, or private?              its setting, the defaults, the feature level
 //	grant.go   may it be there without being a member?   token, join hook, a server, a device
 //	table.go   is it banned, or blocked by a recipient?  ban, block
-//	store.go   may the store take this?                  private group, quota, room on the disk
+//	store.go   may the store take this?                  private group, quota, space on the disk
 //
 // A refusal is a *wire.Error for the client, and nil allows. Methods named May... decide by what
 // the cluster knows. Methods named Screen... ask the back end's hook, and so may take seconds: a

@@ -155,15 +155,15 @@ func (g *Guard) enforce(ctx context.Context, scope Scope) error {
 	case scope.Group == "":
 		groups = g.cfg.Host.Groups()
 	}
-	var seats []Membership
+	var memberships []Membership
 	seen := map[wire.Topic]bool{}
 	for _, group := range groups {
 		if !seen[group] && scope.Covers(group) && g.modeOf(group) != Open {
 			seen[group] = true
-			seats = append(seats, g.membershipsIn(group)...)
+			memberships = append(memberships, g.membershipsIn(group)...)
 		}
 	}
-	return g.expelOutsiders(ctx, seats)
+	return g.expelOutsiders(ctx, memberships)
 }
 
 func nobody(Visitor) bool { return false }
@@ -177,26 +177,26 @@ func (g *Guard) spared(group wire.Topic) func(Visitor) bool {
 }
 
 // membershipsIn returns the users in a private group who may stay only as members.
-func (g *Guard) membershipsIn(group wire.Topic) (seats []Membership) {
+func (g *Guard) membershipsIn(group wire.Topic) (memberships []Membership) {
 	seen, spares := map[string]bool{}, g.spared(group)
 	for _, v := range g.cfg.Host.Visitors(group) {
 		if !seen[v.User] && !spares(v) {
 			seen[v.User] = true
-			seats = append(seats, Membership{group, v.User})
+			memberships = append(memberships, Membership{group, v.User})
 		}
 	}
-	return seats
+	return memberships
 }
 
 // asksAtOnce bounds the questions of one fence. They share their proofs that the store is current.
 const asksAtOnce = 48
 
 // expelOutsiders asks the store about each membership. It expels those it has found also after an error.
-func (g *Guard) expelOutsiders(ctx context.Context, seats []Membership) error {
-	outside := make([]bool, len(seats))
+func (g *Guard) expelOutsiders(ctx context.Context, memberships []Membership) error {
+	outside := make([]bool, len(memberships))
 	asking, ctx := errgroup.WithContext(ctx)
 	asking.SetLimit(asksAtOnce)
-	for i, s := range seats {
+	for i, s := range memberships {
 		asking.Go(func() error {
 			if err := context.Cause(ctx); err != nil {
 				return err
@@ -208,7 +208,7 @@ func (g *Guard) expelOutsiders(ctx context.Context, seats []Membership) error {
 	}
 	err := asking.Wait()
 	outsiders := map[wire.Topic]map[string]bool{}
-	for i, s := range seats {
+	for i, s := range memberships {
 		if !outside[i] {
 			continue
 		}

@@ -80,7 +80,7 @@ func (g *Guard) enterKnown(s Membership, granted bool, enter func(asMember bool)
 	return true
 }
 
-// learn asks the store, and notes a member unless a fence for the membership has come in between.
+// learn asks the store, and records a member unless a fence for the membership has come in between.
 // Outsiders are not noted, so a new member has access at once.
 func (g *Guard) learn(ctx context.Context, s Membership) (member bool, err error) {
 	g.mu.Lock()

@@ -28,8 +28,8 @@ type Client interface {
 
 // Host has the sessions of this node.
 type Host interface {
-	// HasRoom reports whether a tenant that may have most groups and filters here can have a topic.
-	HasRoom(topic wire.Topic, most int) bool
+	// HasCapacity reports whether a tenant that may have most groups and filters here can have a topic.
+	HasCapacity(topic wire.Topic, most int) bool
 	// Has reports whether a session is in a topic.
 	Has(topic wire.Topic) bool
 

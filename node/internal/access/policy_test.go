@@ -109,7 +109,7 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 		{"sync", catchUp},
 	}
 	storeDown := func(r *rig) { r.storeDown = true }
-	noRoom := func(r *rig) { r.full = true }
+	atLimit := func(r *rig) { r.full = true }
 	closedByDefault := func(r *rig) { r.setRules(raftfsm.GroupRule{Flags: raftfsm.GroupPrivate}) }
 	for _, tc := range []struct {
 		rule   string
@@ -136,7 +136,7 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 		{"hook allows", user("bob"), "park", (*rig).withHooks, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
 		{"hook refuses", user("bob"), "vetoed", (*rig).withHooks, codes{no, no, ok, no, no, no, no, ok}},
 		{"hook allows a muted user", user("bob"), "lobby", (*rig).withHooks, codes{no, no, no, ok, ok, ok, ok, ok}},
-		{"tenant's limit of groups", user("bob"), "park", noRoom, codes{ok, ok, ok, full, full, ok, ok, ok}},
+		{"tenant's limit of groups", user("bob"), "park", atLimit, codes{ok, ok, ok, full, full, ok, ok, ok}},
 	} {
 		for i, d := range doors {
 			t.Run(tc.rule+"/"+d.name, func(t *testing.T) {

@@ -27,7 +27,7 @@ func (ps *proofs) has(s Membership) bool {
 	return p != nil && p.member
 }
 
-// begin notes that the store is being asked. end must follow.
+// begin records that the store is being asked. end must follow.
 func (ps *proofs) begin(s Membership) *proof {
 	p := ps.of[s.Group][s.User]
 	if p == nil {
@@ -46,7 +46,7 @@ func (ps *proofs) begin(s Membership) *proof {
 	return p
 }
 
-// end notes the answer. It has no effect if p was revoked.
+// end records the answer. It has no effect if p was revoked.
 func (ps *proofs) end(s Membership, p *proof, member bool) {
 	p.member = p.member || member
 	p.asking--

@@ -15,7 +15,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// rig is a policy with a real routing table, and without a cluster. All tests share these facts:
+// rig is a policy with a real routing table, and without a cluster. All tests share these conditions:
 //
 //   - The group "team" is private, and ann is its only member. "news" is for announcements, and ann
 //     writes there. In "lobby" bob is muted. Every other group is open.
@@ -43,7 +43,7 @@ func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
 	return r
 }
 
-// furnished returns a rig with the facts above.
+// furnished returns a rig with the conditions above.
 func furnished(t *testing.T) *rig {
 	r := newRig(t, raftfsm.MaxFeatureLevel, nil)
 	r.setRules(
@@ -86,14 +86,14 @@ func (r *rig) IsMember(_ context.Context, _ wire.Topic, user string) (bool, erro
 	return user == "ann", nil
 }
 
-// fakeHost answers about room. The fence, which needs the other methods, is tested in clusters.
+// fakeHost answers about capacity. The fence, which needs the other methods, is tested in clusters.
 type fakeHost struct {
 	Host
 	r *rig
 }
 
-func (h fakeHost) HasRoom(wire.Topic, int) bool { return !h.r.full }
-func (h fakeHost) Has(wire.Topic) bool          { return false }
+func (h fakeHost) HasCapacity(wire.Topic, int) bool { return !h.r.full }
+func (h fakeHost) Has(wire.Topic) bool              { return false }
 
 // withHooks gives the rig hooks that refuse the name "vetoed", and change each payload.
 func (r *rig) withHooks() { r.hooks = fakeHooks{r} }

@@ -70,7 +70,7 @@ func (o *Ops) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
 	if err != nil || times[0] == 0 {
 		return err
 	}
-	return o.doAll(ctx, store.UnsightOf(user))
+	return o.doAll(ctx, store.DeleteLastSeenOf(user))
 }
 
 // spans returns the memberships of a user that have ended.

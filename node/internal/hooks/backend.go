@@ -1,4 +1,4 @@
-// Package hooks is not for users. It joins a node to the operator's back ends. They hear of
+// Package hooks joins a node to the operator's back ends. They hear of
 // clients by webhook, they may decide what a client that logs in is allowed to do, and they may name
 // its friends.
 package hooks

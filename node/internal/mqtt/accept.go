@@ -82,7 +82,7 @@ func (c *conn) acceptPublish(m *mqttmsg.Message, ack wire.AckMode, kept bool) (t
 // putBehindQueue reports whether d waits for the queue of a persistent session, which then posts it.
 func (c *conn) putBehindQueue(d *delivery) bool { return c.persistent && c.session.Hold(d, d.size()) }
 
-// Post implements persist.Live. Without room the message is lost, as one with QoS 0 may be.
+// Post implements persist.Live. Without space the message is lost, as one with QoS 0 may be.
 func (d *delivery) Post() { d.c.host.Post(d.parcel(wire.AckNone), d.m.From) }
 
 // match returns the one copy of a message that stands for all matching subscriptions. It is nil if there is
@@ -106,7 +106,7 @@ func (c *conn) match(m *mqttmsg.Message) (d *delivery, queued, persistent bool) 
 		found = how.Add(&sub.Subscription, m, own) || found
 	}
 	if found && m.Retain && c.scanner != nil {
-		c.scanner.noteLiveLocked(m)
+		c.scanner.recordLiveLocked(m)
 	}
 	if !found || c.comesFromStoreLocked(m, how) {
 		return nil, found, c.persistent
@@ -142,7 +142,7 @@ func (d *delivery) directParcel(f *wire.Forward) transport.Parcel {
 	return d.parcel(f.Ack)
 }
 
-// post queues a delivery that nobody waits for, if the queue has room to spare.
+// post queues a delivery that nobody waits for, if the queue has space to spare.
 func (d *delivery) post() wire.Code {
 	return d.c.host.Post(transport.Parcel{Outbound: d, Size: d.size(), Room: transport.Spare}, d.m.From)
 }
@@ -156,8 +156,8 @@ func (r *receiver) Stored(m *mqttmsg.Message, how mqttmsg.Match, packetID uint16
 		m = c.asDirect(m, m.Topic, nil, 0)
 	}
 	if m.Retain {
-		c.noteQueued(m)
-		c.server.latest.note(c.host.Client().Tenant, m, fromQueue)
+		c.recordQueued(m)
+		c.server.latest.record(c.host.Client().Tenant, m, fromQueue)
 	}
 	d := &delivery{c: c, m: m, how: how, storedID: packetID, dup: dup}
 	return d.post() != wire.Overloaded

@@ -159,7 +159,7 @@ func (e *excuse) end() {
 	e.since.Store(0)
 }
 
-// heard notes a packet.
+// heard records a packet.
 func (e *excuse) heard() {
 	if e.waited.Load() != 0 {
 		e.waited.Store(0)

@@ -35,7 +35,7 @@ type conn struct {
 	hello   *packet.Connect  // nil from then on
 	preview *persist.Preview // likewise
 	meter   *sys.Meter       // nil unless the client was identified
-	room    *wire.Room       // memory that the tenant's sessions share
+	memory  *wire.Room       // memory that the tenant's sessions share
 	session *persist.Session // nil: the store has nothing of this connection
 	said    *said            // nil if the CONNECT had neither a user name nor a will
 
@@ -53,7 +53,7 @@ type conn struct {
 
 	// Owned by the goroutine of changes while that runs, and otherwise by the read goroutine.
 	reporter  *reporter  // nil until the client subscribes to the node's $SYS topics
-	postponed *postponed // nil while the table had room for all subscriptions
+	postponed *postponed // nil while the table had space for all subscriptions
 
 	excuse  excuse
 	counter atomic.Uint64 // numbers the client's messages and requests
@@ -86,7 +86,7 @@ const maxConnect = 384 << 10
 func (s *Server) NewConn(via *Listener, stream transport.ByteStream, host transport.Host, node Node) transport.Protocol {
 	return &conn{
 		server: s, via: via, host: host, node: node, stream: stream,
-		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, room: s.logins},
+		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, memory: s.logins},
 		out:    outbound{paused: true},
 	}
 }
@@ -94,15 +94,15 @@ func (s *Server) NewConn(via *Listener, stream transport.ByteStream, host transp
 // minPacket is the least that the limit of packets can be. Subscriptions must fit.
 const minPacket = 1 << 10
 
-func (c *conn) Limit(maxPayload int, room *wire.Room) {
-	c.maxPayload, c.room = maxPayload, room
+func (c *conn) Limit(maxPayload int, memory *wire.Room) {
+	c.maxPayload, c.memory = maxPayload, memory
 	limit := max(maxPayload, minPacket)
 	if c.version == packet.V311 { // such a client cannot be told, so the topic does not count
 		limit += packet.MaxHeader + packet.MaxString + 4
 		c.reader.skips = true
 	}
 	c.reader.lax = c.v31
-	c.reader.setLimits(limit, room)
+	c.reader.setLimits(limit, memory)
 	c.previewSession()
 }
 

@@ -92,7 +92,7 @@ func makeSafe(m *mqttmsg.Message) {
 	m.Properties, m.Safe = p.Forwarded, p.Topic == m.Topic
 }
 
-// isRepeat notes a stored message, and reports whether it was published live before: as a will whose
+// isRepeat records a stored message, and reports whether it was published live before: as a will whose
 // sender has died, or as a message with QoS 2 whose publisher has reconnected.
 func (s *Server) isRepeat(m *mqttmsg.Message) bool {
 	return m.At != 0 && s.arrived.Seen(routing.StoredKey{At: m.At}, sourceOf(m))

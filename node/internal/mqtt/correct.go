@@ -34,11 +34,11 @@ func (h *horizon) position() uint64 {
 	return h.readAt
 }
 
-// subscribed notes that all nodes know some new subscriptions.
+// subscribed records that all nodes know some new subscriptions.
 func (h *horizon) subscribed() { h.changes, h.unread = h.changes+1, true }
 
-// noteRead notes the position of any read. changes is the count from before that read.
-func (h *horizon) noteRead(changes uint32, at uint64) {
+// recordRead records the position of any read. changes is the count from before that read.
+func (h *horizon) recordRead(changes uint32, at uint64) {
 	if h.unread && changes == h.changes {
 		h.readAt, h.unread = max(h.readAt, at), false
 	}
@@ -75,7 +75,7 @@ func (d *delivery) source() source {
 }
 
 // lastValueLocked describes d, and reports whether a later value may have passed it, or may never come.
-func (c *conn) lastValueLocked(d *delivery) (last lastValue, doubted bool) {
+func (c *conn) lastValueLocked(d *delivery) (last lastValue, maybeStale bool) {
 	m := d.m
 	if d.corrects != 0 || isReserved(m.Topic) {
 		return last, false
@@ -90,21 +90,21 @@ func (c *conn) lastValueLocked(d *delivery) (last lastValue, doubted bool) {
 	return last, last.successor != 0 || last.horizon != 0
 }
 
-// wroteValueLocked notes a value that is about to be written.
+// wroteValueLocked records a value that is about to be written.
 func (c *conn) wroteValueLocked(d *delivery) {
 	m, o := d.m, &c.out
 	o.values++
-	last, doubted := c.lastValueLocked(d)
+	last, maybeStale := c.lastValueLocked(d)
 	o.newest = max(o.newest, m.At)
 	s := o.stale[m.Topic]
 	switch {
-	case !doubted && s != nil:
+	case !maybeStale && s != nil:
 		s.number = 0
 		c.settleStaleLocked(m.Topic, s)
-	case doubted && s != nil:
+	case maybeStale && s != nil:
 		s.lastValue = last
 		c.rereadLocked(strings.Clone(m.Topic), s)
-	case doubted && len(o.stale) < maxStale:
+	case maybeStale && len(o.stale) < maxStale:
 		if o.stale == nil {
 			o.stale = map[string]*stale{}
 		}
@@ -141,7 +141,7 @@ func (c *conn) rereadLocked(topic string, s *stale) {
 		}
 		c.mu.Lock()
 		if value != nil {
-			c.out.horizon.noteRead(changes, value.ReadAt)
+			c.out.horizon.recordRead(changes, value.ReadAt)
 		}
 		d := c.correctionLocked(topic, s, number, value)
 		c.mu.Unlock()

@@ -80,7 +80,7 @@ func (c *conn) sendDirect(r *receipt, to string, m *mqttmsg.Message, props *pack
 			return errEnded
 		}
 	} else {
-		c.noteRecipient(f.ID, m.Topic)
+		c.recordRecipient(f.ID, m.Topic)
 		if r != nil {
 			r.answer(packet.Success, "")
 		}
@@ -100,7 +100,7 @@ func (c *conn) nameDevice(rest *mqttmsg.Message, to string) {
 	}
 }
 
-// expectOutcome gives r the outcome of f. A message for the store first waits for room, and
+// expectOutcome gives r the outcome of f. A message for the store first waits for space, and
 // expectOutcome returns false if the session ends meanwhile.
 func (c *conn) expectOutcome(r *receipt, f *wire.Frame) bool {
 	if f.Keep == 0 {
@@ -121,7 +121,7 @@ func (c *conn) expectOutcome(r *receipt, f *wire.Frame) bool {
 	return true
 }
 
-// keyFor notes the packet id of a message in the persistent session. It returns a key that a repeat
+// keyFor records the packet id of a message in the persistent session. It returns a key that a repeat
 // after a reconnect gets too, so that the message is stored once.
 func (c *conn) keyFor(r *receipt, topic string) (uint64, *wire.Error) {
 	if !c.awaitStored() {

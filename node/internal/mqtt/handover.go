@@ -15,7 +15,7 @@ type backlog struct {
 	ended func() // lets a node that stops go on
 
 	mu       sync.Mutex
-	left     []*delivery // each has borrowed its cost from the connection's room
+	left     []*delivery // each has borrowed its cost from the connection's memory
 	open     int         // cost of those that the router has
 	offering bool        // a goroutine is in the loop of offer
 }
@@ -33,7 +33,7 @@ func (c *conn) handOver(all []*delivery) {
 	}
 	b := &backlog{c: c}
 	for _, d := range all {
-		if c.room.Take(backlogCost(d)) {
+		if c.memory.Take(backlogCost(d)) {
 			b.left = append(b.left, d)
 		}
 	}
@@ -71,13 +71,13 @@ func (b *backlog) offer() {
 
 // settle takes d out of the window. If its share has failed, it drops the other messages for it too.
 func (b *backlog) settle(d *delivery, failed bool) {
-	b.c.room.Give(backlogCost(d))
+	b.c.memory.Give(backlogCost(d))
 	b.mu.Lock()
 	b.open -= backlogCost(d)
 	if failed {
 		b.left = slices.DeleteFunc(b.left, func(other *delivery) bool {
 			if other.share == d.share {
-				b.c.room.Give(backlogCost(other))
+				b.c.memory.Give(backlogCost(other))
 			}
 			return other.share == d.share
 		})

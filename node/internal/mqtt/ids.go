@@ -45,14 +45,14 @@ var (
 	looksEscaped = regexp.MustCompile(`%(25|2F|2A|~)`)
 )
 
-// escapeID replaces the characters that have a meaning in ids. Beyond room bytes, a hash replaces the
-// end. The result is still too long if there is no room for the hash.
-func escapeID(id string, room int) string {
+// escapeID replaces the characters that have a meaning in ids. Beyond limit bytes, a hash replaces the
+// end. The result is still too long if there is no space for the hash.
+func escapeID(id string, limit int) string {
 	escaped := idEscapes.Replace(id)
-	if len(escaped) <= room {
+	if len(escaped) <= limit {
 		return escaped
 	}
 	sum := sha256.Sum256([]byte(id))
 	hash := "%~" + hex.EncodeToString(sum[:16])
-	return strings.ToValidUTF8(escaped[:max(room-len(hash), 0)], "") + hash
+	return strings.ToValidUTF8(escaped[:max(limit-len(hash), 0)], "") + hash
 }

@@ -66,7 +66,7 @@ func (c *conn) inbound() *inbound {
 	return c.in
 }
 
-// newReceipt waits for room, and notes that a packet is to be answered. It returns nil if the
+// newReceipt waits for space, and records that a packet is to be answered. It returns nil if the
 // session has ended.
 func (c *conn) newReceipt(kind packet.Type, id uint16, size int) *receipt {
 	in := c.inbound()
@@ -186,8 +186,8 @@ func (in *inbound) wake() {
 // How long the read goroutine still waits for outcomes when the session is fenced: after the client
 // has left, and after the node has closed it.
 const (
-	patienceLeft   = 15 * time.Second
-	patienceClosed = 2 * time.Second
+	outcomeWaitLeft   = 15 * time.Second
+	outcomeWaitClosed = 2 * time.Second
 )
 
 // await waits until a condition on the guarded fields of c.in holds. It returns false if the session
@@ -207,11 +207,11 @@ func (c *conn) awaitOn(changed <-chan struct{}, holds func() bool) bool {
 		select {
 		case <-changed:
 		case <-fenced:
-			patience := patienceClosed
+			timeout := outcomeWaitClosed
 			if code := c.host.CloseCode(); code == wire.Bye || code == wire.ConnectionLost {
-				patience = patienceLeft
+				timeout = outcomeWaitLeft
 			}
-			fenced, giveUp = nil, time.After(patience)
+			fenced, giveUp = nil, time.After(timeout)
 		case <-giveUp:
 			return false
 		}
@@ -229,7 +229,7 @@ func (c *conn) awaitTurn() bool {
 	return c.awaitOn(c.in.passed, func() bool { return c.in.storing == 0 })
 }
 
-// admit waits until the node has room for a message to the store. It returns nil if the session ends
+// admit waits until the node has space for a message to the store. It returns nil if the session ends
 // first, and from then on, so that no message overtakes the one that was given up.
 func (c *conn) admit(size int) (leave func()) {
 	if !c.in.gaveUp.Load() {
@@ -244,7 +244,7 @@ func (c *conn) admit(size int) (leave func()) {
 // errEnded is the error of a wait that the end of the session has cut short.
 var errEnded = &wire.Error{Code: wire.ConnectionLost}
 
-// claim notes the packet id of a message with QoS 2, until PUBREL. It reports whether the id is
+// claim records the packet id of a message with QoS 2, until PUBREL. It reports whether the id is
 // noted already, so that the message is a repeat.
 func (c *conn) claim(id uint16) (repeat bool, why *wire.Error) {
 	in := c.in

@@ -40,7 +40,7 @@ func (l *latest) key(tenant, topic string) uint64 {
 // isValue reports whether the store has made a message the value of its topic.
 func isValue(m *mqttmsg.Message) bool { return m.Retain && m.At != 0 }
 
-// outdated notes a message that comes live. It reports whether the same client has replaced it already, with a
+// outdated records a message that comes live. It reports whether the same client has replaced it already, with a
 // later connection or its will. The client has no acknowledgement then, and has given it up or repeated it.
 // A repeat with QoS 2 keeps its position, so such a message is never outdated. What the store publishes again
 // is outdated by any later value. It outdates nothing, because its connection may be well.
@@ -77,8 +77,8 @@ const (
 	besideQueue
 )
 
-// note notes a value that a persistent session gets from the store.
-func (l *latest) note(tenant string, m *mqttmsg.Message, from source) {
+// record records a value that a persistent session gets from the store.
+func (l *latest) record(tenant string, m *mqttmsg.Message, from source) {
 	key := l.key(tenant, m.Topic)
 	l.mu.Lock()
 	defer l.mu.Unlock()

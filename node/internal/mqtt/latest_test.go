@@ -14,8 +14,8 @@ func TestLateValues(t *testing.T) {
 	if l.outdated("", value("lamp", 2, 10, 1)) {
 		t.Fatal("the first value is outdated")
 	}
-	l.note("", value("lamp", 0, 11, 1), fromQueue)
-	l.note("", value("lamp", 0, 12, 0), besideQueue)
+	l.record("", value("lamp", 0, 11, 1), fromQueue)
+	l.record("", value("lamp", 0, 12, 0), besideQueue)
 	if later := l.successor("", value("lamp", 2, 8, 1), onlyLive); later != 0 {
 		t.Errorf("a value of the same connection may have been passed by that at %d", later)
 	}

@@ -171,7 +171,7 @@ func (o *outbound) alias(p *packet.Publish) {
 	}
 }
 
-// sentLocked notes a packet that is about to be written.
+// sentLocked records a packet that is about to be written.
 func (c *conn) sentLocked(p *packet.Publish, d *delivery) {
 	o := &c.out
 	if p.TopicAlias != 0 && p.Topic != "" {

@@ -21,7 +21,7 @@ const (
 // hookRest is how long each connection makes one call at a time after the join hook was swamped.
 const hookRest = 5 * time.Minute
 
-// permitAll notes in each attempt why the client may not have it. An error that ends the connection also
+// permitAll records in each attempt why the client may not have it. An error that ends the connection also
 // stands for the attempts that nobody has asked about yet.
 //
 // A hook with one thread answers the first of many calls, and is too late for the others. Those are repeated one

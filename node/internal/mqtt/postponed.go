@@ -11,7 +11,7 @@ import (
 
 var postponedPauses = backoff.Policy{First: time.Second, Max: 15 * time.Second}
 
-// postponed has the subscriptions of a resumed session for which the routing table had no room. The
+// postponed has the subscriptions of a resumed session for which the routing table had no space. The
 // session connects anyway, and gets its queue. Only messages with QoS 0 need the table, so they are
 // missing until another attempt succeeds.
 type postponed struct {
@@ -28,8 +28,10 @@ type retried struct {
 	asking, done atomic.Bool
 }
 
-// lacksRoom reports whether a subscription was refused for a limit that others share.
-func lacksRoom(why *wire.Error) bool { return why.Code == wire.Overloaded || why.Code == wire.Refused }
+// lacksCapacity reports whether a subscription was refused for a limit that others share.
+func lacksCapacity(why *wire.Error) bool {
+	return why.Code == wire.Overloaded || why.Code == wire.Refused
+}
 
 // postpone keeps a subscription that the node has refused, and asks for it again later.
 func (c *conn) postpone(sub *subscription) {

@@ -40,7 +40,7 @@ func (c *conn) unwatch(id string) {
 	}
 }
 
-// onPresence sends a state with QoS 0. It returns false if there is no room, and the node then tells
+// onPresence sends a state with QoS 0. It returns false if there is no space, and the node then tells
 // the latest state later.
 func (c *conn) onPresence(f *wire.Frame) bool {
 	payload, _ := json.Marshal(state{Client: f.Client, Online: f.Online != 0, Node: f.Node, Since: f.Since}) // cannot fail

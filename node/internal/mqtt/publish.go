@@ -71,7 +71,7 @@ func (c *conn) onPublish() *wire.Error {
 	return c.publish(r, &m, requestOf(&p.Properties))
 }
 
-// topicOf returns the topic of a PUBLISH, and notes its alias.
+// topicOf returns the topic of a PUBLISH, and records its alias.
 func (c *conn) topicOf(p *packet.Publish) (string, *wire.Error) {
 	if p.TopicAlias == 0 {
 		return p.Topic, nil
@@ -191,7 +191,7 @@ type publication struct {
 	leave   func() // see admit
 	at      uint64 // the position in the store
 	matched bool   // a persistent session gets the message, or the webhook is to
-	dropped bool   // the queue of one had no room
+	dropped bool   // the queue of one had no space
 
 	shared     bool          // some share has members outside the store
 	liveShares []string      // that this node serves instead of the store
@@ -289,7 +289,7 @@ func (p *publication) stored(result persist.Published, why *wire.Error) {
 	}
 }
 
-// doubt has the store publish a retained message that it may have, since this connection will not.
+// republish has the store publish a retained message that it may have, since this connection will not.
 func (p *publication) republish() {
 	if c := p.c; p.message.Retain {
 		c.server.Store.Republish(c.host.Client(), c.host.Epoch(), p.message.Topic)
@@ -349,7 +349,7 @@ func (p *publication) Ended(_ uint64, o wire.Outcome) {
 const textDropped = "the queue of a persistent session is full, so that session misses the message"
 
 // conclude answers once the store and all nodes have. A full queue refuses a message only if nobody
-// else has it. MQTT 3.1.1 cannot be told: its client would repeat the message until there is room.
+// else has it. MQTT 3.1.1 cannot be told: its client would repeat the message until there is space.
 func (p *publication) conclude(delivered bool) {
 	reached := delivered || p.matched
 	switch {

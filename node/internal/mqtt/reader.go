@@ -24,10 +24,10 @@ const maxSkipped = 128 << 20
 // reader cuts a stream into packets. It holds no buffer while it waits for the next one, and takes
 // memory for a large packet only as its bytes arrive. It is for one goroutine.
 type reader struct {
-	from  io.Reader
-	limit int        // bytes of a packet
-	room  *wire.Room // lends what buffers have beyond readBuffer
-	lent  int
+	from   io.Reader
+	limit  int        // bytes of a packet
+	memory *wire.Room // lends what buffers have beyond readBuffer
+	lent   int
 
 	first   [1]byte
 	only    packet.Type // if not 0, any other type is refused
@@ -83,7 +83,7 @@ func (r *reader) versionOfRefused(h packet.Header) packet.Version {
 }
 
 // skipPayload reads a PUBLISH of MQTT 3.1.1 to its end, and returns only its topic and packet id. The
-// limit must have room for the longest topic.
+// limit must have space for the longest topic.
 func (r *reader) skipPayload(h packet.Header) ([]byte, error) {
 	if err := r.need(h.Size + 2); err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (r *reader) fill(want int) error {
 	if r.start == r.end {
 		return r.begin()
 	}
-	if err := r.makeRoom(want); err != nil {
+	if err := r.makeSpace(want); err != nil {
 		return err
 	}
 	n, err := r.from.Read(r.buf.B[r.end:])
@@ -167,8 +167,8 @@ func (r *reader) begin() (err error) {
 	return nil
 }
 
-// makeRoom moves the unused bytes to the front of a buffer that has room for more.
-func (r *reader) makeRoom(want int) error {
+// makeSpace moves the unused bytes to the front of a buffer that has space for more.
+func (r *reader) makeSpace(want int) error {
 	unused := r.unused()
 	if len(unused) < len(r.buf.B) {
 		if r.start > 0 {
@@ -178,7 +178,7 @@ func (r *reader) makeRoom(want int) error {
 	}
 	size := min(growFactor*len(unused), want)
 	more := max(size-readBuffer-r.lent, 0)
-	if !r.room.Take(more) {
+	if !r.memory.Take(more) {
 		return packet.Errorf(packet.ServerBusy, "too many large packets are under way: try again in a moment")
 	}
 	r.lent += more
@@ -190,9 +190,9 @@ func (r *reader) makeRoom(want int) error {
 }
 
 // setLimits takes effect with the next packet.
-func (r *reader) setLimits(limit int, room *wire.Room) {
+func (r *reader) setLimits(limit int, memory *wire.Room) {
 	r.giveBack()
-	r.limit, r.room, r.only = limit, room, 0
+	r.limit, r.memory, r.only = limit, memory, 0
 }
 
 // release drops all bytes and frees their memory.
@@ -204,7 +204,7 @@ func (r *reader) release() {
 
 func (r *reader) giveBack() {
 	if r.lent > 0 {
-		r.room.Give(r.lent)
+		r.memory.Give(r.lent)
 		r.lent = 0
 	}
 }

@@ -23,8 +23,8 @@ func FuzzReader(f *testing.F) {
 	f.Add(append(publishOf(300), 0x30, 0xff, 0xff, 0xff, 0x7f), true)
 	f.Add(publishOf(300)[:100], true)
 	f.Fuzz(func(t *testing.T, stream []byte, singly bool) {
-		const limit, room = 100_000, 1 << 20
-		r := &reader{from: bytes.NewReader(stream), limit: limit, room: wire.NewRoom(room)}
+		const limit, memory = 100_000, 1 << 20
+		r := &reader{from: bytes.NewReader(stream), limit: limit, memory: wire.NewRoom(memory)}
 		if singly {
 			r.from = iotest.OneByteReader(r.from)
 		}
@@ -43,15 +43,15 @@ func FuzzReader(f *testing.F) {
 				break
 			}
 		}
-		if r.release(); r.room.Free() != room {
-			t.Errorf("%d bytes were not given back", room-r.room.Free())
+		if r.release(); r.memory.Free() != memory {
+			t.Errorf("%d bytes were not given back", memory-r.memory.Free())
 		}
 	})
 }
 
 func TestAnnouncedLengthTakesNoMemory(t *testing.T) {
 	start := publishOf(1 << 20)[:2*readBuffer]
-	r := &reader{from: bytes.NewReader(start), limit: 2 << 20, room: wire.NewRoom(2 << 20)}
+	r := &reader{from: bytes.NewReader(start), limit: 2 << 20, memory: wire.NewRoom(2 << 20)}
 	if _, _, err := r.next(); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Fatal(err)
 	}
@@ -60,8 +60,8 @@ func TestAnnouncedLengthTakesNoMemory(t *testing.T) {
 	}
 }
 
-func TestLargePacketWithoutRoom(t *testing.T) {
-	r := &reader{from: bytes.NewReader(publishOf(1 << 20)), limit: 2 << 20, room: wire.NewRoom(100_000)}
+func TestLargePacketWithoutMemory(t *testing.T) {
+	r := &reader{from: bytes.NewReader(publishOf(1 << 20)), limit: 2 << 20, memory: wire.NewRoom(100_000)}
 	if _, _, err := r.next(); packet.ReasonOf(err) != packet.ServerBusy {
 		t.Errorf("got %v, want the server to be busy", err)
 	}
@@ -73,13 +73,13 @@ func FuzzSkippedPayload(f *testing.F) {
 	f.Add(uint16(packet.MaxString), uint32(100_000), byte(2), false)
 	f.Add(uint16(readBuffer), uint32(100_000), byte(0), true)
 	f.Fuzz(func(t *testing.T, topic uint16, payload uint32, qos byte, singly bool) {
-		const limit, room = 70_000, 70_000 // no room for what is skipped
+		const limit, memory = 70_000, 70_000 // no space for what is skipped
 		sent := packet.Publish{Topic: strings.Repeat("t", int(max(topic, 1))), QoS: qos % 3, Payload: make([]byte, payload%(8<<20))}
 		if sent.QoS > 0 {
 			sent.PacketID = 7
 		}
 		stream := append(sent.Append(nil, packet.V311), publishOf(3)...)
-		r := &reader{from: bytes.NewReader(stream), limit: limit, room: wire.NewRoom(room), skips: true}
+		r := &reader{from: bytes.NewReader(stream), limit: limit, memory: wire.NewRoom(memory), skips: true}
 		defer r.release()
 		if singly {
 			r.from = iotest.OneByteReader(r.from)
@@ -94,7 +94,7 @@ func FuzzSkippedPayload(f *testing.F) {
 				t.Fatalf("packet id %d, %d bytes and %d skipped: %v", got.PacketID, len(got.Payload), r.skipped, err)
 			}
 		}
-		cut := &reader{from: bytes.NewReader(stream[:sent.Size(packet.V311)-1]), limit: limit, room: wire.NewRoom(room), skips: true}
+		cut := &reader{from: bytes.NewReader(stream[:sent.Size(packet.V311)-1]), limit: limit, memory: wire.NewRoom(memory), skips: true}
 		defer cut.release()
 		if _, _, err := cut.next(); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("without its last byte: %v", err)

@@ -61,7 +61,7 @@ func (r *recipients) topicOf(id uint64) string {
 	return r[id%uint64(len(r))].topic
 }
 
-func (c *conn) noteRecipient(id uint64, topic string) {
+func (c *conn) recordRecipient(id uint64, topic string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.recipients == nil {

@@ -65,7 +65,7 @@ func (c *conn) prepare(expected []mqttmsg.Subscription) map[string]*attempt {
 }
 
 // resubscribe resumes the subscriptions of a persistent session. Those that this login may not have
-// end, and those without room are postponed. If one fails for another reason, so does the login.
+// end, and those without space are postponed. If one fails for another reason, so does the login.
 func (c *conn) resubscribe(ctx context.Context, list []mqttmsg.Subscription, ahead map[string]*attempt) *wire.Error {
 	var attempts, unprepared []*attempt
 	for _, s := range list {

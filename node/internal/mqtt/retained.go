@@ -16,7 +16,7 @@ import (
 // See subscription.leavesToScan for the exceptions.
 //
 // As many as fit are queued before the client's next packet takes effect. Another goroutine queues the
-// others as the client makes room. A read also brings the first pages of the subscriptions that come next.
+// others as the client makes space. A read also brings the first pages of the subscriptions that come next.
 
 // scanner sends the retained messages of a connection's subscriptions. It holds one reply of the store at a time.
 type scanner struct {
@@ -56,7 +56,7 @@ type scan struct {
 	peers []*scan // began with this one, and take their position from its first read
 }
 
-// placeLocked notes the position of the first read. After SUBACK the client is promised every message, and
+// placeLocked records the position of the first read. After SUBACK the client is promised every message, and
 // not only the last one of each topic, so a late read stands in for no live message. An older value may
 // follow either kind of read.
 func (c *conn) placeLocked(s *scan, at uint64) {
@@ -67,8 +67,8 @@ func (c *conn) placeLocked(s *scan, at uint64) {
 	}
 }
 
-// noteLiveLocked notes a message with the retain flag that the client gets live.
-func (s *scanner) noteLiveLocked(m *mqttmsg.Message) {
+// recordLiveLocked records a message with the retain flag that the client gets live.
+func (s *scanner) recordLiveLocked(m *mqttmsg.Message) {
 	if s.live != nil && len(s.live) < maxLive {
 		s.live[strings.Clone(m.Topic)] = max(s.live[m.Topic], m.At)
 	}
@@ -77,16 +77,16 @@ func (s *scanner) noteLiveLocked(m *mqttmsg.Message) {
 	}
 }
 
-// noteQueued is noteLiveLocked for a message from the session's queue. It matters only to a scan that
+// recordQueued is recordLiveLocked for a message from the session's queue. It matters only to a scan that
 // stands in for that queue.
-func (c *conn) noteQueued(m *mqttmsg.Message) {
+func (c *conn) recordQueued(m *mqttmsg.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.scanner == nil || len(c.scanner.scans) == 0 {
 		return
 	}
 	if unqueued := c.scanner.scans[0].sub.unqueued; unqueued != 0 && m.At > unqueued {
-		c.scanner.noteLiveLocked(m)
+		c.scanner.recordLiveLocked(m)
 	}
 }
 
@@ -257,7 +257,7 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 			c.scanner.due[m.Topic] = d
 		}
 		if wanted && !queued && c.persistent { // it passes older ones in the queue
-			c.server.latest.note(c.host.Client().Tenant, m, besideQueue)
+			c.server.latest.record(c.host.Client().Tenant, m, besideQueue)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func (s *scanner) beginReadLocked() (others []*scan) {
 	bytes := 0
 	for _, other := range s.scans[1:] {
 		bytes += len(other.sub.Filter)
-		if len(others) == maxReadAhead || bytes > maxReadAheadBytes || other.sub.unqueued != 0 { // see noteQueued
+		if len(others) == maxReadAhead || bytes > maxReadAheadBytes || other.sub.unqueued != 0 { // see recordQueued
 			break
 		}
 		others = append(others, other)
@@ -84,7 +84,7 @@ func (c *conn) readRetained(s *scan, others []*scan) (page persist.Page, why *wi
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if why == nil {
-		c.out.horizon.noteRead(changes, page.At)
+		c.out.horizon.recordRead(changes, page.At)
 	}
 	for _, u := range unplaced {
 		if why == nil {

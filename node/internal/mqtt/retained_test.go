@@ -48,11 +48,11 @@ func TestWhichValuesAreChecked(t *testing.T) {
 	h.subscribed()
 	early := h.changes
 	h.subscribed()
-	h.noteRead(early, readAt)
-	if _, doubted := c.lastValueLocked(&delivery{m: value(readAt + 1)}); !doubted {
+	h.recordRead(early, readAt)
+	if _, maybeStale := c.lastValueLocked(&delivery{m: value(readAt + 1)}); !maybeStale {
 		t.Error("a read from before the last subscription has set the horizon")
 	}
-	h.noteRead(h.changes, readAt)
+	h.recordRead(h.changes, readAt)
 	for what, row := range map[string]struct {
 		d    *delivery
 		want bool
@@ -63,8 +63,8 @@ func TestWhichValuesAreChecked(t *testing.T) {
 		"from the queue":  {&delivery{m: value(readAt - 1), storedID: 1}, true},
 		"a correction":    {&delivery{m: value(readAt - 1), corrects: 1}, false},
 	} {
-		if _, doubted := c.lastValueLocked(row.d); doubted != row.want {
-			t.Errorf("%s: checked: %v", what, doubted)
+		if _, maybeStale := c.lastValueLocked(row.d); maybeStale != row.want {
+			t.Errorf("%s: checked: %v", what, maybeStale)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (transport.Parcel, w
 	}
 	parcel := transport.Parcel{Outbound: d, Size: d.size(), Confirm: transport.WhenQueued}
 	switch {
-	case f.Again == 0: // another member may have room
+	case f.Again == 0: // another member may have space
 	case d.how.QoS == 0 && len(f.Props) > 0: // a slow reader loses it
 		return transport.Parcel{}, wire.NotOwner
 	case f.Counter == unattended:
@@ -42,13 +42,13 @@ func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (transport.Parcel, w
 }
 
 // unattended is the id of a message that no connection waits for, such as one that is passed on: see
-// nextID. It waits for room, and leaves half of that to new messages. Otherwise the backlog of one slow
+// nextID. It waits for space, and leaves half of that to new messages. Otherwise the backlog of one slow
 // member would end the connection of the next one, and so on in a circle.
 const unattended = 1
 
 // oweLocked returns d if the connection keeps it until its PUBACK, and otherwise nil.
 func (c *conn) oweLocked(d *delivery) *delivery {
-	if d.share == nil || d.m.QoS == 2 || c.out.owed+d.size() > maxOwed || !c.room.Take(d.size()) {
+	if d.share == nil || d.m.QoS == 2 || c.out.owed+d.size() > maxOwed || !c.memory.Take(d.size()) {
 		return nil
 	}
 	c.out.owed += d.size()
@@ -59,7 +59,7 @@ func (c *conn) oweLocked(d *delivery) *delivery {
 func (c *conn) settleLocked(d *delivery) {
 	if d != nil {
 		c.out.owed -= d.size()
-		c.room.Give(d.size())
+		c.memory.Give(d.size())
 	}
 }
 

@@ -126,7 +126,7 @@ func (c *conn) planRound(attempts []*attempt) int {
 		a.isNew = former == nil
 		a.sub.continues = !a.isNew && former.QoS > 0 && !c.persistent // a persistent session has them in its queue
 		a.sub.needsDeletions = !a.isNew || c.persistent || c.out.newest != 0
-		fits := !a.isNew || c.subs.hasRoom(added+1, bytes+len(text))
+		fits := !a.isNew || c.subs.hasCapacity(added+1, bytes+len(text))
 		switch {
 		case i == maxRound, seen[text], !fits && added > 0:
 			return i
@@ -309,7 +309,7 @@ func (c *conn) settle(ctx context.Context, attempts []*attempt) *wire.Error {
 			c.reportSys(a.sub, a.retained)
 			continue
 		}
-		if a.resumed && lacksRoom(a.why) && !isReserved(a.sub.Filter) {
+		if a.resumed && lacksCapacity(a.why) && !isReserved(a.sub.Filter) {
 			c.report(refusal.Subscription, a.sub.Text(), a.why)
 			c.postpone(a.sub)
 			a.why = nil

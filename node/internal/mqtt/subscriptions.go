@@ -69,8 +69,8 @@ func (s *subscriptions) share(row string) *subscription {
 
 func (s *subscriptions) count() int { return s.plain.Len() + len(s.shared) }
 
-// hasRoom reports whether so many new subscriptions, with so many bytes of text, are within the limits.
-func (s *subscriptions) hasRoom(count, bytes int) bool {
+// hasCapacity reports whether so many new subscriptions, with so many bytes of text, are within the limits.
+func (s *subscriptions) hasCapacity(count, bytes int) bool {
 	return s.count()+count <= maxSubscriptions && s.bytes+bytes <= maxSubscriptionBytes
 }
 

@@ -52,7 +52,7 @@ func sysMessage(v sys.Value) *mqttmsg.Message {
 	return &mqttmsg.Message{Topic: v.Topic, Payload: []byte(v.Payload), Retain: true}
 }
 
-// postSys leaves a value for which the queue has no room to the next update.
+// postSys leaves a value for which the queue has no space to the next update.
 func (c *conn) postSys(d *delivery, v sys.Value) {
 	if d.post() == wire.None {
 		c.mu.Lock()

@@ -75,7 +75,7 @@ func newWindow(hello *packet.Connect, fixed int) window {
 
 func (w *window) full(flights int) bool { return flights >= int(w.size) }
 
-// sent notes a new flight, which is the last of so many. One flight at a time is timed, and only after
+// sent records a new flight, which is the last of so many. One flight at a time is timed, and only after
 // a queue, so most clients cost no look at the clock.
 func (w *window) sent(id uint16, flights int) {
 	if !w.adapts || flights < leastWindow {
@@ -93,28 +93,28 @@ func (w *window) sent(id uint16, flights int) {
 	t.peak = max(t.peak, flights)
 }
 
-func (t *timing) noteAnswer() {
+func (t *timing) recordAnswer() {
 	now := time.Now()
 	t.gap = now.Sub(t.answered)
 	t.pause = max(t.pause, t.gap)
 	t.answered, t.waits = now, now
 }
 
-// received notes a PUBREC. A slow device sends these one by one, and then all its PUBCOMPs at once.
+// received records a PUBREC. A slow device sends these one by one, and then all its PUBCOMPs at once.
 func (w *window) received() {
 	if t := w.timing; t != nil {
-		t.noteAnswer()
+		t.recordAnswer()
 		t.twoSteps = true
 	}
 }
 
-// ended notes the end of a flight.
+// ended records the end of a flight.
 func (w *window) ended(id uint16) {
 	t := w.timing
 	if t == nil || !w.adapts {
 		return
 	}
-	t.noteAnswer()
+	t.recordAnswer()
 	t.ends++
 	if id != t.id {
 		return
@@ -125,7 +125,7 @@ func (w *window) ended(id uint16) {
 		return
 	}
 	took := t.answered.Sub(t.began)
-	t.noteDelay(took)
+	t.recordDelay(took)
 	busy := max(took-max(t.pause, t.delay), time.Millisecond)
 	rate := float64(t.ahead-1) / busy.Seconds()
 	size := min(rate*(windowTime+t.pause).Seconds(), float64(windowGrowth*t.peak))
@@ -135,8 +135,8 @@ func (w *window) ended(id uint16) {
 	w.size = uint16(min(max(size, leastWindow), maxFlights))
 }
 
-// noteDelay recognises a client that works on all its messages at once: far more of them take no longer.
-func (t *timing) noteDelay(took time.Duration) {
+// recordDelay recognises a client that works on all its messages at once: far more of them take no longer.
+func (t *timing) recordDelay(took time.Duration) {
 	similar := func(d time.Duration) bool { return (took - d).Abs() < took/8 }
 	switch {
 	case similar(t.lastTook) && 2*max(t.ahead, t.lastAhead) >= 3*min(t.ahead, t.lastAhead):

@@ -18,7 +18,7 @@ var (
 	_ purge.Withdrawer = (*delivery)(nil)
 )
 
-// Withdraw looks at the messages that are no outbound messages: retained ones that wait for room, and those that
+// Withdraw looks at the messages that are not in the session's queue: retained ones that wait for space, and those that
 // are kept for other members of a share.
 func (c *conn) Withdraw(gone *purge.Set) {
 	own := c.host.Client()
@@ -77,7 +77,7 @@ func (b *backlog) Withdraw(gone *purge.Set) {
 	b.left = slices.DeleteFunc(b.left, func(d *delivery) bool {
 		has := d.update(b.c.host.Client(), gone)
 		if has {
-			b.c.room.Give(backlogCost(d))
+			b.c.memory.Give(backlogCost(d))
 		}
 		return has
 	})

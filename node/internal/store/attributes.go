@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Note is a key and a value that a store keeps without knowing what they mean. So the rules and the
+// Attribute is a key and a value that a store keeps without knowing what they mean. So the rules and the
 // queries that use attributes are written once for both stores. Attributes belong to Format6.
 type Attribute struct {
 	Key   []byte `cbor:"1,keyasint"`
@@ -62,7 +62,7 @@ func Under(prefix []byte) Keys {
 	return Keys{prefix, end}
 }
 
-// AttributeRange names some attributes of a namespace, for a AttributesQuery.
+// AttributeRange names some attributes of a namespace, for an AttributesQuery.
 type AttributeRange struct {
 	Namespace Namespace `cbor:"1,keyasint"`
 	Keys      Keys      `cbor:"2,keyasint"`
@@ -76,11 +76,11 @@ type NamespaceRange[K comparable] struct {
 	Tenant    string // whose quota they count against
 }
 
-// notebook is the notes that a Txn has read and written.
-type notebook[K comparable] struct {
-	// Wanted names the notes that the store must pass to Txn.Found.
+// attributeCache has the attributes that a Txn has read and written.
+type attributeCache[K comparable] struct {
+	// Wanted names the attributes that the store must pass to Txn.Found.
 	Wanted map[NamespaceRange[K]]bool
-	// Cleared names the notes that the store must delete, with the changes that they own, before it
+	// Cleared names the attributes that the store must delete, with the changes that they own, before it
 	// writes Txn.Written. Ranges may overlap. A store without attributes ignores them.
 	Cleared map[NamespaceRange[K]]bool
 
@@ -121,7 +121,7 @@ func (d *Txn[K]) hold(n *HeldAttribute[K]) {
 	d.namespaces[n.Namespace][string(n.Key)] = n
 }
 
-// note returns an attribute that was needed, or nil if there is none. The caller must not change it.
+// attribute returns an attribute that was needed, or nil if there is none. The caller must not change it.
 func (d *Txn[K]) attribute(namespace K, key []byte) *Attribute {
 	if n := d.namespaces[namespace][string(key)]; n != nil {
 		return &n.Attribute
@@ -129,7 +129,7 @@ func (d *Txn[K]) attribute(namespace K, key []byte) *Attribute {
 	return nil
 }
 
-// notes returns the attributes of a range that was needed, in the order of their keys.
+// attributes returns the attributes of a range that was needed, in the order of their keys.
 func (d *Txn[K]) attributes(namespace K, keys Keys) (found []Attribute) {
 	for key, n := range d.namespaces[namespace] {
 		if key >= string(keys.From) && key < string(keys.To) {
@@ -180,7 +180,7 @@ func (d *Txn[K]) fresh(at At) *Change {
 	return &d.Fresh[i]
 }
 
-// Written returns the notes that the store must write, in any order.
+// Written returns the attributes that the store must write, in any order.
 func (d *Txn[K]) Written() iter.Seq[*HeldAttribute[K]] {
 	return func(yield func(*HeldAttribute[K]) bool) {
 		for _, namespace := range d.namespaces {

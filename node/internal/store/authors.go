@@ -32,10 +32,10 @@ func ClaimOf(a Answer) string {
 	return ""
 }
 
-// ReadsMessage tells whether the rule of a kind needs more of its maker's message than its existence.
+// ReadsMessage reports whether the rule of a kind needs more of its maker's message than its existence.
 func ReadsMessage(k Kind) bool { return kinds[k].Maker == Author || k == Abandon || k == Stall }
 
-// isAuthor tells whether an op may add to a streamed message.
+// isAuthor reports whether an op may add to a streamed message.
 func isAuthor(o *Op, s *State) bool {
 	if o.Author == 0 {
 		return !s.Exclusive
@@ -111,7 +111,7 @@ func (d *Txn[K]) restart(o *Op, message *Change, s *State) Answer {
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
-func tellRestart(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeRestart)
+func fillRestart(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeRestart)
 	f.Payload, f.Data = c.Payload, c.Data
 }

@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// roomChangedAt is a store whose only note is the state of a room.
+// roomChangedAt is a store whose only attribute is the state of a room.
 type roomChangedAt struct {
 	Answerer
 	at At

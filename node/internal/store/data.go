@@ -75,8 +75,8 @@ func (d *Txn[K]) setData(o *Op) Answer {
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
-func tellData(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeData)
+func fillData(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeData)
 	f.Payload = c.Payload
 }
 

@@ -8,12 +8,12 @@ import (
 )
 
 // Deleting a user or a room takes many ops. One of kind MarkDeletion comes first and asks whether the call is
-// still due. Another comes last, notes its stamp, and removes the owner's attributes with stamps. What must
+// still due. Another comes last, records its stamp, and removes the owner's attributes with stamps. What must
 // outlast the owner is in a fixed number of logs on the store's namespace, which all owners share:
 //
 //	x d bucket    by caller, the last deletion that was finished
 //	x c bucket    by caller, the last change that a deletion would undo
-//	x r bucket    the entries of the removed notes
+//	x r bucket    the entries of the removed attributes
 type sharedLog byte
 
 const (
@@ -88,7 +88,7 @@ func (d *Txn[K]) appliedByDeletion(o *Op, key uint64) (number uint64) {
 	return number
 }
 
-func (d *Txn[K]) noteCreation(o *Op) {
+func (d *Txn[K]) recordCreation(o *Op) {
 	for _, owner := range ownersOf(o) {
 		d.raiseSharedNumber(creations, owner, o.Stamp.Caller, o.Stamp.Number)
 	}

@@ -23,7 +23,7 @@ func TestDeletionRemovesStamps(t *testing.T) {
 				found = found || bytes.Equal(n.Key, key)
 			}
 			if found != want {
-				t.Errorf("after the op of kind %d, the note exists: %v", ops[i].Kind, found)
+				t.Errorf("after the op of kind %d, the attribute exists: %v", ops[i].Kind, found)
 			}
 		}
 	}

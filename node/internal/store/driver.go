@@ -12,9 +12,9 @@ import (
 // the node, and hands out the Storage once that is open. Package drivers chooses the implementation.
 // Unless noted, its methods are safe for concurrent use, and do not block.
 type Driver interface {
-	// Exists tells whether there is a store. The nodes have none before the first message.
+	// Exists reports whether there is a store. The nodes have none before the first message.
 	Exists() bool
-	// Mismatch tells if this node was started for another store than the cluster has. Such a node
+	// Mismatch reports whether this node was started for another store than the cluster has. Such a node
 	// must neither store nor read, or the conversations would be in two places.
 	Mismatch() *wire.Error
 	// Storage returns nil until Reconcile has opened it. A node without a copy never has one, and a
@@ -26,7 +26,7 @@ type Driver interface {
 	// Reconcile opens the Storage if this node needs one, and then looks after it. One goroutine calls it
 	// every Tick once the store exists. ctx must last as long as the node.
 	Reconcile(ctx context.Context) error
-	// Remedy runs beside Reconcile until ctx ends, and removes what keeps the cluster from storing.
+	// Repair runs beside Reconcile until ctx ends, and removes what keeps the cluster from storing.
 	Repair(ctx context.Context)
 	// RehearseUpgrade returns what would keep this node from migrating the store. It needs no Reconcile, and changes nothing.
 	RehearseUpgrade(ctx context.Context) error
@@ -35,7 +35,7 @@ type Driver interface {
 
 	// Status leaves Status.Waiting to the caller.
 	Status() Status
-	// Full tells whether this node has no room for more messages.
+	// Full reports whether this node has no space for more messages.
 	Full() bool
 	// Failure returns why this node cannot store messages at the moment, or nil.
 	Failure() *Failure
@@ -48,15 +48,15 @@ type Driver interface {
 	// restored cluster must exceed it, or it cannot write.
 	Generation(ctx context.Context) (uint16, error)
 
-	// OnNodes tells whether conversations are lost with the nodes, and belong in their backup.
+	// OnNodes reports whether conversations are lost with the nodes, and belong in their backup.
 	OnNodes() bool
 	// Verifiable returns why the nodes cannot compare copies, or nil.
 	Verifiable() error
 	// Copied returns the last change in this node's copy, or 0.
 	Copied() At
-	// Compact has the copy give back the space of deleted messages soon, because another node lacks room for it.
+	// Compact has the copy give back the space of deleted messages soon, because another node lacks space for it.
 	Compact()
-	// Filling tells whether this node votes on routes while its copy is still being filled. Until
+	// Filling reports whether this node votes on routes while its copy is still being filled. Until
 	// then, the loss of another copy can end the store.
 	Filling() bool
 	// Inspect reads all files of this node's copy, which may take long. Damage is an error.

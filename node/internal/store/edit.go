@@ -48,13 +48,13 @@ func VersionOf(c *Change) At {
 	return max(c.At, c.State.Revised)
 }
 
-// hasTextOf tells whether a message still has the text that it had at a version. Reactions raise the
+// hasTextOf reports whether a message still has the text that it had at a version. Reactions raise the
 // version too, and must not make an edit fail.
 func hasTextOf(version At, message *Change, s *State) bool {
 	return max(message.At, s.Rewritten) <= version && version <= max(message.At, s.Revised)
 }
 
-func tellEdit(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeEdit)
+func fillEdit(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeEdit)
 	f.Payload = c.Payload
 }

@@ -30,7 +30,7 @@ type RecordHead struct {
 // ErrNoAttributes means that the tables of a database are too old for the record.
 var ErrNoAttributes = errors.New("the database has no table of notes yet")
 
-// RecordAttributes returns the notes that change a record. One without a value must be deleted.
+// RecordAttributes returns the attributes that change a record. One without a value must be deleted.
 func RecordAttributes(head RecordHead, changed []raftfsm.GroupRule) []Attribute {
 	value, _ := wire.Marshal(head) // every field has a form in CBOR
 	attributes := []Attribute{{Key: []byte(attributeGroupRules), Value: value}}

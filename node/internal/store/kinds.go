@@ -48,9 +48,9 @@ const (
 	MarkDeletion Kind = 56 // see deletion_stamps.go
 	Stay         Kind = 57 // a Join that makes nobody a member, and only leaves its stamp
 
-	Prefer  Kind = 30 // a user's preferences for a conversation, see preferences.go
-	Sight   Kind = 31 // when a user was last seen, see seen.go
-	Unsight Kind = 32
+	Prefer         Kind = 30 // a user's preferences for a conversation, see preferences.go
+	SetLastSeen    Kind = 31 // when a user was last seen, see seen.go
+	DeleteLastSeen Kind = 32
 
 	// More revisions.
 	SetData  Kind = 40 // see data.go
@@ -69,142 +69,142 @@ const (
 // everywhere. docs/develop/contributing.md says how to add one.
 var kinds = [256]Traits{
 	Send: {
-		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,
-		check: checkTerms, need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
-		Audience: Recipients, tell: tellMessage, InFeed: "message", describe: describeMessage,
+		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Space: NeedsSpace,
+		check: checkTerms, need: txnRules.needSend, rule: txnRules.send, write: Rows.AddMessage,
+		Audience: Recipients, fillFrame: fillMessage, InFeed: "message", describe: describeMessage,
 	},
 	Recall: {
 		Maker: Author, Frame: wire.TypeRecall, In: AnyConversation, Format: Format2,
-		need: drafting.needMessage, rule: drafting.recall, write: Rows.AddRecall,
-		Audience: Holders, Removes: OneMessage, tell: tellRecall, InFeed: "recall",
+		need: txnRules.needMessage, rule: txnRules.recall, write: Rows.AddRecall,
+		Audience: Holders, Removes: OneMessage, fillFrame: fillRecall, InFeed: "recall",
 	},
 	Read: {
 		Maker: Member, Frame: wire.TypeMark, In: AnyConversation, Blocks: EitherBlock, Format: Format2,
-		need: drafting.needMembers, rule: drafting.read, write: Rows.AddMark,
-		Audience: Parties, tell: tellMark, InFeed: "read",
+		need: txnRules.needMembers, rule: txnRules.read, write: Rows.AddMark,
+		Audience: Parties, fillFrame: fillMark, InFeed: "read",
 	},
 	Join: {
-		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Room: NeedsRoom,
+		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Space: NeedsSpace,
 		build: buildMembership, explain: whyNoJoin, targets: only("membership"),
-		need: drafting.needJoin, rule: drafting.join, write: Rows.AddJoin,
-		Audience: Parties, tell: tellJoin, InFeed: "join",
+		need: txnRules.needJoin, rule: txnRules.join, write: Rows.AddJoin,
+		Audience: Parties, fillFrame: fillJoin, InFeed: "join",
 	},
 	Leave: {
 		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
 		build: buildMembership, targets: only("membership"),
-		need: drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
-		Audience: Parties, tell: tellLeave, InFeed: "leave",
+		need: txnRules.needMembers, rule: txnRules.leave, write: Rows.AddLeave,
+		Audience: Parties, fillFrame: fillLeave, InFeed: "leave",
 	},
 	Forget: {
 		Maker: Operator, In: AnyConversation, Format: Format2, Bulk: true,
-		need: needOnlyTop, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
-		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete", describe: describeForget,
+		need: needOnlyTop, rule: txnRules.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
+		Audience: Holders, Removes: EarlierMessages, fillFrame: fillForget, InFeed: "delete", describe: describeForget,
 	},
 	Erase: {
 		Maker: Operator, In: AnyConversation, Format: Format3, Bulk: true,
-		need: drafting.needMembers, rule: drafting.erase, write: Rows.AddErase,
-		Audience: Parties, Removes: EarlierMessages, tell: tellErase, InFeed: "erase",
+		need: txnRules.needMembers, rule: txnRules.erase, write: Rows.AddErase,
+		Audience: Parties, Removes: EarlierMessages, fillFrame: fillErase, InFeed: "erase",
 	},
 
 	Edit: {
-		Maker: Author, Frame: wire.TypeEdit, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		Maker: Author, Frame: wire.TypeEdit, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Space: NeedsSpace,
 		build: buildEdit, explain: WhyNot, targets: only("text"),
-		need: drafting.needEdit, rule: drafting.edit, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, Removes: FormerText, tell: tellEdit, InFeed: "edit", describe: describeContent,
+		need: txnRules.needEdit, rule: txnRules.edit, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, Removes: FormerText, fillFrame: fillEdit, InFeed: "edit", describe: describeContent,
 	},
 	React: {
-		Maker: Reader, Frame: wire.TypeReact, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		Maker: Reader, Frame: wire.TypeReact, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Space: NeedsSpace,
 		build: buildReaction, explain: WhyNot, targets: reactionTargets,
-		check: checkReaction, need: drafting.needReaction, rule: drafting.react, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellReact, InFeed: "react", describe: describeReaction,
+		check: checkReaction, need: txnRules.needReaction, rule: txnRules.react, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillReact, InFeed: "react", describe: describeReaction,
 	},
 	Unreact: {
 		Maker: Reader, Frame: wire.TypeUnreact, In: AnyConversation, Format: Format6,
 		build: buildReaction, explain: WhyNot, targets: reactionTargets,
-		check: checkReaction, need: drafting.needReaction, rule: drafting.unreact, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellUnreact, InFeed: "unreact", describe: describeReaction,
+		check: checkReaction, need: txnRules.needReaction, rule: txnRules.unreact, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillUnreact, InFeed: "unreact", describe: describeReaction,
 	},
 	Append: { // the feed has only the end
-		Maker: Author, Frame: wire.TypeAppend, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		Maker: Author, Frame: wire.TypeAppend, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Space: NeedsSpace,
 		build: buildPiece, explain: WhyNot,
-		check: checkPiece, need: drafting.needState, rule: drafting.append, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellAppend,
+		check: checkPiece, need: txnRules.needState, rule: txnRules.append, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillAppend,
 	},
 	End: { // a full store takes it, so that the message is not marked as incomplete
 		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6,
 		explain: WhyNot, targets: endTargets, omit: omitData,
-		check: checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+		check: checkPiece, need: txnRules.needEnd, rule: txnRules.end, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillEnd, InFeed: "end", describe: describeMessage,
 	},
 	Abandon: {
 		Maker: Node, In: AnyConversation, Format: Format6,
-		need: drafting.needEnd, rule: drafting.abandon, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+		need: txnRules.needEnd, rule: txnRules.abandon, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillEnd, InFeed: "end", describe: describeMessage,
 	},
 	Retract: { // its change is an Unreact
-		Maker: Operator, In: OnlyGroups, Format: Format6, check: checkReaction, need: drafting.needReaction, rule: drafting.retract,
+		Maker: Operator, In: OnlyGroups, Format: Format6, check: checkReaction, need: txnRules.needReaction, rule: txnRules.retract,
 	},
 	SetData: {
-		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Room: NeedsRoom,
+		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Space: NeedsSpace,
 		build: buildData, explain: WhyNot, targets: only(targetData),
-		check: checkData, need: drafting.needData, rule: drafting.setData, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellData, InFeed: "data", describe: describeData,
+		check: checkData, need: txnRules.needData, rule: txnRules.setData, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillData, InFeed: "data", describe: describeData,
 	},
 	Claim: { // a full store takes it, because it mostly answers a repeat
 		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7,
-		need: drafting.needClaim, rule: drafting.claim, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellRestart, InFeed: "restart", describe: describeMessage,
+		need: txnRules.needClaim, rule: txnRules.claim, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillRestart, InFeed: "restart", describe: describeMessage,
 	},
 	Reappend: { // no op has this kind. Its format keeps it from clients that would add it to the former text
 		Maker: Node, In: AnyConversation, Format: Format7, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellAppend,
+		Audience: Readers, Revises: true, fillFrame: fillAppend,
 	},
 	Stop: { // the rule checks its maker
 		Maker: AnyUser, Frame: wire.TypeStop, In: AnyConversation, Format: Format7, explain: WhyNot,
-		need: drafting.needEnd, rule: drafting.stop, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+		need: txnRules.needEnd, rule: txnRules.stop, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, fillFrame: fillEnd, InFeed: "end", describe: describeMessage,
 	},
 	Stall: { // only back ends hear of it
 		Maker: Node, In: AnyConversation, Format: Format7,
-		need: drafting.needListed, rule: drafting.stall, write: Rows.AddMark,
+		need: txnRules.needListed, rule: txnRules.stall, write: Rows.AddMark,
 		InFeed: "stalled", describe: describeStall,
 	},
 
 	SetRoom: {
-		Maker: Operator, In: OnlyGroups, Format: Format6, Room: NeedsRoom,
+		Maker: Operator, In: OnlyGroups, Format: Format6, Space: NeedsSpace,
 		targets: roomTargets, omit: omitRoomSetting,
-		check: checkRoom, need: drafting.needRoom, rule: drafting.setRoom, write: Rows.AddMark,
-		Audience: Readers, tell: tellRoom, InFeed: "room", describe: describeRoom,
+		check: checkRoom, need: txnRules.needRoom, rule: txnRules.setRoom, write: Rows.AddMark,
+		Audience: Readers, fillFrame: fillRoom, InFeed: "room", describe: describeRoom,
 	},
 	DeleteRoom: {
 		Maker: Operator, In: OnlyGroups, Format: Format6,
-		need: drafting.needRoom, rule: drafting.deleteRoom, write: Rows.AddMark,
-		Audience: Readers, tell: tellRoom, InFeed: "room_deleted", describe: describeRoomDeletion,
+		need: txnRules.needRoom, rule: txnRules.deleteRoom, write: Rows.AddMark,
+		Audience: Readers, fillFrame: fillRoom, InFeed: "room_deleted", describe: describeRoomDeletion,
 	},
 	Reveal: { // a SetRoom follows as its change
-		Maker: Operator, In: OnlyGroups, Format: Format6, need: drafting.needJoin, rule: drafting.reveal,
+		Maker: Operator, In: OnlyGroups, Format: Format6, need: txnRules.needJoin, rule: txnRules.reveal,
 	},
 
 	Prefer: {
-		Maker: Member, Frame: wire.TypePrefer, In: AnyConversation, Format: Format6, Room: NeedsRoom,
+		Maker: Member, Frame: wire.TypePrefer, In: AnyConversation, Format: Format6, Space: NeedsSpace,
 		build: buildPrefer, explain: whyNoPreference, targets: preferenceTargets, omit: omitPreference,
-		check: checkPreference, need: drafting.needPreferences, rule: drafting.prefer, write: Rows.AddMark,
-		Audience: OwnDevices, tell: tellPrefer, InFeed: "prefer", describe: describePreferences,
+		check: checkPreference, need: txnRules.needPreferences, rule: txnRules.prefer, write: Rows.AddMark,
+		Audience: OwnDevices, fillFrame: fillPrefer, InFeed: "prefer", describe: describePreferences,
 	},
-	// These two write only notes. Their conversation is that of the user with themself.
-	Sight:   {Maker: Node, In: AnyConversation, Format: Format6, Room: NeedsRoom, need: drafting.needLastSeen, rule: drafting.sight},
-	Unsight: {Maker: Operator, In: AnyConversation, Format: Format6, need: drafting.needLastSeen, rule: drafting.unsight},
+	// These two write only attributes. Their conversation is that of the user with themself.
+	SetLastSeen:    {Maker: Node, In: AnyConversation, Format: Format6, Space: NeedsSpace, need: txnRules.needLastSeen, rule: txnRules.setLastSeen},
+	DeleteLastSeen: {Maker: Operator, In: AnyConversation, Format: Format6, need: txnRules.needLastSeen, rule: txnRules.deleteLastSeen},
 	SetCursor: { // likewise
-		Maker: Operator, In: AnyConversation, Format: Format7, Room: NeedsRoom,
-		check: checkCursor, need: drafting.needCursor, rule: drafting.setCursor,
+		Maker: Operator, In: AnyConversation, Format: Format7, Space: NeedsSpace,
+		check: checkCursor, need: txnRules.needCursor, rule: txnRules.setCursor,
 	},
 	// These two write only stamps.
 	MarkDeletion: {
-		Maker: Operator, In: AnyConversation, Format: Format7, need: drafting.needDeletion, rule: drafting.deletion,
+		Maker: Operator, In: AnyConversation, Format: Format7, need: txnRules.needDeletion, rule: txnRules.deletion,
 	},
 	Stay: {
 		Maker: Member, In: OnlyGroups, Format: Format7, targets: only("membership"),
-		need: drafting.needMembers, rule: drafting.stay,
+		need: txnRules.needMembers, rule: txnRules.stay,
 	},
 
 	// The following ops are no changes: they get no number, and nobody hears of them.
@@ -212,16 +212,16 @@ var kinds = [256]Traits{
 	Quota:     {Maker: Operator, Format: Format3, maintain: setQuota},
 	Check:     {Maker: Operator, Format: Format2, maintain: check},
 	Expire:    {Maker: Node, Format: Format2, Bulk: true, maintain: expire},
-	Pushed:    {Maker: Node, Format: Format2, maintain: attributePushed},
+	Pushed:    {Maker: Node, Format: Format2, maintain: setPushed},
 	Renew:     {Maker: Node, Format: Format2, maintain: renew},
 	Begin:     {Maker: Node, Format: Format3, maintain: renew},
 	Retire:    {Maker: Node, Format: Format3, maintain: retire},
 	Index:     {Maker: Node, Format: Format7, maintain: index},
 	Trim:      {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
 	Prune:     {Maker: Node, Format: Format8, maintain: prune},
-	Upgrade:   {Maker: Node, Format: Format3},                         // its format is all that it does
-	Command:   {Maker: Node, Format: Format4, Room: MQTTStateDecides}, // see Txn.ApplyMQTTState
-	Decisions: {Maker: Node, Format: Format5},                         // likewise
+	Upgrade:   {Maker: Node, Format: Format3},                          // its format is all that it does
+	Command:   {Maker: Node, Format: Format4, Space: MQTTStateDecides}, // see Txn.ApplyMQTTState
+	Decisions: {Maker: Node, Format: Format5},                          // likewise
 }
 
 // TraitsOf returns the entry of a kind, which must not be changed. That of an unknown kind is zero.

@@ -23,11 +23,11 @@ func TestTableIsComplete(t *testing.T) {
 		if k.Format < Format2 || k.Format > NewestFormat {
 			t.Errorf("kind %d has format %d", kind, k.Format)
 		}
-		parts := []bool{k.need != nil, k.rule != nil, k.write != nil, k.Audience != Unheard, k.tell != nil, k.InFeed != "" || Kind(kind) == Append}
+		parts := []bool{k.need != nil, k.rule != nil, k.write != nil, k.Audience != Unheard, k.fillFrame != nil, k.InFeed != "" || Kind(kind) == Append}
 		if Kind(kind) == Retract || Kind(kind) == Reveal { // its change is of another kind
 			continue
 		}
-		if slices.Contains([]Kind{Sight, Unsight, SetCursor, MarkDeletion, Stay}, Kind(kind)) { // they make no change
+		if slices.Contains([]Kind{SetLastSeen, DeleteLastSeen, SetCursor, MarkDeletion, Stay}, Kind(kind)) { // they make no change
 			continue
 		}
 		if Kind(kind) == Reappend || Kind(kind) == Stall { // the one is no op, and no client hears of the other

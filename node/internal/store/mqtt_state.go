@@ -5,9 +5,9 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// Both stores also keep the rows of a MQTT state of sessions, whose rules are in a package of their own.
+// Both stores also keep the rows of an MQTT state of sessions, whose rules are in a package of their own.
 // A Command has these fields: Tenant and From name the client, Sender and ID are its place in a
-// stream, Seq is NoRoom or 0, and Payload is the command. The Seq of its Answer has the following
+// stream, Seq is StoreFull or 0, and Payload is the command. The Seq of its Answer has the following
 // bits.
 const (
 	answerFound   = 1
@@ -16,11 +16,11 @@ const (
 	vacantShift   = 3 // the others
 )
 
-// NoRoom is the Seq that the writer gives each Command while the store is full.
-const NoRoom Seq = 1
+// StoreFull is the Seq that the writer gives each Command while the store is full.
+const StoreFull Seq = 1
 
-// WithoutRoom marks a Command for a full store. Only the MQTT state knows which commands need room.
-func WithoutRoom(o *Op) { o.Seq = NoRoom }
+// WithoutSpace marks a Command for a full store. Only the MQTT state knows which commands need space.
+func WithoutSpace(o *Op) { o.Seq = StoreFull }
 
 // CommandOf returns the Op that carries a command to the MQTT state.
 func CommandOf(op mqttstate.Op) Op {
@@ -32,7 +32,7 @@ func Commands(ops []Op) (commands []mqttstate.Op) {
 	for i := range ops {
 		if o := &ops[i]; o.Kind == Command {
 			client := wire.ClientID{Tenant: o.Tenant, ID: o.From}
-			commands = append(commands, mqttstate.Op{Client: client, Stream: o.Sender, ID: o.ID, NoRoom: o.Seq == NoRoom, Command: o.Payload})
+			commands = append(commands, mqttstate.Op{Client: client, Stream: o.Sender, ID: o.ID, StoreFull: o.Seq == StoreFull, Command: o.Payload})
 		}
 	}
 	return commands

@@ -37,7 +37,7 @@ func streamOf(n *Attribute) (s openStream) {
 	return s
 }
 
-// touch notes that the author of an open message was heard.
+// touch records that the author of an open message was heard.
 func (d *Txn[K]) touch(o *Op, s *State) { d.list(o, uint64(d.Time.UnixMilli()), s.Exclusive) }
 
 func (d *Txn[K]) list(o *Op, touched uint64, mayStall bool) {
@@ -59,7 +59,7 @@ func (d *Txn[K]) needListed(o *Op) {
 	d.needAttribute(store, streamKey(o))
 }
 
-// stillSilent tells whether the author of an open message has not been heard since the time in ID.
+// stillSilent reports whether the author of an open message has not been heard since the time in ID.
 func (d *Txn[K]) stillSilent(o *Op) bool {
 	var store K
 	listed := d.attribute(store, streamKey(o))
@@ -73,7 +73,7 @@ func (d *Txn[K]) needOpenCount(o *Op) {
 	}
 }
 
-// hasMostOpen tells whether the user may open no further message.
+// hasMostOpen reports whether the user may open no further message.
 func (d *Txn[K]) hasMostOpen(o *Op) bool {
 	var store K
 	return o.MostOpen != 0 && len(d.attributes(store, Under(streamsOfUser(o)))) >= int(o.MostOpen)

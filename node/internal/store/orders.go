@@ -115,7 +115,7 @@ func (s *Shortlist[K]) fill(q *ListQuery, ranks []Rank[K]) {
 	}
 }
 
-// Covers tells whether a page that was made from the shortlist is also that of the whole list.
+// Covers reports whether a page that was made from the shortlist is also that of the whole list.
 func (s *Shortlist[K]) Covers(page *Reply) bool {
 	if page.At < s.Since || page.At > s.UpTo {
 		return false

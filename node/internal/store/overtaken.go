@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // An SDK repeats an edit or a reaction at another node if its connection ends. The first node may still
 // have the op, and bring it to the writer after the client's next change. So the op has the Sender and
-// the ID of its frame, and the note that owns the change keeps both. The change itself has neither: it
+// the ID of its frame, and the attribute that owns the change keeps both. The change itself has neither: it
 // goes to all devices, also to the one that made it. This orders the ops of clients that give no stamp.
 
 // takeOrigin clears the Sender and ID of an op, and returns them as the value of an attribute. That is nil
@@ -17,7 +17,7 @@ func takeOrigin(o *Op) (origin []byte) {
 	return origin
 }
 
-// overtaken tells whether a later op of the same sender has written an attribute. n may be nil.
+// overtaken reports whether a later op of the same sender has written an attribute. n may be nil.
 func overtaken(o *Op, n *Attribute) bool {
 	if n == nil || len(n.Value) != 16 {
 		return false

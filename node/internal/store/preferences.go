@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// A user's preferences for a conversation are two notes on the user's namespace:
+// A user's preferences for a conversation are two attributes on the user's namespace:
 //
 //	p kind name → whether it is muted, in one byte, and the origin (see overtaken.go); owns the last Prefer
 //	d kind name → the user's data, if there is any
@@ -130,7 +130,7 @@ func (d *Txn[K]) dropPreferences(user string, with Address) {
 	d.dropAttribute(namespace, preferenceKey(attributeOwnData, with))
 }
 
-func tellPrefer(f *wire.Frame, c *Change) {
+func fillPrefer(f *wire.Frame, c *Change) {
 	muted, data := PreferencesOf(c)
 	f.Type, f.OwnData = wire.TypePrefer, data
 	if muted {
@@ -138,7 +138,7 @@ func tellPrefer(f *wire.Frame, c *Change) {
 	}
 }
 
-// preferredBetween returns the first note of each conversation whose preferences a user has last changed
+// preferredBetween returns the first attribute of each conversation whose preferences a user has last changed
 // after since, up to until.
 func preferredBetween(ask Asking, user Namespace, since, until At) ([]Attribute, error) {
 	r, err := ask(AttributesQuery{Ranges: []AttributeRange{PreferredAttributes(user.Tenant, user.User)}})
@@ -157,7 +157,7 @@ func ChangedPreferences(ask Asking, tenant, user string, since, until At) (chang
 	return changed, err
 }
 
-// addPreference has use called with one of the two notes for a conversation, if that exists.
+// addPreference has use called with one of the two attributes for a conversation, if that exists.
 func (l *lookups) addPreference(in Namespace, which byte, use func(*Attribute)) {
 	l.addOn(Namespace{Tenant: in.Tenant, User: in.User}, Only(preferenceKey(which, in.With)), func(found []Attribute) {
 		if len(found) > 0 {

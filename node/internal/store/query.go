@@ -43,7 +43,7 @@ func AskOf(a Answerer, q Query) (Reply, error) {
 	return r, err
 }
 
-// OnlyAtWriter tells whether a query is about something that has no number. Nobody can tell then
+// OnlyAtWriter reports whether a query is about something that has no number. Nobody can tell then
 // whether a copy is current.
 func OnlyAtWriter(q Query) bool {
 	switch q := q.(type) {
@@ -88,7 +88,7 @@ func (q SyncQuery) askOf(a Answerer) (Reply, error) {
 }
 
 // DeviceQuery is a SyncQuery whose Changes also have what a device must learn although no present
-// membership, or no limit, has room for it:
+// membership, or no limit, has space for it:
 //
 //   - every recall and revision of a message that it may have;
 //   - with Joined, the last Prefer of each conversation;

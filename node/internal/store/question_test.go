@@ -53,7 +53,7 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("%#v is read as %#v", query, got)
 		}
 	}
-	// A DeviceQuery has no method, and neither a AttributesQuery nor a PickQuery can be a key.
+	// A DeviceQuery has no method, and neither an AttributesQuery nor a PickQuery can be a key.
 	if want := reflect.TypeFor[Answerer]().NumMethod() - 1; len(cases)+len(whole) != want {
 		t.Errorf("%d of %d queries have a case", len(cases)+len(whole), want)
 	}

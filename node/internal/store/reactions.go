@@ -16,7 +16,7 @@ import (
 // Seq of the refusal.
 const MaxReacted = 1 << 16
 
-// reactionKey returns the key of the note that says whether a user has set a key. which is attributeSet or
+// reactionKey returns the key of the attribute that says whether a user has set a key. which is attributeSet or
 // attributeUnset.
 func reactionKey(seq Seq, which byte, key, user string) []byte {
 	return append(append(append(messageKey(seq, which), key...), 0), user...)
@@ -133,13 +133,13 @@ func (d *Txn[K]) countReaction(o Op, message *Change, s *State, more int, owner 
 // ReactionOf returns the key of a React or Unreact, and its count after that change.
 func ReactionOf(c *Change) (key string, count uint32) { return string(c.Payload), uint32(c.ID) }
 
-func tellReact(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeReact)
+func fillReact(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeReact)
 	f.Key, f.Count = ReactionOf(c)
 }
 
-func tellUnreact(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeUnreact)
+func fillUnreact(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeUnreact)
 	f.Key, f.Count = ReactionOf(c)
 }
 

@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// TestMostReactions: the last reaction that fits can be removed and set again, but makes no room for another.
+// TestMostReactions: the last reaction that fits can be removed and set again, but makes no space for another.
 func TestMostReactions(t *testing.T) {
 	room := Address{wire.ToGroup, "room"}
 	reaction := func(kind Kind, key string) Op {

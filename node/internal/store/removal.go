@@ -16,7 +16,7 @@ type Span struct {
 	Cleared At `cbor:"5,keyasint,omitempty"`
 }
 
-// IsOpen tells whether a span may still have messages.
+// IsOpen reports whether a span may still have messages.
 func IsOpen(s *Span) bool { return s.Cleared == 0 && s.Until > s.Joined }
 
 // Deletion says that the change At deleted the messages of a conversation up to Seq. It outlives that
@@ -33,7 +33,7 @@ type Deletion struct {
 // Nobody is the author of what a deleted user wrote in groups.
 const Nobody = "(deleted)"
 
-// IsErased tells whether lists leave out a conversation whose last message is top. Only an Erase
+// IsErased reports whether lists leave out a conversation whose last message is top. Only an Erase
 // sets Joined in a direct conversation.
 func IsErased(m *Membership, top Seq) bool {
 	return m.To.Kind == wire.ToClient && m.Joined > 0 && top <= m.Joined

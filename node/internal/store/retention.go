@@ -128,7 +128,7 @@ func (p *pass) inChunks(conversations []Op, apply func([]Op) error) error {
 	return nil
 }
 
-// follow notes what must be checked because the rules differ from those of the last pass.
+// follow records what must be checked because the rules differ from those of the last pass.
 func (r *Retention) follow(limits Limits) {
 	rules, ages := map[string]Rules{}, map[time.Duration]At{}
 	for scope, l := range limits {

@@ -9,9 +9,9 @@ import (
 
 // A room is a group with what the store keeps about it. These are its attributes:
 //
-//	R → RoomState without Data    on the group's shelf; owns the last SetRoom
+//	R → RoomState without Data    on the group's namespace; owns the last SetRoom
 //	R d → Data                    apart, because each join and sync reads the former
-//	R tenant 0 group              on the store's shelf, so that a room without members is listed
+//	R tenant 0 group              on the store's namespace, so that a room without members is listed
 const attributeRoom = 'R'
 
 var (
@@ -103,7 +103,7 @@ func roomIn(attributes []Attribute) (s RoomState) {
 	return s
 }
 
-// needJoin names the maker's membership, and the note that says where it begins.
+// needJoin names the maker's membership, and the attribute that says where it begins.
 func (d *Txn[K]) needJoin(o *Op) {
 	d.needMembers(o)
 	d.needAttribute(d.conv, roomKey)
@@ -111,7 +111,7 @@ func (d *Txn[K]) needJoin(o *Op) {
 
 func (d *Txn[K]) needRoom(*Op) { d.needAttributes(d.conv, Under(roomKey)) }
 
-// showsAllHistory tells whether the members of the group in hand may read what was said before they joined.
+// showsAllHistory reports whether the members of the group in hand may read what was said before they joined.
 func (d *Txn[K]) showsAllHistory() bool {
 	n := d.attribute(d.conv, roomKey)
 	return n != nil && roomIn([]Attribute{*n}).AllHistory
@@ -161,7 +161,7 @@ func (d *Txn[K]) deleteRoom(o *Op) Answer {
 	return Answer{Code: wire.OK, At: d.add(*o, Place[K]{Conversation: d.conv}).At}
 }
 
-func tellRoom(f *wire.Frame, c *Change) {
+func fillRoom(f *wire.Frame, c *Change) {
 	f.Type = wire.TypeRoom
 	PutRoom(f, RoomOf(c))
 }

@@ -7,23 +7,23 @@ import (
 )
 
 // When a user was last seen is an attribute on the user's namespace. Its ops make no change, so they cost no
-// number, and reach no device and no feed. The ID of a Sight is the time in milliseconds.
+// number, and reach no device and no feed. The ID of a SetLastSeen is the time in milliseconds.
 var lastSeenKey = []byte{'l'}
 
-// SightOf returns the op that notes when a user was seen, in milliseconds since 1970.
-func SightOf(user wire.ClientID, ms int64) Op {
-	return Op{Kind: Sight, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}, ID: uint64(ms)}
+// SetLastSeenOf returns the op that records when a user was seen, in milliseconds since 1970.
+func SetLastSeenOf(user wire.ClientID, ms int64) Op {
+	return Op{Kind: SetLastSeen, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}, ID: uint64(ms)}
 }
 
-// UnsightOf returns the op that deletes that time.
-func UnsightOf(user wire.ClientID) Op {
-	return Op{Kind: Unsight, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}}
+// DeleteLastSeenOf returns the op that deletes that time.
+func DeleteLastSeenOf(user wire.ClientID) Op {
+	return Op{Kind: DeleteLastSeen, Tenant: user.Tenant, From: user.ID, To: Address{Name: user.ID}}
 }
 
 func (d *Txn[K]) needLastSeen(o *Op) { d.needAttribute(d.maker(o)[0], lastSeenKey) }
 
-// sight keeps the latest time, whichever node reports first.
-func (d *Txn[K]) sight(o *Op) Answer {
+// setLastSeen keeps the latest time, whichever node reports first.
+func (d *Txn[K]) setLastSeen(o *Op) Answer {
 	namespace := d.maker(o)[0]
 	switch n := d.attribute(namespace, lastSeenKey); {
 	case n != nil && binary.BigEndian.Uint64(n.Value) >= o.ID:
@@ -35,13 +35,13 @@ func (d *Txn[K]) sight(o *Op) Answer {
 	return Answer{Code: wire.OK}
 }
 
-func (d *Txn[K]) unsight(o *Op) Answer {
+func (d *Txn[K]) deleteLastSeen(o *Op) Answer {
 	d.dropAttribute(d.maker(o)[0], lastSeenKey)
 	return Answer{Code: wire.OK}
 }
 
 // LastSeen returns when each user was last seen, in milliseconds since 1970, or 0. A copy may lack
-// the latest Sight, because that has no number.
+// the latest SetLastSeen, because that has no number.
 func LastSeen(ask Asking, users ...wire.ClientID) ([]int64, error) {
 	var q AttributesQuery
 	for _, user := range users {

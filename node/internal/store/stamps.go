@@ -10,17 +10,17 @@ import (
 // remembers the last number that each caller has applied to each target, also if that changed nothing.
 // The attributes have a wire.StampLog each:
 //
-//	m seq x user      on the conversation's shelf, for revisions; they go with the message
-//	x owner bucket    on the store's shelf, because they must outlast a membership
+//	m seq x user      on the conversation's namespace, for revisions; they go with the message
+//	x owner bucket    on the store's namespace, because they must outlast a membership
 //
 // user and owner are hashes, and the owner is a user or a room. The attributes count against no quota, so the
-// short hash of the user and the buckets bound their number. deletion_stamps.go has further notes.
+// short hash of the user and the buckets bound their number. deletion_stamps.go has further attributes.
 const (
 	attributeStamps = 'x'
 	bucketsPerOwner = 64
 )
 
-// Overwrites tells whether ops of a kind set something that a later op may set again.
+// Overwrites reports whether ops of a kind set something that a later op may set again.
 func Overwrites(kind Kind) bool { return kinds[kind].targets != nil || kind == MarkDeletion }
 
 func isStamped(o *Op) bool {
@@ -91,7 +91,7 @@ func (d *Txn[K]) applyOnce(o Op) Answer {
 		return answer
 	}
 	d.putAttribute(namespace, Attribute{Key: attributeKey, Value: log})
-	d.noteCreation(&o)
+	d.recordCreation(&o)
 	if superseded != 0 {
 		answer.Code, answer.Seq = wire.Superseded, Seq(superseded)
 	}

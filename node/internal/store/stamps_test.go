@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// TestFrozenStamps: the sample has the notes that these ops left with the number 2. Its hashes must still match.
+// TestFrozenStamps: the sample has the attributes that these ops left with the number 2. Its hashes must still match.
 func TestFrozenStamps(t *testing.T) {
 	room := Address{wire.ToGroup, "room"}
 	ops := []Op{

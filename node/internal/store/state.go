@@ -115,7 +115,7 @@ func (d *Txn[K]) revisable(o *Op) *Change {
 	return nil
 }
 
-// blocked tells whether the other user of a direct conversation has a message, and blocks the maker of
+// blocked reports whether the other user of a direct conversation has a message, and blocks the maker of
 // its revision. Both users read the same row, so such a revision cannot be withheld, only refused.
 func blocked(o *Op, message *Change) bool { return o.Withheld && !message.Withheld }
 
@@ -146,7 +146,7 @@ func (d *Txn[K]) dropRevisions(first, last Seq) {
 	d.dropAttributes(d.conv, AttributesOfMessages(first, last))
 }
 
-// AttributesOfMessages returns the keys of the notes that go with the messages from first to last.
+// AttributesOfMessages returns the keys of the attributes that go with the messages from first to last.
 func AttributesOfMessages(first, last Seq) Keys {
 	return Keys{messageKey(first), Under(messageKey(last)).To}
 }

@@ -17,7 +17,7 @@ type Status struct {
 	// 99th percentile of a durable write to the log.
 	Fsync   time.Duration `cbor:"7,keyasint,omitempty"`
 	Waiting int           `cbor:"8,keyasint,omitempty"` // ops of its clients without an answer
-	Full    bool          `cbor:"9,keyasint,omitempty"` // its disk has no room for more messages
+	Full    bool          `cbor:"9,keyasint,omitempty"` // its disk has no space for more messages
 	// For how long the copy has lacked something.
 	Behind time.Duration `cbor:"10,keyasint,omitempty"`
 	// The copy counts for the majority that must store each message.

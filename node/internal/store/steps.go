@@ -39,7 +39,7 @@ func splitReady(ops []Op, verdicts []error) (ready, later []Op) {
 	return ready, later
 }
 
-// IndexUntil appends ops of kind Index until the indexes are built. The store notes how far they have come,
+// IndexUntil appends ops of kind Index until the indexes are built. The store records how far they have come,
 // so the next writer continues there.
 func IndexUntil(ctx context.Context, w Writing, built func() (bool, error)) error {
 	for ctx.Err() == nil {

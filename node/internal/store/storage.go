@@ -44,7 +44,7 @@ type Writing interface {
 	// Claim makes this node the writer for a term of the election. After it, no earlier writer
 	// changes anything.
 	Claim(ctx context.Context, term uint64) error
-	// Fenced tells whether the store has refused this node since, so that it must Claim again.
+	// Fenced reports whether the store has refused this node since, so that it must Claim again.
 	Fenced() bool
 	// Screen prepares a batch. It returns nil if all ops may be appended now. Otherwise it returns
 	// an entry for each op: nil, ErrLater, or the *Failure that refuses it.
@@ -53,7 +53,7 @@ type Writing interface {
 	// place behind earlier calls is certain. After an error the ops may still take effect, unless
 	// the error is ErrNotWriter. Repeating them is harmless.
 	Append(ops []Op, done func([]Answer, error))
-	// Repeats tells whether an op is a message that was sent before, and so needs no room. Only a
+	// Repeats reports whether an op is a message that was sent before, and so needs no space. Only a
 	// store whose Driver can be Full has to know.
 	Repeats(*Op) bool
 	// IdleSenders looks at up to MaxOutdated senders, beginning with from. It must follow Upgrade.
@@ -77,7 +77,7 @@ type Upgrading interface {
 	Upgrade() error
 	// Obstacle returns why the last Upgrade was refused, or nil.
 	Obstacle() *Failure
-	// Unmigrated tells whether an Upgrade is still due that may take long, or be refused.
+	// Unmigrated reports whether an Upgrade is still due that may take long, or be refused.
 	Unmigrated() bool
 }
 

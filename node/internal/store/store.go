@@ -139,14 +139,14 @@ type Reply struct {
 	Memberships []Span      `cbor:",omitempty"`
 	Roster      []RosterRow `cbor:",omitempty"`
 	Rooms       []RoomRow   `cbor:",omitempty"`
-	// Attributes has those of each range of a AttributesQuery.
+	// Attributes has those of each range of an AttributesQuery.
 	Attributes [][]Attribute `cbor:"Notes,omitempty"`
 	// Backlog names further changes that belong to the reply, as far as they are not above At. See Replay.
 	Backlog []byte `cbor:",omitempty"`
 }
 
-// NoteFirst sets each head's First from r.Changes, as user sees them.
-func (r *Reply) NoteFirst(user string) {
+// SetFirst sets each head's First from r.Changes, as user sees them.
+func (r *Reply) SetFirst(user string) {
 	first := map[Address]Seq{}
 	for i := range slices.Backward(r.Changes) {
 		if c := &r.Changes[i]; c.Kind == Send {

@@ -38,7 +38,7 @@ func joined(pieces []Attribute, length int) []byte {
 	return text
 }
 
-// begin writes the notes that a Send or a Claim gives its message.
+// begin writes the attributes that a Send or a Claim gives its message.
 func (d *Txn[K]) begin(o Op, seq Seq, s *State) {
 	o.Seq = seq
 	d.putData(seq, s, o.Data)
@@ -219,13 +219,13 @@ func changeOf(kind Kind, m *Change) Op {
 	}
 }
 
-// Ends tells whether a kind ends a stream.
+// Ends reports whether a kind ends a stream.
 func Ends(k Kind) bool { return k == End || k == Abandon || k == Stop }
 
-// Announces tells whether a change is the one for which users who are away are told of a message.
+// Announces reports whether a change is the one for which users who are away are told of a message.
 func Announces(c *Change) bool { return c.Kind == Send && !c.Streamed && !c.Imported || Ends(c.Kind) }
 
-// IsStreaming tells whether a message is open, as far as c shows.
+// IsStreaming reports whether a message is open, as far as c shows.
 func IsStreaming(c *Change) bool { return c.Streamed && !c.Gone && (c.State == nil || c.State.Open) }
 
 // WholeMessage returns the end of a stream as a new message, for readers that know no revisions.
@@ -235,13 +235,13 @@ func WholeMessage(end *Change) *Change {
 	return &m
 }
 
-func tellAppend(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeAppend)
+func fillAppend(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeAppend)
 	f.Offset, f.Payload = uint32(c.ID), c.Payload
 }
 
-func tellEnd(f *wire.Frame, c *Change) {
-	tellRevision(f, c, wire.TypeAppend)
+func fillEnd(f *wire.Frame, c *Change) {
+	fillRevision(f, c, wire.TypeAppend)
 	f.End, f.Payload, f.Data = 1, c.Payload, c.Data
 	switch c.Kind {
 	case Abandon:

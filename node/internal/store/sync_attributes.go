@@ -1,9 +1,9 @@
 package store
 
-// A DeviceQuery nearly always reads the following notes after its changes. A store for which each step costs
+// A DeviceQuery nearly always reads the following attributes after its changes. A store for which each step costs
 // a round trip can read them together with the first one.
 
-// PreferredAttributes returns the notes that say when a user's preferences have changed.
+// PreferredAttributes returns the attributes that say when a user's preferences have changed.
 func PreferredAttributes(tenant, user string) AttributeRange {
 	return AttributeRange{Namespace: Namespace{Tenant: tenant, User: user}, Keys: Under([]byte{attributePreferred})}
 }

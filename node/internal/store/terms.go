@@ -7,7 +7,7 @@ import (
 )
 
 // terms are the fields of an Op that came with Format7. They are in the log and travel between nodes, but
-// no row has them: a rule keeps in notes what must last.
+// no row has them: a rule keeps in attributes what must last.
 type terms struct {
 	Data        string `cbor:"1,keyasint,omitempty"`
 	Author      uint64 `cbor:"2,keyasint,omitempty"`

@@ -13,7 +13,7 @@ type Timeline struct {
 	After   At     // the last change before this timeline
 	From    At     // changes continue after this number
 	Seq     Seq    // messages continue after this number, in every conversation
-	Changes uint64 // in all earlier lives
+	Changes uint64 // in all earlier timelines
 }
 
 // maxSkew bounds how far a timeline begins beyond the numbers of a faster clock: about 19 hours.
@@ -24,9 +24,9 @@ const maxSkew = 1 << 36
 // too.
 //
 // The first number is the time in microseconds. A store makes less than one change per
-// microsecond, so earlier lives have lower numbers, whether the store knows of them or not. The
+// microsecond, so earlier timelines have lower numbers, whether the store knows of them or not. The
 // numbers stay below 2^53 until the year 2255. A generation that the store reached before it had
-// lives is added.
+// timelines is added.
 func (l Timeline) Next(last, used At, generation uint16, now time.Time, lost bool) Timeline {
 	used = max(used, last) + 1
 	from := At(wire.MakeEpoch(generation, 0)) + At(max(now.UnixMicro(), 0))
@@ -67,4 +67,4 @@ func (l Timeline) Count(at At) uint64 {
 }
 
 // Distance counts the changes between two positions.
-func (t Timeline) Distance(from, to At) uint64 { return t.Count(to) - min(t.Count(from), t.Count(to)) }
+func (l Timeline) Distance(from, to At) uint64 { return l.Count(to) - min(l.Count(from), l.Count(to)) }

@@ -22,12 +22,12 @@ type Traits struct {
 
 	// What it needs of the store.
 	Format uint8 // the oldest one that has the kind
-	Room   Room
+	Space  Space
 	Bulk   bool // it may delete any number of rows
 
 	// Its rows. An op in a conversation has the first three functions.
-	need     func(drafting, *Op)            // names the rows that rule reads
-	rule     func(drafting, *Op) Answer     // changes them in memory, and may make a change
+	need     func(txnRules, *Op)            // names the rows that rule reads
+	rule     func(txnRules, *Op) Answer     // changes them in memory, and may make a change
 	write    func(Rows, *Change, int) error // has the store write the rows of that change
 	maintain func(Upkeep, *Op) error        // has the store do what is no change
 
@@ -36,12 +36,12 @@ type Traits struct {
 	omit    func(*Op, string)  // takes one target out of an op that has several
 
 	// Who hears of it.
-	Audience Audience
-	Revises  bool // it changes message Seq, and is for those who may read that
-	Removes  Removal
-	tell     func(*wire.Frame, *Change)   // fills in the frame for clients
-	InFeed   string                       // its type in the feed for back ends
-	describe func(*admin.Change, *Change) // completes its entry there; may be nil
+	Audience  Audience
+	Revises   bool // it changes message Seq, and is for those who may read that
+	Removes   Removal
+	fillFrame func(*wire.Frame, *Change)   // fills in the frame for clients
+	InFeed    string                       // its type in the feed for back ends
+	describe  func(*admin.Change, *Change) // completes its entry there; may be nil
 }
 
 // Maker says who may make an op. The Txn checks Member, Author and Reader. No client's frame becomes an op
@@ -75,13 +75,13 @@ const (
 	EitherBlock            // or the maker blocks the other user, and so seems to be away
 )
 
-// Room says whether an op counts against quotas, and what a full store does with it.
-type Room uint8
+// Space says whether an op counts against quotas, and what a full store does with it.
+type Space uint8
 
 const (
-	NeedsNoRoom      Room = iota
-	NeedsRoom             // it is answered wire.Full
-	MQTTStateDecides      // see WithoutRoom
+	NeedsNoSpace     Space = iota
+	NeedsSpace             // it is answered wire.Full
+	MQTTStateDecides       // see WithoutSpace
 )
 
 // Audience says which sessions get a change. In a direct conversation, all but OwnDevices include the
@@ -118,11 +118,11 @@ const (
 	// Format5 begins with the first Decisions, from raftfsm.SizeFeatureLevel on. The MQTT state's rows and
 	// commands have more fields in it.
 	Format5 = 5
-	// Format6 begins with the first op that writes a Note, from raftfsm.ChatFeatureLevel on. It changes
+	// Format6 begins with the first op that writes an Attribute, from raftfsm.ChatFeatureLevel on. It changes
 	// no existing row.
 	Format6 = 6
 	// Format7 begins with the first op that has terms or is of a later kind, from
-	// raftfsm.DeliveryFeatureLevel on. It adds notes and fields of attributes, and changes no existing row.
+	// raftfsm.DeliveryFeatureLevel on. It adds attributes and fields of attributes, and changes no existing row.
 	Format7 = 7
 	// Format8 begins with the first Prune, from raftfsm.ClockFeatureLevel on. It changes no row.
 	Format8 = 8

@@ -33,7 +33,7 @@ type Txn[K comparable] struct {
 	Rewritten map[At][]byte // the new payloads of earlier changes; a recall or a deletion prevails
 	Ended     map[At]Span   // by their Leave in Fresh
 
-	notebook[K]
+	attributeCache[K]
 
 	forgotten map[K]Seq        // the messages up to here are deleted by this Txn
 	usage     map[string]Usage // see Limit; nil: there are no quotas
@@ -95,9 +95,9 @@ func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with 
 	return d
 }
 
-// drafting is the methods of a Txn that the table of kinds names. The table cannot name those of a
+// txnRules has the methods of a Txn that the table of kinds names. The table cannot name those of a
 // generic type. Each gets an op in the conversation Txn.conv.
-type drafting interface {
+type txnRules interface {
 	needSend(*Op)
 	needMessage(*Op)
 	needMembers(*Op)
@@ -139,8 +139,8 @@ type drafting interface {
 	unreact(*Op) Answer
 	retract(*Op) Answer
 	prefer(*Op) Answer
-	sight(*Op) Answer
-	unsight(*Op) Answer
+	setLastSeen(*Op) Answer
+	deleteLastSeen(*Op) Answer
 	setCursor(*Op) Answer
 }
 
@@ -165,7 +165,7 @@ func (d *Txn[K]) needSend(o *Op) {
 }
 
 // needOnlyTop is for an op that reads no more than NewTxn names for each.
-func needOnlyTop(drafting, *Op) {}
+func needOnlyTop(txnRules, *Op) {}
 
 // needMessage names message Seq, and the maker's membership.
 func (d *Txn[K]) needMessage(o *Op) {

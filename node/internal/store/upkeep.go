@@ -10,7 +10,7 @@ type Upkeep interface {
 	SetRule(RuleSetting) error
 	SetQuota(QuotaSetting) error
 	Expire(Expiry) error
-	NotePushed(PushMark) error
+	SetPushed(PushMark) error
 	Renew(Renewal) error
 	Retire(Retirement) error
 	Check() error
@@ -73,14 +73,14 @@ func expire(u Upkeep, o *Op) error {
 	return u.Expire(e)
 }
 
-// PushMark notes that the webhook has heard of everything up to a change. The zero value changes
+// PushMark records that the webhook has heard of everything up to a change. The zero value changes
 // nothing.
 type PushMark struct{ UpTo At }
 
-// Op returns the op that notes it.
+// Op returns the op that records it.
 func (p PushMark) Op() Op { return Op{Kind: Pushed, Seq: Seq(p.UpTo)} }
 
-func attributePushed(u Upkeep, o *Op) error { return u.NotePushed(PushMark{At(o.Seq)}) }
+func setPushed(u Upkeep, o *Op) error { return u.SetPushed(PushMark{At(o.Seq)}) }
 
 // Renewal tells the store about the cluster that writes to it. The zero value changes nothing.
 type Renewal struct {

@@ -63,11 +63,11 @@ func namesIn(id string) (user, clientID string, ok bool) {
 	return user, clientID, userErr == nil && idErr == nil
 }
 
-// escape replaces control characters and those in special as URLs do. Beyond room bytes, a hash replaces
+// escape replaces control characters and those in special as URLs do. Beyond limit bytes, a hash replaces
 // the end. It follows "%%", which no other result has.
-func escape(name, special string, room int) string {
+func escape(name, special string, limit int) string {
 	var escaped []byte
-	for rest := name; rest != "" && len(escaped) <= room; {
+	for rest := name; rest != "" && len(escaped) <= limit; {
 		r, size := utf8.DecodeRuneInString(rest)
 		if r == utf8.RuneError || unicode.IsControl(r) || strings.ContainsRune(special, r) {
 			for _, b := range []byte(rest[:size]) {
@@ -78,10 +78,10 @@ func escape(name, special string, room int) string {
 		}
 		rest = rest[size:]
 	}
-	if len(escaped) <= room {
+	if len(escaped) <= limit {
 		return string(escaped)
 	}
 	sum := sha256.Sum256([]byte(name))
 	hash := "%%" + hex.EncodeToString(sum[:16])
-	return strings.ToValidUTF8(string(escaped[:room-len(hash)]), "") + hash
+	return strings.ToValidUTF8(string(escaped[:limit-len(hash)]), "") + hash
 }

@@ -22,7 +22,7 @@ func (d *Directory) Digest() string {
 	}
 }
 
-// SetPeers notes the Digest of each other node, or that these are not known.
+// SetPeers records the Digest of each other node, or that these are not known.
 func (d *Directory) SetPeers(digests []string, known bool) {
 	if known {
 		d.peers.Store(&digests)

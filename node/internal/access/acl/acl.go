@@ -47,12 +47,12 @@ func (l *List) Allows(user, clientID string, want Access, topic string) bool {
 	if len(patterns) == 0 {
 		return false
 	}
-	var room [256]byte
+	var buffer [256]byte
 	for _, r := range patterns {
 		if !r.concerns(want) || !r.applies(user, topic) {
 			continue
 		}
-		filled := fill(room[:0], r.filter, user, clientID)
+		filled := fill(buffer[:0], r.filter, user, clientID)
 		if filter.Match(unsafe.String(unsafe.SliceData(filled), len(filled)), topic) {
 			return r.access != deny
 		}

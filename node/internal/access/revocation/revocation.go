@@ -21,7 +21,7 @@ import (
 	"imroute/node/textfile"
 )
 
-// maxFile limits the file in bytes. That is room for about a million entries.
+// maxFile limits the file in bytes. That is space for about a million entries.
 const maxFile = 64 << 20
 
 // Chains are the verified chains of a client's certificate, as in tls.ConnectionState.

@@ -19,7 +19,7 @@ type GroupHost struct {
 	Present     *atomic.Pointer[Incarnation] // as in Config
 }
 
-func (h GroupHost) HasRoom(topic wire.Topic, most int) bool {
+func (h GroupHost) HasCapacity(topic wire.Topic, most int) bool {
 	l := h.Present.Load()
 	return l == nil || l.Routed.Topics.HasRoom(topic, most)
 }

@@ -238,7 +238,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *store.Change, text []
 	case why == nil && !open: // a hook may be more lenient with a beginning
 		c.reviews.allow(r, text)
 	case why != nil && (why.Code == wire.Forbidden || why.Code == wire.TooLarge):
-		c.Hooks.NoteRecall(r.from, why)
+		c.Hooks.LogRecall(r.from, why)
 		_, _ = c.Coordinator.Recall(ctx, DefaultTimeout, r.op(store.Recall, nil)) // the next review repeats it
 	}
 	return nil, why

@@ -142,25 +142,25 @@ func (h *Hooks) Close() {
 // Timeout is the longest time that a decision takes.
 func (h *Hooks) Timeout() time.Duration { return h.cfg.Timeout }
 
-// WantsMessage tells whether messages to this kind of recipient need a decision.
+// WantsMessage reports whether messages to this kind of recipient need a decision.
 func (h *Hooks) WantsMessage(kind wire.Kind) bool {
 	return h.cfg.BeforeMessage != nil && (h.kinds == nil || h.kinds[kind])
 }
 
-// Spares tells whether a message passes without a decision because it is not stored.
+// Spares reports whether a message passes without a decision because it is not stored.
 func (h *Hooks) Spares(keep bool) bool { return h.cfg.StoredOnly && !keep }
 
-// WantsWholeStreams tells whether the hook also decides on the whole text of a streamed message.
+// WantsWholeStreams reports whether the hook also decides on the whole text of a streamed message.
 func (h *Hooks) WantsWholeStreams() bool { return h.cfg.Streams != "pieces" }
 
-// NoteRecall logs that the hook has refused the whole text of a streamed message.
-func (h *Hooks) NoteRecall(author wire.ClientID, why *wire.Error) {
+// LogRecall logs that the hook has refused the whole text of a streamed message.
+func (h *Hooks) LogRecall(author wire.ClientID, why *wire.Error) {
 	h.log.Write(slog.LevelWarn, "stream recalled", "a streamed message is recalled, because the message hook refuses its whole text",
 		"client", author.String(), "reason", why.Text,
 		"hint", "if the hook mistakes that text for a new message, start all nodes with --message-webhook-streams pieces")
 }
 
-// WantsJoins tells whether joins need a decision.
+// WantsJoins reports whether joins need a decision.
 func (h *Hooks) WantsJoins() bool { return h.cfg.BeforeJoin != nil }
 
 // Message decides on a message. It returns the payload to send, or the result for the sender.
@@ -169,12 +169,12 @@ func (h *Hooks) Message(ctx context.Context, m hooks.PendingMessage) ([]byte, *w
 		return m.Payload, nil
 	}
 	ctx = quota.With(ctx, quota.Holder{Tenant: m.From.Tenant})
-	room, err := h.roomFor(ctx, &m)
+	memory, err := h.reserveMemory(ctx, &m)
 	if err != nil {
 		h.message.stats.overloaded.Add(1)
 		return nil, wire.Errorf(wire.Overloaded, "too many large messages wait for the back end's decision")
 	}
-	defer room.Release()
+	defer memory.Release()
 	m.Change = cmp.Or(m.Change, "message")
 	original := m.Payload
 	m.Payload = append([]byte(nil), original...) // a hook that is late may still write to its copy
@@ -220,16 +220,16 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	began := time.Now()
 	err := h.call(ctx, d, hook)
 	refusal, refused := errors.AsType[hooks.Refusal](err)
-	_, inDoubt := errors.AsType[doubtful](err)
+	_, unclear := errors.AsType[ambiguous](err)
 	switch {
-	case inDoubt && isIrrevocable(ctx), errors.Is(err, sender.ErrUnauthorized): // the hook may have meant to refuse, so nothing passes
-		d.stats.note(time.Since(began), true)
+	case unclear && isIrrevocable(ctx), errors.Is(err, sender.ErrUnauthorized): // the hook may have meant to refuse, so nothing passes
+		d.stats.record(time.Since(began), true)
 		h.log.Write(slog.LevelError, d.name+" in doubt",
 			"the "+d.name+" hook has not decided, so clients must try again: to refuse on purpose, answer 403",
 			"client", client.String(), "err", err)
 		return false, wire.Errorf(d.failure, "the back end has not decided on this %s: %v", d.name, err)
 	case err == nil, refused:
-		if d.stats.note(time.Since(began), false) {
+		if d.stats.record(time.Since(began), false) {
 			h.log.Write(slog.LevelInfo, d.name+" answers", "the "+d.name+" hook answers again")
 		}
 		if !refused {
@@ -240,7 +240,7 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	case ctx.Err() != nil:
 		return false, wire.Errorf(d.failure, "the session ended before the back end had decided")
 	}
-	d.stats.note(time.Since(began), true)
+	d.stats.record(time.Since(began), true)
 	h.log.Write(slog.LevelError, d.name+" fails", "the "+d.name+" hook fails, and "+h.effect(d), "client", client.String(), "err", err)
 	if h.cfg.OnFailure == "allow" {
 		return false, nil

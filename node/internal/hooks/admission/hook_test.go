@@ -14,14 +14,14 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	backend "imroute/node/internal/hooks"
+	"imroute/node/internal/hooks"
 	"imroute/node/webhook"
 )
 
 const secret = "sixteen characters or more"
 
-func config(hooks backend.Hooks) Config {
-	return Config{Hooks: hooks, MaxPayload: 1 << 20, Node: func() string { return "n1" }, Log: slog.New(slog.DiscardHandler)}
+func config(given hooks.Hooks) Config {
+	return Config{Hooks: given, MaxPayload: 1 << 20, Node: func() string { return "n1" }, Log: slog.New(slog.DiscardHandler)}
 }
 
 func open(t *testing.T, cfg Config) *Hooks {
@@ -34,8 +34,8 @@ func open(t *testing.T, cfg Config) *Hooks {
 	return h
 }
 
-func messageOf(payload string) backend.PendingMessage {
-	return backend.PendingMessage{
+func messageOf(payload string) hooks.PendingMessage {
+	return hooks.PendingMessage{
 		ID: wire.MessageID{Instance: 0xa7, Counter: 3}, From: wire.ClientID{Tenant: "acme", ID: "alice/phone"},
 		Kind: wire.ToGroup, To: "lobby", Keep: true, Payload: []byte(payload),
 	}
@@ -54,8 +54,8 @@ func serve(t *testing.T, status int, answer, onFailure string) (*Hooks, <-chan s
 		_, _ = io.WriteString(w, answer)
 	}))
 	t.Cleanup(s.Close)
-	cfg := config(backend.Hooks{OnFailure: onFailure, Timeout: maxTimeout})
-	cfg.Webhook = backend.Config{MessageURL: s.URL, JoinURL: s.URL, Secret: secret}
+	cfg := config(hooks.Hooks{OnFailure: onFailure, Timeout: maxTimeout})
+	cfg.Webhook = hooks.Config{MessageURL: s.URL, JoinURL: s.URL, Secret: secret}
 	return open(t, cfg), requests
 }
 
@@ -70,7 +70,7 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("got %s", got)
 		}
 	}
-	if why := h.Join(t.Context(), backend.PendingJoin{Client: wire.ClientID{ID: "bob/web"}, Group: "lobby"}); why != nil {
+	if why := h.Join(t.Context(), hooks.PendingJoin{Client: wire.ClientID{ID: "bob/web"}, Group: "lobby"}); why != nil {
 		t.Fatal(why)
 	}
 	if got := <-requests; got != `{"join":{"tenant":"","client":"bob/web","user":"bob","node":"n1","group":"lobby","keep":false}}` {
@@ -133,8 +133,8 @@ func TestIdleConnectionCloses(t *testing.T) {
 		}
 	}))
 	defer s.Close()
-	cfg := config(backend.Hooks{Timeout: maxTimeout})
-	cfg.Webhook = backend.Config{MessageURL: s.URL, Secret: secret}
+	cfg := config(hooks.Hooks{Timeout: maxTimeout})
+	cfg.Webhook = hooks.Config{MessageURL: s.URL, Secret: secret}
 	h := open(t, cfg)
 	for range 2 {
 		if _, why := h.Message(t.Context(), messageOf("hi")); why != nil {
@@ -160,7 +160,7 @@ func TestFunctionMisbehaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck := make(chan struct{})
 		defer close(stuck)
-		h := open(t, config(backend.Hooks{OnFailure: "allow", BeforeMessage: func(_ context.Context, m *backend.PendingMessage) error {
+		h := open(t, config(hooks.Hooks{OnFailure: "allow", BeforeMessage: func(_ context.Context, m *hooks.PendingMessage) error {
 			if string(m.Payload) == "panic" {
 				panic("oops")
 			}
@@ -187,8 +187,8 @@ func TestFunctionMisbehaves(t *testing.T) {
 }
 
 func TestConfigErrors(t *testing.T) {
-	allow := func(context.Context, *backend.PendingMessage) error { return nil }
-	for want, hooks := range map[string]backend.Hooks{
+	allow := func(context.Context, *hooks.PendingMessage) error { return nil }
+	for want, given := range map[string]hooks.Hooks{
 		"message-webhook-kinds without":   {Kinds: []string{"group"}},
 		"message-webhook-stored without":  {StoredOnly: true},
 		"message-webhook-streams without": {Streams: "pieces"},
@@ -198,7 +198,7 @@ func TestConfigErrors(t *testing.T) {
 		"want refuse or allow":            {BeforeMessage: allow, OnFailure: "open"},
 		"hook-timeout is":                 {BeforeMessage: allow, Timeout: time.Minute},
 	} {
-		if _, err := New(config(hooks)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := New(config(given)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

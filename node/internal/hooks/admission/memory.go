@@ -13,8 +13,8 @@ import (
 // queues, and large answers in their Asker.
 const callBytes = 128 << 20
 
-// roomFor waits until the copies of a message fit, at most as long as a call may take.
-func (h *Hooks) roomFor(ctx context.Context, m *hooks.PendingMessage) (quota.Share, error) {
+// reserveMemory waits until the copies of a message fit, at most as long as a call may take.
+func (h *Hooks) reserveMemory(ctx context.Context, m *hooks.PendingMessage) (quota.Share, error) {
 	payload, details := m.Payload, sizeOf(m.MQTT)
 	cost := len(payload) + details // the hook's own copy
 	if h.cfg.Webhook.MessageURL != "" {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	backend "imroute/node/internal/hooks"
+	"imroute/node/internal/hooks"
 )
 
 func TestSizeInJSON(t *testing.T) {
@@ -29,24 +29,24 @@ func TestSizeInJSON(t *testing.T) {
 	}
 }
 
-// Without room, a message is refused even if the operator allows what the hook fails to decide.
+// Without memory, a message is refused even if the operator allows what the hook fails to decide.
 func TestCopiesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 16 << 20
 		var calls atomic.Int32
-		hooks := backend.Hooks{OnFailure: "allow"}
-		hooks.BeforeMessage = func(ctx context.Context, m *backend.PendingMessage) error {
+		given := hooks.Hooks{OnFailure: "allow"}
+		given.BeforeMessage = func(ctx context.Context, m *hooks.PendingMessage) error {
 			if len(m.Payload) == size {
 				calls.Add(1)
 				<-ctx.Done()
 			}
 			return ctx.Err()
 		}
-		h, err := New(Config{Hooks: hooks, MaxPayload: size, Log: slog.New(slog.DiscardHandler)})
+		h, err := New(Config{Hooks: given, MaxPayload: size, Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		large := backend.PendingMessage{Payload: make([]byte, size)}
+		large := hooks.PendingMessage{Payload: make([]byte, size)}
 		var senders sync.WaitGroup
 		for range callBytes / size {
 			senders.Go(func() { _, _ = h.Message(t.Context(), large) })

@@ -19,7 +19,7 @@ const (
 // Step is a frame of a session.
 type Step struct {
 	Bytes int // beyond a small frame with one name
-	// Urgent steps have room when others have none, because a client cannot repeat all frames.
+	// Urgent steps have space when others have none, because a client cannot repeat all frames.
 	Urgent bool
 	// Ask gets the decision, on a goroutine of its own. Nil: the step only waits for its turn.
 	Ask func(context.Context)
@@ -55,7 +55,7 @@ func (h *Hooks) NewQueue(mayAct func() bool) *Queue {
 	return q
 }
 
-// Idle tells whether all steps have run. The caller may then carry out a frame itself. q may be nil.
+// Idle reports whether all steps have run. The caller may then carry out a frame itself. q may be nil.
 func (q *Queue) Idle() bool {
 	if q == nil {
 		return true
@@ -65,7 +65,7 @@ func (q *Queue) Idle() bool {
 	return len(q.steps) == 0
 }
 
-// Add appends a step, or returns false if there is no room. It does not block.
+// Add appends a step, or returns false if there is no space. It does not block.
 func (q *Queue) Add(s *Step) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

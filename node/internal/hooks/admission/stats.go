@@ -21,8 +21,8 @@ type counters struct {
 	lasted  atomic.Int64 // how long it took
 }
 
-// note records a call, and tells whether the one before it had failed.
-func (c *counters) note(took time.Duration, failed bool) (wasFailing bool) {
+// record records a call, and reports whether the one before it had failed.
+func (c *counters) record(took time.Duration, failed bool) (wasFailing bool) {
 	if failed {
 		c.failed.Add(1)
 	}

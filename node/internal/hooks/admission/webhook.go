@@ -142,8 +142,8 @@ func refusalOf(err error) error {
 		return err
 	}
 	refusal := hooks.Refusal(denied.Error())
-	if isDoubtful(denied) {
-		return doubtful{refusal}
+	if isAmbiguous(denied) {
+		return ambiguous{refusal}
 	}
 	return refusal
 }

@@ -51,7 +51,7 @@ func (s *Sender) holdLocked(e webhook.Event) {
 	s.queued.Add(1)
 }
 
-// setAside takes an event that has failed alone. It returns false if there is no room.
+// setAside takes an event that has failed alone. It returns false if there is no space.
 func (s *Sender) setAside(e webhook.Event, why error) bool {
 	a, client := &s.aside, clientOf(&e)
 	a.mu.Lock()
@@ -66,7 +66,7 @@ func (s *Sender) setAside(e webhook.Event, why error) bool {
 }
 
 // divert sets aside the events that must wait for an earlier one, and returns the others. With
-// full, these include some for which there was no room.
+// full, these include some for which there was no space.
 func (s *Sender) divert(events []webhook.Event) (rest []webhook.Event, full bool) {
 	a := &s.aside
 	a.mu.Lock()
@@ -101,7 +101,7 @@ func (s *Sender) repeat(client wire.ClientID, delivered uint64) {
 		}
 		delivered = now
 		hopeless := proofs >= dropProofs && failures >= dropFailures
-		if s.aside.full() { // all events wait for room
+		if s.aside.full() { // all events wait for space
 			hopeless = proofs > 0 && failures >= dropFailuresIfFull
 		}
 		switch {
@@ -147,7 +147,7 @@ func (a *aside) next(client wire.ClientID) (e webhook.Event, more bool) {
 	return rest[0].Event, true
 }
 
-// Settled returns a function that tells whether all events that are set aside now have been
+// Settled returns a function that reports whether all events that are set aside now have been
 // accepted or dropped since. Deliver does not wait for those. After Close it returns false.
 func (s *Sender) Settled() func() bool {
 	a := &s.aside

@@ -98,8 +98,8 @@ func (a *Asker) ask(ctx context.Context, question any, read func(name string, va
 		return err
 	}
 	defer resp.Body.Close()
-	body, room, err := a.answers.ReadJSON(ctx, resp.Body, resp.ContentLength, a.maxAnswer+1, nil)
-	defer room.Release()
+	body, memory, err := a.answers.ReadJSON(ctx, resp.Body, resp.ContentLength, a.maxAnswer+1, nil)
+	defer memory.Release()
 	if err != nil {
 		return fmt.Errorf("reading the answer: %w", err)
 	}

@@ -4,7 +4,7 @@
 // Promised:
 //   - Kept events survive the end of a node: see package coordinator.
 //   - Change events survive it, too. They arrive in order, and none is dropped.
-//   - So do Publish events, as far as their queue in the store has room.
+//   - So do Publish events, as far as their queue in the store has space.
 //   - The events of one client from one Sender arrive in order.
 //   - A queued event is sent until the back end answers 2xx, as long as the process lives. It may
 //     therefore arrive twice, with the same ID.

@@ -110,7 +110,7 @@ func through(t *testing.T, queue int) (o *outage, st Stats, log string, emitted 
 	return o, s.Stats(), logged.String(), emitted
 }
 
-// TestOutage: a back end is unreachable for 20 s. With enough room in the queue, all events
+// TestOutage: a back end is unreachable for 20 s. With enough space in the queue, all events
 // arrive afterwards, in order for each client. The number of retries stays small, and Emit never
 // blocks.
 func TestOutage(t *testing.T) {

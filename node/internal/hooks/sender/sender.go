@@ -49,7 +49,7 @@ type target struct {
 	last        atomic.Pointer[[2]time.Time] // start and end of the last request
 }
 
-// Lately is how long a trouble of a back end counts if no further request shows whether it lasts.
+// Lately is how long a failure of a back end counts if no further request shows whether it lasts.
 const Lately = 5 * time.Minute
 
 // Took returns how long the last request took, or 0 if there was none lately.
@@ -199,7 +199,7 @@ func (s *Sender) Emit(e webhook.Event) {
 	}
 }
 
-// EmitWait queues an event as soon as the queue has room. If ctx ends or the Sender closes first,
+// EmitWait queues an event as soon as the queue has space. If ctx ends or the Sender closes first,
 // the event counts as dropped.
 func (s *Sender) EmitWait(ctx context.Context, e webhook.Event) {
 	if !s.Wants(e.Event) {

@@ -84,20 +84,20 @@ func (b *backend) events() []webhook.Event {
 	return append([]webhook.Event(nil), b.seen...)
 }
 
-// open returns a sender whose queues together have room for that many events.
-func open(t *testing.T, url string, room int, events ...string) *Sender {
+// open returns a sender whose queues together have space for that many events.
+func open(t *testing.T, url string, capacity int, events ...string) *Sender {
 	s, err := New(url, secret, events, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.retry.First, s.retry.Max = time.Millisecond, 5*time.Millisecond
-	s.limit(room)
+	s.limit(capacity)
 	return s
 }
 
-func (s *Sender) limit(room int) {
+func (s *Sender) limit(capacity int) {
 	for _, q := range s.queues {
-		q.Limit = room / shards
+		q.Limit = capacity / shards
 	}
 }
 
@@ -176,7 +176,7 @@ func TestBounded(t *testing.T) {
 	s.Emit(session(webhook.Connected, 1, 1))
 	wait.Until(t, "a failed request", func() bool { return s.Stats().Failing }) // the first event is in a request
 	for i := range 29 {
-		s.Emit(session(webhook.Connected, 1, i+2)) // one client uses one queue, which has room for ten
+		s.Emit(session(webhook.Connected, 1, i+2)) // one client uses one queue, which has space for ten
 	}
 	if st := s.Stats(); st.Queued != 11 || st.Overflow != 19 {
 		t.Errorf("%+v", st)
@@ -187,7 +187,7 @@ func TestBounded(t *testing.T) {
 	waiting := make(chan struct{})
 	go func() { s.EmitWait(context.Background(), session(webhook.Connected, 1, 100)); close(waiting) }()
 	closeAll(t, s, 50*time.Millisecond)
-	<-waiting // Close releases callers that wait for room
+	<-waiting // Close releases callers that wait for space
 	s.Emit(session(webhook.Connected, 1, 101))
 	if st := s.Stats(); st.Lost != 11 || st.Overflow != 22 || st.Queued != 0 || st.Delivered != 0 {
 		t.Errorf("%+v", st)
@@ -195,8 +195,8 @@ func TestBounded(t *testing.T) {
 	closeAll(t, s, time.Minute) // Close may be repeated
 }
 
-// Undeliverable messages leave room for the other events: one client can cause any number of them.
-func TestUndeliverableLeavesRoom(t *testing.T) {
+// Undeliverable messages leave space for the other events: one client can cause any number of them.
+func TestUndeliverableLeavesSpace(t *testing.T) {
 	b := newBackend(t, func(int) (int, bool) { return 503, false })
 	s := open(t, b.URL, 40)
 	s.Emit(session(webhook.Connected, 1, 1))

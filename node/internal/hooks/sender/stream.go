@@ -45,7 +45,7 @@ func (s *Sender) Stream(ctx context.Context, next func(ctx context.Context, most
 			continue
 		}
 		if stuck == nil {
-			stuck = s.noteStuck(&events[0], a.err)
+			stuck = s.recordStuck(&events[0], a.err)
 		}
 		select {
 		case <-time.After(max(a.after, s.retry.Pause(tries))):
@@ -56,8 +56,8 @@ func (s *Sender) Stream(ctx context.Context, next func(ctx context.Context, most
 	}
 }
 
-// noteStuck reports the event at which a stream waits, and returns the counter that it has raised.
-func (s *Sender) noteStuck(e *webhook.Event, why error) *atomic.Int32 {
+// recordStuck reports the event at which a stream waits, and returns the counter that it has raised.
+func (s *Sender) recordStuck(e *webhook.Event, why error) *atomic.Int32 {
 	counter, text := &s.stuckChanges, "the webhook does not accept a change; it is repeated, and later changes wait"
 	if e.Event == webhook.Publish {
 		counter, text = &s.stuckPublishes, "the webhook does not accept an MQTT message; it is repeated, and later ones wait"

@@ -15,8 +15,8 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
-// Patience is how long a client waits for a packet or a write.
-const Patience = 30 * time.Second
+// Timeout is how long a client waits for a packet or a write.
+const Timeout = 30 * time.Second
 
 // Client is one connection. It fails its test on any error, and whenever the server sends what no
 // server may send on this connection. Only the test's goroutine may use it.
@@ -42,7 +42,7 @@ func Over(t testing.TB, conn net.Conn, v packet.Version) *Client {
 // Dial opens a TCP connection and sends nothing.
 func Dial(t testing.TB, addr string, v packet.Version) *Client {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", addr, Patience)
+	conn, err := net.DialTimeout("tcp", addr, Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func (c *Client) Send(packets ...packet.Packet) {
 // SendBytes sends bytes as they are.
 func (c *Client) SendBytes(b []byte) {
 	c.t.Helper()
-	_ = c.Conn.SetWriteDeadline(time.Now().Add(Patience))
+	_ = c.Conn.SetWriteDeadline(time.Now().Add(Timeout))
 	if _, err := c.Conn.Write(b); err != nil {
 		c.t.Fatalf("%q cannot write: %v", c.hello.ClientID, err)
 	}
@@ -151,7 +151,7 @@ func (c *Client) Rest() []packet.Packet {
 
 func (c *Client) read() (packet.Packet, error) {
 	c.t.Helper()
-	_ = c.Conn.SetReadDeadline(time.Now().Add(Patience))
+	_ = c.Conn.SetReadDeadline(time.Now().Add(Timeout))
 	limit := packet.MaxHeader + packet.MaxBody
 	if c.hello.MaximumPacketSize != 0 {
 		limit = int(c.hello.MaximumPacketSize)

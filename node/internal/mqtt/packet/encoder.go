@@ -7,7 +7,7 @@ import (
 )
 
 // A length precedes what it counts. Encoders reserve one byte for it, which is enough for most
-// packets, and make room afterwards if it is not.
+// packets, and make space afterwards if it is not.
 
 // begin appends the first byte of a packet and reserves its length.
 func begin(dst []byte, t Type) (_ []byte, mark int) {

@@ -178,7 +178,7 @@ func TestStreamEndsWithinAPacket(t *testing.T) {
 	}
 }
 
-// widestRead notes the largest buffer that it was asked to fill.
+// widestRead records the largest buffer that it was asked to fill.
 type widestRead struct {
 	io.Reader
 	widest int

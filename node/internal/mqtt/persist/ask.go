@@ -185,7 +185,7 @@ func (st *Store) awaitNews(ctx context.Context, q *mqttstate.NewsQuestion, withM
 }
 
 // answerer returns the node to ask. With a database the writer is the leader of the table. It ends all
-// lines when it loses the database, but still answers from its memory.
+// nodes' connections when it loses the database, but still answers from its memory.
 func (st *Store) answerer() wire.NodeID {
 	if writer := st.cfg.Coordinator.Writer(); writer != 0 {
 		return writer
@@ -283,16 +283,16 @@ type memberships map[string]bool
 
 // mayRead reports whether a client gets the messages of a topic. Those of a private group are only for
 // its members, whatever filter matches.
-func (st *Store) mayRead(ctx context.Context, client wire.ClientID, topic string, seats memberships) (bool, error) {
+func (st *Store) mayRead(ctx context.Context, client wire.ClientID, topic string, cache memberships) (bool, error) {
 	if !st.cfg.Policy.ForMembers(client.Tenant, topic) {
 		return true, nil
 	}
-	if member, known := seats[topic]; known {
+	if member, known := cache[topic]; known {
 		return member, nil
 	}
 	member, err := st.cfg.Policy.MayReadTopic(ctx, client, topic)
 	if err == nil {
-		seats[topic] = member
+		cache[topic] = member
 	}
 	return member, err
 }

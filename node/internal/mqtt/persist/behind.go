@@ -35,7 +35,7 @@ type held struct {
 	after uint64 // a position
 }
 
-// Expect notes that the queue may have messages up to a position.
+// Expect records that the queue may have messages up to a position.
 func (s *Session) Expect(at uint64) {
 	b := &s.behind
 	b.mu.Lock()
@@ -72,14 +72,14 @@ func (b *behind) releaseLocked() {
 	}
 }
 
-// ask notes that a fetch begins.
+// ask records that a fetch begins.
 func (b *behind) ask() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.asked = b.expected
 }
 
-// reach notes that the Receiver has the queue up to a place, and all messages up to a position. tail is
+// reach records that the Receiver has the queue up to a place, and all messages up to a position. tail is
 // the last place at the last fetch.
 func (b *behind) reach(place, tail, at uint64) {
 	b.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
-func TestTenantWaitsForItsOwnRoom(t *testing.T) {
+func TestTenantWaitsForItsOwnBudget(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var admitted []func()
 		admit := func(tenant string, size int) bool {

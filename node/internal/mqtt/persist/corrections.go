@@ -25,42 +25,42 @@ const (
 	cleanWait = 5 * time.Second
 )
 
-// correction is a doubt that waits for its publisher. Times are those of package clock.
+// correction is a republish that waits for its publisher. Times are those of package clock.
 type correction struct {
 	mqttstate.Republish
 	since     time.Duration
-	patience  time.Duration // with a publisher that is away
+	awayWait  time.Duration // with a publisher that is away
 	connected time.Duration // since when the publisher is; 0: it is away
 	settled   bool
 }
 
-// corrections has the doubts that wait, within republishBytes. One goroutine owns it.
+// corrections has the republishes that wait, within republishBytes. One goroutine owns it.
 type corrections struct {
 	st      *Store
 	waiting []correction
 	bytes   int
 }
 
-// add lets doubts wait. Those that find no room are settled at once.
-func (cs *corrections) add(republishes []mqttstate.Republish, patience time.Duration) error {
+// add lets republishes wait. Those that find no space are settled at once.
+func (cs *corrections) add(republishes []mqttstate.Republish, awayWait time.Duration) error {
 	now := clock.Now()
 	for i, d := range republishes {
 		if cs.bytes > republishBytes {
 			_, err := cs.st.publishAgain(republishes[i:])
 			return err
 		}
-		cs.waiting = append(cs.waiting, correction{Republish: d, since: now, patience: patience})
+		cs.waiting = append(cs.waiting, correction{Republish: d, since: now, awayWait: awayWait})
 		cs.bytes += republishCost(d)
 	}
 	return nil
 }
 
-// release settles the doubts whose publishers have had their time.
+// release settles the republishes whose publishers have had their time.
 func (cs *corrections) release() error {
 	now := clock.Now()
 	if cs.st.cfg.Cluster.Leased() == 0 { // the table may be old, and the publishers may be stuck at this node
 		for i, c := range cs.waiting {
-			cs.waiting[i] = correction{Republish: c.Republish, since: now, patience: cleanWait}
+			cs.waiting[i] = correction{Republish: c.Republish, since: now, awayWait: cleanWait}
 		}
 		return nil
 	}
@@ -105,10 +105,10 @@ func (cs *corrections) ready(c *correction, now time.Duration, persistent map[wi
 		return now-c.connected >= repeatWait, nil
 	}
 	c.connected = 0
-	if now-c.since < c.patience {
+	if now-c.since < c.awayWait {
 		return false, nil
 	}
-	if _, known := persistent[from]; !known && c.patience < sessionWait {
+	if _, known := persistent[from]; !known && c.awayWait < sessionWait {
 		head, err := cs.st.Head(cs.st.ctx, from)
 		if err != nil {
 			return false, err
@@ -116,9 +116,9 @@ func (cs *corrections) ready(c *correction, now time.Duration, persistent map[wi
 		persistent[from] = head.Persistent
 	}
 	if persistent[from] {
-		c.patience = sessionWait
+		c.awayWait = sessionWait
 	}
-	return now-c.since >= c.patience, nil
+	return now-c.since >= c.awayWait, nil
 }
 
 func (cs *corrections) forgetSettled() {
@@ -130,7 +130,7 @@ func (cs *corrections) forgetSettled() {
 
 // flush returns once the messages that this node has sent to the store so far have reached all nodes, or failed.
 func (st *Store) flush(ctx context.Context) error {
-	// The line keeps its order, so the answer to this harmless op follows theirs.
+	// Ops reach the writer in order, so the answer to this harmless op follows theirs.
 	if err := st.sendAll([]mqttstate.Op{opOf(wire.ClientID{}, mqttstate.Command{Sweep: &mqttstate.Sweep{}})}); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // follows the places that they have. Neither question leaves anything behind at the writer, so the next
 // writer answers them just as well.
 
-// Start notes that the client is welcome, and begins to give the queue to the Receiver.
+// Start records that the client is welcome, and begins to give the queue to the Receiver.
 func (s *Session) Start() {
 	s.mu.Lock()
 	s.started = true
@@ -54,7 +54,7 @@ func (st *Store) listen() {
 			continue
 		}
 		q.Since, q.Copy = r.News.Now, r.News.Copy
-		st.noteRestore(r.Restored)
+		st.recordRestore(r.Restored)
 		st.takeNews(r, withdrawals)
 	}
 }
@@ -240,12 +240,12 @@ func (s *Session) deliverSlowly(list []delivery) {
 
 // withhold takes away the messages of private groups in which the client is no member.
 func (s *Session) withhold(list []delivery) error {
-	seats := memberships{}
+	known := memberships{}
 	for i := range list {
 		if list[i].message == nil {
 			continue
 		}
-		may, err := s.st.mayRead(s.st.ctx, s.client, list[i].message.Topic, seats)
+		may, err := s.st.mayRead(s.st.ctx, s.client, list[i].message.Topic, known)
 		if err != nil {
 			return err
 		}
@@ -256,7 +256,7 @@ func (s *Session) withhold(list []delivery) error {
 	return nil
 }
 
-// deliver returns what the Receiver has no room for.
+// deliver returns what the Receiver has no space for.
 func (s *Session) deliver(list []delivery) []delivery {
 	s.handing.Lock()
 	defer s.handing.Unlock()
@@ -291,7 +291,7 @@ func (s *Session) deliver(list []delivery) []delivery {
 	return nil
 }
 
-// takeOff notes a place as dealt with, and reports whether the client must get something for it. That is
+// takeOff records a place as dealt with, and reports whether the client must get something for it. That is
 // its message, or without one a PUBREL: the client may hold the packet id of a QoS 2 message that is gone.
 func (s *Session) takeOff(d *delivery, now time.Time) bool {
 	s.mu.Lock()
@@ -316,6 +316,6 @@ func (s *Session) takeOff(d *delivery, now time.Time) bool {
 	}
 	f := flight{d.place, d.QoS, d.Shared, s.follow(d.message)}
 	s.flights[packetID(d.place)] = f
-	s.note(f, admin.TraceQueued)
+	s.traceEvent(f, admin.TraceQueued)
 	return true
 }

@@ -62,9 +62,9 @@ func (st *Store) VisitWill(ctx context.Context, client wire.ClientID, visit Visi
 
 // VisitQueue visits the messages that wait for a client, as far as it would still get them.
 func (st *Store) VisitQueue(ctx context.Context, client wire.ClientID, visit Visit) error {
-	seats := memberships{}
+	known := memberships{}
 	allowed := func(m *mqttmsg.Message) error {
-		if may, err := st.mayRead(ctx, client, m.Topic, seats); err != nil || !may {
+		if may, err := st.mayRead(ctx, client, m.Topic, known); err != nil || !may {
 			return err
 		}
 		return visit(m)

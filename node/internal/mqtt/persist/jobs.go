@@ -105,7 +105,7 @@ func (st *Store) unwanted(jobs []*job) map[mqttstate.Topic]bool {
 	}
 	r, err := st.askOnce(st.ctx, &question{Wanted: asked})
 	if err != nil || len(r.Wanted) != len(asked) {
-		return nil // the line waits for the next writer
+		return nil // the ops wait for the next writer
 	}
 	for i, t := range asked {
 		if r.Wanted[i] {

@@ -19,8 +19,8 @@ type losses struct {
 	by    map[wire.ClientID]int64
 }
 
-// noteLosses shows operators what full queues drop: in the log, in traces, and in the cluster's health.
-func (c *maintenance) noteLosses(list *mqttstate.Maintenance) {
+// recordLosses shows operators what full queues drop: in the log, in traces, and in the cluster's health.
+func (c *maintenance) recordLosses(list *mqttstate.Maintenance) {
 	st, before := c.st, c.losses
 	c.losses = losses{true, list.Stats.Dropped, list.Losing}
 	if n := list.Stats.Dropped - before.total; before.known && n > 0 {
@@ -45,7 +45,7 @@ func (c *maintenance) noteLosses(list *mqttstate.Maintenance) {
 // limitsEvery is the time between two looks at the MQTT state's limits. Each reads all tenants and users.
 const limitsEvery = 3 * time.Second
 
-func (c *maintenance) noteLimits(l *mqttstate.State) {
+func (c *maintenance) recordLimits(l *mqttstate.State) {
 	if now := clock.Now(); now >= c.nextLimits {
 		hints, _ := l.Hints() // a broken MQTT state fails the other maintenance too
 		c.st.nearLimits.Store(&hints)

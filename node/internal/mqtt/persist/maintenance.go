@@ -19,7 +19,7 @@ type maintenance struct {
 	sendsWills bool
 	losses     losses
 	followed   time.Time     // when this node last was not the writer
-	nextLimits time.Duration // see noteLimits
+	nextLimits time.Duration // see recordLimits
 	nextScan   time.Duration // for expired retained messages
 	scanned    []byte        // where that scan continues
 }
@@ -49,7 +49,7 @@ func (c *maintenance) run() {
 			err = st.sendAll(ops)
 		}
 		if err != nil {
-			st.cfg.Log.Debug("the chores for MQTT sessions failed; trying again", "err", err)
+			st.cfg.Log.Debug("the maintenance of MQTT sessions failed; trying again", "err", err)
 		}
 		busy = err == nil && len(ops) > 0
 	}
@@ -59,8 +59,8 @@ func (c *maintenance) run() {
 // log in before the next one sends their wills. It returns false if the node ends.
 func (c *maintenance) pause() bool {
 	const least = maintenanceTick / 10
-	keeper := c.st.cfg.Coordinator
-	ctx, cancel := keeper.WhileWriter(c.st.ctx, keeper.Writer())
+	coordinator := c.st.cfg.Coordinator
+	ctx, cancel := coordinator.WhileWriter(c.st.ctx, coordinator.Writer())
 	defer cancel()
 	return clock.Tick(ctx, maintenanceTick) || clock.Sleep(c.st.ctx, least)
 }
@@ -71,7 +71,7 @@ func (c *maintenance) due() (ops []mqttstate.Op, err error) {
 	var list mqttstate.Maintenance
 	var refused []mqttstate.RefusedWill
 	err = st.cfg.Coordinator.ReadMQTTState(st.ctx, false, func(l *mqttstate.State, rows mqttstate.Rows) (err error) {
-		c.noteLimits(l)
+		c.recordLimits(l)
 		refused = append(refused, l.TakeRefusedWills()...)
 		list, err = mqttstate.MaintenanceOf(l, st.now(), st.corrections())
 		if err == nil && list.Expiring {
@@ -84,7 +84,7 @@ func (c *maintenance) due() (ops []mqttstate.Op, err error) {
 		return nil, err
 	}
 	c.sendsWills = c.sendsWills || st.group.Go(st.sendWills)
-	c.noteLosses(&list)
+	c.recordLosses(&list)
 	for _, b := range list.Backlogs {
 		ops = append(ops, opOf(b.Client, mqttstate.Command{HandOver: &b.HandOver}))
 	}

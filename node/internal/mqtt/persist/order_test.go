@@ -84,7 +84,7 @@ func (w *world) republished() (all []string) {
 	return all
 }
 
-func TestDoubtedValuesArePublishedAgain(t *testing.T) {
+func TestValuesAreRepublished(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store(1, value("a", "1"))
 		w.want("without a failure", w.republished(), []string{})

@@ -18,7 +18,7 @@ const willsAtOnce = 1024
 type outbox struct {
 	st       *Store
 	underWay map[uint64]bool // by At
-	ended    chan attempt    // has room for all of these
+	ended    chan attempt    // has space for all of these
 	senders  sync.WaitGroup
 }
 

@@ -45,7 +45,7 @@ const MaxMixed = mqttstate.MaxMixed
 type Published struct {
 	At         uint64 // 0: the message was not for the store
 	Matched    bool   // some stored session has it
-	Dropped    bool   // the queue of some session had no room for it
+	Dropped    bool   // the queue of some session had no space for it
 	ForWebhook bool   // that session may be a webhook queue, whose full queue must refuse nothing
 	Repeat     bool   // it was stored before, with the same At
 	// Vacant has those of Publication.Mixed whose stored members have gone, so the caller must serve them.
@@ -137,7 +137,7 @@ func (one *publishing) stopsOthers() bool {
 	return one.why != nil && (!IsRefusal(one.why) || one.halts && one.why.Code == wire.Full)
 }
 
-// end notes a result, and passes on those whose turn has come.
+// end records a result, and passes on those whose turn has come.
 func (p *Publisher) end(one *publishing, result Published, why *wire.Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

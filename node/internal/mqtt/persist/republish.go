@@ -22,13 +22,13 @@ import (
 const (
 	// republishTick is the least time that a client has to repeat its messages itself, in their order.
 	republishTick = time.Second
-	// republishBytes bounds the doubts of a node.
+	// republishBytes bounds the pending republishes of a node.
 	republishBytes = 16 << 20
 	// republishesAtOnce bounds those of a question.
 	republishesAtOnce = 128
 )
 
-// doubts has the topics whose subscribers may lack the retained message.
+// republishes has the topics whose subscribers may lack the retained message.
 type republishes struct {
 	mu    sync.Mutex
 	fresh map[mqttstate.Republish]struct{}
@@ -37,8 +37,8 @@ type republishes struct {
 
 func republishCost(d mqttstate.Republish) int { return messageCost + len(d.Topic.Name) }
 
-// Republish sees to it that connected subscribers get the retained message of a topic, if it is that of a
-// connection. It does not block.
+// Republish publishes a topic's retained message to the connected subscribers again, if it still is the one that
+// this connection of the client has stored. It does not block.
 func (st *Store) Republish(client wire.ClientID, epoch wire.Epoch, topic string) {
 	one := mqttstate.Republish{Topic: mqttstate.Topic{Tenant: client.Tenant, Name: topic}, From: client.ID, Epoch: epoch}
 	d := &st.republishes
@@ -53,7 +53,7 @@ func (st *Store) Republish(client wire.ClientID, epoch wire.Epoch, topic string)
 	d.fresh[one], d.bytes = struct{}{}, d.bytes+republishCost(one)
 }
 
-// swap forgets the doubts that are settled, and returns the fresh ones.
+// swap forgets the republishes that are settled, and returns the fresh ones.
 func (d *republishes) swap(settled []mqttstate.Republish) []mqttstate.Republish {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -86,7 +86,7 @@ func (st *Store) republishAll() {
 	}
 }
 
-// publishAgain returns how many of the doubts it has settled.
+// publishAgain returns how many of the republishes it has settled.
 func (st *Store) publishAgain(all []mqttstate.Republish) (n int, err error) {
 	for n < len(all) {
 		some := all[n:min(n+republishesAtOnce, len(all))]
@@ -106,7 +106,7 @@ func (st *Store) publishAgain(all []mqttstate.Republish) (n int, err error) {
 	return n, nil
 }
 
-// publishRuns publishes the messages of each doubt, in the order of the store.
+// publishRuns publishes the messages of each republish, in the order of the store.
 func (st *Store) publishRuns(some []mqttstate.Republish, runs [][]mqttstate.Encoded) error {
 	byTenant := map[string][]*mqttmsg.Message{}
 	for i, d := range some {
@@ -134,7 +134,7 @@ func (st *Store) publishRuns(some []mqttstate.Republish, runs [][]mqttstate.Enco
 	return nil
 }
 
-// endedNodes settles the doubts about the last messages of nodes that have ended. One goroutine owns it.
+// endedNodes republishes the last messages of nodes that have ended. One goroutine owns it.
 type endedNodes struct {
 	st      *Store
 	waiting *corrections

@@ -12,9 +12,9 @@ import (
 
 var errRestored = wire.Errorf(wire.Unavailable, "the store was restored from a backup, so this session must begin again")
 
-// noteRestore ends the connections whose sessions were opened before a restore. They bring their wills again
+// recordRestore ends the connections whose sessions were opened before a restore. They bring their wills again
 // when they come back. restored is in microseconds since 1970.
-func (st *Store) noteRestore(restored uint64) {
+func (st *Store) recordRestore(restored uint64) {
 	var outdated []*Session
 	st.mu.Lock()
 	if restored > st.restored {

@@ -17,7 +17,7 @@ type Page struct {
 	// At is the position of the store when the page was read. Each retained message up to it is in some
 	// page, unless a later one has replaced it.
 	At uint64
-	// Others has the first pages of as many other filters as the reply had room for.
+	// Others has the first pages of as many other filters as the reply had space for.
 	Others []Page
 }
 
@@ -42,11 +42,11 @@ func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter
 	if err != nil {
 		return Page{}, err
 	}
-	seats := memberships{}
-	page, err := st.readable(ctx, client, &r.Retained, seats)
+	known := memberships{}
+	page, err := st.readable(ctx, client, &r.Retained, known)
 	page.Others = make([]Page, min(len(r.Others), len(others)))
 	for i := 0; i < len(page.Others) && err == nil; i++ {
-		page.Others[i], err = st.readable(ctx, client, &r.Others[i], seats)
+		page.Others[i], err = st.readable(ctx, client, &r.Others[i], known)
 	}
 	if err != nil {
 		return Page{}, wire.ErrorOf(err, wire.Unavailable)
@@ -55,13 +55,13 @@ func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter
 }
 
 // readable decodes the messages of a page that the client may read.
-func (st *Store) readable(ctx context.Context, client wire.ClientID, from *mqttstate.RetainedPage, seats memberships) (Page, error) {
+func (st *Store) readable(ctx context.Context, client wire.ClientID, from *mqttstate.RetainedPage, known memberships) (Page, error) {
 	page := Page{Next: string(from.Next), At: from.At}
 	for i := range from.Messages {
 		m, err := mqttstate.MessageOf(&from.Messages[i], st.corrections())
 		may := false
 		if m != nil {
-			may, err = st.mayRead(ctx, client, m.Topic, seats)
+			may, err = st.mayRead(ctx, client, m.Topic, known)
 		}
 		if err != nil {
 			return Page{}, err

@@ -32,10 +32,10 @@ const (
 	twice           // the writer changes before the answer
 	lost            // it times out without an effect
 	unanswered      // it times out, but has taken effect
-	crowdedOut      // the line has no room for it
+	crowdedOut      // the connection to the writer has no space for it
 )
 
-// world has a MQTT state in memory and two nodes, of which the first is the writer. Time is virtual.
+// world has an MQTT state in memory and two nodes, of which the first is the writer. Time is virtual.
 type world struct {
 	t     *testing.T
 	nodes [2]*Store
@@ -43,16 +43,16 @@ type world struct {
 	group work.Group
 	line  work.Queue[request]
 
-	mqttState atomic.Pointer[mqttstate.State]
-	founded   atomic.Bool
-	dead      atomic.Bool // the second node
-	stuck     atomic.Bool // its live messages do not arrive
-	deaf      atomic.Bool // it takes no notices
-	down      atomic.Bool // the store: no node has a line, and the writer has only its memory
-	forgot    atomic.Bool // and not even that
-	online    atomic.Bool // the table has every client
-	ops       atomic.Int64
-	epoch     atomic.Uint64
+	mqttState    atomic.Pointer[mqttstate.State]
+	founded      atomic.Bool
+	dead         atomic.Bool // the second node
+	stuck        atomic.Bool // its live messages do not arrive
+	ignoresCalls atomic.Bool // it takes no notices
+	down         atomic.Bool // the store: no node reaches the writer, and the writer has only its memory
+	forgot       atomic.Bool // and not even that
+	online       atomic.Bool // the table has every client
+	ops          atomic.Int64
+	epoch        atomic.Uint64
 
 	mu       sync.Mutex
 	fate     func(*mqttstate.Command) fate
@@ -202,7 +202,7 @@ func (v view) Leased() wire.Incarnation {
 }
 
 func (v view) Everywhere(ctx context.Context, ask allnodes.Ask) bool {
-	return ask(ctx, 1) == nil && (v.dead.Load() || !v.deaf.Load() && ask(ctx, 2) == nil)
+	return ask(ctx, 1) == nil && (v.dead.Load() || !v.ignoresCalls.Load() && ask(ctx, 2) == nil)
 }
 
 func (v view) Writer() wire.NodeID {
@@ -263,17 +263,17 @@ type client struct {
 	Publisher
 	w *world
 
-	mu      sync.Mutex
-	got     []string
-	room    int // negative: any number
-	drained chan struct{}
-	acks    bool
+	mu       sync.Mutex
+	got      []string
+	capacity int // negative: any number
+	drained  chan struct{}
+	acks     bool
 }
 
 // connect opens a session at a node.
 func (w *world) connect(node int, id string, o Options) *client {
 	w.t.Helper()
-	c := &client{w: w, room: -1, drained: make(chan struct{})}
+	c := &client{w: w, capacity: -1, drained: make(chan struct{})}
 	var err error
 	if c.Session, err = w.nodes[node].Open(w.t.Context(), wire.ClientID{ID: id}, wire.Epoch(w.epoch.Add(1)), o, c); err != nil {
 		w.t.Fatal(err)
@@ -297,10 +297,10 @@ func (w *world) subscriber(id string, filters ...string) *client {
 func (c *client) take(what string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.room == 0 {
+	if c.capacity == 0 {
 		return false
 	}
-	c.room--
+	c.capacity--
 	c.got = append(c.got, what)
 	return true
 }
@@ -330,11 +330,11 @@ func (c *client) Drained() <-chan struct{} {
 	return c.drained
 }
 
-func (c *client) set(room int, acks bool) {
+func (c *client) set(capacity int, acks bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.drained)
-	c.room, c.acks, c.drained = room, acks, make(chan struct{})
+	c.capacity, c.acks, c.drained = capacity, acks, make(chan struct{})
 }
 
 // news returns what has come within some time that is shorter than every retry.

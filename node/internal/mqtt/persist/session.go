@@ -16,7 +16,7 @@ import (
 // Receiver is the connection that gets a session's queue. Stored and Released are called one at a
 // time, in the order of the queue. No method may block, and each may call the Session.
 type Receiver interface {
-	// Stored takes a message, or returns false if there is no room until Drained is closed. With dup, an
+	// Stored takes a message, or returns false if there is no space until Drained is closed. With dup, an
 	// earlier connection may have got it, under the same packet id.
 	Stored(m *mqttmsg.Message, how mqttmsg.Match, packetID uint16, dup bool) bool
 	// Withholds precedes Stored, and reports whether the client must not get the message.
@@ -120,7 +120,7 @@ func (s *Session) Release(packetID uint16, done func(found bool, why *wire.Error
 	s.st.add(&job{client: s.client, command: &c, done: func(a mqttstate.Answer, why *wire.Error) { done(a.Found, why) }})
 }
 
-// Writing notes that a message is about to be written to the client. Until then it may expire, and is
+// Writing records that a message is about to be written to the client. Until then it may expire, and is
 // no duplicate for the next connection. After Close it returns false, and the message must not be
 // written. It never calls the Receiver.
 func (s *Session) Writing(packetID uint16) bool {
@@ -128,11 +128,11 @@ func (s *Session) Writing(packetID uint16) bool {
 	defer s.mu.Unlock()
 	f := s.flights[packetID]
 	s.written = max(s.written, f.place)
-	s.note(f, admin.TraceWritten)
+	s.traceEvent(f, admin.TraceWritten)
 	return !s.closed
 }
 
-// Acked notes that the client needs a message no more. It ignores an unknown id, and never calls the
+// Acked records that the client needs a message no more. It ignores an unknown id, and never calls the
 // Receiver.
 func (s *Session) Acked(packetID uint16) {
 	s.mu.Lock()
@@ -142,7 +142,7 @@ func (s *Session) Acked(packetID uint16) {
 		s.usesQoS2 = s.usesQoS2 || f.qos == 2
 		s.doneLocked(f.place)
 		if f.place <= s.written { // otherwise the Receiver has left the message out
-			s.note(f, admin.TraceAcknowledged)
+			s.traceEvent(f, admin.TraceAcknowledged)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func (s *Session) doneLocked(place uint64) {
 	s.ackLocked()
 }
 
-// Received notes a PUBREC. The PUBREL must wait for done, or the message could come again after the
+// Received records a PUBREC. The PUBREL must wait for done, or the message could come again after the
 // client has forgotten its id. done must not block, and may never be called after Close. Received
 // returns false if no QoS 2 message has the id, or if the client repeats its PUBREC without end.
 func (s *Session) Received(packetID uint16, done func(*wire.Error)) bool {
@@ -251,7 +251,7 @@ func (s *Session) isClosed() bool {
 	return s.closed
 }
 
-// Close notes the end of the connection. It must follow the connection's last Publish, and does not
+// Close records the end of the connection. It must follow the connection's last Publish, and does not
 // block. expiry replaces that of Open. Before Start, the client counts as refused. Only the first call counts.
 func (s *Session) Close(sendWill bool, expiry uint32) {
 	s.mu.Lock()

@@ -143,7 +143,7 @@ type Store struct {
 	mu        sync.Mutex
 	sessions  map[uint64]*Session // the started ones, by number
 	listening bool
-	restored  uint64 // see noteRestore
+	restored  uint64 // see recordRestore
 	watchers  map[purge.Withdrawer]struct{}
 	purges    recent.Map[wire.ClientID, interrupted]
 

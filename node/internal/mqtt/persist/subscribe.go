@@ -18,8 +18,8 @@ import (
 const (
 	// maxWindow limits the commands of a window.
 	maxWindow = 1024
-	// maxAhead is the room that all windows of a node share, in commands with short filters. The first command
-	// of a window needs none, so a crowd makes windows smaller and nobody waits for room.
+	// maxAhead is the capacity that all windows of a node share, in commands with short filters. The first command
+	// of a window needs none, so a crowd makes windows smaller and nobody waits for space.
 	maxAhead = writerconn.MaxOps / 4
 
 	// busyPause follows a window for which the writer had no time.
@@ -160,7 +160,7 @@ func (st *Store) newWindow(size int) *window {
 	return &window{st: st, results: make(chan windowResult, size)}
 }
 
-// add returns the function that must get the result of one more command, or nil if the node has no room for it.
+// add returns the function that must get the result of one more command, or nil if the node has no space for it.
 func (w *window) add(sub *mqttmsg.Subscription) done {
 	var cost int64
 	if w.sent > 0 {

@@ -53,7 +53,7 @@ func TestSubscriptionNeedsEveryNode(t *testing.T) {
 	inWorld(t, func(w *world) {
 		c := w.connect(0, "a", Options{Expiry: Never})
 		time.Sleep(2 * stampEvery)
-		w.deaf.Store(true)
+		w.ignoresCalls.Store(true)
 		_, err := c.Subscribe(w.t.Context(), mqttmsg.Subscription{Filter: "t", QoS: 1}, false)
 		w.want("timed out", hasCode(err, wire.Timeout), true)
 		time.Sleep(2 * stampEvery)

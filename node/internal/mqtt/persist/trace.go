@@ -29,8 +29,8 @@ func (s *Session) follow(m *mqttmsg.Message) *trace.Step {
 	return step
 }
 
-// note records what has become of a message, if that is traced.
-func (s *Session) note(f flight, event string) {
+// traceEvent records what has become of a message, if that is traced.
+func (s *Session) traceEvent(f flight, event string) {
 	if f.trace != nil {
 		step := *f.trace
 		step.Event = event

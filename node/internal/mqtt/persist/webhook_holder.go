@@ -162,8 +162,8 @@ func (h *webhookQueueHolder) hold(ctx context.Context, before *mqttstate.Head) e
 	return nil
 }
 
-// keep looks after a session until it is lost, or must be opened with another limit. A filter that finds no room
-// does not end it, because emptying the queue may make that room.
+// keep looks after a session until it is lost, or must be opened with another limit. A filter that finds no space
+// does not end it, because emptying the queue may make that space.
 func (h *webhookQueueHolder) keep(ctx context.Context, s *Session, limit int64) {
 	dropped, resize := s.Dropped(), clock.Now()+webhookQueueResize
 	for goesOn := true; goesOn && s.owner == h.self(); goesOn = clock.Sleep(ctx, webhookQueueReview) {
@@ -207,7 +207,7 @@ func (h *webhookQueueHolder) subscribe(ctx context.Context, s *Session, present 
 	return err
 }
 
-// report notes the outcome of a step for WebhookQueueProblems.
+// report records the outcome of a step for WebhookQueueProblems.
 func (h *webhookQueueHolder) report(err error) {
 	now := clock.Now()
 	switch {

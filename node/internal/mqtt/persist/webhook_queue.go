@@ -36,7 +36,7 @@ type WebhookQueues struct {
 	lost      atomic.Uint64 // see WebhookQueueStats
 }
 
-// webhook queue is one tenant's.
+// webhookQueue is one tenant's.
 type webhookQueue struct {
 	client wire.ClientID
 	rows   filter.Set[string] // of its shares, by filter; fixed

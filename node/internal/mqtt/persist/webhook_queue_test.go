@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-func TestEachWebhookQueueHasItsOwnRoomForCopies(t *testing.T) {
+func TestEachWebhookQueueHasItsOwnSpaceForCopies(t *testing.T) {
 	inWorld(t, func(w *world) {
 		st := w.nodes[1]
 		st.cfg.WebhookQueues.byTenant = NewWebhookQueues(map[string][]string{"loud": {"#"}, "quiet": {"#"}}).byTenant
@@ -38,6 +38,6 @@ func TestWebhookQueueGetsNothingOfAFormerConnection(t *testing.T) {
 			w.want("refused", <-refused, epoch == 10)
 		}
 		time.Sleep(5 * time.Second)
-		w.want("the tap's queue", hook.news(), "[1=20]")
+		w.want("the webhook's queue", hook.news(), "[1=20]")
 	})
 }

@@ -82,12 +82,12 @@ func (q *WebhookReader) front(most int) []webhookCopy {
 }
 
 func (q *WebhookReader) due(ctx context.Context, front []webhookCopy) (due []*mqttmsg.Message, err error) {
-	now, seats := q.st.now(), memberships{}
+	now, known := q.st.now(), memberships{}
 	for _, one := range front {
 		if one.message == nil || one.message.Expired(now) {
 			continue
 		}
-		may, err := q.st.mayRead(ctx, q.session.client, one.message.Topic, seats)
+		may, err := q.st.mayRead(ctx, q.session.client, one.message.Topic, known)
 		if err != nil {
 			return nil, err
 		}
@@ -118,8 +118,8 @@ func (q *WebhookReader) Taken() {
 func (q *WebhookReader) Stored(m *mqttmsg.Message, _ mqttmsg.Match, packetID uint16, _ bool) bool {
 	q.mu.Lock()
 	id := [2]uint64{m.At, m.Sender}
-	repeat, room := id == q.last, len(q.waiting) < webhookQueueWaiting && q.bytes < webhookQueueWaitingBytes
-	if room && !repeat {
+	repeat, fits := id == q.last, len(q.waiting) < webhookQueueWaiting && q.bytes < webhookQueueWaitingBytes
+	if fits && !repeat {
 		q.waiting, q.bytes, q.last = append(q.waiting, webhookCopy{m, packetID, m.Size()}), q.bytes+m.Size(), id
 	}
 	q.mu.Unlock()
@@ -127,7 +127,7 @@ func (q *WebhookReader) Stored(m *mqttmsg.Message, _ mqttmsg.Match, packetID uin
 		q.session.Acked(packetID)
 	}
 	work.Wake(q.arrived)
-	return room || repeat
+	return fits || repeat
 }
 
 func (q *WebhookReader) Withdraw(gone *purge.Set) {

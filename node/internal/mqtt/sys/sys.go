@@ -58,7 +58,7 @@ type Meter struct {
 // Flow counts the packets of one direction.
 type Flow struct{ publishes, others, bytes atomic.Int64 }
 
-// Count notes a packet of size bytes.
+// Count records a packet of size bytes.
 func (f *Flow) Count(size int, publish bool) {
 	f.bytes.Add(int64(size))
 	if publish {
@@ -100,7 +100,7 @@ func (b *Broker) sweepLocked() {
 	b.sweepAt = max(keptTenants, 2*len(b.tenants))
 }
 
-// Connected notes that the connection's client is welcome.
+// Connected records that the connection's client is welcome.
 func (m *Meter) Connected() {
 	t := m.tenant
 	t.mu.Lock()
@@ -109,10 +109,10 @@ func (m *Meter) Connected() {
 	t.most = max(t.most, t.connected)
 }
 
-// Subscribed notes a change in the number of subscriptions.
+// Subscribed records a change in the number of subscriptions.
 func (m *Meter) Subscribed(more int) { m.subscriptions.Add(int64(more)) }
 
-// Close notes the end of a connection. connected says whether it has called Connected.
+// Close records the end of a connection. connected says whether it has called Connected.
 func (m *Meter) Close(connected bool) {
 	t := m.tenant
 	t.mu.Lock()

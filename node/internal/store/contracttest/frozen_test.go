@@ -21,7 +21,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 	"imroute/node/internal/store/embedded"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/tier"
@@ -132,39 +132,39 @@ func TestFrozenDump(t *testing.T) {
 		if err := errors.Join(err, conn.Close(t.Context())); err != nil {
 			t.Fatal(err)
 		}
-		store := openPostgres(t, url)
-		if err := store.Lead(t.Context(), math.MaxInt64); err != nil {
+		db := openPostgres(t, url)
+		if err := db.Lead(t.Context(), math.MaxInt64); err != nil {
 			t.Fatal(err)
 		}
-		s.compare(t, store, "postgres.json")
+		s.compare(t, db, "postgres.json")
 	})
 }
 
 // compare checks everything that a store has, before and after its upgrade.
-func (s sample) compare(t *testing.T, store testStore, answers string) {
+func (s sample) compare(t *testing.T, db testStore, answers string) {
 	t.Helper()
 	for _, when := range []string{"as it was written", "after an upgrade"} {
-		if diff := cmp.Diff(string(s.read(t, "contents.txt")), contents(t, store)); diff != "" {
+		if diff := cmp.Diff(string(s.read(t, "contents.txt")), contents(t, db)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", when, diff)
 		}
-		s.compareMessages(t, store, answers)
-		compareSenders(t, store)
-		appendOps(t, store, history.Op{Kind: history.Upgrade})
+		s.compareMessages(t, db, answers)
+		compareSenders(t, db)
+		appendOps(t, db, store.Op{Kind: store.Upgrade})
 	}
-	if diff := cmp.Diff(string(s.read(t, "upgraded.txt")), additions(t, store)); diff != "" {
+	if diff := cmp.Diff(string(s.read(t, "upgraded.txt")), additions(t, db)); diff != "" {
 		t.Errorf("what format 3 adds (-want +got):\n%s", diff)
 	}
-	last := askStore(t, store, history.Question{User: "bob", With: to("alice")}).Heads[0].Seq
-	next := history.Op{Kind: history.Send, From: "bob", To: to("alice"), Sender: 2, ID: 1}
-	if a := appendOps(t, store, next)[0]; a.Code != wire.Stored || a.Seq <= last {
+	last := askStore(t, db, store.Question{User: "bob", With: to("alice")}).Heads[0].Seq
+	next := store.Op{Kind: store.Send, From: "bob", To: to("alice"), Sender: 2, ID: 1}
+	if a := appendOps(t, db, next)[0]; a.Code != wire.Stored || a.Seq <= last {
 		t.Errorf("the message after number %d: %+v", last, a)
 	}
 }
 
-func appendOps(t *testing.T, s testStore, ops ...history.Op) (answers []history.Answer) {
+func appendOps(t *testing.T, s testStore, ops ...store.Op) (answers []store.Answer) {
 	t.Helper()
 	done := make(chan error, 1)
-	s.Append(ops, func(a []history.Answer, err error) {
+	s.Append(ops, func(a []store.Answer, err error) {
 		answers = a
 		done <- err
 	})
@@ -174,7 +174,7 @@ func appendOps(t *testing.T, s testStore, ops ...history.Op) (answers []history.
 	return answers
 }
 
-func askStore(t *testing.T, s testStore, q history.Question) history.Reply {
+func askStore(t *testing.T, s testStore, q store.Question) store.Reply {
 	t.Helper()
 	r, err := s.Ask(t.Context(), q, 0)
 	if err != nil {
@@ -185,17 +185,17 @@ func askStore(t *testing.T, s testStore, q history.Question) history.Reply {
 
 // count undoes the jumps of message numbers after a restore. In each
 // conversation of the story, only message 4 comes after one.
-func count(seq history.Seq) uint64 { return min(uint64(seq), 4) }
+func count(seq store.Seq) uint64 { return min(uint64(seq), 4) }
 
 // additions describes what only format 3 has.
 func additions(t *testing.T, s testStore) string {
 	t.Helper()
 	var b strings.Builder
-	for _, u := range askStore(t, s, history.Question{Usage: true}).Usage {
+	for _, u := range askStore(t, s, store.Question{Usage: true}).Usage {
 		fmt.Fprintf(&b, "tenant %q: %d messages, %d bytes, quota %d\n", u.Tenant, u.Messages, u.Bytes, u.Quota)
 	}
 	for _, user := range []string{"carol", "erin"} {
-		r := askStore(t, s, history.Question{User: user, Past: true, Since: 1})
+		r := askStore(t, s, store.Question{User: user, Past: true, Since: 1})
 		for _, span := range r.Spans {
 			fmt.Fprintf(&b, "%s was in %s after message %d until %d, left %t, cleared %t\n",
 				user, span.Group, span.Joined, span.Until, span.Left != 0, span.Cleared != 0)
@@ -205,7 +205,7 @@ func additions(t *testing.T, s testStore) string {
 		}
 	}
 	first := everything(t, s)[0].At
-	fmt.Fprintf(&b, "a position before the first change is void: %t\n", askStore(t, s, history.Question{User: "bob", Since: first / 2}).Void)
+	fmt.Fprintf(&b, "a position before the first change is void: %t\n", askStore(t, s, store.Question{User: "bob", Since: first / 2}).Void)
 	return b.String()
 }
 
@@ -213,7 +213,7 @@ func additions(t *testing.T, s testStore) string {
 func contents(t *testing.T, s testStore) string {
 	t.Helper()
 	var b strings.Builder
-	kinds := map[history.Kind]string{history.Send: "send", history.Recall: "recall", history.Read: "read", history.Join: "join", history.Leave: "leave"}
+	kinds := map[store.Kind]string{store.Send: "send", store.Recall: "recall", store.Read: "read", store.Join: "join", store.Leave: "leave"}
 	for _, c := range everything(t, s) {
 		if kind, ok := kinds[c.Kind]; ok {
 			fmt.Fprintf(&b, "%s %s:%s to %s %s, number %d, gone %t, refs %v, %q\n",
@@ -222,21 +222,21 @@ func contents(t *testing.T, s testStore) string {
 	}
 	for _, id := range []string{":alice", ":bob", ":carol", "acme:alice", "acme:bob"} {
 		tenant, user, _ := strings.Cut(id, ":")
-		r := askStore(t, s, history.Question{Tenant: tenant, User: user, Since: 1})
-		slices.SortFunc(r.Heads, func(a, b history.Head) int { return strings.Compare(a.To.Name, b.To.Name) })
+		r := askStore(t, s, store.Question{Tenant: tenant, User: user, Since: 1})
+		slices.SortFunc(r.Heads, func(a, b store.Head) int { return strings.Compare(a.To.Name, b.To.Name) })
 		for _, h := range r.Heads {
 			fmt.Fprintf(&b, "%s with %s %s: last %d, read %d, seen %d, unread %d, left %t\n",
 				id, h.To.Kind, h.To.Name, count(h.Seq), count(h.Read), count(h.Seen), h.Unread, h.Left)
 		}
-		fmt.Fprintf(&b, "%s wrote in %v\n", id, askStore(t, s, history.Question{Tenant: tenant, User: user, Written: true}).Members)
+		fmt.Fprintf(&b, "%s wrote in %v\n", id, askStore(t, s, store.Question{Tenant: tenant, User: user, Written: true}).Members)
 	}
 	for _, id := range []string{":team", "acme:crew"} {
 		tenant, group, _ := strings.Cut(id, ":")
-		members := askStore(t, s, history.Question{Tenant: tenant, With: to("#" + group), Members: true}).Members
+		members := askStore(t, s, store.Question{Tenant: tenant, With: to("#" + group), Members: true}).Members
 		fmt.Fprintf(&b, "members of %s: %v\n", id, slices.Sorted(slices.Values(members)))
 	}
-	for _, c := range askStore(t, s, history.Question{Rules: true}).Changes {
-		var r history.Rules
+	for _, c := range askStore(t, s, store.Question{Rules: true}).Changes {
+		var r store.Rules
 		if err := wire.Unmarshal(c.Payload, &r); err != nil {
 			t.Fatal(err)
 		}
@@ -246,7 +246,7 @@ func contents(t *testing.T, s testStore) string {
 }
 
 // compareMessages compares full numbers and times with what the release answered.
-func (s sample) compareMessages(t *testing.T, store testStore, answers string) {
+func (s sample) compareMessages(t *testing.T, db testStore, answers string) {
 	t.Helper()
 	var pages []admin.MessagePage
 	if err := json.Unmarshal(s.read(t, answers), &pages); err != nil || len(pages) == 0 {
@@ -257,8 +257,8 @@ func (s sample) compareMessages(t *testing.T, store testStore, answers string) {
 		for _, m := range p.Messages {
 			want = append(want, fmt.Sprint(m.Seq, m.At, m.Time.UnixMilli(), " ", m.From, " ", m.Recalled))
 		}
-		q := history.Question{Tenant: p.Tenant, User: p.User, With: history.AddressOf(p.Kind, p.With), Limit: 100}
-		for _, c := range askStore(t, store, q).Changes {
+		q := store.Question{Tenant: p.Tenant, User: p.User, With: store.AddressOf(p.Kind, p.With), Limit: 100}
+		for _, c := range askStore(t, db, q).Changes {
 			got = append(got, fmt.Sprint(c.Seq, c.At, c.Time.UnixMilli(), " ", c.From, " ", c.Gone))
 		}
 		if !slices.Equal(got, want) {
@@ -272,7 +272,7 @@ func compareSenders(t *testing.T, s testStore) {
 	t.Helper()
 	last := s.Last()
 	for _, c := range everything(t, s) {
-		if c.Kind != history.Send {
+		if c.Kind != store.Send {
 			continue
 		}
 		if a := appendOps(t, s, c.Op)[0]; a.Code != wire.Stored || a.Seq != c.Seq || a.At != c.At {

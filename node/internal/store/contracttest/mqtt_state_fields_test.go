@@ -55,12 +55,12 @@ func tellFieldsStory(t *testing.T, s testStore) {
 	withoutRetained := command("bob", mqttstate.Command{Subscribe: &state})
 	state.Retained = true
 	whileFull := command("bob", mqttstate.Command{Subscribe: &state})
-	whileFull.Seq = store.NoRoom
+	whileFull.Seq = store.StoreFull
 	pinned := command("pub", mqttstate.Command{Publish: &mqttstate.Publish{
 		Message: (&mqttmsg.Message{Topic: "live", From: "pub", QoS: 2}).Append(nil), PacketID: 6, Pins: samplePins,
 	}})
 	refused := job("refused")
-	refused.Sender, refused.ID, refused.Seq = 5, 1, store.NoRoom
+	refused.Sender, refused.ID, refused.Seq = 5, 1, store.StoreFull
 
 	for _, ops := range [][]store.Op{
 		{{Kind: store.Upgrade}},
@@ -85,7 +85,7 @@ func tellFieldsStory(t *testing.T, s testStore) {
 	}
 }
 
-// shapes names each kind of row of a MQTT state, with the fields that occur in it.
+// shapes names each kind of row of an MQTT state, with the fields that occur in it.
 func shapes(t *testing.T, s withMQTTState) []string {
 	t.Helper()
 	found := map[string]bool{}

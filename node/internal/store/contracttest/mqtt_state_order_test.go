@@ -31,7 +31,7 @@ func revised(t *testing.T, s testStore, op store.Op) store.Answer {
 func tellOrderStory(t *testing.T, s testStore) {
 	t.Helper()
 	refused := commandAs("pub", publishFrom(mqttstate.Connection{Epoch: 2}))
-	refused.Seq = store.NoRoom
+	refused.Seq = store.StoreFull
 	open := &mqttstate.Open{Owner: mqttstate.Owner{Node: 1, Incarnation: 1}, Expiry: mqttstate.Never}
 	appendOps(t, s, store.Op{Kind: store.Upgrade})
 	for _, op := range []store.Op{

@@ -44,7 +44,7 @@ func tellPolicyStory(t *testing.T, s testStore) {
 	will := &mqttstate.Will{Message: encoded("status", "unpaid", true)}
 	resume := mqttstate.Command{Epoch: 2, Open: &mqttstate.Open{Owner: mqttstate.Owner{Node: 1, Incarnation: 1}, Expiry: mqttstate.Never, Will: will}}
 	whileFull := store.CommandOf(mqttstate.Op{Client: wire.ClientID{Tenant: "t", ID: "ann"}, Command: resume.Encode()})
-	whileFull.Seq = store.NoRoom
+	whileFull.Seq = store.StoreFull
 	inTeam(t, s, whileFull)
 }
 

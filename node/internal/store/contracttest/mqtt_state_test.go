@@ -182,7 +182,7 @@ func TestMQTTStateInAGroup(t *testing.T) {
 	}
 	appendOps(t, g, command("pub", mqttstate.Command{Ack: &mqttstate.Ack{}}))
 	if checksum() == before {
-		t.Error("the checksum leaves out the ledger")
+		t.Error("the checksum leaves out the MQTT state")
 	}
 	checkMQTTStateStory(t, g)
 }

@@ -13,7 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"
@@ -22,7 +22,7 @@ import (
 // inBothStores runs a test against a new store of each kind, at format 3.
 func inBothStores(t *testing.T, test func(*testing.T, testStore)) {
 	run := func(t *testing.T, s testStore) {
-		appendOps(t, s, history.Op{Kind: history.Upgrade})
+		appendOps(t, s, store.Op{Kind: store.Upgrade})
 		test(t, s)
 	}
 	t.Run("embedded", func(t *testing.T) {
@@ -35,12 +35,12 @@ func inBothStores(t *testing.T, test func(*testing.T, testStore)) {
 	})
 }
 
-func inRoom(kind history.Kind, from string, seq history.Seq, id uint64, payload string) history.Op {
-	return history.Op{Kind: kind, Tenant: "t", From: from, To: to("#room"), Seq: seq, ID: id, Payload: []byte(payload)}
+func inRoom(kind store.Kind, from string, seq store.Seq, id uint64, payload string) store.Op {
+	return store.Op{Kind: kind, Tenant: "t", From: from, To: to("#room"), Seq: seq, ID: id, Payload: []byte(payload)}
 }
 
-func sayInRoom(from string, id uint64, text string, streamed bool) history.Op {
-	o := inRoom(history.Send, from, 0, id, text)
+func sayInRoom(from string, id uint64, text string, streamed bool) store.Op {
+	o := inRoom(store.Send, from, 0, id, text)
 	o.Sender, o.Streamed = 1, streamed
 	return o
 }
@@ -64,7 +64,7 @@ type room struct {
 var roomUsers = []string{"ann", "bob", "cem"}
 
 // op returns an op that is allowed, and applies it to the model.
-func (r *room) op(mayRecall bool) history.Op {
+func (r *room) op(mayRecall bool) store.Op {
 	word, user := fmt.Sprint(r.IntN(1000), " "), roomUsers[r.IntN(len(roomUsers))]
 	seq := len(r.messages) - r.IntN(4)
 	if seq <= r.forgotten || r.messages[seq-1].gone || r.IntN(8) == 0 {
@@ -72,30 +72,30 @@ func (r *room) op(mayRecall bool) history.Op {
 		r.messages = append(r.messages, m)
 		return sayInRoom(user, uint64(len(r.messages)), word, m.open)
 	}
-	m, at := r.messages[seq-1], history.Seq(seq)
+	m, at := r.messages[seq-1], store.Seq(seq)
 	switch n := r.IntN(20); {
 	case n == 0 && mayRecall:
 		*m = modelled{gone: true, author: m.author}
-		return inRoom(history.Recall, m.author, at, 0, "")
+		return inRoom(store.Recall, m.author, at, 0, "")
 	case n < 6:
 		who := [2]string{fmt.Sprint(r.IntN(2)), user}
-		kind := history.React
+		kind := store.React
 		if m.reacted[who] {
-			kind = history.Unreact
+			kind = store.Unreact
 		}
 		m.reacted[who] = !m.reacted[who]
 		return inRoom(kind, user, at, 0, who[0])
 	case !m.open:
 		m.edited = m.edited || word != m.text || !m.ended
 		m.text, m.sent = word, len(word)
-		return inRoom(history.Edit, m.author, at, 0, word)
+		return inRoom(store.Edit, m.author, at, 0, word)
 	}
 	offset := len(m.text) - r.IntN(2) // an overlap
 	m.text += word
-	o := inRoom(history.Append, m.author, at, uint64(offset), m.text[offset:])
+	o := inRoom(store.Append, m.author, at, uint64(offset), m.text[offset:])
 	m.pieces, m.piecesBytes = m.pieces+1, m.piecesBytes+len(word)
 	if r.IntN(5) == 0 {
-		o.Kind, m.open, m.ended, m.pieces, m.piecesBytes, m.sent = history.End, false, true, 0, 0, len(m.text)
+		o.Kind, m.open, m.ended, m.pieces, m.piecesBytes, m.sent = store.End, false, true, 0, 0, len(m.text)
 	}
 	return o
 }
@@ -117,7 +117,7 @@ func (r *room) view(user string) (shown []string, usage int64) {
 			seen.Edited = time.Now()
 		}
 		shown = append(shown, showMessage(&seen))
-		usage += int64(history.MessageBytes*(1+m.pieces+len(m.reacted)) + m.sent + m.piecesBytes)
+		usage += int64(store.MessageBytes*(1+m.pieces+len(m.reacted)) + m.sent + m.piecesBytes)
 	}
 	return shown, usage
 }
@@ -131,13 +131,13 @@ func showMessage(m *client.Message) string {
 // screen is what a device has made of the frames that it got.
 type screen struct {
 	user     string
-	at       history.At
+	at       store.At
 	messages map[uint64]*client.Message
 }
 
-func (s *screen) take(changes []history.Change) {
+func (s *screen) take(changes []store.Change) {
 	for i := range changes {
-		switch f := history.FrameOf(&changes[i], s.user); {
+		switch f := store.FrameOf(&changes[i], s.user); {
 		case f == nil:
 		case f.Type == wire.TypeDeliver:
 			m := &client.Message{
@@ -165,11 +165,11 @@ func (s *screen) take(changes []history.Change) {
 	}
 }
 
-func (s *screen) sync(t *testing.T, store testStore) {
+func (s *screen) sync(t *testing.T, db testStore) {
 	t.Helper()
 	for more := true; more; {
-		q := history.Question{Tenant: "t", User: s.user, Device: true, Since: s.at, Limit: history.MaxPage}
-		r, err := store.Ask(t.Context(), q, store.Last())
+		q := store.Question{Tenant: "t", User: s.user, Device: true, Since: s.at, Limit: store.MaxPage}
+		r, err := db.Ask(t.Context(), q, db.Last())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,10 +178,10 @@ func (s *screen) sync(t *testing.T, store testStore) {
 	}
 }
 
-func (s *screen) follow(t *testing.T, store testStore) {
+func (s *screen) follow(t *testing.T, db testStore) {
 	t.Helper()
-	for s.at < store.Last() {
-		some, err := store.Feed(t.Context(), s.at)
+	for s.at < db.Last() {
+		some, err := db.Feed(t.Context(), s.at)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -204,13 +204,13 @@ func newScreen(user string) *screen {
 func roomPage(t *testing.T, s testStore, user string) []string {
 	t.Helper()
 	page := newScreen(user)
-	page.take(askStore(t, s, history.Question{Tenant: "t", User: user, With: to("#room"), Limit: history.MaxPage}).Changes)
+	page.take(askStore(t, s, store.Question{Tenant: "t", User: user, With: to("#room"), Limit: store.MaxPage}).Changes)
 	return page.shown()
 }
 
 func usageOf(t *testing.T, s testStore) (bytes int64) {
 	t.Helper()
-	for _, u := range askStore(t, s, history.Question{Usage: true}).Usage {
+	for _, u := range askStore(t, s, store.Question{Usage: true}).Usage {
 		bytes += u.Bytes
 	}
 	return bytes
@@ -222,15 +222,15 @@ func TestRevisionsFollowAModel(t *testing.T) {
 	inBothStores(t, func(t *testing.T, s testStore) {
 		model := &room{Rand: rand.New(rand.NewPCG(seed.Of(t), 40))}
 		for _, user := range roomUsers {
-			appendOps(t, s, inRoom(history.Join, user, 0, 0, ""))
+			appendOps(t, s, inRoom(store.Join, user, 0, 0, ""))
 		}
 		live, away := newScreen("ann"), newScreen("bob")
 		for round := range 120 {
-			var ops []history.Op
+			var ops []store.Op
 			forgets := round%20 == 19
 			if forgets {
 				model.forgotten = max(model.forgotten, len(model.messages)-2)
-				ops = append(ops, inRoom(history.Forget, "ann", history.Seq(model.forgotten), 0, ""))
+				ops = append(ops, inRoom(store.Forget, "ann", store.Seq(model.forgotten), 0, ""))
 			}
 			for range 1 + model.IntN(12) {
 				ops = append(ops, model.op(!forgets))
@@ -265,12 +265,12 @@ func TestRevisionsFollowAModel(t *testing.T) {
 // TestSilence: only an author who has said nothing for the whole time loses a message.
 func TestSilence(t *testing.T) {
 	inBothStores(t, func(t *testing.T, s testStore) {
-		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""))
+		appendOps(t, s, inRoom(store.Join, "ann", 0, 0, ""))
 		appendOps(t, s, sayInRoom("ann", 1, "silent", true), sayInRoom("ann", 2, "slow", true), sayInRoom("ann", 3, "recalled", true))
-		var silence history.Silence
-		look := func(now time.Duration) []history.Op {
-			ask := func(q history.Query) (history.Reply, error) {
-				return s.Ask(t.Context(), history.QuestionOf(q), s.Last())
+		var silence store.Silence
+		look := func(now time.Duration) []store.Op {
+			ask := func(q store.Query) (store.Reply, error) {
+				return s.Ask(t.Context(), store.QuestionOf(q), s.Last())
 			}
 			ops, err := silence.Look(ask, now)
 			if err != nil {
@@ -278,21 +278,21 @@ func TestSilence(t *testing.T) {
 			}
 			return ops
 		}
-		if ops := append(look(0), look(history.StreamSilence-1)...); len(ops) > 0 {
+		if ops := append(look(0), look(store.StreamSilence-1)...); len(ops) > 0 {
 			t.Fatalf("too early: %+v", ops)
 		}
-		ops := look(history.StreamSilence)
+		ops := look(store.StreamSilence)
 		began := time.Now().UnixMilli() // signs of life differ by their time
 		wait.Until(t, "the next millisecond", func() bool { return time.Now().UnixMilli() > began })
-		appendOps(t, s, inRoom(history.Append, "ann", 2, 4, ""), inRoom(history.Recall, "ann", 3, 0, ""))
+		appendOps(t, s, inRoom(store.Append, "ann", 2, 4, ""), inRoom(store.Recall, "ann", 3, 0, ""))
 		appendOps(t, s, ops...)
 		if got := fmt.Sprint(roomPage(t, s, "ann")); got != `["silent"[incomplete][] "slow"[open][] ""[recalled][]]` {
 			t.Errorf("the room has %s", got)
 		}
-		if a := appendOps(t, s, inRoom(history.End, "ann", 1, 6, ""))[0]; a.Code != wire.Refused {
+		if a := appendOps(t, s, inRoom(store.End, "ann", 1, 6, ""))[0]; a.Code != wire.Refused {
 			t.Errorf("a late end: %+v", a)
 		}
-		if ops := append(look(2*history.StreamSilence), look(3*history.StreamSilence)...); len(ops) != 1 || ops[0].Seq != 2 {
+		if ops := append(look(2*store.StreamSilence), look(3*store.StreamSilence)...); len(ops) != 1 || ops[0].Seq != 2 {
 			t.Errorf("in the end: %+v", ops)
 		}
 	})
@@ -303,10 +303,10 @@ func TestSilence(t *testing.T) {
 func TestManyPieces(t *testing.T) {
 	inBothStores(t, func(t *testing.T, s testStore) {
 		const pieces = 3000
-		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "", true), sayInRoom("ann", 2, "", true))
-		var ops []history.Op
+		appendOps(t, s, inRoom(store.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "", true), sayInRoom("ann", 2, "", true))
+		var ops []store.Op
 		for i := range uint64(pieces) {
-			ops = append(ops, inRoom(history.Append, "ann", 1, i, "x"), inRoom(history.Append, "ann", 2, i, "y"))
+			ops = append(ops, inRoom(store.Append, "ann", 1, i, "x"), inRoom(store.Append, "ann", 2, i, "y"))
 		}
 		for some := range slices.Chunk(ops, 500) {
 			appendOps(t, s, some...)
@@ -318,12 +318,12 @@ func TestManyPieces(t *testing.T) {
 		if payloads != 2*pieces {
 			t.Errorf("the changes have %d bytes of payloads", payloads)
 		}
-		appendOps(t, s, inRoom(history.End, "ann", 2, pieces, ""))
-		appendOps(t, s, inRoom(history.Forget, "ann", 1, 0, ""))
+		appendOps(t, s, inRoom(store.End, "ann", 2, pieces, ""))
+		appendOps(t, s, inRoom(store.Forget, "ann", 1, 0, ""))
 		if got := roomPage(t, s, "ann"); len(got) != 1 || strings.Count(got[0], "y") != pieces {
 			t.Errorf("the room has %.100s", got)
 		}
-		if changes, usage := len(wholeFeed(t, s)), usageOf(t, s); changes != 4 || usage != history.MessageBytes+pieces {
+		if changes, usage := len(wholeFeed(t, s)), usageOf(t, s); changes != 4 || usage != store.MessageBytes+pieces {
 			t.Errorf("%d changes and %d bytes are left", changes, usage)
 		}
 	})
@@ -336,9 +336,9 @@ func TestBackupHasNoFormerText(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed.Of(t), 41))
 	text := func() string { return fmt.Sprintf("%016x%016x", random.Uint64(), random.Uint64()) }
 	former, latest := []string{text(), text(), text()}, text()
-	for _, op := range []history.Op{
-		sayInRoom("ann", 1, former[0], true), inRoom(history.Append, "ann", 1, 32, former[1]), inRoom(history.End, "ann", 1, 64, ""),
-		inRoom(history.Edit, "ann", 1, 0, former[2]), inRoom(history.Edit, "ann", 1, 0, latest),
+	for _, op := range []store.Op{
+		sayInRoom("ann", 1, former[0], true), inRoom(store.Append, "ann", 1, 32, former[1]), inRoom(store.End, "ann", 1, 64, ""),
+		inRoom(store.Edit, "ann", 1, 0, former[2]), inRoom(store.Edit, "ann", 1, 0, latest),
 	} {
 		appendOps(t, g, op)
 	}
@@ -360,13 +360,13 @@ const revisionSample = sample("../../../../testdata/formats/6/revisions")
 func TestFrozenRevisions(t *testing.T) {
 	if *freezeMQTTState {
 		revisionSample.freeze(t, func(t *testing.T, s testStore) {
-			appendOps(t, s, history.Op{Kind: history.Upgrade})
-			for _, op := range []history.Op{
-				inRoom(history.Join, "ann", 0, 0, ""), inRoom(history.Join, "bob", 0, 0, ""),
-				sayInRoom("ann", 1, "helo", false), inRoom(history.Edit, "ann", 1, 0, "hello"),
-				inRoom(history.React, "bob", 1, 0, "+1"), inRoom(history.React, "ann", 1, 0, "-1"), inRoom(history.Unreact, "ann", 1, 0, "-1"),
-				sayInRoom("ann", 2, "who", true), inRoom(history.End, "ann", 2, 3, "le"),
-				sayInRoom("ann", 3, "so", true), inRoom(history.Append, "ann", 3, 2, " far"),
+			appendOps(t, s, store.Op{Kind: store.Upgrade})
+			for _, op := range []store.Op{
+				inRoom(store.Join, "ann", 0, 0, ""), inRoom(store.Join, "bob", 0, 0, ""),
+				sayInRoom("ann", 1, "helo", false), inRoom(store.Edit, "ann", 1, 0, "hello"),
+				inRoom(store.React, "bob", 1, 0, "+1"), inRoom(store.React, "ann", 1, 0, "-1"), inRoom(store.Unreact, "ann", 1, 0, "-1"),
+				sayInRoom("ann", 2, "who", true), inRoom(store.End, "ann", 2, 3, "le"),
+				sayInRoom("ann", 3, "so", true), inRoom(store.Append, "ann", 3, 2, " far"),
 			} {
 				appendOps(t, s, op)
 			}
@@ -376,7 +376,7 @@ func TestFrozenRevisions(t *testing.T) {
 		if got := fmt.Sprint(roomPage(t, s, "bob")); got != `["hello"[edited][{+1 1 true}] "whole"[][] "so far"[open][]]` {
 			t.Errorf("the sample has %s", got)
 		}
-		appendOps(t, s, inRoom(history.End, "ann", 3, 6, "!"), inRoom(history.Recall, "ann", 1, 0, ""))
+		appendOps(t, s, inRoom(store.End, "ann", 3, 6, "!"), inRoom(store.Recall, "ann", 1, 0, ""))
 		if got := fmt.Sprint(roomPage(t, s, "bob"), usageOf(t, s)); got != `[""[recalled][] "whole"[][] "so far!"[][]] 312` {
 			t.Errorf("after an end and a recall: %s", got)
 		}
@@ -387,14 +387,14 @@ func TestFrozenRevisions(t *testing.T) {
 func TestFormat5TakesRevisions(t *testing.T) {
 	purgeSample.inEachStore(t, func(t *testing.T, s withMQTTState) {
 		before := showMQTTState(t, s)
-		appendOps(t, s, inRoom(history.Join, "ann", 0, 0, ""))
+		appendOps(t, s, inRoom(store.Join, "ann", 0, 0, ""))
 		seq := appendOps(t, s, sayInRoom("ann", 1<<40, "helo", false))[0].Seq
-		appendOps(t, s, inRoom(history.Edit, "ann", seq, 0, "hello"))
+		appendOps(t, s, inRoom(store.Edit, "ann", seq, 0, "hello"))
 		if got := fmt.Sprint(roomPage(t, s, "ann")); got != `["hello"[edited][]]` {
 			t.Errorf("the room has %s", got)
 		}
 		if after := showMQTTState(t, s); !strings.Contains(after, "b=later c=queued room=hello; retained b=later;") {
-			t.Errorf("the ledger had %s, and has %s", before, after)
+			t.Errorf("the MQTT state had %s, and has %s", before, after)
 		}
 	})
 }

@@ -24,7 +24,7 @@ func TestFrozenRooms(t *testing.T) {
 				inRoom(store.Join, "ann", 0, 0, ""), sayInRoom("ann", 1, "before bob", false), inRoom(store.Join, "bob", 0, 0, ""),
 				imported, sayInRoom("ann", 2, "unread", false),
 				store.Preference{Muted: new(true), OwnData: new("pinned")}.Op("t", "bob", to("#room")),
-				store.SightOf(bob, written.UnixMilli()),
+				store.SetLastSeenOf(bob, written.UnixMilli()),
 			} {
 				appendOps(t, s, op)
 			}

@@ -16,20 +16,20 @@ import (
 func setRoom(s store.RoomSetting) store.Op { return s.Op("t", "room") }
 
 // membership is a membership as the model has it.
-type seat struct{ joined, read int }
+type member struct{ joined, read int }
 
 // roomModel is one group in which only the host speaks. It makes random ops.
 type roomModel struct {
 	*rand.Rand
 	state    store.RoomState
 	messages int
-	seats    map[string]*seat
+	members  map[string]*member
 }
 
 // op returns an op, and applies it to the model.
 func (r *roomModel) op() store.Op {
 	user := roomUsers[r.IntN(len(roomUsers))]
-	m := r.seats[user]
+	m := r.members[user]
 	switch n := r.IntN(10); {
 	case n == 0:
 		r.state.Data = fmt.Sprint(r.IntN(1000))
@@ -41,13 +41,13 @@ func (r *roomModel) op() store.Op {
 		r.messages++
 		return sayInRoom("host", uint64(r.messages), "x", false)
 	case m == nil:
-		r.seats[user] = &seat{r.messages, r.messages}
+		r.members[user] = &member{r.messages, r.messages}
 		if r.state.AllHistory {
-			r.seats[user].joined = 0
+			r.members[user].joined = 0
 		}
 		return inRoom(store.Join, user, 0, 0, "")
 	case n < 7:
-		delete(r.seats, user)
+		delete(r.members, user)
 		return inRoom(store.Leave, user, 0, 0, "")
 	case n < 8:
 		m.read = r.messages
@@ -63,7 +63,7 @@ func (r *roomModel) op() store.Op {
 // that is often away. Settings share batches with the joins that depend on them.
 func TestRoomsFollowAModel(t *testing.T) {
 	inBothStores(t, func(t *testing.T, s testStore) {
-		model := &roomModel{Rand: rand.New(rand.NewPCG(seed.Of(t), 42)), seats: map[string]*seat{}}
+		model := &roomModel{Rand: rand.New(rand.NewPCG(seed.Of(t), 42)), members: map[string]*member{}}
 		appendOps(t, s, inRoom(store.Join, "watcher", 0, 0, ""))
 		ask := func(q store.Query) (store.Reply, error) {
 			return s.Ask(t.Context(), store.QuestionOf(q), s.Last())
@@ -78,7 +78,7 @@ func TestRoomsFollowAModel(t *testing.T) {
 			appendOps(t, s, ops...)
 			var roster []store.RosterRow
 			for _, user := range roomUsers {
-				m := model.seats[user]
+				m := model.members[user]
 				if m == nil {
 					continue
 				}

@@ -28,7 +28,7 @@ func (k *Coordinator) IsMember(ctx context.Context, group wire.Topic, user strin
 
 // Flush returns once the ops that this node has taken so far are answered.
 func (k *Coordinator) Flush(ctx context.Context) error {
-	if k.line.Waiting() == 0 {
+	if k.writerConn.Waiting() == 0 {
 		return nil
 	}
 	_, err := k.DoAll(ctx, defaultTimeout, store.PushMark{}.Op()) // it changes nothing
@@ -43,7 +43,7 @@ func (r *Reader) followReply(reply *store.Reply) (news bool) {
 	if slices.ContainsFunc(reply.Members, r.unconfirmedLocked) {
 		return true
 	}
-	r.sight.noteReply(reply)
+	r.visibility.recordReply(reply)
 	return r.followOnly(reply.Members)
 }
 

@@ -22,7 +22,7 @@ var errStopping = wire.Errorf(wire.Timeout, "this node is stopping")
 // open stores an open message, and finds out whether its sender is the author.
 func (k *Coordinator) open(op store.Op, timeout time.Duration, end func(wire.Outcome)) {
 	deadline := clock.Now() + timeout
-	op.Author = cmp.Or(op.Author, rand.Uint64()|1) // the line may repeat the op
+	op.Author = cmp.Or(op.Author, rand.Uint64()|1) // writerConn may repeat the op
 	op.MostOpen = k.cfg.MaxOpenStreams
 	k.Do(op, timeout, func(a store.Answer, why *wire.Error) {
 		if why == nil && a.Code == store.Reopens {
@@ -66,7 +66,7 @@ func (k *Coordinator) addPiece(op store.Op, timeout time.Duration, answer func(s
 			k.addPiece(rest, max(deadline-clock.Now(), time.Millisecond), answer)
 		}
 	}
-	k.line.Add(op, timeout, func(a store.Answer, why *wire.Error) {
+	k.writerConn.Add(op, timeout, func(a store.Answer, why *wire.Error) {
 		if why != nil || a.Code != store.Overlaps {
 			answer(a, why)
 		} else if !k.group.Go(compare) {

@@ -50,7 +50,7 @@ func (k *Coordinator) handleBackground(_ context.Context, _ wire.NodeID, q *back
 }
 
 // inBackground returns those users who are connected, but only with devices in the background. A
-// device whose node does not answer counts as in the foreground. Its messages are then in doubt, so
+// device whose node does not answer counts as in the foreground. Its messages are then unconfirmed, so
 // the pusher asks again.
 func (k *Coordinator) inBackground(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool {
 	devices := map[wire.ClientID]int{}

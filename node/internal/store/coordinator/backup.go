@@ -25,7 +25,7 @@ func (k *Coordinator) Backup(ctx context.Context) (io.ReadCloser, int64, error) 
 	if err := k.awaitWriter(ctx, 0); err != nil {
 		return nil, 0, err
 	}
-	return k.line.Backup(ctx)
+	return k.writerConn.Backup(ctx)
 }
 
 // Restore replaces everything that is stored by a backup of that size. It makes the store in a
@@ -35,12 +35,12 @@ func (k *Coordinator) Restore(ctx context.Context, backup io.Reader, size int64)
 	if err := k.awaitWriter(ctx, 0); err != nil {
 		return err
 	}
-	return k.line.Restore(ctx, backup, size)
+	return k.writerConn.Restore(ctx, backup, size)
 }
 
 // awaitWriter waits some seconds for a writer other than except. It makes the store if necessary.
 func (k *Coordinator) awaitWriter(ctx context.Context, except wire.NodeID) error {
-	for end := clock.Now() + defaultTimeout; k.line.Writer() == 0 || k.line.Writer() == except; {
+	for end := clock.Now() + defaultTimeout; k.writerConn.Writer() == 0 || k.writerConn.Writer() == except; {
 		if why := k.found(); why != nil {
 			return why
 		}

@@ -114,7 +114,7 @@ func (k *Coordinator) fillContinuation(ctx context.Context, timeout time.Duratio
 func (k *Coordinator) addAndWait(ctx context.Context, timeout time.Duration, op store.Op) (store.Answer, error) {
 	var answer store.Answer
 	done := make(chan *wire.Error, 1)
-	k.line.Add(op, timeout, func(a store.Answer, why *wire.Error) {
+	k.writerConn.Add(op, timeout, func(a store.Answer, why *wire.Error) {
 		answer = a
 		done <- why
 	})

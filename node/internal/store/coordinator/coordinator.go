@@ -1,8 +1,8 @@
-// Package coordinator is not for users. It is a node's part in stored conversations. It brings messages to
+// Package coordinator is a node's part in stored conversations. It brings messages to
 // the node that writes them, and gives clients what was stored. Package store has the store
 // itself.
 //
-// Every node has one line to the writer, see package writerconn. Ops go up; answers come down, and the
+// Every node has one connection to the writer, see package writerconn. Ops go up; answers come down, and the
 // changes that the node needs. So a client hears only of messages that are stored, and in the same
 // order everywhere. DESIGN.md says more.
 package coordinator
@@ -64,9 +64,9 @@ type Coordinator struct {
 	begin         sync.Once
 	founding      atomic.Bool
 	driver        store.Driver
-	line          *writerconn.Client
+	writerConn    *writerconn.Client
 	reads         *writerconn.Reader
-	gathered      gathering // owned by the goroutine that reads the line
+	gathered      gathering // owned by the goroutine that reads writerConn
 	writer        writer
 	prover        prover
 	compares      chan struct{} // capacity comparesAtOnce
@@ -78,7 +78,7 @@ type Coordinator struct {
 	position      atomic.Uint64          // the last change that the sessions here have got
 	flushed       atomic.Uint64          // likewise, once it has left gathered
 	followsStore  atomic.Bool            // see FollowsStore
-	told          atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
+	replied       atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
 
 	admission admission
 
@@ -94,8 +94,8 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	k.driver = drivers.Choose(cfg.Host, peers{k}, local{k})
 	k.gathered.give = k.give
 	k.writer.init(k)
-	k.line = k.newLine()
-	k.reads = writerconn.NewReader(k.line.Writer, k.callWriter)
+	k.writerConn = k.newWriterConn()
+	k.reads = writerconn.NewReader(k.writerConn.Writer, k.callWriter)
 	k.admission = newAdmission()
 	k.prover.init(k)
 	k.compares = make(chan struct{}, comparesAtOnce)
@@ -133,8 +133,8 @@ func (k *Coordinator) Start() {
 		k.group.Go(k.keepWriting)
 		k.group.Go(k.keepPushing)
 		k.group.Go(k.keepEnding)
-		k.group.Go(func() { k.writer.lines.Accept(k.cfg.Mesh) })
-		k.group.Go(func() { k.line.Run(all) })
+		k.group.Go(func() { k.writer.server.Accept(k.cfg.Mesh) })
+		k.group.Go(func() { k.writerConn.Run(all) })
 	})
 }
 
@@ -204,8 +204,8 @@ func (k *Coordinator) ask(ctx context.Context, q store.Query, least store.At, fr
 	if err != nil {
 		return r, err
 	}
-	notes := func(q store.Query) (store.Reply, error) { return k.askStore(ctx, q, r.At, false) }
-	err = store.AddDataToReply(notes, q, &r)
+	attributes := func(q store.Query) (store.Reply, error) { return k.askStore(ctx, q, r.At, false) }
+	err = store.AddDataToReply(attributes, q, &r)
 	return r, err
 }
 
@@ -219,7 +219,7 @@ func (k *Coordinator) askStore(ctx context.Context, q store.Query, least store.A
 		}
 		return store.Reply{}, nil
 	}
-	known := store.At(max(k.position.Load(), k.told.Load(), uint64(least)))
+	known := store.At(max(k.position.Load(), k.replied.Load(), uint64(least)))
 	fresh = fresh || store.OnlyAtWriter(q)
 	if c := k.driver.Storage(); c != nil && (!fresh || k.reads.Writer() == k.cfg.Self) {
 		if r, err := c.Ask(ctx, q, known); !errors.Is(err, store.ErrBehind) {
@@ -228,8 +228,8 @@ func (k *Coordinator) askStore(ctx context.Context, q store.Query, least store.A
 	}
 	var r store.Reply
 	err := k.reads.AskNow(ctx, &askRequest{Question: store.QuestionOf(q), Known: known}, &r)
-	for told := k.told.Load(); told < uint64(r.At) && !k.told.CompareAndSwap(told, uint64(r.At)); {
-		told = k.told.Load()
+	for replied := k.replied.Load(); replied < uint64(r.At) && !k.replied.CompareAndSwap(replied, uint64(r.At)); {
+		replied = k.replied.Load()
 	}
 	return r, err
 }
@@ -244,7 +244,7 @@ type askRequest struct {
 
 func (k *Coordinator) handleAsk(ctx context.Context, _ wire.NodeID, q *askRequest) (*store.Reply, error) {
 	if q.When != 0 {
-		return &store.Reply{At: k.writer.lines.StoredAt(q.When)}, nil
+		return &store.Reply{At: k.writer.server.StoredAt(q.When)}, nil
 	}
 	c := k.driver.Storage()
 	if c == nil {

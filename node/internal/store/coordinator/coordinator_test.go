@@ -23,7 +23,7 @@ func (c *copyAt) Ask(_ context.Context, _ store.Query, known store.At) (store.Re
 	return store.Reply{At: c.at}, nil
 }
 
-// openDriver is a home whose store is open.
+// openDriver is a driver whose store is open.
 type openDriver struct {
 	store.Driver
 	storage store.Storage
@@ -46,7 +46,7 @@ func (k callsTo) Call(ctx context.Context, to wire.NodeID, _ wire.CallKind, req 
 	return wire.Answer(k.handleAsk)(ctx, to, req)
 }
 
-// follower returns a Coordinator with its own copy, whose line leads to a writer with another.
+// follower returns a Coordinator with its own copy, whose connection leads to a writer with another.
 func follower(t *testing.T, own, written store.Storage) (k, writer *Coordinator) {
 	writer = &Coordinator{}
 	writer.driver = openDriver{storage: written}

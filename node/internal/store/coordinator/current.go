@@ -116,7 +116,7 @@ func (p *prover) round(waiting []chan<- proof) {
 }
 
 func (p *prover) askWriter() proof {
-	k, writer := p.k, p.k.line.Writer()
+	k, writer := p.k, p.k.writerConn.Writer()
 	if writer == 0 {
 		return proof{err: errNoWriter}
 	}

@@ -35,7 +35,7 @@ func (k *Coordinator) AwaitRules(ctx context.Context, timeout time.Duration) (le
 	return max(deadline-clock.Now(), time.Millisecond), nil
 }
 
-// hasRules is AwaitRules for the writer's own work, which is tried again. It gives up before a line would count as silent.
+// hasRules is AwaitRules for the writer's own work, which is tried again. It gives up before a connection would count as silent.
 func (k *Coordinator) hasRules(ctx context.Context) bool {
 	_, why := k.AwaitRules(ctx, writerconn.Silence/2)
 	return why == nil

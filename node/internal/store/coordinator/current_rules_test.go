@@ -115,7 +115,7 @@ func TestWriterWithoutALeaseFetchesTheRules(t *testing.T) {
 		}
 		want := mqttstate.DecisionsOf(w.rules(), []mqttstate.Speech{{Client: wire.ClientID{ID: "eve"}, Topic: "lobby"}})
 		if len(want.Barred) != 1 || !bytes.Contains(w.stored.ops[1].Payload, want.Barred[0]) {
-			t.Errorf("the facts of the batch %+v do not bar a muted user", w.stored.ops)
+			t.Errorf("the decisions of the batch %+v do not bar a muted user", w.stored.ops)
 		}
 	})
 }

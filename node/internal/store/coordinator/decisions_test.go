@@ -30,6 +30,6 @@ func TestBatchHasAllDecisions(t *testing.T) {
 	k.writer.init(&k)
 	ops, err := k.writer.withDecisions(&batches{mqttState: mqttstate.New()}, []store.Op{{Kind: store.Command}})
 	if err != nil || len(ops) != 2 || !bytes.Equal(ops[1].Payload, want.Encode()) {
-		t.Errorf("the batch is %+v with the error %v, want the facts %+v", ops, err, want)
+		t.Errorf("the batch is %+v with the error %v, want the decisions %+v", ops, err, want)
 	}
 }

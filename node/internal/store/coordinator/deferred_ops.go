@@ -10,7 +10,7 @@ import (
 	"imroute/node/internal/store/mqttstate"
 )
 
-// deferred ops are ops for which no client waits: the acknowledgements of queued messages. In a batch of their own
+// deferredOps are ops for which no client waits: the acknowledgements of queued messages. In a batch of their own
 // they would hold up the next message, so they wait for the batch of another op. Its methods are safe for
 // concurrent use.
 type deferredOps struct {
@@ -35,7 +35,7 @@ func mayRide(op *store.Op) bool {
 	return op.Kind == store.Command && op.Sender == 0 && mqttstate.CanWait(op.Payload)
 }
 
-// add returns false if there is no room.
+// add returns false if there is no space.
 func (r *deferredOps) add(one written) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -61,7 +61,7 @@ func (r *deferredOps) take() []written {
 	return all
 }
 
-// withDeferred puts the deferred ops before other ops, which may need the room that they free.
+// withDeferred puts the deferred ops before other ops, which may need the space that they free.
 func (w *writer) withDeferred(others []written) []written {
 	all := w.deferredOps.take()
 	if len(all) == 0 {

@@ -42,7 +42,7 @@ func (k *Coordinator) elected() store.Storage {
 	return nil
 }
 
-// cause is this node's trouble in words for clients, or "".
+// cause is this node's failure in words for clients, or "".
 func (k *Coordinator) cause() string {
 	if f := k.driver.Failure(); f != nil {
 		return f.Cause
@@ -59,7 +59,7 @@ func (k *Coordinator) cutOff() error {
 	return nil
 }
 
-// InDatabase tells whether conversations are in a database that the nodes do not look after.
+// InDatabase reports whether conversations are in a database that the nodes do not look after.
 func (k *Coordinator) InDatabase() bool { return k.driver.Exists() && !k.driver.OnNodes() }
 
 // DatabaseGeneration returns the generation of the cluster that last wrote to the database. A
@@ -71,10 +71,10 @@ func (k *Coordinator) DatabaseGeneration(ctx context.Context) (uint16, error) {
 // Copied returns the last change in this node's copy. It is 0 without one, and with a database.
 func (k *Coordinator) Copied() store.At { return k.driver.Copied() }
 
-// OnNodes tells whether the store exists, and the nodes keep its copies.
+// OnNodes reports whether the store exists, and the nodes keep its copies.
 func (k *Coordinator) OnNodes() bool { return k.driver.OnNodes() }
 
-// Filling tells whether this node votes on routes while its copy is still being filled. Until then,
+// Filling reports whether this node votes on routes while its copy is still being filled. Until then,
 // the loss of another copy can end the store.
 func (k *Coordinator) Filling() bool { return k.driver.Filling() }
 

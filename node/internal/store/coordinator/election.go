@@ -20,7 +20,7 @@ func (k *Coordinator) ReplaceWriter(ctx context.Context, gone wire.NodeID) {
 
 // WhileWriter returns a context that ends once a node other than writer is known to write.
 func (k *Coordinator) WhileWriter(ctx context.Context, writer wire.NodeID) (context.Context, context.CancelFunc) {
-	return k.line.WhileWriter(ctx, writer)
+	return k.writerConn.WhileWriter(ctx, writer)
 }
 
 // callWriter is callHistory for the node that this one takes for the writer.
@@ -30,7 +30,7 @@ func (k *Coordinator) callWriter(ctx context.Context, writer wire.NodeID, query,
 	return k.callHistory(ctx, writer, query, reply)
 }
 
-// followElections reports each new writer to the line, until the node ends.
+// followElections reports each new writer to writerConn, until the node ends.
 func (k *Coordinator) followElections() {
 	var followed *raftgroup.Store
 	for running := true; running; running = clock.Tick(k.ctx, store.Tick) {
@@ -50,7 +50,7 @@ func (k *Coordinator) followGroup(group *raftgroup.Store) {
 			return
 		}
 		if seen.Leader != 0 {
-			k.line.Elected(seen.Leader)
+			k.writerConn.Elected(seen.Leader)
 		}
 		if seen.Leading {
 			k.announceElection(group)
@@ -75,6 +75,6 @@ func (k *Coordinator) announceElection(group *raftgroup.Store) {
 }
 
 func (k *Coordinator) handleElected(_ context.Context, from wire.NodeID, _ []byte) ([]byte, error) {
-	k.line.Elected(from)
+	k.writerConn.Elected(from)
 	return nil, nil
 }

@@ -21,14 +21,14 @@ type exclusions struct {
 	dropped uint64 // last lacks the removals up to here
 }
 
-func (e *exclusions) note(seat access.Membership) {
+func (e *exclusions) record(membership access.Membership) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.last == nil || len(e.last) == maxExclusions {
 		e.last, e.dropped = map[access.Membership]uint64{}, e.count
 	}
 	e.count++
-	e.last[seat] = e.count
+	e.last[membership] = e.count
 }
 
 func (e *exclusions) soFar() uint64 {
@@ -37,10 +37,10 @@ func (e *exclusions) soFar() uint64 {
 	return e.count
 }
 
-func (e *exclusions) since(count uint64, seat access.Membership) bool {
+func (e *exclusions) since(count uint64, membership access.Membership) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return max(e.last[seat], e.last[access.Membership{Group: seat.Group}], e.dropped) > count
+	return max(e.last[membership], e.last[access.Membership{Group: membership.Group}], e.dropped) > count
 }
 
 // Exclude stops the sessions of a user from following a group. What they have read of the store so
@@ -49,7 +49,7 @@ func (e *exclusions) since(count uint64, seat access.Membership) bool {
 //
 // Without a user, it concerns all sessions that are about to follow the group, and none that does already.
 func (k *Coordinator) Exclude(group wire.Topic, user string) {
-	k.expelled.note(access.Membership{Group: group, User: user})
+	k.expelled.record(access.Membership{Group: group, User: user})
 	readers := k.readersOf(wire.ClientID{Tenant: group.Tenant, ID: user})
 	if user == "" {
 		readers = k.allReaders()
@@ -77,7 +77,7 @@ func (r *Reader) unconfirmedLocked(group string) bool {
 	return r.k.expelled.since(r.exclusions, access.Membership{Group: r.group(group), User: r.s.Client().User()})
 }
 
-// beginRead notes that the reply to come knows of all exclusions so far.
+// beginRead records that the reply to come knows of all exclusions so far.
 func (r *Reader) beginRead() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

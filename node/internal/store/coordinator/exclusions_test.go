@@ -21,12 +21,12 @@ func (followedGroups) Followed() []wire.Topic      { return nil }
 
 func TestExcludedFollowOnlyAfterANewRead(t *testing.T) {
 	t.Run("all members", func(t *testing.T) { excludeAndRead(t, "") })
-	t.Run("one member", func(t *testing.T) { excludeAndRead(t, (&notingSession{}).Client().User()) })
+	t.Run("one member", func(t *testing.T) { excludeAndRead(t, (&recordingSession{}).Client().User()) })
 }
 
 func excludeAndRead(t *testing.T, user string) {
 	groups := followedGroups{names: map[string]bool{}}
-	r := &Reader{k: &Coordinator{}, s: &notingSession{}, groups: groups}
+	r := &Reader{k: &Coordinator{}, s: &recordingSession{}, groups: groups}
 	reply := &store.Reply{Members: []string{"room"}}
 	r.beginRead()
 	r.k.Exclude(r.group("room"), user)
@@ -47,7 +47,7 @@ func excludeAndRead(t *testing.T, user string) {
 func TestExclusionsAreBounded(t *testing.T) {
 	var e exclusions
 	for i := range maxExclusions + 1 {
-		e.note(access.Membership{User: fmt.Sprint(i)})
+		e.record(access.Membership{User: fmt.Sprint(i)})
 	}
 	first := access.Membership{User: "0"}
 	if len(e.last) > maxExclusions || !e.since(0, first) || e.since(e.soFar(), first) {

@@ -7,7 +7,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// formers has the readers whose users have left a group. They get none of its messages, but their
+// formerMembers has the readers whose users have left a group. They get none of its messages, but their
 // devices still have the earlier ones, and must learn when one of them goes. The zero value is
 // ready. Take mu after Reader.mu.
 type formerMembers struct {
@@ -15,7 +15,7 @@ type formerMembers struct {
 	groups map[wire.Topic]map[*Reader]store.Seq // the last message that was for the reader
 }
 
-// add notes that the messages up to until were for r. It returns true if that is new.
+// add records that the messages up to until were for r. It returns true if that is new.
 func (f *formerMembers) add(r *Reader, group string, until store.Seq) bool {
 	t := r.group(group)
 	f.mu.Lock()

@@ -9,9 +9,9 @@ import (
 
 // gathering delays group messages while more changes are at hand, so that a member gets several in
 // one write. Otherwise a large group keeps all processors busy with one write for each message and
-// member, and the line falls behind. Each session still gets its changes in the order of at.
+// member, and the connection to the writer falls behind. Each session still gets its changes in the order of at.
 //
-// The goroutine that reads the line owns it.
+// The goroutine that reads that connection owns it.
 type gathering struct {
 	give func(ownership.Holder, ...*live)
 

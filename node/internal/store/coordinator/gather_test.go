@@ -11,7 +11,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// writingSession notes the positions of the messages in each of its writes.
+// writingSession records the positions of the messages in each of its writes.
 type writingSession struct {
 	routing.Session
 	queued []uint64
@@ -59,7 +59,7 @@ func gatherOne(g *gathering, at store.At, group string, payload []byte, sessions
 	g.add(c, members)
 }
 
-// TestGatheredInOrder: messages of several groups share a write, which begins before the line waits.
+// TestGatheredInOrder: messages of several groups share a write, which begins before the connection waits.
 func TestGatheredInOrder(t *testing.T) {
 	g, both, one := newGathering(), &writingSession{}, &writingSession{}
 	gatherOne(g, 1, "a", nil, both, one)
@@ -77,7 +77,7 @@ func TestGatheredInOrder(t *testing.T) {
 	}
 }
 
-// TestGatheringIsBounded: a line that never waits must not fill the sessions' queues.
+// TestGatheringIsBounded: a connection that never waits must not fill the sessions' queues.
 func TestGatheringIsBounded(t *testing.T) {
 	for size, writes := range map[int]int{1: 2, gatherBytes / 4: gatherMessages / 2, 2 * gatherBytes: 2 * gatherMessages} {
 		g, s := newGathering(), &writingSession{}
@@ -90,9 +90,9 @@ func TestGatheringIsBounded(t *testing.T) {
 	}
 }
 
-// TestGatheringCopiesPayload: the line reuses its buffer, and a reader that is behind keeps the change.
+// TestGatheringCopiesPayload: the connection reuses its buffer, and a reader that is behind keeps the change.
 func TestGatheringCopiesPayload(t *testing.T) {
-	r := &Reader{s: &notingSession{}, behind: true}
+	r := &Reader{s: &recordingSession{}, behind: true}
 	g := &gathering{give: func(_ ownership.Holder, changes ...*live) { r.offer(changes[0]) }}
 	buffer := []byte("text")
 	gatherOne(g, 1, "a", buffer, &writingSession{})

@@ -45,7 +45,7 @@ func (w *writer) refuseExcessJoins(c store.Storage, batch []written) []written {
 	})
 }
 
-// apply notes a join or leave. It returns false for a join beyond the limit.
+// apply records a join or leave. It returns false for a join beyond the limit.
 func (g *groupsOfUser) apply(op *store.Op) bool {
 	switch {
 	case op.Kind == store.Leave:

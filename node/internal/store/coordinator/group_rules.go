@@ -29,7 +29,7 @@ type recording struct {
 	mu      sync.Mutex
 	current recordState         // in which the record had these rules; zero: it must be read
 	rules   *raftfsm.GroupRules // at that time
-	retryAt time.Duration       // by clock.Now, while the database has no notes
+	retryAt time.Duration       // by clock.Now, while the database has no attributes
 }
 
 // recordState changes whenever somebody else may have written the record.

@@ -15,7 +15,7 @@ const indexPause = time.Minute
 // indexing is the writer's knowledge of the store's indexes.
 type indexing struct {
 	running sync.Mutex // held during an attempt; guards the fields below
-	// The indexes were complete in this term and life. A new timeline may come from a backup without them.
+	// The indexes were complete in this term and timeline. A new timeline may come from a backup without them.
 	term     uint64
 	timeline store.At
 	retryAt  time.Duration // by clock.Now

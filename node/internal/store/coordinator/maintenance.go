@@ -21,7 +21,7 @@ type (
 // Status returns the present values of this node.
 func (k *Coordinator) Status() Status {
 	st := k.driver.Status()
-	st.Waiting = k.line.Waiting()
+	st.Waiting = k.writerConn.Waiting()
 	return st
 }
 
@@ -80,7 +80,7 @@ func (k *Coordinator) handleMaintenance(ctx context.Context, from wire.NodeID, q
 	return r, err
 }
 
-// awaitsSpareCopy tells whether this node is a spare whose copy is still empty, or on its way.
+// awaitsSpareCopy reports whether this node is a spare whose copy is still empty, or on its way.
 func (k *Coordinator) awaitsSpareCopy(st *Status) bool {
 	self, _ := k.cfg.Table.Node(k.cfg.Self)
 	return self.Spare && !st.Votes && !st.Damaged && (st.Transfer != store.Transfer{} || st.Changes == 0 && !st.Sessions)

@@ -15,8 +15,8 @@ import (
 // Stores reports whether the cluster has a store, as far as this node's table knows.
 func (k *Coordinator) Stores() bool { return k.driver.Exists() || k.cfg.Table.Settings().Database }
 
-// Writer returns the node to which this one has a line, or 0.
-func (k *Coordinator) Writer() wire.NodeID { return k.line.Writer() }
+// Writer returns the node to which this one has a connection, or 0.
+func (k *Coordinator) Writer() wire.NodeID { return k.writerConn.Writer() }
 
 // ReadMQTTState calls read with the MQTT state, if this node writes. With proven, the MQTT state reflects every
 // op that any node answered before the call. read must not keep the rows, or wait for anything else.

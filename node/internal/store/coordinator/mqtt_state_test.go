@@ -13,7 +13,7 @@ import (
 	"imroute/node/internal/store/mqttstate/mqttstatetest"
 )
 
-// batches is a store that notes the size of each batch.
+// batches is a store that records the size of each batch.
 type batches struct {
 	ready
 	mqttState *mqttstate.State

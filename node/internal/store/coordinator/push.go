@@ -21,7 +21,7 @@ import (
 
 const (
 	pushTick    = 100 * time.Millisecond // between two looks for new messages
-	reviewTick  = time.Second            // between two looks at the users in doubt
+	reviewTick  = time.Second            // between two looks at the users with unconfirmed messages
 	reconnects  = 2 * time.Second        // a client may take this long before its phone is woken
 	firstPush   = time.Hour              // a back end that is added later hears of no older messages
 	pushMembers = 1000                   // the largest group whose members are told one by one
@@ -32,8 +32,8 @@ const (
 // pusher tells the back end of messages to users who are away. The writer runs one for each term.
 //
 // A route does not prove that a message arrived, because the connection may be broken already. Such
-// a message is in doubt until the route has outlived any broken connection. The store notes the
-// last change before the first doubt. So the next writer repeats some events, and leaves out none.
+// a message is unconfirmed until the route has outlived any broken connection. The store records the
+// last change before the first of them. So the next writer repeats some events, and leaves out none.
 type pusher struct {
 	store     store.Reading
 	node      string        // the name of this node
@@ -52,7 +52,7 @@ type pusher struct {
 	backlog pushBacklog
 }
 
-// doubt has the messages that may not have reached a user: those behind since, up to last.
+// unconfirmed has the messages that may not have reached a user: those after since, up to last.
 type unconfirmed struct {
 	since, last store.At
 	next        store.At      // becomes since if the user still has a route at the time due
@@ -162,7 +162,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 		return err
 	}
 	away := map[wire.ClientID][]*store.Change{}
-	fresh := map[wire.ClientID][]*store.Change{} // of connected users who were in no doubt
+	fresh := map[wire.ClientID][]*store.Change{} // of connected users who had no unconfirmed messages
 	for i := range some {
 		m := &some[i]
 		users, err := p.recipients(ctx, m)
@@ -198,7 +198,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 		p.unconfirmed[user] = &unconfirmed{since: first - 1, last: last, next: first, due: now + p.unnoticed, seen: now}
 	}
 	for user, messages := range away {
-		if err := p.tell(ctx, user, messages); err != nil {
+		if err := p.notify(ctx, user, messages); err != nil {
 			return err
 		}
 	}
@@ -229,7 +229,7 @@ func (p *pusher) recipients(ctx context.Context, m *store.Change) ([]string, err
 	return r.Members, err
 }
 
-// review ends the doubts about users who have stayed long enough, or have left or gone to the
+// review settles the unconfirmed messages of users who have stayed long enough, or have left or gone to the
 // background. No message up to done needs an event any more.
 func (p *pusher) review(ctx context.Context, now time.Duration) (done store.At, err error) {
 	done = p.backlog.limit(p.at)
@@ -253,7 +253,7 @@ func (p *pusher) review(ctx context.Context, now time.Duration) (done store.At, 
 	return done, p.flush()
 }
 
-// missed tells of the messages in doubt, because their recipient has left.
+// missed reports the unconfirmed messages, because their recipient has left.
 func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed) error {
 	for d.since < d.last {
 		q := store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: d.since, Limit: store.MaxPage, Whole: 1}
@@ -267,7 +267,7 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed)
 				messages = append(messages, &r.Changes[i])
 			}
 		}
-		if err := p.tell(ctx, user, messages); err != nil {
+		if err := p.notify(ctx, user, messages); err != nil {
 			return err
 		}
 		d.since = r.At
@@ -275,9 +275,9 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed)
 	return nil
 }
 
-// tell adds an event for each message that a user has not read, unless its conversation is muted. That includes
+// notify adds an event for each message that a user has not read, unless its conversation is muted. That includes
 // the user's part of the backlog.
-func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*store.Change) error {
+func (p *pusher) notify(ctx context.Context, user wire.ClientID, messages []*store.Change) error {
 	b, err := readBadge(ctx, p.store, user)
 	if err != nil {
 		return err

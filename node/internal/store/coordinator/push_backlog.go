@@ -69,16 +69,16 @@ func (p *pusher) step(ctx context.Context, now time.Duration) error {
 			return err
 		}
 	}
-	for told := 0; told < pushStep && len(b.jobs) > 0; {
+	for notified := 0; notified < pushStep && len(b.jobs) > 0; {
 		job := b.jobs[0]
-		for ; told < pushStep && len(job.users) > 0; job.users = job.users[1:] {
+		for ; notified < pushStep && len(job.users) > 0; job.users = job.users[1:] {
 			if waiting := b.waiting[job.users[0]]; len(waiting) == 0 || waiting[0].At > job.message.At {
 				continue // the user has got it with another message
 			}
-			if err := p.tell(ctx, job.users[0], nil); err != nil {
+			if err := p.notify(ctx, job.users[0], nil); err != nil {
 				return err
 			}
-			told++
+			notified++
 		}
 		b.jobs[0], b.jobs = nil, b.jobs[1:]
 		if len(job.users) > 0 {

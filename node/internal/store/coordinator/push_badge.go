@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 )
 
 // fewHeads is how many heads cost less one by one than store.BadgeHeads do at once.
@@ -12,24 +12,24 @@ const fewHeads = 8
 
 // badge is what the events of one user need from the store.
 type badge struct {
-	store   history.Reading
+	store   store.Reading
 	user    wire.ClientID
 	unread  int
-	heads   map[history.Address]history.Head
+	heads   map[store.Address]store.Head
 	summed  bool // unread also covers the conversations that heads lacks
 	partial bool // heads may lack some
 	asked   int  // for single heads
 }
 
-func readBadge(ctx context.Context, store history.Reading, user wire.ClientID) (*badge, error) {
-	b := &badge{store: store, user: user, heads: map[history.Address]history.Head{}}
-	heads, err := b.read(ctx, history.BadgeQuery(user.Tenant, user.ID))
-	_, b.summed = b.heads[history.Address{}]
-	b.unread, b.partial = history.Badge(heads), b.summed || len(heads) == history.BadgeHeads
+func readBadge(ctx context.Context, from store.Reading, user wire.ClientID) (*badge, error) {
+	b := &badge{store: from, user: user, heads: map[store.Address]store.Head{}}
+	heads, err := b.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
+	_, b.summed = b.heads[store.Address{}]
+	b.unread, b.partial = store.Badge(heads), b.summed || len(heads) == store.BadgeHeads
 	return b, err
 }
 
-func (b *badge) read(ctx context.Context, q history.Query) ([]history.Head, error) {
+func (b *badge) read(ctx context.Context, q store.Query) ([]store.Head, error) {
 	r, err := b.store.Ask(ctx, q, 0)
 	for _, h := range r.Heads {
 		b.heads[h.To] = h
@@ -38,17 +38,17 @@ func (b *badge) read(ctx context.Context, q history.Query) ([]history.Head, erro
 }
 
 // head returns that of a conversation, which counts for unread from then on.
-func (b *badge) head(ctx context.Context, with history.Address) (history.Head, error) {
+func (b *badge) head(ctx context.Context, with store.Address) (store.Head, error) {
 	if h, known := b.heads[with]; known || !b.partial {
 		return h, nil
 	}
-	one, err := b.read(ctx, history.ListQuery{Tenant: b.user.Tenant, User: b.user.ID, With: with, Most: 1})
+	one, err := b.read(ctx, store.ListQuery{Tenant: b.user.Tenant, User: b.user.ID, With: with, Most: 1})
 	b.asked++
 	switch {
 	case !b.summed:
-		b.unread += history.Badge(one)
+		b.unread += store.Badge(one)
 	case b.asked == fewHeads && err == nil:
-		many := history.BadgeQuery(b.user.Tenant, b.user.ID)
+		many := store.BadgeQuery(b.user.Tenant, b.user.ID)
 		many.Summed = false
 		_, err = b.read(ctx, many)
 	}

@@ -14,7 +14,7 @@ import (
 	"imroute/node/webhook"
 )
 
-// feeder posts all changes to the back end, in their order. It runs beside the pusher, which notes
+// feeder posts all changes to the back end, in their order. It runs beside the pusher, which records
 // no position beyond the feeder's. So the next writer repeats some changes, and leaves out none.
 type feeder struct {
 	k     *Coordinator

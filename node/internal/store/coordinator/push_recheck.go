@@ -46,7 +46,7 @@ func (k *Coordinator) stillDue(ctx context.Context, events []webhook.Event) (due
 	return due, nil
 }
 
-// excluded tells whether an event is for a user who is not in its private group after the change
+// excluded reports whether an event is for a user who is not in its private group after the change
 // last. The event of a large group names no user.
 func (k *Coordinator) excluded(ctx context.Context, e *webhook.Event, last store.At) (bool, error) {
 	if e.Group == "" || e.Client == "" || !k.rules().Private(e.Tenant, e.Group) {

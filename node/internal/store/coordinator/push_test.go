@@ -92,7 +92,7 @@ func (p *phones) after(d time.Duration, position store.At, want ...string) {
 	}
 }
 
-func TestDoubtsEnd(t *testing.T) {
+func TestUnconfirmedMessagesExpire(t *testing.T) {
 	p := newPhones(t)
 	p.say("carol", "bob", "old")
 	p.after(0, 1, "bob old 1")
@@ -123,7 +123,7 @@ func TestReadMessageWakesNobody(t *testing.T) {
 	p.after(reconnects, 4, "bob unread 1")
 }
 
-func TestManyMessagesInDoubt(t *testing.T) {
+func TestManyUnconfirmedMessages(t *testing.T) {
 	p := newPhones(t)
 	p.online["bob"] = true
 	var want []string

@@ -21,7 +21,7 @@ func (r *Reader) readNext(first bool, since store.At, limit int) error {
 	ctx, done, err := r.k.admit(r.k.admission.syncs)
 	if err != nil {
 		r.reached(since, true)
-		return r.noteFailure(err)
+		return r.recordFailure(err)
 	}
 	return r.read(ctx, done, since, limit)
 }
@@ -70,7 +70,7 @@ func (r *Reader) read(ctx context.Context, answered func(), since store.At, limi
 	return nil
 }
 
-// reached notes that the client has every change up to at. With more, the store must be asked again.
+// reached records that the client has every change up to at. With more, the store must be asked again.
 func (r *Reader) reached(at store.At, more bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,11 +89,11 @@ func (r *Reader) ask(ctx context.Context, since store.At, limit int) (store.Repl
 		}
 	}
 	reply, proven, err := r.k.readSince(ctx, q, since)
-	return reply, proven, r.noteFailure(err)
+	return reply, proven, r.recordFailure(err)
 }
 
-// noteFailure logs and returns the error of a read, if there is one. It returns errEnded instead if the session has ended.
-func (r *Reader) noteFailure(err error) error {
+// recordFailure logs and returns the error of a read, if there is one. It returns errEnded instead if the session has ended.
+func (r *Reader) recordFailure(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -78,18 +78,18 @@ type Reader struct {
 	fresh         bool       // the device had nothing when it sent sync
 	visitedAtSync bool       // the session was in a group that it did not follow when the sync came
 
-	mu      sync.Mutex
-	at      store.At    // the client has every change up to here
-	behind  bool        // changes wait in later until the client has the earlier ones
-	later   []*live     // came meanwhile
-	size    int         // of the payloads in later
-	missed  bool        // later lacks changes: the store must be asked again
-	syncs   int         // so far; changed only with the turn
-	watches []*removals // of the questions in progress
-	ended   bool        // the session has; the Reader may still feed its replay list
-	visits  visits
-	sight   sight
-	counted map[wire.MessageID]bool // see noteCountedLocked
+	mu         sync.Mutex
+	at         store.At    // the client has every change up to here
+	behind     bool        // changes wait in later until the client has the earlier ones
+	later      []*live     // came meanwhile
+	size       int         // of the payloads in later
+	missed     bool        // later lacks changes: the store must be asked again
+	syncs      int         // so far; changed only with the turn
+	watches    []*removals // of the questions in progress
+	ended      bool        // the session has; the Reader may still feed its replay list
+	visits     visits
+	visibility visibility
+	counted    map[wire.MessageID]bool // see recordCountedLocked
 
 	wantsRecounts bool                   // the last sync has asked for them
 	recounts      map[store.Address]bool // that are due, true after a user's deletion; nil unless recountAll runs
@@ -97,7 +97,7 @@ type Reader struct {
 
 	exclusions uint64 // their number when the last read began; guarded by mu
 
-	// Guarded by formers.mu.
+	// Guarded by formerMembers.mu.
 	former map[wire.Topic]struct{}
 	closed bool
 }
@@ -118,9 +118,9 @@ func (k *Coordinator) ReaderOf(s Session, groups Groups) *Reader {
 			return r
 		}
 	}
-	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.line.Now()}
+	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.writerConn.Now()}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
-	k.line.Want(writerconn.ChangesOf(user))
+	k.writerConn.Want(writerconn.ChangesOf(user))
 	return r
 }
 
@@ -145,17 +145,17 @@ func (k *Coordinator) expect(s Session, groups Groups, awaitsReplay bool) *Reade
 // AwaitsGroups reports whether the session has yet to follow its user's groups, because its first sync has not read them.
 func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 
-// Closed notes the end of a session. It must follow Opened. The Reader of a session that uses sync stays until its End.
+// Closed records the end of a session. It must follow Opened. The Reader of a session that uses sync stays until its End.
 func (k *Coordinator) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
-	k.line.Unwant(writerconn.InboxOf(user))
+	k.writerConn.Unwant(writerconn.InboxOf(user))
 	k.devices.count(s.Client(), -1)
 	for _, r := range k.readersOf(user) {
 		if r.s != s {
 			continue
 		}
 		k.formerMembers.close(r)
-		k.line.Unwant(writerconn.ChangesOf(user))
+		k.writerConn.Unwant(writerconn.ChangesOf(user))
 		r.mu.Lock()
 		r.ended, r.wantsRecounts, r.later, r.size = true, false, nil, 0
 		r.visits.clear()
@@ -185,14 +185,14 @@ func (r *Reader) End() {
 	k.readers[user] = rest
 }
 
-// begins notes from where on the writer's changes come. If some are left out, all readers ask the
+// begins records from where on the writer's changes come. If some are left out, all readers ask the
 // store for what they missed.
 func (k *Coordinator) begins(at store.At) {
 	switch was := store.At(k.position.Swap(uint64(at))); {
 	case at == was:
 		return
 	case at < was: // the database was set back
-		k.told.Store(0)
+		k.replied.Store(0)
 	}
 	for _, r := range k.allReaders() {
 		r.askAgain()
@@ -229,7 +229,7 @@ func (r *Reader) offer(c *live) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if removes(&c.Change) {
-		r.noteRemovalLocked(&c.Change)
+		r.recordRemovalLocked(&c.Change)
 	}
 	if c.Kind == store.Leave && c.At > r.at && r.behind {
 		// Leave now, or later messages of the group would be queued. A read in progress may include
@@ -240,7 +240,7 @@ func (r *Reader) offer(c *live) {
 	}
 	switch {
 	case c.At <= r.at, r.ended:
-	case r.mustAskLocked(&c.Change), r.sight.widens(&c.Change), c.Kind == store.Join && r.unconfirmedLocked(c.To.Name):
+	case r.mustAskLocked(&c.Change), r.visibility.widens(&c.Change), c.Kind == store.Join && r.unconfirmedLocked(c.To.Name):
 		r.askAgainLocked()
 	case r.endsCountedLocked(&c.Change):
 		r.askAgainLocked()
@@ -264,7 +264,7 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 		return code
 	}
 	r.follow(&c.Change)
-	r.noteSightLocked(&c.Change)
+	r.updateVisibilityLocked(&c.Change)
 	switch {
 	case !r.getsLocked(&c.Change), forOtherDevice(r.s, &c.Change):
 	case r.takesAsMessage(&c.Change):
@@ -277,15 +277,15 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 	if code == wire.None {
 		r.at = c.At
 		if r.wantsRecounts {
-			r.noteRecountLocked(&c.Change)
+			r.recordRecountLocked(&c.Change)
 		}
 	}
 	return code
 }
 
-func (r *Reader) noteSightLocked(c *store.Change) {
+func (r *Reader) updateVisibilityLocked(c *store.Change) {
 	if r.knows() || c.Kind != store.Send || c.Streamed {
-		r.sight.note(c)
+		r.visibility.record(c)
 	}
 }
 
@@ -393,7 +393,7 @@ func (r *Reader) result(id uint64, at store.At, err error) {
 	r.queue(f)
 }
 
-// queue waits until there is room for a frame. It returns another code than None if the session has
+// queue waits until there is space for a frame. It returns another code than None if the session has
 // ended.
 func (r *Reader) queue(f *wire.Frame) wire.Code {
 	for {
@@ -454,7 +454,7 @@ func (r *Reader) passLaterLocked() bool {
 	return true
 }
 
-// may tells whether the client's token and back end let it read a conversation.
+// may reports whether the client's token and back end let it read a conversation.
 func (r *Reader) may(to store.Address) bool {
 	return to.Kind != wire.ToGroup || r.groups.MayRead(to.Name)
 }

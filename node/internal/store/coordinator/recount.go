@@ -17,8 +17,8 @@ import (
 // It may include some of those that wait, which the client can tell by its seq. They do not wait for the
 // read's admission, so a recall in a large group holds up each member's messages for one read only.
 
-// noteRecountLocked plans a recount if a change that the client has just got calls for one.
-func (r *Reader) noteRecountLocked(c *store.Change) {
+// recordRecountLocked plans a recount if a change that the client has just got calls for one.
+func (r *Reader) recordRecountLocked(c *store.Change) {
 	user := r.s.Client().User()
 	switch store.TraitsOf(c.Kind).Removes {
 	case store.OneMessage:
@@ -32,19 +32,19 @@ func (r *Reader) noteRecountLocked(c *store.Change) {
 	r.planRecountLocked(c.Seen(user), false)
 }
 
-// noteDeletedUser plans a head whose client is store.Nobody. The recalls of a deleted user's messages in a group
+// recordDeletedUser plans a head whose client is store.Nobody. The recalls of a deleted user's messages in a group
 // come before the store removes the name from them, so only this head makes a view read them again.
-func (k *Coordinator) noteDeletedUser(s ownership.Holder, group store.Address) {
+func (k *Coordinator) recordDeletedUser(s ownership.Holder, group store.Address) {
 	if s == nil {
 		return
 	}
 	if r := k.syncedReader(s); r != nil {
-		r.noteDeletedUser(group)
+		r.recordDeletedUser(group)
 	}
 }
 
-// noteDeletedUser plans that head once the client has the recalls. A view that has none yet would ignore it.
-func (r *Reader) noteDeletedUser(group store.Address) {
+// recordDeletedUser plans that head once the client has the recalls. A view that has none yet would ignore it.
+func (r *Reader) recordDeletedUser(group store.Address) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !slices.Contains(r.deletedIn, group) {
@@ -105,7 +105,7 @@ func (r *Reader) recount(with store.Address) error {
 	defer func() { <-r.turn }()
 	ctx, done, err := r.k.admit(r.k.admission.queries)
 	if err != nil {
-		return r.noteFailure(err)
+		return r.recordFailure(err)
 	}
 	r.mu.Lock()
 	if !r.behind {
@@ -116,7 +116,7 @@ func (r *Reader) recount(with store.Address) error {
 	reply, err := r.k.read(ctx, store.ListQuery{Tenant: id.Tenant, User: id.User(), With: with, Most: 1})
 	done()
 	if err != nil {
-		return r.noteFailure(err)
+		return r.recordFailure(err)
 	}
 	r.mu.Lock()
 	userDeleted := r.recounts[with]

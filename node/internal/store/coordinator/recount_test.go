@@ -16,7 +16,7 @@ func (memberOfAll) Lasting(wire.Topic) bool { return true }
 // recountingReader returns a Reader whose recounts stay in its map, as they do while one is being read.
 func recountingReader(t *testing.T) *Reader {
 	k := &Coordinator{cfg: atLevel(t, raftfsm.RevisionFeatureLevel)}
-	return &Reader{k: k, s: &notingSession{}, groups: memberOfAll{}, wantsRecounts: true, recounts: map[store.Address]bool{}}
+	return &Reader{k: k, s: &recordingSession{}, groups: memberOfAll{}, wantsRecounts: true, recounts: map[store.Address]bool{}}
 }
 
 // TestDeletedUserFollowsRecalls: a user is deleted while a recount holds back the last recalls. If that recount
@@ -28,7 +28,7 @@ func TestDeletedUserFollowsRecalls(t *testing.T) {
 	recall := change(1, store.Recall, "ann", "club", 1)
 	recall.To = club
 	r.offer(recall)
-	r.noteDeletedUser(club)
+	r.recordDeletedUser(club)
 	if r.recounts[club] {
 		t.Error("the deletion is reported before the recall")
 	}
@@ -41,7 +41,7 @@ func TestDeletedUserFollowsRecalls(t *testing.T) {
 	if r.passLaterLocked(); len(r.recounts) > 0 {
 		t.Error("the deletion is reported twice")
 	}
-	if r.noteDeletedUser(club); !r.recounts[club] {
+	if r.recordDeletedUser(club); !r.recounts[club] {
 		t.Error("a client that is not behind hears of no deletion")
 	}
 }

@@ -15,7 +15,7 @@ var noMessage = []wire.Ref{{Kind: wire.ToGroup, To: "-", Seq: math.MaxInt64}}
 // learns that instead, because a refusal means "not stored". m is valid during the call only.
 //
 // The store looks for a repeat first, and refuses a new message that forwards a missing one. So this
-// op stores nothing, and finds an earlier attempt also if that is still on this node's line.
+// op stores nothing, and finds an earlier attempt also if that is still on its way to the writer.
 func (k *Coordinator) Refuse(end routing.Sender, m *wire.Forward, id wire.MessageID, why *wire.Error) {
 	counter := m.Counter
 	op := sendOf(m, id)

@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// removes tells whether a change takes texts away.
+// removes reports whether a change takes texts away.
 func removes(c *store.Change) bool {
 	return store.TraitsOf(c.Kind).Removes != store.NoMessage
 }
@@ -87,8 +87,8 @@ func (r *Reader) watchRemovals() (since *removals, stop func()) {
 	}
 }
 
-// noteRemovalLocked applies a removal to all that waits for the client.
-func (r *Reader) noteRemovalLocked(c *store.Change) {
+// recordRemovalLocked applies a removal to all that waits for the client.
+func (r *Reader) recordRemovalLocked(c *store.Change) {
 	user := r.s.Client().User()
 	gone := removal{with: c.Seen(user), seq: c.Seq, all: store.TraitsOf(c.Kind).Removes == store.EarlierMessages}
 	if store.TraitsOf(c.Kind).Removes == store.FormerText && len(r.later)+len(r.watches) > 0 {
@@ -111,7 +111,7 @@ func (r *Reader) noteRemovalLocked(c *store.Change) {
 var errOutdated = errors.New("messages may have been recalled while the reply waited for the client")
 
 // queueStored queues a change of a reply, without a text that was removed since. With fetch, it is
-// an entry of that fetch. It waits for room. After errOutdated, the store must be asked again.
+// an entry of that fetch. It waits for space. After errOutdated, the store must be asked again.
 func (r *Reader) queueStored(c *store.Change, since *removals, fetch uint64) error {
 	if forOtherDevice(r.s, c) { // a page keeps its length
 		c.Gone, c.Payload, c.Data, c.Refs = true, nil, "", nil
@@ -129,7 +129,7 @@ func (r *Reader) queueStored(c *store.Change, since *removals, fetch uint64) err
 		case <-r.s.Fenced():
 			return errEnded
 		}
-		if r.k.line.Writer() == 0 { // no removal reaches this node
+		if r.k.writerConn.Writer() == 0 { // no removal reaches this node
 			return errOutdated
 		}
 	}
@@ -146,7 +146,7 @@ func (r *Reader) tryStored(c *store.Change, since *removals, fetch uint64) (wire
 		gone.apply(c, user)
 	}
 	if store.IsStreaming(c) && !r.follows.Load() {
-		r.noteCountedLocked(c)
+		r.recordCountedLocked(c)
 	}
 	if fetch == 0 && !r.getsLocked(c) {
 		return wire.None, nil
@@ -160,7 +160,7 @@ func (r *Reader) tryStored(c *store.Change, since *removals, fetch uint64) (wire
 	} else if c.Kind == store.Send {
 		f.Replayed = 1
 	} else if removes(c) && len(r.watches) > 1 { // a fetch may have an older reply
-		r.noteRemovalLocked(c)
+		r.recordRemovalLocked(c)
 	}
 	return r.s.Queue(f), nil
 }

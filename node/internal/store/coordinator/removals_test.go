@@ -9,18 +9,18 @@ import (
 	"imroute/node/internal/store"
 )
 
-// notingSession is bob's session. It notes the payloads of messages, and "-" for one that is gone.
-type notingSession struct {
+// recordingSession is bob's session. It records the payloads of messages, and "-" for one that is gone.
+type recordingSession struct {
 	Session
 	texts []string
 }
 
-func (*notingSession) Client() wire.ClientID { return wire.ClientID{ID: "bob"} }
-func (*notingSession) ID() wire.SessionID    { return wire.SessionID{} }
+func (*recordingSession) Client() wire.ClientID { return wire.ClientID{ID: "bob"} }
+func (*recordingSession) ID() wire.SessionID    { return wire.SessionID{} }
 
-func (s *notingSession) QueueShared(f *wire.Shared) wire.Code { return s.Queue(f.Frame()) }
+func (s *recordingSession) QueueShared(f *wire.Shared) wire.Code { return s.Queue(f.Frame()) }
 
-func (s *notingSession) Queue(f *wire.Frame) wire.Code {
+func (s *recordingSession) Queue(f *wire.Frame) wire.Code {
 	switch {
 	case f.Type == wire.TypeRecall:
 	case f.Code == wire.Gone:
@@ -41,7 +41,7 @@ func change(at store.At, kind store.Kind, from, to string, seq store.Seq) *live 
 
 // TestRecallWhileBehind: live messages wait at the node until the client has the earlier ones.
 func TestRecallWhileBehind(t *testing.T) {
-	s := &notingSession{}
+	s := &recordingSession{}
 	r := &Reader{s: s, behind: true}
 	r.offer(change(1, store.Send, "alice", "bob", 1))
 	r.offer(change(2, store.Send, "carol", "bob", 1))
@@ -54,7 +54,7 @@ func TestRecallWhileBehind(t *testing.T) {
 
 // TestDeletionOvertakesReply: the client has the deletion before the page that was read earlier.
 func TestDeletionOvertakesReply(t *testing.T) {
-	s := &notingSession{}
+	s := &recordingSession{}
 	r := &Reader{s: s}
 	removed, stop := r.watchRemovals()
 	defer stop()

@@ -24,11 +24,11 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 		if passed != 0 && r.upsets.Load() != upsets { // each reply brings a page at least
 			return passed, errOutdated
 		}
-		told := included{}
+		had := included{}
 		for i := range changes {
 			c := &changes[i]
 			own := c.Sender == r.sender && !revises(c) // the client has got its result
-			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && told.has(c, user))
+			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && had.has(c, user))
 			if wanted && !r.marks.covers(c, user) && (c.Kind == store.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 				if err := r.passVisits(c.At - 1); err != nil {
 					return passed, err
@@ -75,9 +75,9 @@ func (r *Reader) askForPage(q store.Query) (store.Reply, error) {
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
 	page, err := r.k.read(ctx, q)
-	return page, r.noteFailure(err)
+	return page, r.recordFailure(err)
 }
 
-// hasNoCopies tells whether the device has messages only from this session. After any login but its first,
+// hasNoCopies reports whether the device has messages only from this session. After any login but its first,
 // a former session may still deliver some, although the sync had no position.
 func (r *Reader) hasNoCopies() bool { return r.fresh && r.s.ID().Attempt <= 1 }

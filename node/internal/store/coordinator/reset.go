@@ -34,17 +34,17 @@ func (r *Reader) reset(since, last store.At) (again bool, err error) {
 		return false, nil
 	case !ahead && !r.resets.afresh:
 		r.resets.void = since
-		return false, r.tellReset(since)
+		return false, r.sendReset(since)
 	}
 	r.mu.Lock()
 	r.at, r.missed = 0, true
 	r.mu.Unlock()
 	r.whole, r.fresh = 0, true
-	return true, r.tellReset(0)
+	return true, r.sendReset(0)
 }
 
-// tellReset tells the client that its position is void, and after which number changes follow.
-func (r *Reader) tellReset(at store.At) error {
+// sendReset tells the client that its position is void, and after which number changes follow.
+func (r *Reader) sendReset(at store.At) error {
 	if r.queue(&wire.Frame{Type: wire.TypeReset, At: uint64(at)}) != wire.None {
 		return errEnded
 	}

@@ -11,17 +11,17 @@ import (
 
 func revises(c *store.Change) bool { return store.TraitsOf(c.Kind).Revises }
 
-// sight says which messages of its groups a session may read, and so whose revisions it gets. Those
+// visibility says which messages of its groups a session may read, and so whose revisions it gets. Those
 // have texts, which a member who joined later must not see. Reader.mu guards the fields.
-type sight struct {
+type visibility struct {
 	joined map[string]store.Seq // of the user's memberships, as the store has last said
 	heard  map[string]store.Seq // the first message that the session got as it was sent
 	former []store.Span         // the memberships that have ended
 	latest string               // the group of the last such message
 }
 
-// noteReply takes the memberships from the reply to a sync.
-func (s *sight) noteReply(reply *store.Reply) {
+// recordReply takes the memberships from the reply to a sync.
+func (s *visibility) recordReply(reply *store.Reply) {
 	s.joined, s.former = nil, reply.Spans
 	if len(reply.Memberships) > 0 {
 		s.joined = make(map[string]store.Seq, len(reply.Memberships))
@@ -33,11 +33,11 @@ func (s *sight) noteReply(reply *store.Reply) {
 	s.latest = ""
 }
 
-// mostHeard bounds sight.heard, from which a visitor's leave deletes nothing.
+// mostHeard bounds visibility.heard, from which a visitor's leave deletes nothing.
 const mostHeard = 4 * wire.MaxGroups
 
-// note follows a change that the session gets.
-func (s *sight) note(c *store.Change) {
+// record follows a change that the session gets.
+func (s *visibility) record(c *store.Change) {
 	switch group := c.To.Name; {
 	case c.To.Kind != wire.ToGroup:
 	case c.Kind == store.Join, c.Kind == store.Leave:
@@ -56,8 +56,8 @@ func (s *sight) note(c *store.Change) {
 	}
 }
 
-// inherit takes sight.heard of the client's former session.
-func (s *sight) inherit(heard map[string]uint64) {
+// inherit takes visibility.heard of the client's former session.
+func (s *visibility) inherit(heard map[string]uint64) {
 	for group, first := range heard {
 		if _, member := s.joined[group]; member {
 			continue
@@ -69,9 +69,9 @@ func (s *sight) inherit(heard map[string]uint64) {
 	}
 }
 
-// covers tells whether the session may read the message of a revision. Without known, only the store
+// covers reports whether the session may read the message of a revision. Without known, only the store
 // can tell whether it may.
-func (s *sight) covers(c *store.Change) (may, known bool) {
+func (s *visibility) covers(c *store.Change) (may, known bool) {
 	if c.To.Kind != wire.ToGroup {
 		return true, true
 	}
@@ -83,23 +83,23 @@ func (s *sight) covers(c *store.Change) (may, known bool) {
 	return may, may
 }
 
-// covered tells whether a revision and its message both fall into a membership that has ended.
-func (s *sight) covered(c *store.Change) bool {
+// covered reports whether a revision and its message both fall into a membership that has ended.
+func (s *visibility) covered(c *store.Change) bool {
 	return slices.ContainsFunc(s.former, func(span store.Span) bool {
 		return span.Group == c.To.Name && c.Seq > span.Joined && c.At < span.Left
 	})
 }
 
-// knows tells whether the client can read the frames of store.Format6.
+// knows reports whether the client can read the frames of store.Format6.
 func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 
-// getsLocked tells whether a change is for this session, as far as that depends on its kind.
+// getsLocked reports whether a change is for this session, as far as that depends on its kind.
 func (r *Reader) getsLocked(c *store.Change) bool {
 	traits := store.TraitsOf(c.Kind)
 	switch {
 	case r.takesAsMessage(c):
-		may, _ := r.sight.covers(c)
-		return (may || r.sight.covered(c)) && !c.Gone && c.Sender != r.sender
+		may, _ := r.visibility.covers(c)
+		return (may || r.visibility.covered(c)) && !c.Gone && c.Sender != r.sender
 	case beginsStream(c) && !r.follows.Load():
 		return false
 	case traits.Format >= store.Format6 && !r.knows(), traits.Revises && !r.follows.Load():
@@ -109,17 +109,17 @@ func (r *Reader) getsLocked(c *store.Change) bool {
 	case !traits.Revises:
 		return c.Sender != r.sender
 	}
-	may, _ := r.sight.covers(c)
+	may, _ := r.visibility.covers(c)
 	return may && !c.Gone
 }
 
-// mustAskLocked tells whether c revises a message of a group that the user has joined since the last
+// mustAskLocked reports whether c revises a message of a group that the user has joined since the last
 // reply of the store.
 func (r *Reader) mustAskLocked(c *store.Change) bool {
 	if !revises(c) || !r.follows.Load() && !r.takesAsMessage(c) {
 		return false
 	}
-	_, known := r.sight.covers(c)
+	_, known := r.visibility.covers(c)
 	return !known && r.groups.Lasting(r.group(c.To.Name))
 }
 

@@ -74,8 +74,8 @@ func (k *Coordinator) rosterFor(ctx context.Context, client wire.ClientID, q sto
 	}
 }
 
-// widens tells whether c may have opened earlier messages to a member, so that the store must say again
+// widens reports whether c may have opened earlier messages to a member, so that the store must say again
 // where the membership begins.
-func (s *sight) widens(c *store.Change) bool {
+func (s *visibility) widens(c *store.Change) bool {
 	return c.Kind == store.SetRoom && s.joined[c.To.Name] > 0 && store.RoomOf(c).AllHistory
 }

@@ -20,7 +20,7 @@ type Session interface {
 	ownership.Holder
 	access.Client
 	// Queue puts a frame behind the messages that wait to be written. With wire.Overloaded there is
-	// no room until Drained is closed. Any other code means that the session has ended.
+	// no space until Drained is closed. Any other code means that the session has ended.
 	Queue(f *wire.Frame) wire.Code
 	QueueShared(f *wire.Shared) wire.Code
 	// QueueCorked is QueueShared, but the write may wait for the release of a cork.
@@ -158,7 +158,7 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 		k.inSteps(k.fillContinuation, op, timeout, answer)
 		return
 	}
-	k.line.Add(op, timeout, answer)
+	k.writerConn.Add(op, timeout, answer)
 }
 
 // withholds reports whether a block keeps an op from the other user.
@@ -235,7 +235,7 @@ func (k *Coordinator) dispatch(c *live) {
 	}
 	if l != nil && c.Kind == store.Erase && c.To.Kind == wire.ToGroup {
 		for _, m := range l.Topics.Members(wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}) {
-			k.noteDeletedUser(m.Session, c.To)
+			k.recordDeletedUser(m.Session, c.To)
 		}
 	}
 	if c.To.Kind == wire.ToGroup && audience != store.Parties && audience != store.OwnDevices {
@@ -286,7 +286,7 @@ func (k *Coordinator) dispatch(c *live) {
 }
 
 // give passes changes to a session. One that does not use sync gets messages only while it has
-// room.
+// space.
 func (k *Coordinator) give(s ownership.Holder, changes ...*live) {
 	if s == nil {
 		return

@@ -7,7 +7,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// stamper numbers the ops of callers who give no stamp, because the line repeats them at the next writer.
+// stamper numbers the ops of callers who give no stamp, because writerConn repeats them at the next writer.
 // The zero value is ready.
 type stamper struct {
 	mu   sync.Mutex

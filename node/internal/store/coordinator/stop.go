@@ -12,7 +12,7 @@ import (
 // stopStream brings a Stop to the writer, and has the text reviewed if the store asks for that.
 func (k *Coordinator) stopStream(op store.Op, timeout time.Duration, answer answerFunc) {
 	deadline := clock.Now() + timeout
-	k.line.Add(op, timeout, func(a store.Answer, why *wire.Error) {
+	k.writerConn.Add(op, timeout, func(a store.Answer, why *wire.Error) {
 		switch {
 		case why != nil || a.Code != store.Unreviewed:
 			answer(a, why)

@@ -16,5 +16,5 @@ func (w *writer) begin(c store.Storage) error {
 	return nil
 }
 
-// mustBegin tells whether the store was still unmigrated when this node last called begin.
+// mustBegin reports whether the store was still unmigrated when this node last called begin.
 func (w *writer) mustBegin() bool { return !w.begun.Load() }

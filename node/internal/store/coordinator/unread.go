@@ -47,13 +47,13 @@ func (r *Reader) beginAtMarks() (syncs int, ok bool) {
 	r.turn <- struct{}{}
 	defer func() { <-r.turn }()
 	r.begin(&wire.Frame{After: 1}) // without a limit, also if the store is still empty
-	for err := r.tellReset(0); !errors.Is(err, errEnded); {
+	for err := r.sendReset(0); !errors.Is(err, errEnded); {
 		var since store.At
 		if r.marks, since, err = r.readMarks(); err == nil {
 			r.reached(since, true)
 			return r.syncs, true
 		}
-		if err = r.noteFailure(err); !clock.Sleep(r.k.ctx, retryAfter) {
+		if err = r.recordFailure(err); !clock.Sleep(r.k.ctx, retryAfter) {
 			break
 		}
 	}

@@ -76,7 +76,7 @@ func (k *Coordinator) AwaitUpgrade(ctx context.Context) error {
 		}
 		timedOut := wire.ErrorOf(err, wire.Unavailable).Code == wire.Timeout
 		switch {
-		case timedOut && k.line.Writer() != 0: // it is migrating
+		case timedOut && k.writerConn.Writer() != 0: // it is migrating
 			deadline = clock.Now() + defaultTimeout
 		case clock.Now() >= deadline && timedOut:
 			return cmp.Or(k.askNodes(ctx), error(errNoWriter))

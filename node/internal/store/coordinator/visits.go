@@ -13,19 +13,19 @@ import (
 )
 
 // A session visits a group if it has joined it, but its user is no persistent member. The store's reply to a sync has
-// nothing of such a group. Its changes come only down this node's line, or with the replay from the former session.
+// nothing of such a group. Its changes come only from the writer, or with the replay from the former session.
 //
 // Clients drop a change whose position is not above the last one. So a Reader that is behind keeps these changes, and
 // queues each in its place between those of the store.
 //
 // Invariant: before a Reader queues a change, it has queued all earlier ones of the visited groups. If it cannot, because
-// one comes too late or finds no room, the client gets a gap.
+// one comes too late or finds no space, the client gets a gap.
 
 const (
 	// replayWait bounds the wait of a sync for the replay. A client may ask for that only after the result of its sync.
 	replayWait = 4 * time.Second
-	// lineWait bounds the wait for this node's line, which may lag behind a reply of the store.
-	lineWait = 3 * time.Second
+	// changesWait bounds the wait for this node's connection to the writer, which may lag behind a reply of the store.
+	changesWait = 3 * time.Second
 
 	// Limits of the changes that wait in a Reader. The replay has its own limits, and does not count.
 	maxVisits     = 4096
@@ -136,7 +136,7 @@ func (r *Reader) offerVisit(c *live) {
 	defer r.mu.Unlock()
 	v := &r.visits
 	if change.gone != nil {
-		r.noteRemovalLocked(&c.Change)
+		r.recordRemovalLocked(&c.Change)
 	}
 	if v.replayed != nil {
 		r.reserveVisitLocked(change.frame)
@@ -163,7 +163,7 @@ func (r *Reader) offerVisit(c *live) {
 	}
 }
 
-// reserveVisitLocked counts a change that is about to wait. If there is no room, the earlier ones become a gap.
+// reserveVisitLocked counts a change that is about to wait. If there is no space, the earlier ones become a gap.
 func (r *Reader) reserveVisitLocked(c *ownership.Multicast) {
 	v, size := &r.visits, len(c.Content().Payload)
 	if v.count >= maxVisits || v.count > 0 && v.bytes+size > maxVisitBytes {
@@ -179,7 +179,7 @@ func (r *Reader) chooseLocked(c *visit) *ownership.Multicast {
 	if c.gone != nil {
 		r.visits.withdraw(c)
 	}
-	r.noteSightLocked(&c.Change)
+	r.updateVisibilityLocked(&c.Change)
 	switch {
 	case c.At <= r.visits.had || !r.getsLocked(&c.Change):
 		return nil
@@ -227,7 +227,7 @@ func (r *Reader) passWaitingLocked() wire.Code {
 	return r.passVisitsLocked(last)
 }
 
-// passVisits is passVisitsLocked, and waits for room.
+// passVisits is passVisitsLocked, and waits for space.
 func (r *Reader) passVisits(upTo store.At) error {
 	for {
 		r.mu.Lock()
@@ -259,7 +259,7 @@ func (r *Reader) awaitVisits(upTo store.At) {
 	if visits {
 		r.awaitReplay()
 		if upTo != 0 {
-			ctx, cancel := context.WithTimeout(r.k.ctx, lineWait)
+			ctx, cancel := context.WithTimeout(r.k.ctx, changesWait)
 			defer cancel()
 			_ = r.k.AwaitChanges(ctx, uint64(upTo)) // after an error, a change that comes too late is a gap
 		}
@@ -272,7 +272,7 @@ func (r *Reader) awaitVisits(upTo store.At) {
 	r.endReplayWaitLocked()
 	r.visits.waiting = slices.DeleteFunc(r.visits.waiting, func(c *ownership.Multicast) bool { // the reply has those of a membership
 		f := c.Content()
-		joined, member := r.sight.joined[f.To]
+		joined, member := r.visibility.joined[f.To]
 		return member && store.Seq(f.Seq) > joined && positionOf(c) <= upTo
 	})
 }
@@ -310,7 +310,7 @@ func (r *Reader) Merge(missed []*ownership.Multicast, heard map[string]uint64) <
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v, emptied := &r.visits, make(chan struct{})
-	r.sight.inherit(heard)
+	r.visibility.inherit(heard)
 	for _, c := range missed {
 		switch at := positionOf(c); {
 		case at <= v.had:
@@ -352,8 +352,8 @@ func (r *Reader) Position() uint64 {
 func (r *Reader) Heard() map[string]uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	heard := make(map[string]uint64, len(r.sight.heard))
-	for group, first := range r.sight.heard {
+	heard := make(map[string]uint64, len(r.visibility.heard))
+	for group, first := range r.visibility.heard {
 		heard[group] = uint64(first)
 	}
 	return heard

@@ -10,7 +10,7 @@ import (
 )
 
 // A session that follows no revisions gets a streamed message once, when it ends. The end takes the
-// message's place in the order of changes, so nothing waits for it, and a position tells whether a
+// message's place in the order of changes, so nothing waits for it, and a position reports whether a
 // client has it.
 
 // bringsMessage reports whether an op is a new message to some recipients.
@@ -75,8 +75,8 @@ func (k *Coordinator) endToShares(end store.Op, answer func(store.Answer, *wire.
 // mostCounted bounds Reader.counted, from which a recall deletes nothing.
 const mostCounted = 256
 
-// noteCountedLocked notes an open message of a reply. The client's head of the conversation includes it.
-func (r *Reader) noteCountedLocked(c *store.Change) {
+// recordCountedLocked records an open message of a reply. The client's head of the conversation includes it.
+func (r *Reader) recordCountedLocked(c *store.Change) {
 	if r.counted == nil || len(r.counted) == mostCounted {
 		r.counted = map[wire.MessageID]bool{}
 	}

@@ -17,7 +17,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// writer stores the ops of all lines in batches, while this node is elected.
+// writer stores the ops of all connections in batches, while this node is elected.
 type writer struct {
 	k     *Coordinator
 	queue work.Queue[written]
@@ -29,7 +29,7 @@ type writer struct {
 	waiting     atomic.Int64       // the weight of the ops in queue
 	awaited     atomic.Uint64      // senders of the last batch who have sent nothing since; see bit
 	enough      chan struct{}      // gets a token when a pause may end early; capacity 1
-	lines       *writerconn.Server
+	server      *writerconn.Server
 	deferredOps deferredOps
 	indexing    indexing
 
@@ -48,9 +48,9 @@ type writer struct {
 
 // written is an op on its way to the store.
 type written struct {
-	op   store.Op
-	done func(store.Answer, error)
-	line context.Context
+	op         store.Op
+	done       func(store.Answer, error)
+	writerConn context.Context
 }
 
 // Limits of a batch. It becomes one entry of the log.
@@ -76,7 +76,7 @@ func (w *writer) init(k *Coordinator) {
 	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
 	w.deferredOps.overdue = w.queueDeferred
 	w.retention.Unsent = k.feedLacks
-	w.lines = writerconn.NewServer(k.ctx, k.cfg.Self, &k.group, w)
+	w.server = writerconn.NewServer(k.ctx, k.cfg.Self, &k.group, w)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * writerconn.MaxOps, Batch: batchOps, Do: w.append}
 }
 
@@ -161,7 +161,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		}
 		<-w.slots
 		close(stored)
-		w.lines.Wake()
+		w.server.Wake()
 	}
 	err := cmp.Or(unrecorded, store.ErrNotWriter)
 	if c != nil && len(ops) > 0 && unrecorded == nil {
@@ -182,8 +182,8 @@ func (w *writer) screen(c store.Storage, batch []written) ([]written, []store.Op
 	ops := make([]store.Op, len(batch), len(batch)+1) // see withDecisions
 	for i := range batch {
 		ops[i] = batch[i].op
-		if store.TraitsOf(ops[i].Kind).Room == store.MQTTStateDecides && w.lines.Full() {
-			store.WithoutRoom(&ops[i])
+		if store.TraitsOf(ops[i].Kind).Space == store.MQTTStateDecides && w.server.Full() {
+			store.WithoutSpace(&ops[i])
 		}
 	}
 	if c == nil {
@@ -232,13 +232,13 @@ func (w *writer) enqueue(r written) error {
 // refuse answers an op that must not be stored. A full store refuses messages and joins.
 func (w *writer) refuse(r written) bool {
 	switch {
-	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
-		r.done(store.Answer{}, context.Cause(r.line))
+	case r.writerConn.Err() != nil: // an earlier op of the connection may have failed, and this one must not overtake it
+		r.done(store.Answer{}, context.Cause(r.writerConn))
 	case !store.Known(r.op.Kind), r.op.Kind == store.Decisions:
 		r.done(store.Answer{Code: wire.BadRequest}, nil)
 	case w.k.joinsPrivateGroup(&r.op):
 		r.done(store.Answer{Code: wire.Forbidden}, nil)
-	case w.lines.Full() && store.TraitsOf(r.op.Kind).Room == store.NeedsRoom && !w.repeats(&r.op):
+	case w.server.Full() && store.TraitsOf(r.op.Kind).Space == store.NeedsSpace && !w.repeats(&r.op):
 		r.done(store.Full(mqttstate.StoreLimit), nil)
 	default:
 		return false
@@ -246,7 +246,7 @@ func (w *writer) refuse(r written) bool {
 	return true
 }
 
-// repeats tells whether a message was sent before. It needs no room, and its sender must learn that
+// repeats reports whether a message was sent before. It needs no space, and its sender must learn that
 // it is stored.
 func (w *writer) repeats(op *store.Op) bool {
 	c := w.k.driver.Storage()

@@ -42,18 +42,18 @@ func TestBrokenConnectionIsPlain(t *testing.T) {
 	}
 }
 
-// TestNoOvertaking: after a failure the node sends the ops of its line again, in their order. Until
-// then the writer must store no later one. Other lines go on.
+// TestNoOvertaking: after a failure the node sends the ops of its connection again, in their order. Until
+// then the writer must store no later one. Other connections go on.
 func TestNoOvertaking(t *testing.T) {
 	k := Coordinator{cfg: withTable()}
 	k.writer.init(&k)
 	s := &flaky{err: errors.New("no majority")}
 	k.driver = openDriver{storage: s}
-	line, end := context.WithCancelCause(t.Context())
+	writerConn, end := context.WithCancelCause(t.Context())
 	defer end(nil)
 	failed := 0
 	for id := range uint64(4) {
-		ctx := line
+		ctx := writerConn
 		if id == 2 {
 			ctx = t.Context()
 		}
@@ -69,7 +69,7 @@ func TestNoOvertaking(t *testing.T) {
 	}
 }
 
-// slowDisk is a store that takes 4 ms for a batch. It notes the size and the start of each.
+// slowDisk is a store that takes 4 ms for a batch. It records the size and the start of each.
 type slowDisk struct {
 	ready
 	began   time.Time

@@ -21,7 +21,7 @@ var (
 
 func group(name string) store.Address { return store.AddressOf(wire.ToGroup, name) }
 
-// story makes a random history.
+// story makes a random store.
 type story struct {
 	*rand.Rand
 	source *source
@@ -184,10 +184,10 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.Trim:       (*story).bare,
 	store.Upgrade:    (*story).bare,
 
-	store.Decisions: func(*story, store.Kind) store.Op { return store.DecisionsOp(&mqttstate.Decisions{}) },
-	store.Sight:     func(s *story, _ store.Kind) store.Op { return store.SightOf(s.user(), int64(s.nextID())) },
-	store.Unsight:   func(s *story, _ store.Kind) store.Op { return store.UnsightOf(s.user()) },
-	store.Stay:      (*story).inGroup,
+	store.Decisions:      func(*story, store.Kind) store.Op { return store.DecisionsOp(&mqttstate.Decisions{}) },
+	store.SetLastSeen:    func(s *story, _ store.Kind) store.Op { return store.SetLastSeenOf(s.user(), int64(s.nextID())) },
+	store.DeleteLastSeen: func(s *story, _ store.Kind) store.Op { return store.DeleteLastSeenOf(s.user()) },
+	store.Stay:           (*story).inGroup,
 	store.MarkDeletion: func(s *story, _ store.Kind) store.Op {
 		o := store.DeletionOfUser(s.user())
 		o.ID = store.DeletionFinished

@@ -120,7 +120,7 @@ func moveLostNames(t *testing.T, server *pgrig.Server) {
 		from.apply(o)
 	}
 	ann := wire.ClientID{ID: "ann"}
-	from.apply(store.SightOf(ann, 5), store.Expiry{UpTo: from.Last()}.Op())
+	from.apply(store.SetLastSeenOf(ann, 5), store.Expiry{UpTo: from.Last()}.Op())
 
 	must(t, db.Restore(t.Context(), from.dump()))
 	same(t, "the stored placeholder", "*f4c2ac6e4a52dbb9aac77233cc06820b/*", server.Value("select conversation from imroute.note where key = 'l'"))
@@ -128,7 +128,7 @@ func moveLostNames(t *testing.T, server *pgrig.Server) {
 
 	t.Log("ops find the rows as queries do")
 	must(t, db.Restore(t.Context(), from.dump()))
-	ops := []store.Op{{Kind: store.Join, Tenant: "acme", From: "ann", To: group(groups[0])}, store.UnsightOf(ann)}
+	ops := []store.Op{{Kind: store.Join, Tenant: "acme", From: "ann", To: group(groups[0])}, store.DeleteLastSeenOf(ann)}
 	same(t, ops, answersOf(t, from.Append, ops...), answersOf(t, db.Append, ops...))
 	sameAnswers(t, from, db, users, groups)
 }

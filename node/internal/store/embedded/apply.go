@@ -30,7 +30,7 @@ type batch struct {
 	lost    bool               // the cluster was recovered, so it may have lost messages
 	gone    map[store.At]bool  // earlier messages that lose their payload; true: they are deleted
 	renamed []store.At         // changes whose author is Nobody now
-	deleted map[hash]store.Seq // see noteDeletion
+	deleted map[hash]store.Seq // see recordDeletion
 
 	relinked []*store.Change // see trimChain
 	indexes  bool            // the batch has an op of kind Index
@@ -162,7 +162,7 @@ func (b *batch) forget(conv hash, seq store.Seq) (err error) {
 func (b *batch) deleteIndexed(conv hash, k, v []byte) {
 	if at := store.At(number(k, 0)); at > b.first {
 		b.gone[at] = true
-		b.noteDeleted(conv, at, v)
+		b.recordDeleted(conv, at, v)
 		b.delete(key(rowChange, nil, uint64(at)))
 	}
 }

@@ -32,7 +32,7 @@ const (
 // setAside moves the closed copy into a new folder. If the process ends before a new copy has begun,
 // the next one misses the log, and repeats all steps.
 func (h *driver) setAside() error {
-	if !h.WasMember() { // a full disk would refuse a second note
+	if !h.WasMember() { // a full disk would refuse a second write
 		if err := h.RecordMember(); err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func keepAside(dir string) error {
 	return nil
 }
 
-// hasDamagedSegment tells whether store.Recover has kept a damaged segment in the log of a copy.
+// hasDamagedSegment reports whether store.Recover has kept a damaged segment in the log of a copy.
 func hasDamagedSegment(dir string) bool {
 	entries, _ := os.ReadDir(filepath.Join(dir, logDir)) // a copy may lack its log
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".damaged") })
@@ -110,15 +110,15 @@ func listAside(dir, prefix string) []string {
 	return slices.SortedFunc(maps.Keys(changed), func(a, b string) int { return changed[a].Compare(changed[b]) })
 }
 
-// noteAside sets Status.Replaced, which keeps the nodes from founding an empty store.
-func (h *driver) noteAside() {
+// recordAside sets Status.Replaced, which keeps the nodes from founding an empty store.
+func (h *driver) recordAside() {
 	h.replaced.Store(len(listAside(h.Dir, asidePrefix))+len(listAside(h.Dir, keptPrefix)) > 0)
 }
 
 // tidyAside deletes the folders of setAside after asideLasts, or when the disk is short of space. That
 // needs a majority of sound copies, as setting them aside did. It deletes nothing that a recovery has kept.
 func (h *driver) tidyAside(ctx context.Context) {
-	h.noteAside()
+	h.recordAside()
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
 	due := clock.Now()-h.soundSince >= asideLasts || !h.MayGrow(0)
 	if due && len(h.deletableAside()) > 0 && h.Redundancy.CopiesSuffice(h.Survey(ctx)) {

@@ -168,7 +168,7 @@ func (s *State) catchUp(q *store.SyncQuery, r *store.Reply) (err error) {
 		store.SetBacklog(r, missed)
 		return nil
 	}
-	defer r.NoteFirst(q.User)
+	defer r.SetFirst(q.User)
 	return s.collect(missed, r)
 }
 

@@ -20,7 +20,7 @@ func attributeKey(namespace hash, k []byte) []byte {
 // attributeReader reads ranges of attributes, all as they were when it was made.
 type attributeReader struct{ *pebble.Iterator }
 
-// readAttributes calls read with a attributeReader.
+// readAttributes calls read with an attributeReader.
 func (s *State) readAttributes(read func(attributeReader) error) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{})
 	if err != nil {
@@ -29,7 +29,7 @@ func (s *State) readAttributes(read func(attributeReader) error) error {
 	return errors.Join(read(attributeReader{it}), it.Close())
 }
 
-// scan returns the first notes of a range. most 0: all of them.
+// scan returns the first attributes of a range. most 0: all of them.
 func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found []store.Attribute, _ error) {
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil
@@ -43,11 +43,11 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 		if err != nil {
 			return nil, err
 		}
-		note, err := decodeAttribute(r.Key(), v)
+		attribute, err := decodeAttribute(r.Key(), v)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, note)
+		found = append(found, attribute)
 	}
 	return found, r.Error()
 }
@@ -92,7 +92,7 @@ func (s *State) attributesIn(ranges []store.AttributeRange) ([][]store.Attribute
 	})
 }
 
-// eachAttribute calls visit for the stored notes in some ranges. Those in two ranges come twice.
+// eachAttribute calls visit for the stored attributes in some ranges. Those in two ranges come twice.
 func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, visit func(store.NamespaceRange[hash], store.Attribute) error) error {
 	if len(ranges) == 0 || b.format < store.Format6 {
 		return nil

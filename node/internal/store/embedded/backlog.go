@@ -50,7 +50,7 @@ func (r *changeReader) read(at store.At) (c store.Change, err error) {
 // mostSteps is how many steps to the next row cost less than a search.
 const mostSteps = 16
 
-// find moves the iterator to a change, and tells whether that exists.
+// find moves the iterator to a change, and reports whether that exists.
 func (r *changeReader) find(at store.At) bool {
 	// The limit keeps the search for a deleted change from passing all the deleted ones after it.
 	k, limit := key(rowChange, nil, uint64(at)), key(rowChange, nil, uint64(at)+1)

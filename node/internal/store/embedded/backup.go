@@ -100,7 +100,7 @@ func (s *State) renumber(index uint64, before progress, now time.Time) error {
 	b.index, b.generation, b.renewal = index, max(s.generation, before.generation), before.renewal
 	if s.timeline.From != 0 || before.timeline.From != 0 {
 		b.begin(s.timeline.Next(s.last, before.last, b.generation, now, true))
-	} else { // the cluster may have members that know no lives
+	} else { // the cluster may have members that know no timelines
 		b.generation++
 		b.last = store.At(wire.MakeEpoch(b.generation, wire.Epoch(s.last).Counter()))
 	}

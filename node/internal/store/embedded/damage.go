@@ -17,7 +17,7 @@ import (
 
 // This file decides which failures show damage, and reports them.
 
-// hasOtherCause tells whether sound files would fail in the same way, for example on a full disk.
+// hasOtherCause reports whether sound files would fail in the same way, for example on a full disk.
 func hasOtherCause(err error) bool {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return !errno.Is(os.ErrNotExist) && errno != syscall.EIO && errno != syscall.EBADMSG
@@ -26,7 +26,7 @@ func hasOtherCause(err error) bool {
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// isDamage tells whether a new copy would remove a failure.
+// isDamage reports whether a new copy would remove a failure.
 func isDamage(err error) bool {
 	damaged := errors.Is(err, store.ErrDamaged) || errors.Is(err, raftgroup.ErrDamaged)
 	return (damaged || errors.Is(err, os.ErrNotExist) || pebble.IsCorruptionError(err)) && !hasOtherCause(err)

@@ -25,7 +25,7 @@ type driver struct {
 	store.Local
 
 	copy   atomic.Pointer[member] // nil: this node has none
-	short  atomic.Bool            // the copy votes, and has no room
+	short  atomic.Bool            // the copy votes, and has no space
 	spared atomic.Bool            // the disk is full or failing, and the other copies suffice
 	full   atomic.Bool            // short and not spared: no message is stored
 	keptUp atomic.Int64           // when the copy was opened or last reached wanted, by clock.Now
@@ -110,8 +110,8 @@ func (h *driver) Reconcile(ctx context.Context) error {
 		}
 		return nil
 	}
-	h.noteRoom(ctx, c, voters)
-	if err := h.noteProgress(c); err != nil {
+	h.checkCapacity(ctx, c, voters)
+	if err := h.recordProgress(c); err != nil {
 		return err
 	}
 	switch {
@@ -148,7 +148,7 @@ func (h *driver) open(founders []wire.NodeID) error {
 	}
 	c.clock = h.Clock
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
-	h.noteAside()                      // before lost can see an empty copy
+	h.recordAside()                    // before lost can see an empty copy
 	h.election.Store(c.Store)
 	h.copy.Store(&member{c})
 	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)
@@ -161,7 +161,7 @@ func (h *driver) spareSpace() uint64 {
 	return free - min(free, h.Capacity.Reserve())
 }
 
-func (h *driver) noteProgress(c *member) error {
+func (h *driver) recordProgress(c *member) error {
 	last := c.Last()
 	if !h.isMember && last > 0 { // an empty copy would look damaged after a restart
 		if err := h.RecordMember(); err != nil {
@@ -176,10 +176,10 @@ func (h *driver) noteProgress(c *member) error {
 	return nil
 }
 
-// roomRetry is the pause after a failure to make room.
-const roomRetry = 5 * time.Second
+// compactRetry is the pause after a failure to make space.
+const compactRetry = 5 * time.Second
 
-// Remedy implements store.Driver.
+// Repair implements store.Driver.
 func (h *driver) Repair(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -207,14 +207,14 @@ func (h *driver) keepFreeing(ctx context.Context) {
 			continue
 		}
 		var err error
-		if !h.MayGrow(0) { // the disk is short of room, and not only --store-max
+		if !h.MayGrow(0) { // the disk is short of space, and not only --store-max
 			err = c.Shrink(ctx)
 		}
 		err = errors.Join(err, c.Free(ctx))
 		rested = clock.Now() + compactRest*(clock.Now()-began)
 		if err != nil && ctx.Err() == nil {
 			h.Log.Warn("deleted messages still take room; trying again", "err", err)
-			clock.Sleep(ctx, roomRetry)
+			clock.Sleep(ctx, compactRetry)
 		}
 	}
 }

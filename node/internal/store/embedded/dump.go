@@ -81,7 +81,7 @@ func OpenDump(ctx context.Context, dir string, backup io.Reader) (store.Dump, er
 // open does without OpenState, whose caches are for a store that serves.
 func (d *dump) open() (err error) {
 	cfg := StateConfig{Dir: d.dir, FS: vfs.Default, Log: slog.New(slog.DiscardHandler), Fatal: d.stop}
-	if err := errors.Join(checkPebbleFormat(cfg.FS, d.dir), checkRoom(cfg.FS, d.dir)); err != nil {
+	if err := errors.Join(checkPebbleFormat(cfg.FS, d.dir), checkWritable(cfg.FS, d.dir)); err != nil {
 		return err
 	}
 	d.s.fs = guard(cfg)
@@ -95,7 +95,7 @@ func (d *dump) open() (err error) {
 	if d.s.progress, err = d.s.readProgress(); err != nil {
 		return err
 	}
-	if err := d.each([]byte{rowIndex}, d.notePlace); err != nil {
+	if err := d.each([]byte{rowIndex}, d.recordPlace); err != nil {
 		return err
 	}
 	return d.findNames()
@@ -142,8 +142,8 @@ func (d *dump) each(prefix []byte, visit func(k, v []byte) error) (err error) {
 	return err
 }
 
-// notePlace reverses a row of the index. A message has its place in its own row.
-func (d *dump) notePlace(k, v []byte) error {
+// recordPlace reverses a row of the index. A message has its place in its own row.
+func (d *dump) recordPlace(k, v []byte) error {
 	if bytes.HasPrefix(v, []byte{byte(store.Send)}) {
 		return nil
 	}
@@ -220,7 +220,7 @@ func (d *dump) copySender(k, v []byte) error {
 }
 
 func (d *dump) copyAttribute(k, v []byte) error {
-	note, err := decodeAttribute(k, v)
+	attribute, err := decodeAttribute(k, v)
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (d *dump) copyAttribute(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	return d.to.Attribute(namespace, note)
+	return d.to.Attribute(namespace, attribute)
 }
 
 func (d *dump) copyRule(k, v []byte) error     { return d.to.Rule(string(k[1:]), v) }

@@ -113,7 +113,7 @@ func (s *State) rowKinds() (kinds []byte, err error) {
 	return kinds, it.Close()
 }
 
-// NeedsUpgrade tells whether an Upgrade would change the format of the state.
+// NeedsUpgrade reports whether an Upgrade would change the format of the state.
 func (g *Group) NeedsUpgrade() bool {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()

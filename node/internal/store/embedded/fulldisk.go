@@ -20,7 +20,7 @@ import (
 // a blob file fails, or its sync, Pebble calls Abort on the finished file and panics.
 //
 // So guardedFS never reports these failures to Pebble. It repeats the last write until the disk has
-// room. If that takes too long, or after any other failure, the member stops. The file is
+// space. If that takes too long, or after any other failure, the member stops. The file is
 // incomplete then, and must not become part of the database. So from then on Pebble can neither
 // create a file nor write to its manifest. The next start deletes the file and applies the log
 // again.
@@ -28,8 +28,8 @@ import (
 // guardedFS is the file system of a State. Its methods are safe for concurrent use.
 type guardedFS struct {
 	vfs.FS
-	fatal    func(error)
-	patience time.Duration // how long a last write waits for room
+	fatal   func(error)
+	maxWait time.Duration // how long a last write waits for space
 
 	// alive ends when the member stops or closes. Nothing waits for the disk after that.
 	alive  context.Context
@@ -40,7 +40,7 @@ type guardedFS struct {
 }
 
 func guard(cfg StateConfig) *guardedFS {
-	fs := &guardedFS{FS: cfg.FS, fatal: cfg.Fatal, patience: roomPatience}
+	fs := &guardedFS{FS: cfg.FS, fatal: cfg.Fatal, maxWait: spaceWait}
 	fs.alive, fs.end = context.WithCancelCause(context.Background())
 	return fs
 }
@@ -48,8 +48,8 @@ func guard(cfg StateConfig) *guardedFS {
 var errClosing = errors.New("the stored conversations are being closed")
 
 const (
-	roomPatience = time.Minute
-	roomPoll     = 100 * time.Millisecond
+	spaceWait = time.Minute
+	spacePoll = 100 * time.Millisecond
 
 	// Pebble writes through a buffer of this size. Only the last write of a file can be shorter.
 	pebbleBuffer = 4096
@@ -128,8 +128,8 @@ func (f *blobFile) Write(b []byte) (int, error) {
 		return n, err
 	}
 	written, err := f.File.Write(b)
-	for end := time.Now().Add(f.fs.patience); datadir.IsFull(err) && f.fs.alive.Err() == nil && time.Now().Before(end); {
-		time.Sleep(roomPoll)
+	for end := time.Now().Add(f.fs.maxWait); datadir.IsFull(err) && f.fs.alive.Err() == nil && time.Now().Before(end); {
+		time.Sleep(spacePoll)
 		var n int
 		n, err = f.File.Write(b[written:])
 		written += n
@@ -163,14 +163,14 @@ func (f *blobFile) Close() error {
 	f.check(f.File.Close())
 	if f.refused {
 		_ = f.fs.Remove(f.name) // otherwise the next start does it
-		clock.Sleep(f.fs.alive, min(roomPoll, f.fs.patience))
+		clock.Sleep(f.fs.alive, min(spacePoll, f.fs.maxWait))
 	}
 	return nil
 }
 
-// checkRoom makes sure that Pebble can write the files with which it starts. On a full disk its
+// checkWritable makes sure that Pebble can write the files with which it starts. On a full disk its
 // Open never returns.
-func checkRoom(fs vfs.FS, dir string) error {
+func checkWritable(fs vfs.FS, dir string) error {
 	const enough = 256 << 10
 	name := fs.PathJoin(dir, "room.tmp")
 	f, err := fs.Create(name, vfs.WriteCategoryUnspecified)

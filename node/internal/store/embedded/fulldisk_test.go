@@ -53,7 +53,7 @@ func randomMessages(n, size int) (ops []store.Op) {
 }
 
 // TestFullDiskWithinBlobFile fills the disk at each write and at the sync of a blob file. The
-// flush succeeds once there is room, or the member stops with advice. Nothing is ever lost.
+// flush succeeds once there is space, or the member stops with advice. Nothing is ever lost.
 func TestFullDiskWithinBlobFile(t *testing.T) {
 	ops := randomMessages(10, 1000)
 	for at, more := int64(0), true; more; at++ {
@@ -80,7 +80,7 @@ func flushOnFullDisk(t *testing.T, faults *blobFaults, ops []store.Op) {
 	}
 	staysFull := faults.times > 1
 	if staysFull {
-		s.fs.patience = 0
+		s.fs.maxWait = 0
 	}
 	applyNext(t, s, ops...)
 	flushed := make(chan error, 1)

@@ -89,7 +89,7 @@ func (g *Group) Close() error {
 	err := g.Store.Close()
 	close(g.machine.replaced) // Raft has ended, so nothing else closes it
 	g.machine.mu.RLock()
-	g.machine.state.fs.end(errClosing) // a flush that waits for room has a read lock
+	g.machine.state.fs.end(errClosing) // a flush that waits for space has a read lock
 	g.machine.mu.RUnlock()
 	g.machine.mu.Lock()
 	defer g.machine.mu.Unlock()
@@ -288,7 +288,7 @@ func (m *machine) Size() uint64 {
 	return m.state.Size()
 }
 
-// Free gives back the room of what was deleted.
+// Free gives back the space of what was deleted.
 func (g *Group) Free(ctx context.Context) (err error) {
 	if err := g.machine.enter(); err != nil {
 		return err

@@ -20,8 +20,8 @@ import (
 )
 
 // This file decides what a node does with a copy whose disk it cannot trust. It closes the copy, and
-// the others continue without it. An intact copy is opened again once it has room to catch up. A damaged
-// one is replaced, and so is an intact one that only takes the room of its successor. DESIGN.md says why
+// the others continue without it. An intact copy is opened again once it has space to catch up. A damaged
+// one is replaced, and so is an intact one that only takes the space of its successor. DESIGN.md says why
 // the steps have this order.
 
 // phase is how far that has come.
@@ -58,7 +58,7 @@ func (r *repair) now() condition {
 	return r.condition
 }
 
-// in changes the condition if it is in one of these phases, and tells whether it was.
+// in changes the condition if it is in one of these phases, and reports whether it was.
 func (r *repair) in(change func(*condition), phases ...phase) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +82,7 @@ func causeOf(err error) string {
 	return cause
 }
 
-// found notes damage with which the copy can continue. It returns the error for users.
+// found records damage with which the copy can continue. It returns the error for users.
 func (h *driver) found(err error) error {
 	cause := causeOf(err)
 	if h.repair.in(func(c *condition) { *c = condition{phase: suspect, cause: cause} }, sound, filling) {
@@ -121,10 +121,10 @@ func (h *driver) suspend(cause string, size uint64) {
 	}
 }
 
-// attributeRoom decides what a lack of room means. It stops the store if the copy has reached --store-max, or
-// if too few other copies have room. Otherwise the copy continues on half of the reserve, so that it can
+// checkCapacity decides what a lack of space means. It stops the store if the copy has reached --store-max, or
+// if too few other copies have space. Otherwise the copy continues on half of the reserve, so that it can
 // still compact, and is then closed. The other half belongs to the routing log.
-func (h *driver) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
+func (h *driver) checkCapacity(ctx context.Context, c *member, voters []wire.NodeID) {
 	short := slices.Contains(voters, h.Self) && !h.MayGrow(c.Size()) // the majority does not need other copies
 	h.short.Store(short)                                             // first, so that two nodes do not rely on each other
 	spared := !h.MayGrow(0) && h.othersSuffice(h.Survey(ctx))
@@ -147,7 +147,7 @@ func (h *driver) setFull(full bool) {
 	h.FullChanged()
 }
 
-// othersSuffice tells whether a majority is sound and has room.
+// othersSuffice reports whether a majority is sound and has space.
 func (h *driver) othersSuffice(all []store.Copy) bool {
 	others := slices.DeleteFunc(slices.Clone(all), func(c store.Copy) bool { return c.Full || c.Node.ID == h.Self })
 	return h.Redundancy.CopiesSuffice(others)
@@ -156,8 +156,8 @@ func (h *driver) othersSuffice(all []store.Copy) bool {
 // resumePauses spaces the attempts to use a disk that keeps failing.
 var resumePauses = backoff.Policy{First: healEvery, Max: time.Minute}
 
-// resume lets Reconcile open an intact copy again once the disk has room for what the copy has missed. A copy
-// that the others need may use the reserve. A closed copy applies no deletions, so one that lacks the room
+// resume lets Reconcile open an intact copy again once the disk has space for what the copy has missed. A copy
+// that the others need may use the reserve. A closed copy applies no deletions, so one that lacks the space
 // is replaced as soon as the writer's fits in its place. The error says why it stays closed.
 func (h *driver) resume(ctx context.Context, now condition) error {
 	all := h.Survey(ctx)
@@ -188,8 +188,8 @@ func (h *driver) resume(ctx context.Context, now condition) error {
 	return nil
 }
 
-// noteRefusedCopy closes an open copy if the writer's does not fit beside it, but would in its place.
-func (h *driver) noteRefusedCopy(ctx context.Context) {
+// recordRefusedCopy closes an open copy if the writer's does not fit beside it, but would in its place.
+func (h *driver) recordRefusedCopy(ctx context.Context) {
 	c := h.copy.Load()
 	if c == nil || c.machine.incoming.progress().ShortBy == 0 {
 		return
@@ -200,7 +200,7 @@ func (h *driver) noteRefusedCopy(ctx context.Context) {
 	}
 }
 
-// reconcileRepair does the steps that belong to Reconcile. It tells whether the node may have an open copy.
+// reconcileRepair does the steps that belong to Reconcile. It reports whether the node may have an open copy.
 func (h *driver) reconcileRepair(voters []wire.NodeID) bool {
 	switch now, c := h.repair.now(), h.copy.Load(); {
 	case now.phase == unusable:
@@ -259,9 +259,9 @@ func (h *driver) keepHealing(ctx context.Context) {
 		switch {
 		case now.phase == sound:
 			h.tidyAside(ctx)
-			h.noteRefusedCopy(ctx)
+			h.recordRefusedCopy(ctx)
 		case now.phase == filling:
-			h.noteRefusedCopy(ctx)
+			h.recordRefusedCopy(ctx)
 		case now.phase == closed && now.intact:
 			if err = h.resume(ctx, now); err == nil {
 				h.repair.in(func(c *condition) { c.obstacle = "" }, closed)

@@ -204,7 +204,7 @@ func (m *machine) formerFiles(dir string, sender uint64) map[offeredFile]bool {
 // spaceAfterCopy is the disk space that a large copy leaves to the logs.
 const spaceAfterCopy = 64 << 20
 
-// checkSpaceFor refuses a transfer that would fill the disk, or have attributeRoom close the member before its
+// checkSpaceFor refuses a transfer that would fill the disk, or have checkCapacity close the member before its
 // end. The rest of the store's reserve does not count: a member whose disk is short may need the new copy
 // to get rid of a larger one.
 func (m *machine) checkSpaceFor(missing uint64) error {

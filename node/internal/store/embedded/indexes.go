@@ -29,7 +29,7 @@ func (b *batch) Index() error {
 	return nil
 }
 
-// writeIndexes must follow the rows of conversations and notes.
+// writeIndexes must follow the rows of conversations and attributes.
 func (b *batch) writeIndexes() error {
 	if b.format < store.Format7 {
 		return nil
@@ -51,7 +51,7 @@ func (x *indexer) result() *State {
 	return x.after
 }
 
-// followGroups notes which groups exist, and which of them are in long lists.
+// followGroups records which groups exist, and which of them are in long lists.
 func (x *indexer) followGroups() error {
 	rooms, shrunk := map[hash]*store.Change{}, map[hash]bool{}
 	for i := range x.b.Fresh {

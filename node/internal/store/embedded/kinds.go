@@ -51,7 +51,7 @@ func (b *batch) Expire(e store.Expiry) error {
 	return nil
 }
 
-func (b *batch) NotePushed(p store.PushMark) error {
+func (b *batch) SetPushed(p store.PushMark) error {
 	b.pushed = max(b.pushed, p.UpTo)
 	return nil
 }

@@ -55,7 +55,7 @@ func (x *indexer) hasList(user hash) bool {
 	return changed || x.b.s.longLists[user]
 }
 
-// plan notes an update for writeLists.
+// plan records an update for writeLists.
 func (x *indexer) plan(user, conv hash, u store.ListUpdate) {
 	x.totals[user] += 0
 	x.updates[[2]hash{user, conv}] = u.Merge(x.updates[[2]hash{user, conv}])
@@ -175,8 +175,8 @@ func (x *indexer) recount(user, conv hash) (e listEntry, _ error) {
 		return e, err
 	}
 	k, muted := store.MutedAttribute(m.To)
-	note, err := s.get(attributeKey(user, k))
-	e.unread, e.muted = head.Unread, len(note) > attributeNumbers && note[attributeNumbers] == muted
+	attribute, err := s.get(attributeKey(user, k))
+	e.unread, e.muted = head.Unread, len(attribute) > attributeNumbers && attribute[attributeNumbers] == muted
 	return e, err
 }
 

@@ -110,7 +110,7 @@ func (h *driver) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}
-	// A log that still has its first entry would be replayed, with all deleted messages. The node has room only for a copy.
+	// A log that still has its first entry would be replayed, with all deleted messages. The node has space only for a copy.
 	if err := c.Remove(ctx, id); err != nil {
 		return 0, err
 	}
@@ -129,7 +129,7 @@ func named(what string, id wire.NodeID, err error) error {
 	return fmt.Errorf("%s node %s: %w", what, id, err)
 }
 
-// caughtUp tells whether a member has everything that was stored before the call. It waits a
+// caughtUp reports whether a member has everything that was stored before the call. It waits a
 // moment, because a follower learns of each commit only with the next entry. So the follower of a
 // busy store never has the latest change.
 func (h *driver) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
@@ -137,7 +137,7 @@ func (h *driver) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
 	return clock.Sleep(ctx, store.Tick) && h.Reached(ctx, id, last)
 }
 
-// lost tells whether no copy is left, because a cluster was recovered from nodes that had none. All
+// lost reports whether no copy is left, because a cluster was recovered from nodes that had none. All
 // nodes must say so. Until each founder has opened its copy, the store may be about to be founded.
 func (h *driver) lost(ctx context.Context, c *member, founders, voters []wire.NodeID) bool {
 	if c.HasState() {

@@ -91,11 +91,11 @@ func (r mqttStateRows) Kept(at []uint64) ([]*mqttstate.Kept, error) {
 	return store.KeptOf(changes, r.s.attributesIn)
 }
 
-func (r mqttStateRows) Members(seats []mqttstate.Membership) ([]bool, error) {
-	taken := make([]bool, len(seats))
-	for i, seat := range seats {
-		group := conversation(seat.Tenant, "", store.AddressOf(wire.ToGroup, seat.Group))
-		m, err := r.s.membership(hashOfUser(seat.Tenant, seat.User), group)
+func (r mqttStateRows) Members(memberships []mqttstate.Membership) ([]bool, error) {
+	taken := make([]bool, len(memberships))
+	for i, membership := range memberships {
+		group := conversation(membership.Tenant, "", store.AddressOf(wire.ToGroup, membership.Group))
+		m, err := r.s.membership(hashOfUser(membership.Tenant, membership.User), group)
 		if err != nil {
 			return nil, err
 		}

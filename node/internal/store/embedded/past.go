@@ -110,7 +110,7 @@ func (s *State) reaches(q *store.PastQuery, r *store.Reply) (all map[hash]*reach
 	return all, err
 }
 
-// changedSince tells whether a message was stored, recalled or deleted after a change.
+// changedSince reports whether a message was stored, recalled or deleted after a change.
 func (s *State) changedSince(conv hash, since store.At) (bool, error) {
 	top, lately, back := s.heads.get(conv)
 	if lately || since >= back {

@@ -43,7 +43,7 @@ func (b *batch) followLeave(join *store.Change, conv hash) error {
 func (b *batch) AddForget(c *store.Change, i int) error {
 	conv := b.Places[i].Conversation
 	b.list(b.Places[i], c.At, indexValue(c.Kind, hash{}, 0))
-	return errors.Join(b.forget(conv, c.Seq), b.noteDeletion(c, conv), b.clearSpans(c, conv))
+	return errors.Join(b.forget(conv, c.Seq), b.recordDeletion(c, conv), b.clearSpans(c, conv))
 }
 
 // AddErase implements store.Rows.
@@ -62,7 +62,7 @@ func (b *batch) AddErase(c *store.Change, i int) error {
 	return b.AddForget(c, i)
 }
 
-func (b *batch) noteDeletion(c *store.Change, conv hash) error {
+func (b *batch) recordDeletion(c *store.Change, conv hash) error {
 	last, err := b.s.deletion(conv)
 	if b.deleted == nil {
 		b.deleted = map[hash]store.Seq{}
@@ -107,7 +107,7 @@ func decodeSpan(k, v []byte) (store.Span, error) {
 	}, nil
 }
 
-// clearSpans notes in which spans a deletion leaves no message. Their users need no news of later
+// clearSpans records in which spans a deletion leaves no message. Their users need no news of later
 // deletions.
 func (b *batch) clearSpans(c *store.Change, conv hash) (err error) {
 	end := after(key(rowOpenSpan, []hash{conv}, uint64(c.Seq)))

@@ -2,7 +2,7 @@ package embedded
 
 import "imroute/node/internal/store"
 
-// Repeats tells whether an op is a message whose sender has reached its id. Applying it stores
+// Repeats reports whether an op is a message whose sender has reached its id. Applying it stores
 // nothing, and finds the first answer. It is false if the copy cannot be read.
 func (g *Group) Repeats(o *store.Op) bool {
 	if o.Kind != store.Send || g.machine.enter() != nil {

@@ -41,8 +41,8 @@ func (e *effort) spent() bool {
 	return e.changes >= 1<<16 || e.bytes > 64<<20 || e.indexRows >= 1<<22
 }
 
-// note counts a change that was read, and drops what the search does not need of it.
-func (e *effort) note(c *store.Change) {
+// record counts a change that was read, and drops what the search does not need of it.
+func (e *effort) record(c *store.Change) {
 	e.changes++
 	e.bytes += store.Size(c)
 	c.Payload, c.Refs = nil, nil
@@ -83,7 +83,7 @@ func (r *repeats) follow(id wire.MessageID, last store.Latest) (*store.Change, e
 		case err != nil:
 			return nil, err
 		case c != nil:
-			l.note(c)
+			l.record(c)
 			l.messages, l.next = append(l.messages, c), store.Previous(c)
 		case id.Counter == last.ID: // it is the deleted one
 			return nil, nil
@@ -110,7 +110,7 @@ func (r *repeats) cross(l *chain, sender uint64) (err error) {
 		if err := store.DecodeChange(&c, v); err != nil {
 			return err
 		}
-		r.gaps.note(&c)
+		r.gaps.record(&c)
 		if c.Kind == store.Send && c.Sender == sender {
 			l.next = store.At(number(k, 0))
 			return nil
@@ -177,7 +177,7 @@ func (r *repeats) lastOf(sender uint64, author, conv hash, low, high store.Seq) 
 		if c == nil {
 			continue
 		}
-		r.probes.note(c)
+		r.probes.record(c)
 		if c.Sender == sender {
 			return c, nil
 		}

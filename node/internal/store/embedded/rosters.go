@@ -70,7 +70,7 @@ func (a answerer) Rooms(q store.RoomsQuery) (store.Reply, error) {
 // state without indexes, so it reads those of all users. The hash tells whose group a name is.
 func (s *State) groupsAfter(tenant, name string) (groups []*store.RoomRow, err error) {
 	seen := map[hash]*store.RoomRow{} // nil: of another tenant
-	note := func(k, group []byte, members int) {
+	add := func(k, group []byte, members int) {
 		if string(group) <= name {
 			return
 		}
@@ -86,11 +86,11 @@ func (s *State) groupsAfter(tenant, name string) (groups []*store.RoomRow, err e
 	}
 	for k, v := range s.rows([]byte{rowMembership}, []byte{rowMembership + 1}, false, &err) {
 		if wire.Kind(v[32]) == wire.ToGroup {
-			note(k, v[33:], 1)
+			add(k, v[33:], 1)
 		}
 	}
 	for k, v := range s.rows([]byte{rowWritten}, []byte{rowWritten + 1}, false, &err) {
-		note(k, v, 0)
+		add(k, v, 0)
 	}
 	return groups, err
 }

@@ -88,14 +88,14 @@ type progress struct {
 //	g group user → name               the members of each group
 //	w user group → name               the groups in which each user has written
 //	r scope → rules                   how long to keep messages
-//	f from → after seq changes        the lives of the store
+//	f from → after seq changes        the timelines of the store
 //	d conversation → seq at           its last deletion
 //	p user group joined → span        memberships that have ended
 //	q group until user → joined       those spans that are open
 //	n tenant → bytes messages quota   see Usage
 //	t → time                          when the state took format 3
-//	x key → value                     a row of the ledger of sessions
-//	o shelf key → size at place value  a history.Note
+//	x key → value                     a row of the MQTT state
+//	o namespace key → size at place value  a store.Attribute
 //	h user → unread                   the total of a long list, see lists.go
 //	k user conversation → entry       its direct conversations
 //	i user ^at → conversation         their order
@@ -176,7 +176,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	}
 	err := checkPebbleFormat(cfg.FS, cfg.Dir)
 	if err == nil {
-		err = checkRoom(cfg.FS, cfg.Dir)
+		err = checkWritable(cfg.FS, cfg.Dir)
 	}
 	if err == nil {
 		err = checkBlobsPresent(cfg)
@@ -339,7 +339,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	}
 	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
-	s.noteUsage(&b.tally)
+	s.recordUsage(&b.tally)
 	s.learnImports(b)
 	for _, user := range b.lists {
 		s.longLists[user] = true
@@ -388,7 +388,7 @@ const mostHeads = 1 << 17
 
 func (h *heads) begin(at store.At) { h.young, h.from, h.back = map[hash]store.Top{}, at, at }
 
-// put notes heads as they are after the change last. Marks bring heads that are much older.
+// put records heads as they are after the change last. Marks bring heads that are much older.
 func (h *heads) put(all map[hash]store.Top, last store.At) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

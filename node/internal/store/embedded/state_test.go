@@ -215,9 +215,9 @@ func BenchmarkApply(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*len(ops)), "µs/message")
 }
 
-// TestDeletingFreesRoom: a full store gets room by deleting alone, without new messages. Its size
+// TestDeletingFreesSpace: a full store gets space by deleting alone, without new messages. Its size
 // is right after a restart.
-func TestDeletingFreesRoom(t *testing.T) {
+func TestDeletingFreesSpace(t *testing.T) {
 	files := vfs.NewMem()
 	s := openState(t, files)
 	apply := func(op store.Op) {

@@ -33,7 +33,7 @@ func (b *batch) begin(l store.Timeline) {
 	b.set(key(rowTimeline, nil, uint64(l.From)), numbers(uint64(l.After), uint64(l.Seq), l.Changes))
 }
 
-// readTimeline returns the first of the lives that begin after a number, or with back the last one.
+// readTimeline returns the first of the timelines that begin after a number, or with back the last one.
 func (s *State) readTimeline(at store.At, back bool) (store.Timeline, error) {
 	k, v, err := s.row(key(rowTimeline, nil, uint64(at)+1), []byte{rowTimeline + 1}, back)
 	if k != nil && (len(k) != 1+8 || len(v) != 3*8) {
@@ -49,7 +49,7 @@ func decodeTimeline(k, v []byte) store.Timeline {
 	}
 }
 
-// skipped tells whether a number lies between two lives of this store.
+// skipped reports whether a number lies between two timelines of this store.
 func (s *State) skipped(at store.At) (bool, error) {
 	if at == 0 || at >= s.now().timeline.From {
 		return false, nil

@@ -58,8 +58,8 @@ func (s *State) usage(tenant string) (store.Usage, error) {
 	return decodeUsage(tenant, v), err
 }
 
-// noteUsage remembers the rows of a batch that was committed, so that the next one need not read them.
-func (s *State) noteUsage(t *tally) {
+// recordUsage remembers the rows of a batch that was committed, so that the next one need not read them.
+func (s *State) recordUsage(t *tally) {
 	s.counted = s.counted || t.counts
 	for tenant, u := range t.usage {
 		s.usages.Put(tenant, *u)
@@ -133,8 +133,8 @@ func (b *batch) countAll() (err error) {
 	return err
 }
 
-// noteDeleted must be called for each row of the index whose change is deleted.
-func (b *batch) noteDeleted(conv hash, at store.At, indexValue []byte) {
+// recordDeleted must be called for each row of the index whose change is deleted.
+func (b *batch) recordDeleted(conv hash, at store.At, indexValue []byte) {
 	if b.tally.counts && store.Kind(indexValue[0]) == store.Send {
 		b.tally.deleted[at] = deleted{conv, payloadSize(indexValue)}
 	}

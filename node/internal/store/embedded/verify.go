@@ -21,7 +21,7 @@ import (
 // Pebble checks a block only when it reads it, and a checkpoint reads none. This file checks whole
 // files, with the blocks that no query needs at present.
 
-// hasBlocks tells whether a file is a table or has payloads. Such files never change.
+// hasBlocks reports whether a file is a table or has payloads. Such files never change.
 func hasBlocks(name string) bool {
 	return filepath.Ext(name) == ".sst" || filepath.Ext(name) == ".blob"
 }

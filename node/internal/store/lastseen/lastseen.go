@@ -1,4 +1,4 @@
-// Package lastseen notes in the store when users were last connected.
+// Package lastseen records in the store when users were last connected.
 //
 // Each node writes for its own sessions: at a login, at the end of a session, and at long intervals
 // in between, so that the time is roughly right after the node has died. Nothing waits for these
@@ -36,7 +36,7 @@ type Store interface {
 	Read(ctx context.Context, q store.Question) (store.Reply, error)
 }
 
-// Tracker is a node's part in the times. A nil Tracker notes and knows nothing. All methods are safe for
+// Tracker is a node's part in the times. A nil Tracker records and knows nothing. All methods are safe for
 // concurrent use.
 type Tracker struct {
 	store Store
@@ -57,7 +57,7 @@ func New(store Store, now func() time.Time, log *slog.Logger) *Tracker {
 	}
 }
 
-// Count notes that a client's session has begun (1) or ended (-1). It does not block. It ignores generated
+// Count records that a client's session has begun (1) or ended (-1). It does not block. It ignores generated
 // ids, each of which would leave a row that nobody asks for.
 func (b *Tracker) Count(client wire.ClientID, change int) {
 	if b == nil || accounts.Generated(client.ID) {
@@ -69,10 +69,10 @@ func (b *Tracker) Count(client wire.ClientID, change int) {
 	if b.sessions[user] += change; b.sessions[user] == 0 {
 		delete(b.sessions, user)
 	}
-	b.noteLocked(user)
+	b.recordLocked(user)
 }
 
-func (b *Tracker) noteLocked(user wire.ClientID) {
+func (b *Tracker) recordLocked(user wire.ClientID) {
 	if _, waits := b.due[user]; waits || len(b.due) < mostDue+len(b.sessions) {
 		b.due[user] = b.now().UnixMilli()
 		work.Wake(b.wake)
@@ -85,7 +85,7 @@ func (b *Tracker) Withdraw(set *purge.Set) {
 	defer b.mu.Unlock()
 	for user := range set.Users() {
 		delete(b.due, user)
-		b.store.Do(store.UnsightOf(user), writeWait, func(store.Answer, *wire.Error) {}) // the deletion waits for an op of its own
+		b.store.Do(store.DeleteLastSeenOf(user), writeWait, func(store.Answer, *wire.Error) {}) // the deletion waits for an op of its own
 	}
 }
 
@@ -96,7 +96,7 @@ func (b *Tracker) Run(ctx context.Context) {
 	for {
 		select {
 		case <-renew.C:
-			b.noteConnected()
+			b.recordConnected()
 		case <-b.wake:
 			b.write(ctx)
 			clock.Sleep(ctx, pause)
@@ -106,11 +106,11 @@ func (b *Tracker) Run(ctx context.Context) {
 	}
 }
 
-func (b *Tracker) noteConnected() {
+func (b *Tracker) recordConnected() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for user := range b.sessions {
-		b.noteLocked(user)
+		b.recordLocked(user)
 	}
 }
 
@@ -126,7 +126,7 @@ func (b *Tracker) write(ctx context.Context) {
 	outcomes, begun := make(chan written, perRound), 0
 	b.mu.Lock() // so that no write follows the op of Withdraw
 	for user, ms := range b.due {
-		b.store.Do(store.SightOf(user, ms), writeWait, func(_ store.Answer, why *wire.Error) { outcomes <- written{user, ms, why} })
+		b.store.Do(store.SetLastSeenOf(user, ms), writeWait, func(_ store.Answer, why *wire.Error) { outcomes <- written{user, ms, why} })
 		if begun++; begun == perRound {
 			break
 		}
@@ -192,8 +192,8 @@ func (b *Tracker) corrected(user wire.ClientID, ms int64) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, due := b.due[user]; due || b.sessions[user] > 0 { // otherwise it may be right, and the clocks behind
-		b.store.Do(store.UnsightOf(user), writeWait, func(store.Answer, *wire.Error) {}) // the next read tries again
-		b.noteLocked(user)
+		b.store.Do(store.DeleteLastSeenOf(user), writeWait, func(store.Answer, *wire.Error) {}) // the next read tries again
+		b.recordLocked(user)
 	}
 	return now.UnixMilli()
 }

@@ -47,27 +47,27 @@ type batch struct {
 
 	corrections walltime.Corrections // of the decisions
 
-	ops       []Op
-	searched  Rows                // see retainedRows
-	op        *Op                 // the one in hand
-	reached   Limit               // by that op; see explained
-	members   map[Membership]bool // see learn
-	writes    map[string][]byte
-	usage     map[string]Usage
-	touched   []*session
-	turned    map[*subscription]struct{}
-	used      map[uint64]struct{} // streams
-	held      map[uint64]*held
-	retains   map[string]*retained // by key; nil: deleted
-	looked    map[string]*retained // see retainedNow
-	doubtful  [][]byte             // see Sweep.Retained
-	chunk     lastChunk
-	scanned   int             // retained messages
-	handOvers []*subscription // of absent sessions
-	sweeps    bool
-	wills     bool    // the outbox has grown
-	robbed    []Owner // whose connections have lost their sessions
-	refusals  []RefusedWill
+	ops             []Op
+	searched        Rows                // see retainedRows
+	op              *Op                 // the one in hand
+	reached         Limit               // by that op; see explained
+	members         map[Membership]bool // see learn
+	writes          map[string][]byte
+	usage           map[string]Usage
+	touched         []*session
+	turned          map[*subscription]struct{}
+	used            map[uint64]struct{} // streams
+	held            map[uint64]*held
+	retains         map[string]*retained // by key; nil: deleted
+	looked          map[string]*retained // see retainedNow
+	retainedToCheck [][]byte             // see Sweep.Retained
+	chunk           lastChunk
+	scanned         int             // retained messages
+	handOvers       []*subscription // of absent sessions
+	sweeps          bool
+	wills           bool    // the outbox has grown
+	robbed          []Owner // whose connections have lost their sessions
+	refusals        []RefusedWill
 
 	defers        bool
 	newlyDeferred int // entries
@@ -217,7 +217,7 @@ func (b *batch) set(k []byte, v any) { b.writes[string(k)] = encode(v) }
 
 func (b *batch) delete(k []byte) { b.writes[string(k)] = nil }
 
-// reserveRows makes room for more rows at once, if they are many.
+// reserveRows makes space for more rows at once, if they are many.
 func (b *batch) reserveRows(more int) {
 	if more > 1024+len(b.writes) {
 		writes := make(map[string][]byte, len(b.writes)+more)
@@ -236,7 +236,7 @@ func (b *batch) sortedRows() []Row {
 }
 
 // fits reports whether an op may store more.
-func (b *batch) fits(op *Op, bytes int) bool { return !op.NoRoom && b.take(op.Client.Tenant, bytes) }
+func (b *batch) fits(op *Op, bytes int) bool { return !op.StoreFull && b.take(op.Client.Tenant, bytes) }
 
 func (b *batch) count(tenant string, messages, bytes int) {
 	u := b.usage[tenant]
@@ -253,7 +253,7 @@ func (b *batch) touch(s *session) {
 }
 
 func (b *batch) sweep(c *Sweep) {
-	b.sweeps, b.doubtful = true, append(b.doubtful, c.Retained...)
+	b.sweeps, b.retainedToCheck = true, append(b.retainedToCheck, c.Retained...)
 	b.sweepFences()
 	for _, at := range c.Sent {
 		b.removeOutgoing(at)

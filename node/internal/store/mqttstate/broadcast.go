@@ -86,7 +86,7 @@ func (b *batch) broadcast(to *cohort, e entry) (queued int) {
 
 // deferEntry does to a session's record what enqueue does.
 func (l *State) deferEntry(s *session, c *broadcast) (queued bool) {
-	if queued = s.hasRoom(c.Entry.Size); queued {
+	if queued = s.hasCapacity(c.Entry.Size); queued {
 		s.countEntry(&c.Entry)
 	} else {
 		s.countDrop()

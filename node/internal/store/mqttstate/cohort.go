@@ -76,7 +76,7 @@ func (r *recipients) finishCohorts() {
 	slices.SortFunc(r.cohorts, func(x, y *cohort) int { return cmp.Compare(x.numbers[0], y.numbers[0]) })
 }
 
-// giveAll queues a message for its recipients, and returns how many had room.
+// giveAll queues a message for its recipients, and returns how many had space.
 func (b *batch) giveAll(to recipients, e entry) (queued int) {
 	for _, c := range to.cohorts {
 		queued += b.broadcast(c, e)

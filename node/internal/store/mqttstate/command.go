@@ -14,7 +14,7 @@ type Op struct {
 	// A node may send an op twice. Publish and Subscribe must not take effect twice, so they are
 	// numbered within a stream, from 1 on and without a gap. All other commands have no Stream.
 	Stream, ID uint64
-	NoRoom     bool   // the store is full
+	StoreFull  bool   // some copy has no space for more
 	Command    []byte // see Command.Encode
 }
 
@@ -69,13 +69,13 @@ type Will struct {
 	Message []byte `cbor:"1,keyasint"`           // an encoded mqttmsg.Message
 	Delay   uint32 `cbor:"2,keyasint,omitempty"` // in seconds
 	Expiry  uint32 `cbor:"3,keyasint,omitempty"` // of the message, in seconds from its publication; 0: never
-	// Unpaid is set by the MQTT state, if it had no room for the will. See admitWill.
+	// Unpaid is set by the MQTT state, if it had no space for the will. See admitWill.
 	Unpaid bool `cbor:"4,keyasint,omitempty"`
 	// OfMember says that the client has no grant for the topic, from raftfsm.PrivateFeatureLevel on.
 	OfMember bool `cbor:"5,keyasint,omitempty"`
 }
 
-// Close notes that a connection has ended.
+// Close records that a connection has ended.
 type Close struct {
 	// Unseen says that the connection's node has died. Nothing is known then but that the will is due.
 	Unseen   bool   `cbor:"1,keyasint,omitempty"`
@@ -168,7 +168,7 @@ type Sweep struct {
 //
 //	OK          it has taken effect
 //	NotOwner    the session belongs to another connection, or is gone, or a fence shuts the connection out
-//	Full        there is no room; At is the Limit that was reached
+//	Full        there is no space; At is the Limit that was reached
 //	Forbidden   the policy refuses a Publish
 //	OutOfOrder  an earlier op of the stream is missing, so the stream has ended
 //	Unknown     it is a repeat, and may have been refused the first time, or replaced since
@@ -177,7 +177,7 @@ type Answer struct {
 	At      uint64
 	Found   bool
 	Repeat  bool   // the packet id of a Publish was in use
-	Dropped bool   // the queue of some session had no room for the message, or the store none for an Open's will
+	Dropped bool   // the queue of some session had no space for the message, or the store none for an Open's will
 	Vacant  uint64 // has a bit for each share in Publish.Mixed that has no member, the lowest for the first
 }
 
@@ -186,7 +186,7 @@ func (a Answer) Scanned() int { return int(a.Vacant) }
 
 // Limits.
 const (
-	// MaxCommand leaves room for the longest topic and some properties beside the largest payload
+	// MaxCommand leaves space for the longest topic and some properties beside the largest payload
 	// that a node may allow.
 	MaxCommand = 16<<20 + 512<<10
 	// Window is how many places after its first unacknowledged one a session may get.
@@ -197,7 +197,7 @@ const (
 	// MaxRetainedScan is how many retained topics the search for a filter may visit, so that a Subscribe
 	// still queues their messages.
 	MaxRetainedScan = 100_000
-	// MaxMixed is how many bits an answer has room for.
+	// MaxMixed is how many bits an answer has space for.
 	MaxMixed = 60
 	// RowBytes is what a message, a session or a subscription counts beside its content.
 	RowBytes = 100

@@ -14,7 +14,7 @@ func TestFrozenCorrectionWithItsFirstStamp(t *testing.T) {
 	decisions, err := readDecisions(readAll(t, "../../../../testdata/formats/8/ledger-agreed-time/facts"))
 	if want := (walltime.Corrections{{From: 10 * hour, To: 100 * hour, Since: 9 * hour, Attested: true}}); err != nil ||
 		!slices.Equal(decisions.corrections, want) {
-		t.Errorf("the facts are %+v: %v", decisions, err)
+		t.Errorf("the decisions are %+v: %v", decisions, err)
 	}
 }
 

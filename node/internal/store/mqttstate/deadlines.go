@@ -135,7 +135,7 @@ func (w *waiters) wake(o Owner) {
 	}
 }
 
-// maintenanceAtOnce bounds each list of chores.
+// maintenanceAtOnce bounds each list of Maintenance.
 const maintenanceAtOnce = 1000
 
 // Maintenance is what the writer must see to.

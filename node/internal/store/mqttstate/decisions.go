@@ -61,8 +61,8 @@ func DecisionsOf(judge Judge, speeches []Speech) *Decisions {
 		if judge.MaySpeak(s.Client, s.Topic) != nil {
 			f.Barred = append(f.Barred, s.digest())
 		}
-		if seat := membershipOf(s.Client, s.Topic); !listed[seat] && judge.ForMembers(seat.Tenant, seat.Group) {
-			listed[seat], f.Private = true, append(f.Private, seat)
+		if membership := membershipOf(s.Client, s.Topic); !listed[membership] && judge.ForMembers(membership.Tenant, membership.Group) {
+			listed[membership], f.Private = true, append(f.Private, membership)
 		}
 	}
 	return f
@@ -87,7 +87,7 @@ func OpenOf(speeches []Speech, isOpen func(tenant, group string) bool) (digests 
 // has those of the wills that come with the commands. The next batch must be asked about them too,
 // because it may be made before this one is applied.
 func (l *State) Speeches(ops []Op) (all, brought []Speech, err error) {
-	note := func(list []Speech, client wire.ClientID, encoded []byte) []Speech {
+	add := func(list []Speech, client wire.ClientID, encoded []byte) []Speech {
 		m, err := mqttmsg.Decode(encoded)
 		if err != nil { // the command is refused
 			return list
@@ -100,12 +100,12 @@ func (l *State) Speeches(ops []Op) (all, brought []Speech, err error) {
 		switch err := wire.UnmarshalLong(op.Command, &c); {
 		case err != nil:
 		case c.Publish != nil:
-			all = note(all, op.Client, c.Publish.Message)
+			all = add(all, op.Client, c.Publish.Message)
 			if from := c.Publish.From; from != nil && from.First {
 				others = append(others, op.Client)
 			}
 		case c.Open != nil && c.Open.Will != nil:
-			brought, others = note(brought, op.Client, c.Open.Will.Message), append(others, op.Client)
+			brought, others = add(brought, op.Client, c.Open.Will.Message), append(others, op.Client)
 		case c.Ack != nil:
 			all = c.Ack.appendSpeeches(all, op.Client)
 		case c.Close != nil:
@@ -118,10 +118,10 @@ func (l *State) Speeches(ops []Op) (all, brought []Speech, err error) {
 		for _, client := range others {
 			s := l.sessions[client]
 			if s != nil && s.will != nil {
-				all = note(all, client, s.will.Message)
+				all = add(all, client, s.will.Message)
 			}
 			if s != nil && s.former != nil {
-				all = note(all, client, s.former.Will.Message)
+				all = add(all, client, s.former.Will.Message)
 			}
 		}
 		return nil
@@ -176,8 +176,8 @@ func readDecisions(encoded []byte) (*decisions, error) {
 	for _, h := range given.Hidden {
 		f.hidden[string(h.Topic)] = h.Sessions
 	}
-	for _, seat := range given.Private {
-		f.private[Topic{seat.Tenant, seat.Group}] = true
+	for _, membership := range given.Private {
+		f.private[Topic{membership.Tenant, membership.Group}] = true
 	}
 	for _, d := range given.Open {
 		f.open[string(d)] = true

@@ -21,7 +21,7 @@ type Connection struct {
 	Epoch   wire.Epoch `cbor:"3,keyasint"`
 	// First says that the connection may have no fence yet.
 	First bool `cbor:"4,keyasint,omitempty"`
-	// Halts says that the client will repeat this message if there is no room. None of the connection's
+	// Halts says that the client will repeat this message if there is no space. None of the connection's
 	// later ones is stored then.
 	Halts bool `cbor:"5,keyasint,omitempty"`
 }

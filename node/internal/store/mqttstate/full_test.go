@@ -16,7 +16,7 @@ func TestFullStoreTakesNoRowsOfSessions(t *testing.T) {
 	r.publish(retain("t", "state"))
 	whileFull := func(c Command) Answer {
 		op := r.op("a", c)
-		op.NoRoom = true
+		op.StoreFull = true
 		return r.batch([]Op{op})[0]
 	}
 

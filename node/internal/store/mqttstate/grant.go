@@ -43,18 +43,18 @@ func (b *batch) listenersOf(tenant string, m *mqttmsg.Message) eligible {
 }
 
 // membershipsWithoutGrant returns those of the subscribers who get a message only as members.
-func (l *State) membershipsWithoutGrant(tenant string, m *mqttmsg.Message) (seats []Membership) {
+func (l *State) membershipsWithoutGrant(tenant string, m *mqttmsg.Message) (memberships []Membership) {
 	for _, a := range l.audiences(tenant, m.Topic) {
 		for _, sub := range a.plain {
 			if sub.QoS > 0 && !sub.session.Grant.Covers(m) {
-				seats = append(seats, membershipOf(sub.session.client(), m.Topic))
+				memberships = append(memberships, membershipOf(sub.session.client(), m.Topic))
 			}
 		}
 		for _, g := range a.shares {
-			seats = g.appendMemberships(seats, m.Topic)
+			memberships = g.appendMemberships(memberships, m.Topic)
 		}
 	}
-	return seats
+	return memberships
 }
 
 // lostMembership reports whether a will needs a membership that its user no longer has.

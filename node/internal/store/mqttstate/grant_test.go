@@ -34,7 +34,7 @@ func TestQueuesOfAGroupWithoutASetting(t *testing.T) {
 	chat.Restricted = true
 	r.publish(chat, text("team", "sensor"), text("park", "open"))
 	r.batch(nil, Kept{At: 7, From: "backend", To: "team", ToGroup: true, Payload: []byte("stored")})
-	r.seat("eve", true)
+	r.membership("eve", true)
 	r.publish(text("team", "added"))
 	r.want("the member", r.queue("ann/phone"), "chat sensor open stored added")
 	r.want("the client with a grant", r.queue("archive"), "chat sensor open stored added")

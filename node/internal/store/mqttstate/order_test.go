@@ -131,8 +131,8 @@ func TestRefusedConnectionKeepsTheDelayedWill(t *testing.T) {
 	}
 }
 
-// doubted shows what must be published again for a node that has ended.
-func (r *rig) doubted(l *State, o Owner) string {
+// republished shows what must be published again for a node that has ended.
+func (r *rig) republished(l *State, o Owner) string {
 	republishes, unknown, err := l.RepublishesOf(o)
 	republishes = must(republishes, err)
 	more, _, err := RepublishesIn(&r.rows, unknown, nil)
@@ -146,7 +146,7 @@ func (r *rig) doubted(l *State, o Owner) string {
 	return strings.Join(shown, " ")
 }
 
-func TestDoubts(t *testing.T) {
+func TestRepublishes(t *testing.T) {
 	r := newRig(t)
 	c := Connection{Epoch: 1}
 	r.batch([]Op{r.from(c, "old", "0")})
@@ -155,11 +155,11 @@ func TestDoubts(t *testing.T) {
 	other := retain("c", "5")
 	other.From = "other"
 	r.do("other", Command{Publish: publishOf(other)})
-	r.want("from memory", r.doubted(r.l, node1), "a=1 a=2 b=3 b=")
-	r.want("from the rows", r.doubted(must(Load(&r.rows)), Owner{}), "a=2 c=5")
+	r.want("from memory", r.republished(r.l, node1), "a=1 a=2 b=3 b=")
+	r.want("from the rows", r.republished(must(Load(&r.rows)), Owner{}), "a=2 c=5")
 	r.want("nodes", len(must(r.l.Retainers(r.now))), 1)
 	r.want("nodes, much later", len(must(r.l.Retainers(r.now.Add(time.Hour)))), 0)
 
 	r.do("pub", Command{Discard: &Discard{}})
-	r.want("of a deleted user", r.doubted(r.l, node1), "")
+	r.want("of a deleted user", r.republished(r.l, node1), "")
 }

@@ -32,14 +32,14 @@ func (b *batch) privateGroup(tenant, topic string) string {
 }
 
 // learn reads in one round trip which of these memberships are taken, unless the batch knows it.
-func (b *batch) learn(seats []Membership) {
+func (b *batch) learn(memberships []Membership) {
 	if b.members == nil {
 		b.members = map[Membership]bool{}
 	}
 	var asked []Membership
-	for _, seat := range seats {
-		if _, known := b.members[seat]; !known {
-			b.members[seat], asked = false, append(asked, seat)
+	for _, membership := range memberships {
+		if _, known := b.members[membership]; !known {
+			b.members[membership], asked = false, append(asked, membership)
 		}
 	}
 	if len(asked) == 0 {
@@ -50,8 +50,8 @@ func (b *batch) learn(seats []Membership) {
 		b.err = cmp.Or(b.err, err)
 		return
 	}
-	for i, seat := range asked {
-		b.members[seat] = taken[i]
+	for i, membership := range asked {
+		b.members[membership] = taken[i]
 	}
 }
 
@@ -61,40 +61,40 @@ func (b *batch) learnAhead() {
 	if !b.revised() || len(b.decisions.speakers) == 0 {
 		return
 	}
-	seats := slices.Clone(b.decisions.speakers)
+	memberships := slices.Clone(b.decisions.speakers)
 	for group := range b.decisions.private {
-		if len(seats) < BatchEntries {
-			seats = b.appendListeners(seats, group.Tenant, group.Name)
+		if len(memberships) < BatchEntries {
+			memberships = b.appendListeners(memberships, group.Tenant, group.Name)
 		}
 	}
-	b.learn(seats)
+	b.learn(memberships)
 }
 
 // appendListeners appends a membership for each subscription that matches a group.
-func (l *State) appendListeners(seats []Membership, tenant, group string) []Membership {
+func (l *State) appendListeners(memberships []Membership, tenant, group string) []Membership {
 	for _, a := range l.audiences(tenant, group) {
 		for _, sub := range a.plain {
-			seats = append(seats, membershipOf(sub.session.client(), group))
+			memberships = append(memberships, membershipOf(sub.session.client(), group))
 		}
 		for _, g := range a.shares {
-			seats = g.appendMemberships(seats, group)
+			memberships = g.appendMemberships(memberships, group)
 		}
 	}
-	return seats
+	return memberships
 }
 
-func (g *share) appendMemberships(seats []Membership, group string) []Membership {
+func (g *share) appendMemberships(memberships []Membership, group string) []Membership {
 	for sub := range g.members {
-		seats = append(seats, membershipOf(sub.session.client(), group))
+		memberships = append(memberships, membershipOf(sub.session.client(), group))
 	}
-	return seats
+	return memberships
 }
 
-func (b *batch) isMember(seat Membership) bool {
-	if _, known := b.members[seat]; !known {
-		b.learn([]Membership{seat})
+func (b *batch) isMember(membership Membership) bool {
+	if _, known := b.members[membership]; !known {
+		b.learn([]Membership{membership})
 	}
-	return b.members[seat]
+	return b.members[membership]
 }
 
 // eligible tells which sessions may get a message. nil stands for all.
@@ -131,7 +131,7 @@ func (b *batch) listenersFor(op *Op, c *Publish) eligible {
 	return b.listenersOf(op.Client.Tenant, m)
 }
 
-// maxUnpaidWill bounds the will that a session may have beyond the quota or the room of the store.
+// maxUnpaidWill bounds the will that a session may have beyond the quota or the space of the store.
 const maxUnpaidWill = 1 << 10
 
 // admitWill returns the will that a resumed session keeps. Such a session may always connect, so a
@@ -150,7 +150,7 @@ func (b *batch) admitWill(op *Op, s *session, w *Will) *Will {
 }
 
 // maySendWill reports whether a will that is due is published. It is refused like a publish, except
-// that a paid one has its room already. m is its message.
+// that a paid one has its space already. m is its message.
 func (b *batch) maySendWill(s *session, w *Will, m *mqttmsg.Message) bool {
 	if !b.maySpeak(s.client(), m.Topic) {
 		return false
@@ -161,21 +161,21 @@ func (b *batch) maySendWill(s *session, w *Will, m *mqttmsg.Message) bool {
 	if !w.Unpaid {
 		return true
 	}
-	needsRoom := m.Retain && len(m.Payload) > 0 || m.QoS > 0 && b.subscribersLocked(s.Tenant, m.Topic) > 0
-	return !needsRoom || b.fits(b.op, RowBytes+w.size())
+	needsSpace := m.Retain && len(m.Payload) > 0 || m.QoS > 0 && b.subscribersLocked(s.Tenant, m.Topic) > 0
+	return !needsSpace || b.fits(b.op, RowBytes+w.size())
 }
 
 // mayQueueRetained reports whether a subscriber is a member of each private group whose message matches.
 // Otherwise its node must sort the messages, because only that can tell whether a group is open by now.
 func (b *batch) mayQueueRetained(sub *subscription, found []*retained) bool {
-	var seats []Membership
+	var memberships []Membership
 	for _, r := range found {
 		if r.Private && filter.Match(sub.Filter, r.Topic) {
-			seats = append(seats, membershipOf(sub.session.client(), r.Topic))
+			memberships = append(memberships, membershipOf(sub.session.client(), r.Topic))
 		}
 	}
-	b.learn(seats)
-	return !slices.ContainsFunc(seats, func(seat Membership) bool { return !b.members[seat] })
+	b.learn(memberships)
+	return !slices.ContainsFunc(memberships, func(membership Membership) bool { return !b.members[membership] })
 }
 
 // maxDeclines ends the way of a message that the members of a share give back to each other.

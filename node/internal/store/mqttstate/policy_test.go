@@ -28,12 +28,12 @@ func (j rules) MaySpeak(from wire.ClientID, _ string) *wire.Error {
 func withTeam(t *testing.T) (*rig, rules) {
 	r, j := newRig(t), rules{map[string]bool{"team": true}, map[string]bool{}}
 	r.judge = j
-	r.seat("pub", true)
-	r.seat("ann", true)
+	r.membership("pub", true)
+	r.membership("ann", true)
 	return r, j
 }
 
-func (r *rig) seat(user string, member bool) {
+func (r *rig) membership(user string, member bool) {
 	r.rows.SetMember(Membership{Group: "team", User: user}, member)
 }
 
@@ -55,7 +55,7 @@ func TestOnlyMembersQueuesTakeAPrivateGroup(t *testing.T) {
 	r.want("the outsider", r.queue("eve"), "open")
 }
 
-func TestOutsidersCostNoRoom(t *testing.T) {
+func TestOutsidersCostNoSpace(t *testing.T) {
 	r, _ := withTeam(t)
 	r.join("eve", "#", "$share/w/team")
 	before := r.rows.Usage("")
@@ -120,9 +120,9 @@ func TestDeclinedJobsGoToAnotherMember(t *testing.T) {
 
 func TestDeclinedJobLeavesItsQueue(t *testing.T) {
 	for name, story := range map[string]struct{ withoutDecisions, persistentPeer bool }{
-		"no other persistent member": {},
-		"without facts":              {withoutDecisions: true, persistentPeer: true},
-		"alone and without facts":    {withoutDecisions: true},
+		"no other persistent member":  {},
+		"without decisions":           {withoutDecisions: true, persistentPeer: true},
+		"alone and without decisions": {withoutDecisions: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
@@ -161,7 +161,7 @@ func TestJobThatAllDeclineEnds(t *testing.T) {
 func TestSendersAreCheckedWhenTheirMessagesAreStored(t *testing.T) {
 	for name, exclude := range map[string]func(*rig, rules){
 		"barred":  func(_ *rig, j rules) { j.barred["pub"] = true },
-		"removed": func(r *rig, _ rules) { r.seat("pub", false) },
+		"removed": func(r *rig, _ rules) { r.membership("pub", false) },
 	} {
 		for due, makeDue := range map[string]func(*rig){
 			"delay":       func(r *rig) { r.pass(time.Minute) },
@@ -200,7 +200,7 @@ func TestWillsStayWithinTheQuota(t *testing.T) {
 
 func TestWillsInAFullStore(t *testing.T) {
 	r := newRig(t)
-	whileFull := func(op Op) { op.NoRoom = true; r.batch([]Op{op}) }
+	whileFull := func(op Op) { op.StoreFull = true; r.batch([]Op{op}) }
 	reconnect := func(will mqttmsg.Message) { whileFull(r.openOp("pub", Open{Expiry: Never, Will: asWill(will, 0)})) }
 	r.open("pub", Open{Expiry: Never, Will: asWill(retain("a", "paid"), 0)})
 	reconnect(retain("b", "refused"))

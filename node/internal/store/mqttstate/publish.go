@@ -25,24 +25,24 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		return Answer{Code: wire.Forbidden}
 	}
 	to := b.recipients(op.Client.Tenant, m, len(c.Message), c)
-	needsRoom := to.count() > 0 || m.Retain && len(m.Payload) > 0
-	if needsRoom && !b.fits(op, RowBytes+len(c.Message)) {
+	needsSpace := to.count() > 0 || m.Retain && len(m.Payload) > 0
+	if needsSpace && !b.fits(op, RowBytes+len(c.Message)) {
 		return Answer{Code: wire.Full}
 	}
-	if op.NoRoom && c.PacketID != 0 && !m.Retain { // the id is a row too. Deleting frees more than that
+	if op.StoreFull && c.PacketID != 0 && !m.Retain { // the id is a row too. Deleting frees more than that
 		return Answer{Code: wire.Full}
 	}
 	at := b.next()
 	queued := b.store(op.Client.Tenant, at, m, c.Message, to)
 	if m.Retain {
-		b.recents.note(op, c, m, at)
+		b.recents.record(op, c, m, at)
 	}
 	if c.PacketID != 0 {
-		s.noteInbound(c.PacketID, at)
+		s.recordInbound(c.PacketID, at)
 		b.set(s.packetKey(partInbound, c.PacketID), at)
 	}
 	if c.PacketID != 0 && len(c.Pins) > 0 {
-		s.notePins(c.PacketID, pinned{s.Epoch, c.Pins})
+		s.recordPins(c.PacketID, pinned{s.Epoch, c.Pins})
 		b.set(s.packetKey(partPins, c.PacketID), s.pins[c.PacketID])
 	}
 	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < to.count(), Vacant: b.vacant(op, c)}
@@ -177,12 +177,12 @@ func (a *audience) match(sessions []*session, m *mqttmsg.Message) []*session {
 	return sessions
 }
 
-// choose returns the member whose turn it is, or nil if none is eligible. Those with room in their queues
+// choose returns the member whose turn it is, or nil if none is eligible. Those with space in their queues
 // come first, and among them the connected ones.
 func (g *share) choose(size int, among eligible) (best *subscription) {
 	rank := func(sub *subscription) int {
 		switch s := sub.session; {
-		case !s.hasRoom(size):
+		case !s.hasCapacity(size):
 			return 2
 		case !s.connected():
 			return 1
@@ -236,7 +236,7 @@ func (b *batch) hold(tenant string, at uint64, size, references int) {
 	h.change += references
 }
 
-// store writes a message once, however many sessions get it. It returns how many had room.
+// store writes a message once, however many sessions get it. It returns how many had space.
 func (b *batch) store(tenant string, at uint64, m *mqttmsg.Message, encoded []byte, to recipients) (queued int) {
 	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
 	queued = b.giveAll(to, entry{At: at, Size: len(encoded), Expires: m.Expires})
@@ -284,7 +284,7 @@ func (b *batch) finishMessages() error {
 	return nil
 }
 
-// setReferences notes how many there are. Most messages have one, which needs no row.
+// setReferences records how many there are. Most messages have one, which needs no row.
 func (b *batch) setReferences(at uint64, before, now int) {
 	switch {
 	case now > 1:

@@ -24,7 +24,7 @@ func (b *batch) purge(c *Purge) {
 	for _, at := range c.Messages {
 		b.delete(key(rowMessage, at))
 	}
-	b.doubtful = append(b.doubtful, c.Retained...)
+	b.retainedToCheck = append(b.retainedToCheck, c.Retained...)
 }
 
 // purged reports whether this batch has deleted a message.
@@ -33,8 +33,8 @@ func (b *batch) purged(at uint64) bool {
 	return written && value == nil
 }
 
-// noteMove notes an entry that is added to a queue, if it comes from another one.
-func (b *batch) noteMove(tenant string, e *entry) {
+// recordMove records an entry that is added to a queue, if it comes from another one.
+func (b *batch) recordMove(tenant string, e *entry) {
 	if e.Share != "" && !e.Kept && e.At <= b.began {
 		b.moved[tenant] = b.Last
 	}

@@ -161,7 +161,7 @@ type ShareQuestion struct {
 // HasMembers answers questions.
 func (l *State) HasMembers(rows Rows, shares []ShareQuestion) ([]bool, error) {
 	found := make([]bool, len(shares))
-	var seats []Membership
+	var memberships []Membership
 	var askedBy []int // for each membership
 	err := l.read(func() error {
 		for i, q := range shares {
@@ -171,16 +171,16 @@ func (l *State) HasMembers(rows Rows, shares []ShareQuestion) ([]bool, error) {
 			case q.Group == "":
 				found[i] = true
 			default:
-				seats = x.shares[q.Row].appendMemberships(seats, q.Group)
-				askedBy = append(askedBy, slices.Repeat([]int{i}, len(seats)-len(askedBy))...)
+				memberships = x.shares[q.Row].appendMemberships(memberships, q.Group)
+				askedBy = append(askedBy, slices.Repeat([]int{i}, len(memberships)-len(askedBy))...)
 			}
 		}
 		return nil
 	})
-	if err != nil || len(seats) == 0 {
+	if err != nil || len(memberships) == 0 {
 		return found, err
 	}
-	taken, err := rows.Members(seats)
+	taken, err := rows.Members(memberships)
 	for n, member := range taken {
 		found[askedBy[n]] = found[askedBy[n]] || member
 	}

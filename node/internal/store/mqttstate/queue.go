@@ -45,8 +45,8 @@ const (
 // it brings.
 const chunkEntries = 64
 
-// hasRoom reports whether a queue takes a message. An empty one takes any.
-func (s *session) hasRoom(size int) bool {
+// hasCapacity reports whether a queue takes a message. An empty one takes any.
+func (s *session) hasCapacity(size int) bool {
 	return s.Bytes == 0 || s.Bytes+int64(RowBytes+size) <= s.Limit
 }
 
@@ -56,7 +56,7 @@ func (s *session) reach() uint64 { return min(s.Tail-uint64(len(s.fresh)), s.Mar
 // enqueue adds an entry, or returns false. A full queue drops it, because one absent client must not
 // stop all publishers.
 func (b *batch) enqueue(s *session, e entry) bool {
-	if s.hasRoom(e.Size) {
+	if s.hasCapacity(e.Size) {
 		b.push(s, e)
 		return true
 	}
@@ -73,10 +73,10 @@ func (s *session) countDrop() {
 
 func (s *session) halfEmpty() bool { return s.Bytes <= s.Limit/2 }
 
-// push adds an entry, whether or not the queue has room.
+// push adds an entry, whether or not the queue has space.
 func (b *batch) push(s *session, e entry) {
 	b.touch(s)
-	b.noteMove(s.Tenant, &e)
+	b.recordMove(s.Tenant, &e)
 	s.fresh = append(s.fresh, e)
 	s.countEntry(&e)
 	if !e.Kept {
@@ -108,7 +108,7 @@ func (b *batch) ack(s *session, c *Ack) {
 	s.advance(s.Mark + uint64(n))
 }
 
-// step notes the progress of a place. A repeated or late one changes nothing.
+// step records the progress of a place. A repeated or late one changes nothing.
 func (s *session) step(place uint64, step Step) {
 	if place <= s.Mark || place > s.reach() {
 		return

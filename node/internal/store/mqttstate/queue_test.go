@@ -116,12 +116,12 @@ func TestFullQueueDropsOnlyItsOwnMessages(t *testing.T) {
 	r.want("dropped", must(r.l.Stats()).Dropped, 1)
 }
 
-func TestNoRoom(t *testing.T) {
+func TestFullStore(t *testing.T) {
 	r := newRig(t)
 	r.join("a", "t")
 	r.publish(text("t", "1"), retain("r", "kept"))
 	r.quota = r.rows.Usage("").Bytes
-	for _, noRoom := range []bool{false, true} {
+	for _, storeFull := range []bool{false, true} {
 		ops := []Op{
 			r.op("pub", Command{Publish: publishOf(text("t", "2"))}),
 			r.op("pub", Command{Publish: publishOf(retain("r2", "2"))}),
@@ -132,7 +132,7 @@ func TestNoRoom(t *testing.T) {
 			r.openOp("a", Open{Expiry: Never}),
 		}
 		for i := range ops {
-			ops[i].NoRoom = noRoom
+			ops[i].StoreFull = storeFull
 		}
 		var codes []wire.Code
 		for _, a := range r.batch(ops) {
@@ -182,9 +182,9 @@ func TestExpiredMessagesLeaveAnAbsentQueue(t *testing.T) {
 func TestStreams(t *testing.T) {
 	r := newRig(t)
 	r.join("a", "t")
-	send := func(stream, id uint64, noRoom bool) wire.Code {
+	send := func(stream, id uint64, storeFull bool) wire.Code {
 		op := r.op("pub", Command{Publish: publishOf(text("t", fmt.Sprint(stream, ".", id)))})
-		op.Stream, op.ID, op.NoRoom = stream, id, noRoom
+		op.Stream, op.ID, op.StoreFull = stream, id, storeFull
 		return r.batch([]Op{op})[0].Code
 	}
 	r.want("first", send(7, 1, false), wire.OK)

@@ -125,7 +125,7 @@ func (r *rig) anyOp(random *rand.Rand) Op {
 		c.Publish = &Publish{Message: m.Append(nil), PacketID: uint16(random.IntN(3))}
 	}
 	op := r.op(id, c)
-	op.NoRoom = random.IntN(30) == 0
+	op.StoreFull = random.IntN(30) == 0
 	return op
 }
 

@@ -44,12 +44,12 @@ func (l *State) TakeRefusedWills() (wills []RefusedWill) {
 	return wills
 }
 
-// noteRefusedWill follows maySendWill. topic is that of w.
-func (b *batch) noteRefusedWill(s *session, w *Will, topic string) {
+// recordRefusedWill follows maySendWill. topic is that of w.
+func (b *batch) recordRefusedWill(s *session, w *Will, topic string) {
 	cut := strings.Clone(topic[:min(len(topic), maxRefusedTopic)])
 	r := RefusedWill{Time: time.UnixMilli(b.now), Client: s.client(), Topic: cut, Bytes: w.size()}
 	if b.maySpeak(s.client(), topic) && !b.lostMembership(s, w, topic) {
-		r.Limit = b.room()
+		r.Limit = b.spaceLimit()
 	}
 	b.refusals = append(b.refusals, r)
 }

@@ -51,7 +51,7 @@ type recents struct {
 	last map[Owner]uint64
 }
 
-func (r *recents) note(op *Op, c *Publish, m *mqttmsg.Message, at uint64) {
+func (r *recents) record(op *Op, c *Publish, m *mqttmsg.Message, at uint64) {
 	p := &published{Republish: Republish{Topic: Topic{op.Client.Tenant, m.Topic}, From: m.From}, at: at, encoded: c.Message}
 	p.empty = len(m.Payload) == 0
 	if c.From != nil {
@@ -99,7 +99,7 @@ func (l *State) Retainers(now time.Time) (last map[Owner]uint64, err error) {
 // Stretch has the positions after one, up to another.
 type Stretch struct{ After, Upto uint64 }
 
-// RepublishesOf returns the doubts about the last messages of a node that has ended. If the memory does not reach
+// RepublishesOf returns the republishes for the last messages of a node that has ended. If the memory does not reach
 // back far enough, unknown has the positions to look for with RepublishesIn.
 func (l *State) RepublishesOf(o Owner) (republishes []Republish, unknown Stretch, err error) {
 	err = l.read(func() error {
@@ -118,7 +118,7 @@ func (l *State) RepublishesOf(o Owner) (republishes []Republish, unknown Stretch
 	return republishes, unknown, err
 }
 
-// RepublishesIn looks at a page of all retained messages after a key, which is nil at first. It doubts those in a
+// RepublishesIn looks at a page of all retained messages after a key, which is nil at first. It returns those in a
 // stretch. next is nil after the last page.
 func RepublishesIn(rows Rows, in Stretch, after []byte) (republishes []Republish, next []byte, err error) {
 	next, err = eachRetained(rows, after, func(k []byte, r *retained) {
@@ -129,7 +129,7 @@ func RepublishesIn(rows Rows, in Stretch, after []byte) (republishes []Republish
 	return republishes, next, err
 }
 
-// ToRepublish returns the messages to publish again for each of the first doubts, in their order. A connection
+// ToRepublish returns the messages to publish again for each of the first republishes, in their order. A connection
 // whose message has been replaced has none.
 func (l *State) ToRepublish(rows Rows, republishes []Republish) (all [][]Encoded, err error) {
 	keys, runs := make([][]byte, len(republishes)), make(map[Republish][]*published, len(republishes))

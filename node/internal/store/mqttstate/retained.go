@@ -83,8 +83,8 @@ func (b *batch) finishRetained() error {
 	for k := range b.retains {
 		keys = append(keys, []byte(k))
 	}
-	slices.SortFunc(b.doubtful, bytes.Compare)
-	for _, k := range slices.CompactFunc(b.doubtful, bytes.Equal) {
+	slices.SortFunc(b.retainedToCheck, bytes.Compare)
+	for _, k := range slices.CompactFunc(b.retainedToCheck, bytes.Equal) {
 		if _, replaced := b.retains[string(k)]; !replaced && len(k) > 0 && k[0] == rowRetained {
 			keys = append(keys, k)
 		}

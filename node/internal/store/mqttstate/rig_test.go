@@ -17,7 +17,7 @@ import (
 	"imroute/node/internal/store/mqttstate/mqttstatetest"
 )
 
-// rig applies each batch twice: to a MQTT state that stays in memory, and to one that is loaded from the
+// rig applies each batch twice: to an MQTT state that stays in memory, and to one that is loaded from the
 // rows anew. Both must have the same effects, as the copies of a store must.
 type rig struct {
 	openGroups map[string]bool // "" stands for the default
@@ -95,7 +95,7 @@ func (r *rig) batch(ops []Op, kept ...Kept) []Answer {
 	e := r.effects(r.l, ops, kept)
 	if !r.once {
 		if other := r.effects(must(Load(&r.rows)), ops, kept); !reflect.DeepEqual(e, other) {
-			r.t.Fatalf("a ledger that was loaded comes to\n%v\nand not to\n%v", other, e)
+			r.t.Fatalf("a state that was loaded comes to\n%v\nand not to\n%v", other, e)
 		}
 	}
 	for _, k := range kept {
@@ -251,7 +251,7 @@ func (r *rig) wills() string {
 	return strings.Join(shown, " ")
 }
 
-// pass lets time go by, and does the writer's chores.
+// pass lets time go by, and does the writer's maintenance.
 func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	r.now = r.now.Add(d)
@@ -276,7 +276,7 @@ func (r *rig) pass(d time.Duration) {
 		}
 		r.batch(ops)
 	}
-	r.t.Fatal("the chores never end")
+	r.t.Fatal("the maintenance never ends")
 }
 
 func (r *rig) want(what string, got, want any) {

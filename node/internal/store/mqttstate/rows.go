@@ -21,7 +21,7 @@ type Rows interface {
 	// that the user has not read. The latest comes first. It looks at MaxUnreadConversations at most.
 	Unread(tenant, user string, after uint64, limit int) ([]uint64, error)
 	// Members reports for each membership whether the user is a persistent member of the group.
-	Members(seats []Membership) ([]bool, error)
+	Members(memberships []Membership) ([]bool, error)
 }
 
 // Row is a key with its value. In Effects, a nil value deletes the row.
@@ -128,7 +128,7 @@ func scan(rows Rows, r Range) ([]Row, error) {
 func encode(v any) []byte {
 	b, err := wire.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("ledger: CBOR cannot represent a %T: %v", v, err))
+		panic(fmt.Sprintf("mqttstate: CBOR cannot represent a %T: %v", v, err))
 	}
 	return b
 }

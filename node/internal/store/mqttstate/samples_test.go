@@ -34,14 +34,14 @@ func readAll(t *testing.T, pattern string) (all []byte) {
 	return all
 }
 
-// noteFields sets an element for each encoded field in v: true once one such field has a value.
-func noteFields(filled map[string]bool, v reflect.Value) {
+// recordFields sets an element for each encoded field in v: true once one such field has a value.
+func recordFields(filled map[string]bool, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		noteFields(filled, v.Elem())
+		recordFields(filled, v.Elem())
 	case reflect.Slice:
 		for i := range v.Len() {
-			noteFields(filled, v.Index(i))
+			recordFields(filled, v.Index(i))
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
@@ -49,7 +49,7 @@ func noteFields(filled map[string]bool, v reflect.Value) {
 			if tag := field.Tag.Get("cbor"); tag != "" && tag != "-" {
 				name := "field " + v.Type().Name() + "." + field.Name
 				filled[name] = filled[name] || !v.Field(i).IsZero()
-				noteFields(filled, v.Field(i))
+				recordFields(filled, v.Field(i))
 			}
 		}
 	}
@@ -81,7 +81,7 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 		if err := decode(value, v.Interface()); err != nil || !bytes.Equal(encode(v.Interface()), value) {
 			t.Errorf("the row %x has %x, which is read as %+v: %v", k, value, v.Elem(), err)
 		}
-		noteFields(filled, v)
+		recordFields(filled, v)
 	}
 	for name, of := range map[string]any{"command": Command{}, "facts": Decisions{}, "session": record{}} {
 		files, _ := filepath.Glob(samples + "ledger*/" + name)
@@ -90,7 +90,7 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 			if err := decode(frozen, v.Interface()); err != nil || !bytes.Equal(encode(v.Interface()), frozen) {
 				t.Errorf("%s is read as %+v: %v", file, v.Elem(), err)
 			}
-			noteFields(filled, v)
+			recordFields(filled, v)
 		}
 	}
 	for name, found := range filled {

@@ -31,7 +31,7 @@ type record struct {
 	Limit int64  `cbor:"15,keyasint,omitempty"` // of Bytes
 	// Soonest is when to look for expired messages in the queue. 0: never.
 	Soonest int64 `cbor:"16,keyasint,omitempty"`
-	Dropped int64 `cbor:"17,keyasint,omitempty"` // messages for which the queue had no room
+	Dropped int64 `cbor:"17,keyasint,omitempty"` // messages for which the queue had no space
 	// Losing says that the queue has dropped a message, and has not been half empty since.
 	Losing bool `cbor:"18,keyasint,omitempty"`
 	// Broadcast is the number of the last one that the fields above include.
@@ -104,25 +104,25 @@ func (l *State) loadPart(s *session, part, value []byte) error {
 	case part[0] == partInbound && len(part) == 3:
 		var at uint64
 		err := decode(value, &at)
-		s.noteInbound(binary.BigEndian.Uint16(part[1:]), at)
+		s.recordInbound(binary.BigEndian.Uint16(part[1:]), at)
 		return err
 	case part[0] == partPins && len(part) == 3:
 		var p pinned
 		err := decode(value, &p)
-		s.notePins(binary.BigEndian.Uint16(part[1:]), p)
+		s.recordPins(binary.BigEndian.Uint16(part[1:]), p)
 		return err
 	}
 	return ErrDamaged
 }
 
-func (s *session) noteInbound(packetID uint16, at uint64) {
+func (s *session) recordInbound(packetID uint16, at uint64) {
 	if s.inbound == nil {
 		s.inbound = map[uint16]uint64{}
 	}
 	s.inbound[packetID] = at
 }
 
-func (s *session) notePins(packetID uint16, p pinned) {
+func (s *session) recordPins(packetID uint16, p pinned) {
 	if s.pins == nil {
 		s.pins = map[uint16]pinned{}
 	}
@@ -166,7 +166,7 @@ func (b *batch) open(op *Op, epoch wire.Epoch, c *Open) Answer {
 		b.cancelWill(s)
 	case c.Expiry == 0 && c.Will == nil:
 		return Answer{Code: wire.OK}
-	case !b.hasRoomForSession(op.Client), !b.fits(op, RowBytes+c.Will.size()):
+	case !b.mayAddSession(op.Client), !b.fits(op, RowBytes+c.Will.size()):
 		return Answer{Code: wire.Full}
 	default:
 		s = &session{number: b.next(), record: record{Tenant: op.Client.Tenant, ID: op.Client.ID, Persistent: c.Expiry > 0}}

@@ -53,7 +53,7 @@ func TestSessionExpires(t *testing.T) {
 	r.join("a", "t")
 	r.do("a", Command{Close: &Close{Expiry: 5}})
 	r.now = r.now.Add(5 * time.Second)
-	r.want("present although no chore has run", r.open("a", Open{Expiry: 1}).Found, false)
+	r.want("present although no maintenance has run", r.open("a", Open{Expiry: 1}).Found, false)
 	r.do("a", Command{Close: &Close{}})
 	r.wantEmpty()
 }
@@ -188,7 +188,7 @@ func TestRetainedExpire(t *testing.T) {
 	m := retain("t", "1")
 	m.Expires = r.now.UnixMilli() + 1000
 	r.publish(m)
-	r.want("chores", must(r.l.Maintenance(r.now)).Expiring, true)
+	r.want("maintenance", must(r.l.Maintenance(r.now)).Expiring, true)
 	r.now = r.now.Add(time.Second)
 	r.want("expired", r.retained("t"), "")
 	keys, _, _ := ExpiredRetained(&r.rows, nil, r.now, nil)

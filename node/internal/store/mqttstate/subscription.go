@@ -181,7 +181,7 @@ func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 	if sub.Filter == "" || sub.QoS > 2 || sub.Share != "" && sub.NoLocal {
 		return wire.BadRequest
 	}
-	if !b.hasRoomForSubscription(s, sub.Filter, old == nil) || old == nil && !b.fits(op, sub.size()) {
+	if !b.mayAddSubscription(s, sub.Filter, old == nil) || old == nil && !b.fits(op, sub.size()) {
 		return wire.Full
 	}
 	code := wire.OK
@@ -189,7 +189,7 @@ func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 	case sub.opensInbox():
 		code = b.queueUnread(sub)
 	case !c.Retained || sub.QoS == 0 || sub.Share != "":
-	case op.NoRoom: // a client that returns repeats its subscriptions, and must still get to its queue
+	case op.StoreFull: // a client that returns repeats its subscriptions, and must still get to its queue
 		sub.Unqueued = b.next()
 	default:
 		code = b.queueRetained(sub)

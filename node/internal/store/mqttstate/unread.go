@@ -81,7 +81,7 @@ func (b *batch) queueUnread(sub *subscription) wire.Code {
 	return wire.OK
 }
 
-// unreadEntries returns as many entries as the queue has room for, the latest first.
+// unreadEntries returns as many entries as the queue has space for, the latest first.
 func (b *batch) unreadEntries(sub *subscription) (entries []entry, err error) {
 	s := sub.session
 	user := s.client().User()

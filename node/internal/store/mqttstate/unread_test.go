@@ -48,7 +48,7 @@ func TestFirstSubscriptionGetsUnreadMessages(t *testing.T) {
 }
 
 func TestUnreadMessagesAreBounded(t *testing.T) {
-	for _, c := range []struct{ stored, room, want int }{
+	for _, c := range []struct{ stored, capacity, want int }{
 		{MaxUnread, 1 << 30, MaxUnread},
 		{10 * MaxUnread, 1 << 30, MaxUnread},
 		{100, 20 * (RowBytes + 5), 20},
@@ -57,7 +57,7 @@ func TestUnreadMessagesAreBounded(t *testing.T) {
 		for i := range c.stored {
 			r.rows.Keep(uint64(i+1), new(toBob(uint64(i+1), fmt.Sprintf("%05d", i+1))))
 		}
-		r.open("bob", Open{Expiry: Never, QueueBytes: int64(c.room)})
+		r.open("bob", Open{Expiry: Never, QueueBytes: int64(c.capacity)})
 		r.do("bob", Command{Subscribe: &Subscribe{Subscription: sub("$u/bob", 1)}})
 		got := strings.Fields(r.queue("bob"))
 		r.want("count", len(got), c.want)

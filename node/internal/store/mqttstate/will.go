@@ -60,7 +60,7 @@ func (b *batch) sendWill(s *session) {
 		return
 	}
 	if !b.maySendWill(s, w, m) {
-		b.noteRefusedWill(s, w, m.Topic)
+		b.recordRefusedWill(s, w, m.Topic)
 		return
 	}
 	if w.Expiry != 0 {

@@ -130,7 +130,7 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []store
 	if len(b.Fresh) > 0 || b.booked {
 		s.health.stored()
 	}
-	s.noteTimeline(b.Timeline)
+	s.recordTimeline(b.Timeline)
 	s.committed(b, ops)
 	return answers, nil
 }

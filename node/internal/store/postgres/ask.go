@@ -21,8 +21,8 @@ const byIndex = `select set_config('enable_bitmapscan', 'off', true), set_config
 // byKey does the same for joins. With thousands of rows on one side, the planner would read a whole index.
 const byKey = `select set_config('enable_mergejoin', 'off', true), set_config('enable_hashjoin', 'off', true)`
 
-// sighting says that the tables had a version when last was their last change.
-type sighting struct {
+// observedVersion says that the tables had a version when last was their last change.
+type observedVersion struct {
 	last    store.At
 	version int
 }
@@ -42,12 +42,12 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last store.
 	b.Queue("commit")
 	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
 		if hasCode(err, "42P01") { // no such table: the database was set back
-			s.seen.Store(&sighting{})
+			s.seen.Store(&observedVersion{})
 		}
 		return 0, s.explain(err)
 	}
-	s.noteTimeline(present)
-	s.seen.Store(&sighting{last, found})
+	s.recordTimeline(present)
+	s.seen.Store(&observedVersion{last, found})
 	s.reached(last, false)
 	return last, nil
 }
@@ -234,7 +234,7 @@ func (s *Store) catchUp(ctx context.Context, q *store.SyncQuery, ahead *prefetch
 		r.At, r.More = rows[n-1].At, true
 	}
 	endEarly(rows, &r)
-	r.NoteFirst(q.User)
+	r.SetFirst(q.User)
 	return r, err
 }
 

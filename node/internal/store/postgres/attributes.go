@@ -80,7 +80,7 @@ type foundAttribute struct {
 	store.Attribute
 }
 
-// notes answers a store.AttributesQuery. It goes by the version that the last read has seen, so a reply
+// attributes answers a store.AttributesQuery. It goes by the version that the last read has seen, so a reply
 // is completed without a further query while the tables have no attributes.
 func (s *Store) attributes(ctx context.Context, q *store.AttributesQuery, known store.At) (r store.Reply, err error) {
 	r.Attributes = make([][]store.Attribute, len(q.Ranges))
@@ -106,7 +106,7 @@ func queryAttributes(b *pgx.Batch, wanted []store.AttributeRange, found [][]stor
 	b.Queue(selectAttributes, ranges.args()...).Query(each(func(n *foundAttribute) { found[n.Range-1] = append(found[n.Range-1], n.Attribute) }))
 }
 
-// loadAttributes adds the query for the notes that the Txn wants.
+// loadAttributes adds the query for the attributes that the Txn wants.
 func (b *batch) loadAttributes(q *pgx.Batch) {
 	if len(b.Wanted) > 0 {
 		ranges := rangesOf(b.Wanted)

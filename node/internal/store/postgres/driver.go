@@ -124,9 +124,9 @@ func (h *driver) Failure() *store.Failure {
 
 func (h *driver) Problem(ctx context.Context) string {
 	s := h.open.Load()
-	switch trouble := h.Failure(); {
-	case trouble != nil:
-		return trouble.Error()
+	switch failure := h.Failure(); {
+	case failure != nil:
+		return failure.Error()
 	case s == nil:
 		return "the node has no connection to the database yet"
 	case s.Fenced() && h.Routing.IsLeader():
@@ -149,14 +149,14 @@ func (h *driver) Generation(ctx context.Context) (uint16, error) {
 	return wire.Epoch(term).Generation(), err
 }
 
-// failureWait is how long a leader has trouble before it hands over. By then the other nodes have
-// noticed a trouble that they share.
+// failureWait is how long a leader has a failure before it hands over. By then the other nodes have
+// noticed a failure that they share.
 const failureWait = 1500 * time.Millisecond
 
 // handOverWait bounds one attempt to hand over.
 const handOverWait = 5 * time.Second
 
-// Remedy hands the leadership to another voter while only this node cannot use the database. The
+// Repair hands the leadership to another voter while only this node cannot use the database. The
 // leader of the routing table is the writer, so nothing would be stored otherwise.
 func (h *driver) Repair(ctx context.Context) {
 	fine := clock.Now()
@@ -195,7 +195,7 @@ func (h *driver) handOver(ctx context.Context, why *store.Failure) {
 	h.Log.Warn("this node cannot store messages, so another node leads", "peer", to.Name, "err", why.Error())
 }
 
-// announce notes in the routing table that the cluster uses a database, if the leader was built without
+// announce records in the routing table that the cluster uses a database, if the leader was built without
 // the store and so cannot. That leader then hands over to a node that can write.
 func (h *driver) announce() {
 	id, _ := h.Routing.Leader()
@@ -204,7 +204,7 @@ func (h *driver) announce() {
 	}
 }
 
-// choose notes in the routing table that the cluster uses a database, unless it has a choice already.
+// choose records in the routing table that the cluster uses a database, unless it has a choice already.
 func (h *driver) choose() error {
 	if h.Table.Settings().Database || h.Mismatch() != nil {
 		return nil

@@ -36,7 +36,7 @@ var advice = map[string]string{
 	codeLocked:    "another session holds a lock on the tables of schema imroute: look for it in pg_stat_activity",
 }
 
-// hasCode tells whether the server has answered with one of some error codes, or classes of them.
+// hasCode reports whether the server has answered with one of some error codes, or classes of them.
 func hasCode(err error, codes ...string) bool {
 	var pg *pgconn.PgError
 	if !errors.As(err, &pg) {

@@ -19,7 +19,7 @@ func (s *storage) Record(attributes []store.Attribute) error {
 	}
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	var refusal error // no trouble of the database
+	var refusal error // no failure of the database
 	err := s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) error {
 		var found int
 		var term uint64

@@ -33,14 +33,14 @@ type health struct {
 }
 
 // Failure returns why this node cannot store messages, or nil. It does not block: the Store checks
-// the database once per second, and notes each write that fails.
+// the database once per second, and records each write that fails.
 func (s *Store) Failure() *store.Failure {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
 	return cmp.Or(s.health.probe, s.health.write)
 }
 
-// wrote notes how a transaction ended. A success proves only the connection: it may have needed
+// wrote records how a transaction ended. A success proves only the connection: it may have needed
 // fewer rights than a message does.
 func (h *health) wrote(err error) {
 	h.change(func() {
@@ -54,10 +54,10 @@ func (h *health) wrote(err error) {
 	})
 }
 
-// stored notes that changes were stored.
+// stored records that changes were stored.
 func (h *health) stored() { h.change(func() { h.write = nil }) }
 
-// probed notes how a probe ended.
+// probed records how a probe ended.
 func (h *health) probed(err error) {
 	h.change(func() {
 		var f *store.Failure

@@ -32,7 +32,7 @@ func TestIndexes(t *testing.T) {
 			T: t, User: user, Conversations: conversations,
 			Ask: func(q store.Query) (store.Reply, error) { return s.Store.Ask(t.Context(), q, 0) },
 			Apply: func(ops ...store.Op) {
-				s.patience = writeWait
+				s.writeTimeout = writeWait
 				must(store.AppendAndWait(s, ops...))
 			},
 		}

@@ -64,7 +64,7 @@ func (s statements) AddForget(c *store.Change, i int) error {
 func (s statements) queueForgets() {
 	if f := s.forgets; len(f.conversations) > 0 {
 		s.q.Queue(deleteForgotten, f.conversations, f.seqs, num(s.b.Before))
-		f.note(s.q)
+		f.queueRecords(s.q)
 		*f = forgets{}
 	}
 }
@@ -79,7 +79,7 @@ func (s statements) AddErase(c *store.Change, i int) error {
 	s.q.Queue("delete from imroute.change where conversation = $1 and at < $2", conv, num(c.At))
 	var erased forgets
 	erased.add(c, conv)
-	erased.note(s.q)
+	erased.queueRecords(s.q)
 	return nil
 }
 
@@ -108,12 +108,12 @@ func (s statements) Expire(e store.Expiry) error {
 	return nil
 }
 
-func (s statements) NotePushed(p store.PushMark) error {
+func (s statements) SetPushed(p store.PushMark) error {
 	s.b.Pushed = max(s.b.Pushed, p.UpTo)
 	return nil
 }
 
-// Renew raises the generation of a store without lives. For any other, see Store.renew.
+// Renew raises the generation of a store without timelines. For any other, see Store.renew.
 func (s statements) Renew(r store.Renewal) error {
 	if !r.Begins && s.b.Timeline.From == 0 {
 		s.b.Next = max(s.b.Next, r.Recoveries)

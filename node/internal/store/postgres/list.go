@@ -60,7 +60,7 @@ func (s *Store) list(ctx context.Context, q *store.ListQuery, known store.At) (s
 // listAmong makes the page from a shortlist. Without one it reads the whole list, and remembers its order.
 func (s *Store) listAmong(ctx context.Context, q *store.ListQuery, short *store.Shortlist[string]) (r store.Reply, err error) {
 	me, until := who(q.Tenant, q.User), num(cmp.Or(q.Until, ^store.At(0)))
-	most := q.Most + 1 // one more than the page has tells whether another page follows
+	most := q.Most + 1 // one more than the page has reports whether another page follows
 	var rows []row
 	var ranks []store.Rank[string]
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {

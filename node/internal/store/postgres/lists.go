@@ -106,7 +106,7 @@ func (b *batch) loadLists(q *pgx.Batch) {
 	}
 }
 
-// writeLists must follow all statements for conversations and notes.
+// writeLists must follow all statements for conversations and attributes.
 func (b *batch) writeLists(q *pgx.Batch) {
 	if b.Version < version6 {
 		return

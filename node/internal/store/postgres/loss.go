@@ -10,7 +10,7 @@ import (
 	"imroute/node/internal/store"
 )
 
-// A writer that finds the database set back sets life.Lost. The mark is in the database, so that it outlives
+// A writer that finds the database set back sets Lost in its timeline. The mark is in the database, so that it outlives
 // every node, and only an operator removes it.
 
 // Lost also finds a loss that no write has met yet.

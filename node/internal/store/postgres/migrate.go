@@ -76,7 +76,7 @@ func (s *Store) versionFor(ops []store.Op) (needed int) {
 func (s *Store) migrateLocked(version int) error {
 	// Most Upgrades find nothing to do. They must not get the time of a migration.
 	var found int
-	patience := s.patience
+	writeTimeout := s.writeTimeout
 	err := s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
 		if found, _, err = readProgress(ctx, conn); err == nil {
 			_, err = conn.Exec(ctx, "rollback")
@@ -86,20 +86,20 @@ func (s *Store) migrateLocked(version int) error {
 	if err != nil {
 		return err
 	}
-	s.patience = patience // a quick read says nothing about the time that a commit takes
+	s.writeTimeout = writeTimeout // a quick read says nothing about the time that a commit takes
 	if found >= version {
 		return nil
 	}
 	err = s.useLongLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
 		return s.migrate(ctx, conn, version)
 	})
-	s.noteMigration(version, err)
+	s.recordMigration(version, err)
 	return err
 }
 
-// noteMigration notes how a migration ended, see Failure. Messages are stored without version 2,
-// too, so a refusal of that is no trouble.
-func (s *Store) noteMigration(version int, err error) {
+// recordMigration records how a migration ended, see Failure. Messages are stored without version 2,
+// too, so a refusal of that is no failure.
+func (s *Store) recordMigration(version int, err error) {
 	f, failed := errors.AsType[*store.Failure](err)
 	if s.ctx.Err() == nil && (!failed || f.Unreachable || version > version2) {
 		s.health.wrote(err)

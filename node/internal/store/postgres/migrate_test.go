@@ -119,7 +119,7 @@ func TestSlowMigration(t *testing.T) {
 	}
 }
 
-// TestUpgradeWithSlowCommits: the quick look at the version must not undo the patience that slow commits have earned.
+// TestUpgradeWithSlowCommits: the quick look at the version must not undo the timeout that slow commits have earned.
 func TestUpgradeWithSlowCommits(t *testing.T) {
 	server := start(t)
 	t.Parallel()

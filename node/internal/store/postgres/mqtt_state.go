@@ -52,7 +52,7 @@ func (s *Store) mqttStateLocked(ctx context.Context) (*mqttstate.State, error) {
 		return nil, f
 	}
 	var found int
-	err := s.useLocked(ctx, s.patience, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+	err := s.useLocked(ctx, s.writeTimeout, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
 		found, _, err = readProgress(ctx, conn)
 		return err
 	})
@@ -71,7 +71,7 @@ func (s *Store) mqttStateLocked(ctx context.Context) (*mqttstate.State, error) {
 	return l, nil
 }
 
-// loadTotals adds the query that tells whether the MQTT state in memory is that of the rows.
+// loadTotals adds the query that reports whether the MQTT state in memory is that of the rows.
 func (b *batch) loadTotals(q *pgx.Batch) {
 	b.totals = new([]byte)
 	q.Queue("select (select value from "+mqttStateTableRows.find("$1")+" as found)", mqttstate.TotalsKey()).
@@ -79,7 +79,7 @@ func (b *batch) loadTotals(q *pgx.Batch) {
 }
 
 // errOutdated ends a transaction whose ops may be repeated at once.
-var errOutdated = errors.New("the ledger of sessions in memory is not that of the database")
+var errOutdated = errors.New("the MQTT state in memory is not that of the database")
 
 // applyMQTTState ends a transaction whose other ops are applied. The caller holds s.writing.
 func (s *Store) applyMQTTState(b *batch, ops []store.Op, answers []store.Answer) error {
@@ -120,14 +120,14 @@ const rowsAtOnce = 8192
 // whole transaction, so a server that makes progress does not count as silent.
 func (s *Store) finishInStepsLocked(b *batch, e *mqttstate.Effects, ops []store.Op) error {
 	for rows := range slices.Chunk(e.Rows, rowsAtOnce) {
-		ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+		ctx, cancel := context.WithTimeout(s.ctx, s.writeTimeout)
 		err := b.conn.SendBatch(ctx, writeMQTTState(&mqttstate.Effects{Rows: rows})).Close()
 		cancel()
 		if err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+	ctx, cancel := context.WithTimeout(s.ctx, s.writeTimeout)
 	defer cancel()
 	b.ctx = ctx
 	return b.finish(writeMQTTState(&mqttstate.Effects{Usage: e.Usage}), ops)
@@ -222,11 +222,11 @@ func (run mqttStateRows) Kept(at []uint64) ([]*mqttstate.Kept, error) {
 	})
 }
 
-func (run mqttStateRows) Members(seats []mqttstate.Membership) (taken []bool, err error) {
+func (run mqttStateRows) Members(memberships []mqttstate.Membership) (taken []bool, err error) {
 	var users, groups []string
-	for _, seat := range seats {
-		users = append(users, who(seat.Tenant, seat.User))
-		groups = append(groups, conversation(seat.Tenant, "", store.Address{Kind: wire.ToGroup, Name: seat.Group}))
+	for _, membership := range memberships {
+		users = append(users, who(membership.Tenant, membership.User))
+		groups = append(groups, conversation(membership.Tenant, "", store.Address{Kind: wire.ToGroup, Name: membership.Group}))
 	}
 	err = run(func(q *pgx.Batch) {
 		q.Queue(`select coalesce((select true from imroute.member where who = u and conversation = g), false)

@@ -55,7 +55,7 @@ func (s *Store) Prepare(ops []store.Op, begins func()) error {
 		begins()
 		err = s.migrateLocked(needed)
 	} else {
-		s.noteMigration(needed, err)
+		s.recordMigration(needed, err)
 	}
 	if f, ok := errors.AsType[*store.Failure](err); ok && !f.Unreachable {
 		refusal := *f

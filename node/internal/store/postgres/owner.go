@@ -102,7 +102,7 @@ type ownerWatch struct {
 	timeout time.Duration // 0: no heartbeat was seen
 }
 
-// isGone notes heartbeats that were just read, and reports whether their cluster is gone.
+// isGone records heartbeats that were just read, and reports whether their cluster is gone.
 func (w *ownerWatch) isGone(beats string, now time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

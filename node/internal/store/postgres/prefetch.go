@@ -50,7 +50,7 @@ var (
 const (
 	isKept = "at = any(coalesce(nullif(current_setting('imroute.missed', true), ''), '{}')::bigint[])"
 
-	// syncAttributes selects the attributes on the namespace of user $1 from $2 to $3, note $4 of each of the user's groups,
+	// syncAttributes selects the attributes on the namespace of user $1 from $2 to $3, attribute $4 of each of the user's groups,
 	// and for each message of a short backlog the attribute whose key has its number between $5 and $6. The "+ 0"
 	// keeps the planner from the partial indexes of messages.
 	syncAttributes = `select conversation, key, value, size, at, place from imroute.note where conversation = $1 and key >= $2 and key < $3
@@ -90,7 +90,7 @@ func (p *prefetch) add(b *pgx.Batch) {
 		Query(into(&p.loose, pgx.RowToStructByPos))
 }
 
-// file notes which ranges the transaction has read, also those without attributes. groups are the user's.
+// file records which ranges the transaction has read, also those without attributes. groups are the user's.
 func (p *prefetch) file(at store.At, groups []string) {
 	p.at = at
 	q := &p.query

@@ -63,8 +63,8 @@ const deleteForgotten = `delete from imroute.change where ctid = any(array(
 	cross join lateral (select ctid from imroute.change
 		where conversation = f.name and place between 1 and f.upto and at + 0 <= $3 offset 0) as old))`
 
-// note adds the statements for what devices must learn of the deletions.
-func (f *forgets) note(q *pgx.Batch) {
+// queueRecords adds the statements for what devices must learn of the deletions.
+func (f *forgets) queueRecords(q *pgx.Batch) {
 	q.Queue(`insert into imroute.deletion select * from unnest($1::text[], $2::bigint[], $3::bigint[]) on conflict (conversation)
 		do update set seq = greatest(deletion.seq, excluded.seq), at = excluded.at`, f.conversations, f.seqs, f.ats)
 	if f.inGroups {
@@ -166,7 +166,7 @@ func (p *pastRows) reply(at store.At) store.Reply {
 	return r
 }
 
-// remembers tells whether the database has removalTables.
+// remembers reports whether the database has removalTables.
 func (s *Store) remembers(ctx context.Context) (bool, error) {
 	if s.hasRemovals.Load() {
 		return true, nil

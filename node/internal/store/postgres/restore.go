@@ -86,7 +86,7 @@ func (r *restoration) run(ctx context.Context, conn *pgxpool.Conn) error {
 	r.s.broken.Store(nil)
 	r.s.reached(0, true)
 	if err == nil {
-		r.s.noteTimeline(next)
+		r.s.recordTimeline(next)
 		r.s.reached(next.From, true)
 	}
 	return err

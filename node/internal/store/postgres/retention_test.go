@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 	"imroute/node/internal/store/storetest"
 	"imroute/testdata/kit/seed"
 )
@@ -22,9 +22,9 @@ func TestRetentionFollowsModel(t *testing.T) {
 
 func TestRetentionReadsLittle(t *testing.T) {
 	r := newRig(t)
-	store, cost := r.retainer(), func(work func()) int { return r.cost(rowsSeen, work) }
-	store.IdlePasses(cost)
-	store.LongConversation(cost)
+	retainer, cost := r.retainer(), func(work func()) int { return r.cost(rowsSeen, work) }
+	retainer.IdlePasses(cost)
+	retainer.LongConversation(cost)
 }
 
 func TestMarksGoWithMessages(t *testing.T) { newRig(t).retainer().MarksGoWithMessages() }
@@ -34,15 +34,15 @@ func TestUnsentMarksStay(t *testing.T) { newRig(t).retainer().UnsentMarksStay() 
 // TestDeletionsShareStatements: a trigger counts those that delete messages.
 func TestDeletionsShareStatements(t *testing.T) {
 	r := newRig(t)
-	store := r.retainer()
-	store.Greet(0, 2*history.StepOps)
-	store.Keep("", "", &history.Rules{Age: time.Hour})
+	retainer := r.retainer()
+	retainer.Greet(0, 2*store.StepOps)
+	retainer.Keep("", "", &store.Rules{Age: time.Hour})
 	r.server.Exec(`create table statements (n int);
 		create function count_statement() returns trigger language plpgsql as 'begin insert into statements values (1); return null; end';
 		create trigger counted after delete on imroute.change for each statement execute function count_statement();
 		create trigger counted after insert on imroute.deletion for each statement execute function count_statement()`)
-	store.Pass(time.Now().Add(2 * time.Hour))
-	if statements, left := r.number("select count(*) from statements"), store.Count(history.Send); statements > 20 || left > 0 {
+	retainer.Pass(time.Now().Add(2 * time.Hour))
+	if statements, left := r.number("select count(*) from statements"), retainer.Count(store.Send); statements > 20 || left > 0 {
 		t.Errorf("%d statements left %d messages", statements, left)
 	}
 }
@@ -57,7 +57,7 @@ func TestSpansOutOfOrder(t *testing.T) { newRig(t).retainer().SpansOutOfOrder() 
 func TestRuleChangeEndsPass(t *testing.T) { newRig(t).retainer().RuleChangeEndsPass() }
 
 func BenchmarkIdlePass(b *testing.B) {
-	storetest.BenchmarkIdlePass(b, func(t testing.TB) history.Storage { return newRig(t).storage })
+	storetest.BenchmarkIdlePass(b, func(t testing.TB) store.Storage { return newRig(t).storage })
 }
 
 // BenchmarkExpiry compares the time that retention takes for a message with the time that storing it took.
@@ -65,21 +65,21 @@ func BenchmarkExpiry(b *testing.B) {
 	const messages = 20_000
 	for name, each := range map[string]int{"one in each conversation": 1, "ten in each conversation": 10} {
 		b.Run(name, func(b *testing.B) {
-			store := newRig(b).retainer()
-			store.Keep("", "", &history.Rules{Age: time.Hour})
-			store.Greet(0, messages/each) // so that the conversations exist
-			store.Pass(time.Now().Add(2 * time.Hour))
+			retainer := newRig(b).retainer()
+			retainer.Keep("", "", &store.Rules{Age: time.Hour})
+			retainer.Greet(0, messages/each) // so that the conversations exist
+			retainer.Pass(time.Now().Add(2 * time.Hour))
 			var storing, expiring time.Duration
 			for b.Loop() {
 				began := time.Now()
 				for range each {
-					store.Greet(0, messages/each)
+					retainer.Greet(0, messages/each)
 				}
 				stored := time.Now()
-				store.Pass(stored.Add(2 * time.Hour))
+				retainer.Pass(stored.Add(2 * time.Hour))
 				storing, expiring = storing+stored.Sub(began), expiring+time.Since(stored)
 			}
-			if left := store.Count(history.Send); left > 0 {
+			if left := retainer.Count(store.Send); left > 0 {
 				b.Fatalf("%d messages are left", left)
 			}
 			b.ReportMetric(float64(storing.Microseconds())/float64(b.N*messages), "µs/stored")

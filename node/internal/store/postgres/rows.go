@@ -55,7 +55,7 @@ type row struct {
 	Gone         bool        `json:"gone"`
 	Refs         []store.Ref `json:"refs,omitempty"`
 	Payload      []byte      `json:"-"`
-	// Changes that the query found, whether the reply has room for them or not.
+	// Changes that the query found, whether the reply has space for them or not.
 	Found int `json:"-"`
 }
 
@@ -68,7 +68,7 @@ func some(rows, order string) string {
 		where ahead < %[3]d order by at %[2]s`, rows, order, store.MaxReply)
 }
 
-// fitting returns the rows of some that a reply has room for. The query does not count names and refs.
+// fitting returns the rows of some that a reply has space for. The query does not count names and refs.
 func fitting(rows []row) []row { return rows[:len(store.Fit(changes(rows)))] }
 
 // into returns a callback that collects the rows which a query of a batch returns.

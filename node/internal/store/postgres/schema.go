@@ -103,7 +103,7 @@ func (s *Store) prepare(ctx context.Context) error {
 		if err := c.QueryRow(ctx, "select "+timelineColumn+" from imroute.progress").Scan(&present); err != nil {
 			return err
 		}
-		s.noteTimeline(present)
+		s.recordTimeline(present)
 		s.reached(last, false)
 		return s.checkOwner(ctx, c, found)
 	})

@@ -40,7 +40,7 @@ func (s *storage) Ask(ctx context.Context, q store.Query, known store.At) (store
 	return s.Store.Ask(ctx, q, known)
 }
 
-// Claim also notes in the routing table that the cluster uses a database.
+// Claim also records in the routing table that the cluster uses a database.
 func (s *storage) Claim(ctx context.Context, term uint64) error {
 	h := s.driver
 	if !h.Started() || h.Identity.Superseded() { // a node that is starting has an old table
@@ -129,7 +129,7 @@ func withoutStamps(ops []store.Op) []store.Op {
 	return ops
 }
 
-// migrates tells whether an op may need tables that the database lacks.
+// migrates reports whether an op may need tables that the database lacks.
 func migrates(o *store.Op) bool {
 	return o.Kind == store.Upgrade || o.Kind == store.Quota || store.FormatOf([]store.Op{*o}) > store.Format3
 }

@@ -50,9 +50,9 @@ type Store struct {
 	hasAttributes bool          // likewise
 	hasTerms      bool          // likewise
 	triedCounter  bool          // see replaceCounterLocked; guarded by writing
-	patience      time.Duration // for the next transaction, see silence; guarded by writing
+	writeTimeout  time.Duration // for the next transaction, see silence; guarded by writing
 
-	seen        atomic.Pointer[sighting]        // by the last snapshot; nil: there was none
+	seen        atomic.Pointer[observedVersion] // by the last snapshot; nil: there was none
 	resolved    atomic.Pointer[resolved]        // nil: the tables have no placeholders
 	hasRemovals atomic.Bool                     // see remembers
 	mqttState   atomic.Pointer[mqttstate.State] // nil: it must be loaded; changed under writing
@@ -86,7 +86,7 @@ func open(ctx context.Context, from credentials, log *slog.Logger) (*Store, erro
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{log: log, clock: walltime.New(nil), ctx: ctx, hide: hider(from.url, cfg), patience: silence}
+	s := &Store{log: log, clock: walltime.New(nil), ctx: ctx, hide: hider(from.url, cfg), writeTimeout: silence}
 	s.link.credentials = from
 	s.link.sockets, s.health.log = map[*socket]struct{}{}, log
 	one := cfg.Copy()
@@ -135,7 +135,7 @@ func (s *Store) Append(ops []store.Op, done func([]store.Answer, error)) {
 	done(answers, err)
 }
 
-// reached notes the last change. With rewritten, earlier ones have lost something.
+// reached records the last change. With rewritten, earlier ones have lost something.
 func (s *Store) reached(last store.At, rewritten bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,7 +26,7 @@ const (
 // timelineColumn selects the present timeline from the row of progress, also in tables of version 1.
 const timelineColumn = `coalesce(to_jsonb(progress) ->> 'life', '{}')::jsonb`
 
-// life is the present timeline, as the row of progress has it.
+// timeline is the present timeline, as the row of progress has it.
 type timeline struct {
 	store.Timeline
 	Recoveries uint16 // of the cluster that wrote last
@@ -35,14 +35,14 @@ type timeline struct {
 	Placeholders bool `json:",omitempty"` // see placeholders.go
 }
 
-// Timeline returns the latest life that this node knows of.
+// Timeline returns the latest timeline that this node knows of.
 func (s *Store) Timeline() store.Timeline {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.timeline
 }
 
-func (s *Store) noteTimeline(l timeline) {
+func (s *Store) recordTimeline(l timeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l.From <= s.timeline.From {
@@ -164,7 +164,7 @@ func (b *batch) timeline() (timeline string, err error) {
 	return "unknown " + rand.Text(), nil
 }
 
-// skipped tells whether a number lies between two lives of this store.
+// skipped reports whether a number lies between two timelines of this store.
 func (s *Store) skipped(ctx context.Context, at store.At) (skipped bool, err error) {
 	if at == 0 || at >= s.Timeline().From {
 		return false, nil

@@ -76,7 +76,7 @@ func (r *ranges) add(o *store.Op) {
 	r.upto = append(r.upto, num(o.Seq))
 }
 
-// Trims tells whether Trim looks at an op.
+// Trims reports whether Trim looks at an op.
 func Trims(o *store.Op) bool { return store.TraitsOf(o.Kind).Bulk }
 
 // Trim deletes a bounded part of what ops delete, the oldest rows first. It returns true, and

@@ -37,8 +37,8 @@ func fill(t *testing.T, s *postgres.Store, messages, users, size int) {
 	}
 }
 
-// noteDeletions makes the server note each row that is deleted, with its transaction.
-func noteDeletions(server *pgrig.Server) {
+// recordDeletions makes the server note each row that is deleted, with its transaction.
+func recordDeletions(server *pgrig.Server) {
 	server.Exec(`create table deleted (tx xid8, size int);
 		create function note() returns trigger language plpgsql as
 			'begin insert into deleted select pg_current_xact_id(), size from gone; return null; end';
@@ -61,7 +61,7 @@ func TestSmallDeletions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := start(t)
 			s := open(t, server.URL("imroute"))
-			noteDeletions(server)
+			recordDeletions(server)
 			fill(t, s, test.messages, test.users, test.size)
 			rule, err := wire.Marshal(test.rule)
 			if err != nil {
@@ -93,7 +93,7 @@ func TestSmallErasures(t *testing.T) {
 	server := start(t)
 	s := open(t, server.URL("imroute"))
 	do(t, s, store.Op{Kind: store.Upgrade})
-	noteDeletions(server)
+	recordDeletions(server)
 	server.Exec("create trigger renamed after update on imroute.change referencing old table as gone for each statement execute function note()")
 	const messages = 2500
 	group, direct := store.Address{Kind: wire.ToGroup, Name: "g"}, store.Address{Name: "bob"}

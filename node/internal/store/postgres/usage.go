@@ -50,7 +50,7 @@ const countUsage = `insert into imroute.usage (tenant, bytes, messages)
 // tenantOf is the tenant in the name of a conversation.
 const tenantOf = "split_part(split_part(conversation, '/', 1), ':', 1)"
 
-// senderTimes notes when each sender stored its last message. Earlier rows get the time of the
+// senderTimes records when each sender stored its last message. Earlier rows get the time of the
 // migration.
 const senderTimes = "alter table imroute.sender add column time timestamptz not null default now()"
 
@@ -69,9 +69,9 @@ func (b *batch) loadUsage(q *pgx.Batch) {
 // So they come with the same round trip only if the last batch has seen version 2. The same goes
 // for attributes, which every join wants. The caller holds s.writing.
 func (s *Store) loadAll(b *batch) error {
-	q, expected, expectsNotes := &pgx.Batch{}, s.hasUsage, s.hasAttributes
+	q, expected, expectsAttributes := &pgx.Batch{}, s.hasUsage, s.hasAttributes
 	b.load(q)
-	if expectsNotes {
+	if expectsAttributes {
 		b.loadAttributes(q)
 	}
 	if expected {
@@ -93,7 +93,7 @@ func (s *Store) loadAll(b *batch) error {
 	if s.hasUsage && !expected {
 		b.loadUsage(q)
 	}
-	if s.hasAttributes && !expectsNotes {
+	if s.hasAttributes && !expectsAttributes {
 		b.loadAttributes(q)
 	}
 	if s.hasTerms && b.longLists == nil {
@@ -148,7 +148,7 @@ func (s *Store) IdleSenders(ctx context.Context, now time.Time, from uint64) (pa
 	return page, err
 }
 
-// writeSenders adds the statement that notes the highest id of each sender.
+// writeSenders adds the statement that records the highest id of each sender.
 func (b *batch) writeSenders(q *pgx.Batch) {
 	type sender struct {
 		message

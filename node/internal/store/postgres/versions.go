@@ -118,7 +118,7 @@ end $$`
 // replaceCounterLocked installs counter, once in each term. Messages are stored without it too, so a refusal is
 // only logged. The caller holds s.writing.
 func (s *Store) replaceCounterLocked() error {
-	err := s.useLocked(s.ctx, s.patience, func(ctx context.Context, conn *pgxpool.Conn) error {
+	err := s.useLocked(s.ctx, s.writeTimeout, func(ctx context.Context, conn *pgxpool.Conn) error {
 		var outdated bool
 		err := conn.QueryRow(ctx, "select exists (select 1 from pg_proc where oid = to_regprocedure('imroute.count_usage()') and prosrc = $1)",
 			firstCounter).Scan(&outdated)

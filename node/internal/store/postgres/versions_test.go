@@ -8,20 +8,20 @@ import (
 	"testing"
 	"time"
 
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 )
 
 // TestLongTransactionSlowsNothing: the same rows change again and again, and the server keeps all their versions.
 func TestLongTransactionSlowsNothing(t *testing.T) {
 	r := newRig(t)
-	olaf := history.Address{Name: "olaf"}
-	var seq history.Seq
-	store := func() {
+	olaf := store.Address{Name: "olaf"}
+	var seq store.Seq
+	write := func() {
 		seq++
-		r.apply(r.message("ada", olaf), history.Op{Kind: history.Read, From: "olaf", To: history.Address{Name: "ada"}, Seq: seq})
+		r.apply(r.message("ada", olaf), store.Op{Kind: store.Read, From: "olaf", To: store.Address{Name: "ada"}, Seq: seq})
 	}
 	read := func() {
-		_, err := r.Ask(t.Context(), history.PageQuery{User: "olaf", With: history.Address{Name: "ada"}, Limit: 1}, 0)
+		_, err := r.Ask(t.Context(), store.PageQuery{User: "olaf", With: store.Address{Name: "ada"}, Limit: 1}, 0)
 		r.must(err)
 	}
 	repeat := func(n int, work func()) func() {
@@ -31,12 +31,12 @@ func TestLongTransactionSlowsNothing(t *testing.T) {
 			}
 		}
 	}
-	repeat(120, store)()
+	repeat(120, write)()
 	const probes = 20
-	writes, reads := r.cost(pagesRead, repeat(probes, store)), r.cost(pagesRead, repeat(probes, read))
+	writes, reads := r.cost(pagesRead, repeat(probes, write)), r.cost(pagesRead, repeat(probes, read))
 	r.holdSnapshot()
-	repeat(600, store)()
-	laterWrites, laterReads := r.cost(pagesRead, repeat(probes, store)), r.cost(pagesRead, repeat(probes, read))
+	repeat(600, write)()
+	laterWrites, laterReads := r.cost(pagesRead, repeat(probes, write)), r.cost(pagesRead, repeat(probes, read))
 	t.Logf("pages for %d batches: %d, then %d; for as many reads: %d, then %d", probes, writes, laterWrites, reads, laterReads)
 	if 2*laterWrites > 3*writes || 2*laterReads > 3*reads {
 		t.Error("the cost grows with the commits")
@@ -52,7 +52,7 @@ func TestCounterIsReplaced(t *testing.T) {
 	count := func(name string) {
 		to := group(name)
 		r.apply(r.message("ann", to), r.message("ann", to), r.message("ann", to))
-		r.apply(history.Op{Kind: history.Recall, From: "ann", To: to, Seq: 3}, history.Op{Kind: history.Forget, From: "-", To: to, Seq: 1})
+		r.apply(store.Op{Kind: store.Recall, From: "ann", To: to, Seq: 3}, store.Op{Kind: store.Forget, From: "-", To: to, Seq: 1})
 		got := r.server.Value("select bytes || ' ' || messages from imroute.usage")
 		if want := r.server.Value("select sum(size) || ' ' || count(*) from imroute.change where kind = 1"); got != want {
 			t.Errorf("%s has counted %s, want %s", name, got, want)

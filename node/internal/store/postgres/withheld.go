@@ -53,7 +53,7 @@ func parseAuthor(author string) (from string, withheld, hasProps, streamed bool)
 	return strings.TrimSuffix(parts[0]+"/"+parts[1], "/"), parts[2] == withheldPart, fourth == propsPart, fourth == streamedPart
 }
 
-// isImported tells whether the column author is that of an imported message.
+// isImported reports whether the column author is that of an imported message.
 func isImported(author string) bool {
 	return strings.Count(author, "/") == 3 && strings.HasSuffix(author, "/"+importedPart)
 }

@@ -36,13 +36,13 @@ const evict = `select pg_terminate_backend(pid) from pg_stat_activity a, imroute
 // and noted, see Failure. The caller holds s.writing.
 func (s *Store) writeLocked(ctx context.Context, term uint64, f func(context.Context, *pgxpool.Conn) error) error {
 	began := time.Now()
-	err := s.useLocked(ctx, s.patience, func(ctx context.Context, conn *pgxpool.Conn) error {
+	err := s.useLocked(ctx, s.writeTimeout, func(ctx context.Context, conn *pgxpool.Conn) error {
 		_, err := conn.Exec(ctx, begin)
 		if err == nil {
 			err = f(ctx, conn)
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
-			s.patience = min(2*s.patience, writeWait)
+			s.writeTimeout = min(2*s.writeTimeout, writeWait)
 		}
 		if err != nil && !conn.Conn().IsClosed() {
 			_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
@@ -55,7 +55,7 @@ func (s *Store) writeLocked(ctx context.Context, term uint64, f func(context.Con
 		return err
 	})
 	if err == nil && time.Since(began) < silence {
-		s.patience = silence
+		s.writeTimeout = silence
 	}
 	if ctx.Err() == nil {
 		s.health.wrote(err)

@@ -9,7 +9,7 @@ import (
 
 // arrivals passes on what one connection brings from the writer, in the order of at. A change waits
 // while the writer may have left out an earlier one that a session here needs. The goroutine that
-// reads the line owns it.
+// reads the connection owns it.
 type arrivals struct {
 	wants    *wants
 	dispatch func(*store.Change)
@@ -34,7 +34,7 @@ type joined struct {
 	at    store.At
 }
 
-// maxHeld bounds the memory of the changes that wait. Beyond it, the line starts afresh.
+// maxHeld bounds the memory of the changes that wait. Beyond it, the connection starts afresh.
 const maxHeld = 64 << 20
 
 var errHeld = errors.New("too many changes wait until the writer confirms what this node needs")

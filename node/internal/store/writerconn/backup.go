@@ -32,7 +32,7 @@ func readResult(in *bufio.Reader, kind byte) (size int64, err error) {
 	return r.Size, err
 }
 
-// care serves one backup.
+// serveMaintenance serves one backup.
 func (w *Server) serveMaintenance(s *served, kind byte, in *bufio.Reader) {
 	r, from, err := maintenanceResult{}, io.ReadCloser(nil), errBusy
 	select {
@@ -138,7 +138,7 @@ func (l *Client) Restore(ctx context.Context, backup io.Reader, size int64) erro
 	}) {
 		return net.ErrClosed
 	}
-	out := bufio.NewWriterSize(patient{conn}, 64<<10)
+	out := bufio.NewWriterSize(progressConn{conn}, 64<<10)
 	_ = sendFrame(out, frameRestore, maintenanceResult{Size: size}) // Flush returns the error
 	_, broken := io.CopyN(out, backup, size)
 	if out.Flush() == nil && broken != nil {
@@ -155,7 +155,7 @@ func (l *Client) dialWriter(ctx context.Context, first byte) (net.Conn, error) {
 	if err != nil {
 		return nil, wire.Errorf(wire.Unavailable, "the writer of the stored conversations cannot be reached: %v", err)
 	}
-	out := bufio.NewWriter(patient{conn})
+	out := bufio.NewWriter(progressConn{conn})
 	if err := errors.Join(writeBlock(out, first, nil), out.Flush()); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}

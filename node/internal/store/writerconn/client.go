@@ -35,7 +35,7 @@ type Receiver interface {
 	Dispatch(*store.Change)
 	// Skip says that nothing up to at concerns the node.
 	Skip(at store.At)
-	// Flush is called before the line waits for the network, and when a connection ends.
+	// Flush is called before the Client waits for the network, and when a connection ends.
 	Flush()
 }
 
@@ -122,11 +122,11 @@ func (l *Client) Waiting() int {
 	return len(l.open)
 }
 
-// Wake makes the line tell the writer of a change in Node.Full.
+// Wake makes the Client inform the writer of a change in Node.Full.
 func (l *Client) Wake() { work.Wake(l.news) }
 
 // Add sends an op to the writer. answer is called once, from any goroutine. With wire.Timeout the
-// op may have taken effect. The line keeps op.
+// op may have taken effect. The Client keeps op.
 func (l *Client) Add(op store.Op, timeout time.Duration, answer func(store.Answer, *wire.Error)) {
 	l.mu.Lock()
 	if l.bytes > 0 && l.bytes+cost(&op) > openBytes {
@@ -214,9 +214,9 @@ func (l *Client) connect(all bool) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	in := bufio.NewReaderSize(flushing{watched{conn}, l.cfg.Receiver.Flush}, 64<<10)
-	out := bufio.NewWriterSize(patient{conn}, 64<<10)
-	var welcome lineWelcome
-	if err = sendFrame(out, frameHello, &lineHello{l.cfg.Receiver.Position(), all}); err == nil {
+	out := bufio.NewWriterSize(progressConn{conn}, 64<<10)
+	var welcome connWelcome
+	if err = sendFrame(out, frameHello, &connHello{l.cfg.Receiver.Position(), all}); err == nil {
 		err = readFrame(in, frameHello, &welcome)
 	}
 	if err != nil {
@@ -303,7 +303,7 @@ func (l *Client) send(ctx context.Context, conn net.Conn, out *bufio.Writer) err
 		runtime.Gosched() // other sessions may add ops to the same packet
 		if now := l.cfg.Node.Full(); now != full {
 			full = now
-			if err := writeBlock(out, frameRoom, []byte{map[bool]byte{false: 1}[full]}); err != nil {
+			if err := writeBlock(out, frameSpace, []byte{map[bool]byte{false: 1}[full]}); err != nil {
 				return err
 			}
 		}
@@ -407,7 +407,7 @@ func (l *Client) read(in *bufio.Reader) error {
 	}
 }
 
-// refusedBy tells whether an answer is a refusal that depends on the moment: the store has filled
+// refusedBy reports whether an answer is a refusal that depends on the moment: the store has filled
 // up, or the user has left, or a deletion hides that the op is a repeat.
 func (r *request) refusedBy(code wire.Code) bool {
 	switch code {

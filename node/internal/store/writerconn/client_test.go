@@ -55,8 +55,8 @@ func TestFullAfterRepeat(t *testing.T) {
 // TestRefusalsAfterRepeat: a deletion can hide that an earlier writer stored a message.
 func TestRefusalsAfterRepeat(t *testing.T) {
 	for _, code := range []wire.Code{wire.Gone, wire.OutOfOrder, wire.Forbidden} {
-		for kind, doubt := range map[store.Kind]bool{store.Send: true, store.Read: true, store.Recall: false} {
-			if got := answerTo(t, store.Op{Kind: kind}, 2, code); (got == wire.Timeout) != doubt {
+		for kind, inDoubt := range map[store.Kind]bool{store.Send: true, store.Read: true, store.Recall: false} {
+			if got := answerTo(t, store.Op{Kind: kind}, 2, code); (got == wire.Timeout) != inDoubt {
 				t.Errorf("%v for a repeated op of kind %d becomes %v", code, kind, got)
 			}
 		}

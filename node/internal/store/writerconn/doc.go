@@ -1,4 +1,4 @@
-// Package writerconn connects each node with the writer of the store. Ops go up the line. Answers come
+// Package writerconn connects each node with the writer of the store. Ops go up. Answers come
 // down, and the changes that the node needs, in the writer's order.
 //
 // Client is a node's end, and Server the writer's. frames.go has the protocol. Reader is the way of

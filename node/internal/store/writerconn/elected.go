@@ -23,22 +23,22 @@ type writerWait struct {
 	end  context.CancelCauseFunc
 }
 
-func (e *election) note(writer wire.NodeID) {
+func (e *election) record(writer wire.NodeID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.noteLocked(writer)
+	e.recordLocked(writer)
 }
 
-// confirm notes a node that has accepted a line, unless a later election has ended that line's context.
-func (e *election) confirm(line context.Context, writer wire.NodeID) {
+// confirm records a node that has accepted a connection, unless a later election has ended that connection's context.
+func (e *election) confirm(conn context.Context, writer wire.NodeID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if line.Err() == nil {
-		e.noteLocked(writer)
+	if conn.Err() == nil {
+		e.recordLocked(writer)
 	}
 }
 
-func (e *election) noteLocked(writer wire.NodeID) {
+func (e *election) recordLocked(writer wire.NodeID) {
 	e.writer = writer
 	for w := range e.waits {
 		if w.node != writer {
@@ -65,12 +65,12 @@ func (e *election) watch(ctx context.Context, node wire.NodeID) (context.Context
 	}, e.writer
 }
 
-// Elected reports that a node has become the writer. The line moves there at once.
+// Elected reports that a node has become the writer. The Client moves there at once.
 func (l *Client) Elected(writer wire.NodeID) {
 	l.mu.Lock()
 	l.hint = writer
 	l.mu.Unlock()
-	l.election.note(writer)
+	l.election.record(writer)
 	work.Wake(l.elected)
 }
 

@@ -10,27 +10,27 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/work"
-	history "imroute/node/internal/store"
+	"imroute/node/internal/store"
 )
 
-// fanout reads each change of the store once, and gives it to the lines that need it. The writer has
+// fanout reads each change of the store once, and gives it to the connections that need it. The writer has
 // one for each term. DESIGN.md says why no session misses a change.
 type fanout struct {
-	store Feed
+	feed  Feed
 	term  uint64
-	began history.At    // nothing is known of the changes up to here
+	began store.At      // nothing is known of the changes up to here
 	turn  chan struct{} // held by the goroutine in route; capacity 1
 
 	mu      sync.Mutex // also guards all outlets
-	at      history.At // the last change that was routed
+	at      store.At   // the last change that was routed
 	outlets []*outlet
-	recent  []history.At // the last change of each interest, or of one that shares its place
-	marks   []mark       // the latest ones, the oldest first
+	recent  []store.At // the last change of each interest, or of one that shares its place
+	marks   []mark     // the latest ones, the oldest first
 }
 
 // mark says that the changes up to at were stored at a time.
 type mark struct {
-	at   history.At
+	at   store.At
 	when time.Duration
 }
 
@@ -41,55 +41,55 @@ const (
 	outletBytes  = 2 << 20
 )
 
-// outlet is the fanout's part of a line.
+// outlet is the fanout's part of a connection.
 type outlet struct {
 	f    *fanout
-	news chan struct{} // of the line
+	news chan struct{} // of the connection
 
 	interests map[Interest]struct{}
-	selective bool       // the node needs only its interests
-	ready     []routed   // has all that the node needs after sent, up to upto
-	bytes     int        // of ready
-	upto      history.At // if it is below f.at, next reads the store
-	sent      history.At // the position at which the node's stream continues
-	confirmed uint64     // wants since the last delivery
+	selective bool     // the node needs only its interests
+	ready     []routed // has all that the node needs after sent, up to upto
+	bytes     int      // of ready
+	upto      store.At // if it is below f.at, next reads the store
+	sent      store.At // the position at which the node's stream continues
+	confirmed uint64   // wants since the last delivery
 }
 
 // routed is a change, and the position before it.
 type routed struct {
-	after history.At
-	history.Change
+	after store.At
+	store.Change
 }
 
 func (r *routed) cost() int { return 256 + len(r.Payload) + len(r.Data) + wire.RefBytes(r.Refs) }
 
-// delivery is what a line writes next.
+// delivery is what a connection writes next.
 type delivery struct {
-	from, upto history.At
+	from, upto store.At
 	confirmed  uint64
 	changes    []routed
 	selective  bool
 	more       bool // the next delivery need not wait
 }
 
-func newFanout(store Feed, term uint64) *fanout {
-	last := store.Last()
+func newFanout(feed Feed, term uint64) *fanout {
+	last := feed.Last()
 	return &fanout{
-		store: store, term: term, began: last, turn: make(chan struct{}, 1),
-		at: last, recent: make([]history.At, recentPlaces), marks: []mark{{last, clock.Now()}},
+		feed: feed, term: term, began: last, turn: make(chan struct{}, 1),
+		at: last, recent: make([]store.At, recentPlaces), marks: []mark{{last, clock.Now()}},
 	}
 }
 
-// serves tells whether lines of a term can use f. They cannot if the database was set back.
+// serves reports whether connections of a term can use f. They cannot if the database was set back.
 func (f *fanout) serves(term uint64) bool {
 	f.mu.Lock()
 	at := f.at
 	f.mu.Unlock()
-	return f.term == term && at <= f.store.Last()
+	return f.term == term && at <= f.feed.Last()
 }
 
-// open adds a line whose node has the changes up to at. At first it gets all later ones.
-func (f *fanout) open(at history.At, news chan struct{}) *outlet {
+// open adds a connection whose node has the changes up to at. At first it gets all later ones.
+func (f *fanout) open(at store.At, news chan struct{}) *outlet {
 	o := &outlet{f: f, news: news, interests: map[Interest]struct{}{}, upto: at, sent: at}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,9 +104,9 @@ func (o *outlet) close() {
 }
 
 // route gives the outlets the changes that were stored before the call. It returns true if some are
-// left. Lines take turns at it, so a line that is stuck delays no other.
+// left. Lines take turns at it, so a connection that is stuck delays no other.
 func (f *fanout) route(ctx context.Context, by *outlet) (more bool, err error) {
-	last := f.store.Last()
+	last := f.feed.Last()
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
@@ -114,8 +114,8 @@ func (f *fanout) route(ctx context.Context, by *outlet) (more bool, err error) {
 		return false, context.Cause(ctx)
 	}
 	// Only the goroutine with the turn changes at.
-	for n := 0; n < routeAtOnce && f.at < last; n += history.MaxFeed {
-		changes, err := f.store.Feed(ctx, f.at)
+	for n := 0; n < routeAtOnce && f.at < last; n += store.MaxFeed {
+		changes, err := f.feed.Feed(ctx, f.at)
 		if err != nil || len(changes) == 0 {
 			return false, err
 		}
@@ -125,10 +125,10 @@ func (f *fanout) route(ctx context.Context, by *outlet) (more bool, err error) {
 }
 
 // routeAtOnce is more changes than the batches in progress have. A restore brings far more, and the
-// lines must not fall silent meanwhile.
+// connections must not fall silent meanwhile.
 const routeAtOnce = 4096
 
-func (f *fanout) distribute(changes []history.Change, by *outlet) {
+func (f *fanout) distribute(changes []store.Change, by *outlet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var buf [2]Interest
@@ -158,7 +158,7 @@ func (f *fanout) distribute(changes []history.Change, by *outlet) {
 
 // offerLocked takes the change that follows upto. Every node must learn of a gap in the numbers,
 // so that its sessions read the store again.
-func (o *outlet) offerLocked(c *history.Change, to audience) {
+func (o *outlet) offerLocked(c *store.Change, to audience) {
 	if !o.selective || to.all || c.At != o.upto+1 || o.hasAnyLocked(to.interests) {
 		o.ready = append(o.ready, routed{o.upto, *c})
 		o.bytes += o.ready[len(o.ready)-1].cost()
@@ -176,7 +176,7 @@ func (o *outlet) hasAnyLocked(interests []Interest) bool {
 }
 
 // storedAtLocked returns a position up to which all changes were stored at a time.
-func (f *fanout) storedAtLocked(when time.Duration) history.At {
+func (f *fanout) storedAtLocked(when time.Duration) store.At {
 	n := sort.Search(len(f.marks), func(i int) bool { return f.marks[i].when >= when })
 	if n == 0 {
 		return 0
@@ -220,7 +220,7 @@ func (o *outlet) selectOnly() {
 	work.Wake(o.news) // the node needs the writer's time
 }
 
-// next returns what the line must write now, perhaps nothing. Only one goroutine may call it.
+// next returns what the connection must write now, perhaps nothing. Only one goroutine may call it.
 func (o *outlet) next(ctx context.Context) (delivery, error) {
 	f := o.f
 	unrouted, err := f.route(ctx, o)
@@ -251,7 +251,7 @@ func (o *outlet) catchUp(ctx context.Context) (moved bool, err error) {
 	if !behind {
 		return true, nil
 	}
-	changes, err := f.store.Feed(ctx, from)
+	changes, err := f.feed.Feed(ctx, from)
 	if err != nil || len(changes) == 0 {
 		return false, err
 	}
@@ -264,7 +264,7 @@ func (o *outlet) catchUp(ctx context.Context) (moved bool, err error) {
 	for i := 0; i < len(changes) && o.upto < f.at; i++ {
 		c := &changes[i]
 		if c.At > f.at { // the changes up to f.at were deleted; later ones come from distribute
-			c = &history.Change{At: f.at}
+			c = &store.Change{At: f.at}
 		}
 		o.offerLocked(c, audienceOf(c, buf[:0]))
 	}

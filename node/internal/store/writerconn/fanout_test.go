@@ -63,8 +63,8 @@ func group(name string) Interest {
 	return MessagesOf(wire.Topic{Kind: wire.TopicGroup, Name: name})
 }
 
-// lineRig is both ends of a line, with the frames that are on their way. The test moves each frame.
-type lineRig struct {
+// connRig is both ends of a connection, with the frames that are on their way. The test moves each frame.
+type connRig struct {
 	t        *testing.T
 	outlet   *outlet
 	wants    wants
@@ -78,15 +78,15 @@ type lineRig struct {
 	onDispatch func(*store.Change)
 }
 
-func newLineRig(t *testing.T, f *fanout) *lineRig {
-	r := &lineRig{t: t, position: f.at, onDispatch: func(*store.Change) {}}
+func newConnRig(t *testing.T, f *fanout) *connRig {
+	r := &connRig{t: t, position: f.at, onDispatch: func(*store.Change) {}}
 	r.connect(f)
 	r.settle()
 	return r
 }
 
 // connect replaces the connection. Frames on their way are lost.
-func (r *lineRig) connect(f *fanout) {
+func (r *connRig) connect(f *fanout) {
 	if r.outlet != nil {
 		r.outlet.close()
 		r.arrivals.reached(never)
@@ -98,7 +98,7 @@ func (r *lineRig) connect(f *fanout) {
 	r.wants.selectOnly()
 }
 
-func (r *lineRig) dispatch(c *store.Change) {
+func (r *connRig) dispatch(c *store.Change) {
 	if c.At <= r.position {
 		r.t.Fatalf("change %d comes at position %d", c.At, r.position)
 	}
@@ -109,14 +109,14 @@ func (r *lineRig) dispatch(c *store.Change) {
 	r.onDispatch(c)
 }
 
-func (r *lineRig) skip(at store.At) {
+func (r *connRig) skip(at store.At) {
 	if at < r.position {
 		r.t.Fatalf("the position goes back from %d to %d", r.position, at)
 	}
 	r.position = at
 }
 
-func (r *lineRig) check(err error) {
+func (r *connRig) check(err error) {
 	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
@@ -124,7 +124,7 @@ func (r *lineRig) check(err error) {
 }
 
 // frames returns what write writes, each frame with its type in front.
-func (r *lineRig) frames(write func(*bufio.Writer)) (all [][]byte) {
+func (r *connRig) frames(write func(*bufio.Writer)) (all [][]byte) {
 	var b bytes.Buffer
 	out := bufio.NewWriter(&b)
 	write(out)
@@ -138,7 +138,7 @@ func (r *lineRig) frames(write func(*bufio.Writer)) (all [][]byte) {
 }
 
 // writerReads lets up to n frames of the node reach the writer.
-func (r *lineRig) writerReads(n int) {
+func (r *connRig) writerReads(n int) {
 	r.up = append(r.up, r.frames(func(out *bufio.Writer) { r.check(r.wants.flush(out)) })...)
 	for ; n > 0 && len(r.up) > 0; n-- {
 		f := r.up[0]
@@ -147,7 +147,7 @@ func (r *lineRig) writerReads(n int) {
 	}
 }
 
-func (r *lineRig) writerWrites() (more bool) {
+func (r *connRig) writerWrites() (more bool) {
 	d, err := r.outlet.next(r.t.Context())
 	r.check(err)
 	r.sent += len(d.changes)
@@ -156,7 +156,7 @@ func (r *lineRig) writerWrites() (more bool) {
 }
 
 // nodeReads lets up to n frames of the writer reach the node.
-func (r *lineRig) nodeReads(n int) {
+func (r *connRig) nodeReads(n int) {
 	for ; n > 0 && len(r.down) > 0; n, r.down = n-1, r.down[1:] {
 		if f := r.down[0]; f[0] == frameChange {
 			r.check(r.arrivals.change(f[1:]))
@@ -169,7 +169,7 @@ func (r *lineRig) nodeReads(n int) {
 const allFrames = 1 << 30
 
 // settle moves frames until the node has all that it needs.
-func (r *lineRig) settle() {
+func (r *connRig) settle() {
 	for range 10_000 {
 		r.writerReads(allFrames)
 		more := r.writerWrites()
@@ -181,7 +181,7 @@ func (r *lineRig) settle() {
 	r.t.Fatal("the line does not come to rest")
 }
 
-func (r *lineRig) expect(want ...store.At) {
+func (r *connRig) expect(want ...store.At) {
 	r.t.Helper()
 	if !slices.Equal(r.got, want) || r.gaps > 0 {
 		r.t.Errorf("the node dispatched %v with %d gaps, want %v", r.got, r.gaps, want)
@@ -202,9 +202,9 @@ func pass(d time.Duration) { <-time.After(d) }
 // TestOnlyNeededChanges: a message costs the other nodes nothing, not even a wake-up.
 func TestOnlyNeededChanges(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		var nodes []*lineRig
+		var nodes []*connRig
 		for i := range 15 {
-			r := newLineRig(t, f)
+			r := newConnRig(t, f)
 			r.wants.add(inbox(fmt.Sprint("user", i)))
 			r.settle()
 			<-r.outlet.news
@@ -241,7 +241,7 @@ func TestOnlyNeededChanges(t *testing.T) {
 // of that. He gets it, before the later one that was on its way. He gets none from before his login.
 func TestMessageOvertakesWant(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		r, other := newLineRig(t, f), newLineRig(t, f)
+		r, other := newConnRig(t, f), newConnRig(t, f)
 		r.wants.add(inbox("carol"))
 		pass(time.Second)
 		r.settle()
@@ -264,7 +264,7 @@ func TestMessageOvertakesWant(t *testing.T) {
 // message before this node has the Join.
 func TestJoinElsewhere(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		r := newLineRig(t, f)
+		r := newConnRig(t, f)
 		r.wants.add(ChangesOf(wire.ClientID{ID: "bob"}))
 		r.onDispatch = func(c *store.Change) {
 			if c.Kind == store.Join {
@@ -286,7 +286,7 @@ func TestJoinElsewhere(t *testing.T) {
 // TestWantOutlivesWriter: the next writer sends what the former one has left out.
 func TestWantOutlivesWriter(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		r := newLineRig(t, f)
+		r := newConnRig(t, f)
 		r.wants.add(inbox("bob"))
 		at := s.add(toUser("bob"))
 		r.writerWrites()
@@ -300,7 +300,7 @@ func TestWantOutlivesWriter(t *testing.T) {
 // TestJumpReachesAll: after a restore every reader must ask again, so every node must see the gap.
 func TestJumpReachesAll(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
-		r := newLineRig(t, f)
+		r := newConnRig(t, f)
 		s.add(toUser("away"))
 		s.changes = append(s.changes, store.Change{At: 1000, Op: toUser("away")})
 		r.settle()
@@ -323,7 +323,7 @@ func TestNothingMissed(t *testing.T) {
 }
 
 func interleave(t *testing.T, random *rand.Rand, s *listStore, f *fanout) {
-	r, other := newLineRig(t, f), newLineRig(t, f)
+	r, other := newConnRig(t, f), newConnRig(t, f)
 	since := map[Interest]store.At{} // sessions need the changes after these
 	begin := func(i Interest, at store.At) {
 		if old, has := since[i]; has {
@@ -412,14 +412,14 @@ func TestHeldIsBounded(t *testing.T) {
 	}
 }
 
-// FuzzInterestFrames gives both ends of a line arbitrary frames about interests.
+// FuzzInterestFrames gives both ends of a connection arbitrary frames about interests.
 func FuzzInterestFrames(f *testing.F) {
 	f.Add(frameWant, appendNumbers(nil, 1, 2, 3))
 	f.Add(frameUnwant, appendNumbers(nil, 1))
 	f.Add(frameProgress, appendNumbers(nil, 1, uint64(never), 3))
 	f.Fuzz(func(t *testing.T, kind byte, body []byte) {
 		s := &listStore{}
-		r := newLineRig(t, newFanout(s, 1))
+		r := newConnRig(t, newFanout(s, 1))
 		s.add(toUser("bob"))
 		r.writerWrites()
 		if err := r.outlet.read(kind, body); kind == frameWant && (err == nil) != (len(body) == 24) {

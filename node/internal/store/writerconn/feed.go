@@ -11,9 +11,9 @@ import (
 	"imroute/node/internal/store"
 )
 
-// This file has the writer's side of a line, in the direction to the node.
+// This file has the writer's side of a connection, in the direction to the node.
 
-// outlet adds a line to the fanout of a term.
+// outlet adds a connection to the fanout of a term.
 func (w *Server) outlet(term *Term, at store.At, news chan struct{}) *outlet {
 	for {
 		f := w.fanout.Load()
@@ -24,11 +24,11 @@ func (w *Server) outlet(term *Term, at store.At, news chan struct{}) *outlet {
 	}
 }
 
-// Wake follows a batch. It wakes the lines that have answers, and that of this node, which no
+// Wake follows a batch. It wakes the connections that have answers, and that of this node, which no
 // network can hold up. The first of them routes the changes, and so wakes the others that get some.
 func (w *Server) Wake() {
-	for line := range w.lines.Range {
-		s := line.(*served)
+	for conn := range w.conns.Range {
+		s := conn.(*served)
 		s.mu.Lock()
 		answered := len(s.answers)+len(s.refusals) > 0
 		s.mu.Unlock()
@@ -40,8 +40,8 @@ func (w *Server) Wake() {
 
 // feed writes the changes that the node needs, and the answers. Those of a batch share one write.
 func (s *served) feed() (err error) {
-	s.w.lines.Store(s, nil)
-	defer s.w.lines.Delete(s)
+	s.w.conns.Store(s, nil)
+	defer s.w.conns.Delete(s)
 	alive := time.NewTimer(clock.UntilTick(aliveEvery))
 	defer alive.Stop()
 	for d := (delivery{more: true}); err == nil; {

@@ -15,14 +15,14 @@ import (
 	"imroute/node/internal/store"
 )
 
-// A line carries frames in both directions. A frame is a length of four bytes, a type, and:
+// A connection carries frames in both directions. A frame is a length of four bytes, a type, and:
 //
-//	hello   CBOR: lineHello to the writer, lineWelcome back
-//	op      number of the op, eight bytes · a change as package history encodes it
+//	hello   CBOR: connHello to the writer, connWelcome back
+//	op      number of the op, eight bytes · a change as package store encodes it
 //	answer  number of the op, eight bytes · code, two bytes · seq and at, eight bytes each
 //	refusal number of the op, eight bytes · why the database rejected it
-//	change  a change as package history encodes it
-//	room    one byte: 1 if the node's disk has room for more messages
+//	change  a change as package store encodes it
+//	space   one byte: 1 if the node's disk has space for more messages
 //	alive   nothing; from the writer, see Silence
 //
 // A node says which changes it needs. All numbers have eight bytes:
@@ -32,7 +32,7 @@ import (
 //	only      nothing; from now on, the writer may leave out other changes
 //	progress  at · confirmed · now; from the writer, see progress
 //
-// A connection that begins with one of the following frames is no line. It carries one backup:
+// A connection that begins with one of the following frames carries no ops, but one backup:
 //
 //	backup   CBOR: careResult comes back, and then the backup
 //	restore  the size follows in such a frame, and then the backup; CBOR: careResult comes back
@@ -41,7 +41,7 @@ const (
 	frameOp     byte = 2
 	frameAnswer byte = 3
 	frameChange byte = 4
-	frameRoom   byte = 5
+	frameSpace  byte = 5
 	frameAlive  byte = 6
 
 	frameBackup  byte = 7
@@ -55,16 +55,16 @@ const (
 	frameProgress byte = 13
 )
 
-// lineHello is the first frame of a node.
-type lineHello struct {
+// connHello is the first frame of a node.
+type connHello struct {
 	Position store.At `cbor:"1,keyasint,omitempty"` // the last change that the node has
 	// The node had clients before the first change.
 	All bool `cbor:"2,keyasint,omitempty"`
 }
 
-// lineWelcome is the first frame of the writer. Another node names the leader that it knows, and
-// ends the line.
-type lineWelcome struct {
+// connWelcome is the first frame of the writer. Another node names the leader that it knows, and
+// ends the connection.
+type connWelcome struct {
 	Leader   wire.NodeID `cbor:"1,keyasint,omitempty"`
 	Position store.At    `cbor:"2,keyasint,omitempty"` // the changes behind it follow
 	// Why this node cannot store messages in its database, in words for clients.
@@ -87,10 +87,10 @@ const maxFrame = 17 << 20
 // writeWait bounds a write without progress, and the writer's wait for a hello.
 const writeWait = 10 * time.Second
 
-// patient is a connection whose writes time out only without progress.
-type patient struct{ net.Conn }
+// progressConn is a connection whose writes time out only without progress.
+type progressConn struct{ net.Conn }
 
-func (p patient) Write(b []byte) (total int, err error) {
+func (p progressConn) Write(b []byte) (total int, err error) {
 	for {
 		_ = p.SetWriteDeadline(time.Now().Add(writeWait))
 		n, err := p.Conn.Write(b[total:])

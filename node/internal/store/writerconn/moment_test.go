@@ -15,7 +15,7 @@ func TestPositionAtLogin(t *testing.T) {
 		l, writer := NewClient(t.Context(), ClientConfig{Receiver: &idle{}}), &Server{}
 		writer.fanout.Store(f)
 		ask := func(when time.Duration) (store.At, error) { return writer.StoredAt(when), nil }
-		other := newLineRig(t, f)
+		other := newConnRig(t, f)
 		other.check(l.wants.confirm(progress{now: clock.Now()}))
 		pass(100 * time.Millisecond)
 		before := s.add(toUser("bob"))

@@ -26,7 +26,7 @@ type Call func(ctx context.Context, to wire.NodeID, query, reply any) error
 // readsAtOnce bounds the queries that run at the same time. Thousands of clients may come back at once.
 const readsAtOnce = 64
 
-// ErrNoWriter is the error of a query while the node has no line.
+// ErrNoWriter is the error of a query while the node has no connection.
 var ErrNoWriter = wire.Errorf(wire.Unavailable, "no node writes to the stored conversations at the moment")
 
 // NewReader returns a Reader. writer is Client.Writer.
@@ -73,9 +73,9 @@ func (r *Reader) AskNow(ctx context.Context, query, reply any) error {
 }
 
 // Repeat makes attempts until one succeeds, and so outlasts a change of writer. It returns the last
-// error once that is final, patience is used up, or ctx has ended.
-func (r *Reader) Repeat(ctx context.Context, patience time.Duration, attempt func() (final bool, err error)) error {
-	deadline := clock.Now() + patience
+// error once that is final, the timeout has passed, or ctx has ended.
+func (r *Reader) Repeat(ctx context.Context, timeout time.Duration, attempt func() (final bool, err error)) error {
+	deadline := clock.Now() + timeout
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	for try := 0; ; try++ {
 		final, err := attempt()

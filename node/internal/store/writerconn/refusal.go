@@ -35,7 +35,7 @@ func readRefusal(b []byte) (refusal, error) {
 	return refusal{binary.BigEndian.Uint64(b), string(b[8:])}, nil
 }
 
-// failed handles an op whose batch has failed. Unless the database has rejected it, the line ends,
+// failed handles an op whose batch has failed. Unless the database has rejected it, the connection ends,
 // and the node repeats the op at the next writer.
 func (s *served) failed(ref uint64, err error) {
 	cause, rejected := s.w.writer.Rejection(err)
@@ -85,14 +85,14 @@ func (r *request) fail(inDoubt bool, cause string) {
 	r.answer(store.Answer{}, why)
 }
 
-// heard is the cause that a writer named when this node asked for a line.
+// heard is the cause that a writer named when this node asked for a connection.
 type heard struct {
 	cause string
 	at    time.Duration // by clock.Now
 }
 
 // causeLasts is how long such a cause explains why an op has no answer. While the cause persists,
-// the line breaks and is made again more often.
+// the connection breaks and is made again more often.
 const causeLasts = 5 * time.Second
 
 func (l *Client) hear(cause string) {

@@ -25,11 +25,11 @@ type Writer interface {
 	AwaitEnd(ctx context.Context, term uint64) error
 	// Guess returns the node that most likely writes, or 0.
 	Guess() wire.NodeID
-	// Add queues an op for a batch, and calls done once. After the end of line, the op must not be
+	// Add queues an op for a batch, and calls done once. After the end of conn, the op must not be
 	// stored. Server.Wake must follow each batch.
-	Add(line context.Context, op store.Op, done func(store.Answer, error)) error
+	Add(conn context.Context, op store.Op, done func(store.Answer, error)) error
 	// Rejection reports whether the error of an op means that the store has rejected it, and why. The
-	// line then goes on.
+	// connection then goes on.
 	Rejection(err error) (cause string, rejected bool)
 	// Cause returns why this node cannot store messages, in words for clients, or "".
 	Cause() string
@@ -54,7 +54,7 @@ type Feed interface {
 	Feed(ctx context.Context, after store.At) ([]store.Change, error)
 }
 
-// Server serves the lines of all nodes while this node writes, and otherwise names the writer to them.
+// Server serves the connections of all nodes while this node writes, and otherwise names the writer to them.
 // Its methods are safe for concurrent use.
 type Server struct {
 	ctx    context.Context
@@ -62,9 +62,9 @@ type Server struct {
 	group  *work.Group
 	writer Writer
 
-	lines       sync.Map               // has each *served as a key
+	conns       sync.Map               // has each *served as a key
 	fanout      atomic.Pointer[fanout] // of the last term in which this node wrote
-	full        atomic.Int32           // lines of nodes whose disk has no room
+	full        atomic.Int32           // connections of nodes whose disk has no space
 	maintenance chan struct{}          // full while a backup is made or restored
 }
 
@@ -73,10 +73,10 @@ func NewServer(ctx context.Context, self wire.NodeID, group *work.Group, writer 
 	return &Server{ctx: ctx, self: self, group: group, writer: writer, maintenance: make(chan struct{}, 1)}
 }
 
-// Full reports whether the disk of a connected node has no room.
+// Full reports whether the disk of a connected node has no space.
 func (w *Server) Full() bool { return w.full.Load() > 0 }
 
-// Accept takes lines from other nodes until the Server ends.
+// Accept takes connections from other nodes until the Server ends.
 func (w *Server) Accept(m *mesh.Mesh) {
 	layer := m.Layer(mesh.HistoryFeed)
 	stop := context.AfterFunc(w.ctx, func() { _ = layer.Close() })
@@ -92,7 +92,7 @@ func (w *Server) Accept(m *mesh.Mesh) {
 	}
 }
 
-// served is the writer's end of a line.
+// served is the writer's end of a connection.
 type served struct {
 	w      *Server
 	conn   net.Conn
@@ -107,41 +107,41 @@ type served struct {
 	answers  []answered
 	refusals []refusal
 	news     chan struct{} // has a token after a batch; capacity 1
-	room     chan struct{} // one for each op without an answer
+	slots    chan struct{} // one for each op without an answer
 	full     bool          // owned by the goroutine that reads
 }
 
-// hasRoom notes whether the node's disk has room. While one has none, no message is stored: the
+// hasCapacity records whether the node's disk has space. While one has none, no message is stored: the
 // disk would end that node, and with it its part in the routing table.
-func (s *served) hasRoom(room bool) {
+func (s *served) hasCapacity(slots bool) {
 	switch {
-	case room && s.full:
+	case slots && s.full:
 		s.w.full.Add(-1)
-	case !room && !s.full:
+	case !slots && !s.full:
 		s.w.full.Add(1)
 	}
-	s.full = !room
+	s.full = !slots
 }
 
-// MaxOps is how many ops of one line may wait. The node at its other end holds the others.
+// MaxOps is how many ops of one connection may wait. The node at its other end holds the others.
 const MaxOps = 1 << 14
 
 // serve serves a connection to its end. A local one comes from this node.
 func (w *Server) serve(conn net.Conn, local bool) {
 	defer conn.Close()
 	s := &served{
-		w: w, conn: conn, local: local, out: bufio.NewWriterSize(patient{conn}, 64<<10),
-		news: make(chan struct{}, 1), room: make(chan struct{}, MaxOps),
+		w: w, conn: conn, local: local, out: bufio.NewWriterSize(progressConn{conn}, 64<<10),
+		news: make(chan struct{}, 1), slots: make(chan struct{}, MaxOps),
 	}
 	s.ctx, s.end = context.WithCancelCause(w.ctx)
 	defer s.end(nil)
-	defer s.hasRoom(true)
+	defer s.hasCapacity(true)
 	defer context.AfterFunc(s.ctx, func() { _ = conn.Close() })()
 	in := bufio.NewReaderSize(conn, 64<<10)
 	_ = conn.SetReadDeadline(time.Now().Add(writeWait))
 	kind, body, err := readAny(in)
 	_ = conn.SetReadDeadline(time.Time{})
-	var hello lineHello
+	var hello connHello
 	switch {
 	case err != nil:
 		return
@@ -167,34 +167,34 @@ func (w *Server) serve(conn net.Conn, local bool) {
 }
 
 // welcome answers a hello. Without a term it names another node, if it knows one.
-func (w *Server) welcome(term *Term, hello lineHello) lineWelcome {
+func (w *Server) welcome(term *Term, hello connHello) connWelcome {
 	if term == nil {
 		leader := w.writer.Guess()
 		if leader == w.self {
 			leader = 0 // it is about to write, or has just lost the leadership
 		}
-		return lineWelcome{Leader: leader, Cause: w.writer.Cause()}
+		return connWelcome{Leader: leader, Cause: w.writer.Cause()}
 	}
 	from, last := hello.Position, term.Store.Last()
 	if from == 0 && !hello.All || last < from || term.Store.Timeline().Distance(from, last) > maxBehind {
 		from = last
 	}
-	return lineWelcome{Leader: w.self, Position: from, Cause: w.writer.Cause()}
+	return connWelcome{Leader: w.self, Position: from, Cause: w.writer.Cause()}
 }
 
 // maxBehind is how many changes a node may lag behind to get them one by one. Beyond that, its
 // clients ask for what they missed.
 const maxBehind = 100_000
 
-// read takes ops until the line ends.
+// read takes ops until the connection ends.
 func (s *served) read(in *bufio.Reader) error {
 	for {
 		kind, body, err := readAny(in)
 		if err != nil {
 			return err
 		}
-		if kind == frameRoom && len(body) == 1 {
-			s.hasRoom(body[0] == 1)
+		if kind == frameSpace && len(body) == 1 {
+			s.hasCapacity(body[0] == 1)
 			continue
 		}
 		if kind == frameWant || kind == frameUnwant || kind == frameOnly {
@@ -208,12 +208,12 @@ func (s *served) read(in *bufio.Reader) error {
 			return errors.Join(err, fmt.Errorf("a frame of type %d", kind))
 		}
 		select {
-		case s.room <- struct{}{}:
+		case s.slots <- struct{}{}:
 		case <-s.ctx.Done():
 			return context.Cause(s.ctx)
 		}
 		err = s.w.writer.Add(s.ctx, op, func(a store.Answer, err error) {
-			<-s.room
+			<-s.slots
 			if err != nil {
 				s.failed(ref, err)
 				return

@@ -16,7 +16,7 @@ import (
 //
 // Its methods do not block, and take no other lock than mu.
 type wants struct {
-	news chan struct{} // of the line; gets a token when something must be sent
+	news chan struct{} // of the connection; gets a token when something must be sent
 
 	mu         sync.Mutex
 	needed     map[Interest]need
@@ -150,7 +150,7 @@ func (w *wants) flush(out *bufio.Writer) error {
 	return err
 }
 
-// received notes a position from the writer. It returns the last change that may be dispatched.
+// received records a position from the writer. It returns the last change that may be dispatched.
 func (w *wants) received(at store.At) (limit store.At) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

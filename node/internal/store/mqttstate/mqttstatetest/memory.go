@@ -121,21 +121,21 @@ func (m *Memory) Unread(tenant, user string, after uint64, limit int) (found []u
 }
 
 // SetMember adds a user to a group, or removes it.
-func (m *Memory) SetMember(seat mqttstate.Membership, member bool) {
+func (m *Memory) SetMember(membership mqttstate.Membership, member bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.memberships == nil {
 		m.memberships = map[mqttstate.Membership]bool{}
 	}
-	m.memberships[seat] = member
+	m.memberships[membership] = member
 }
 
 // Members implements mqttstate.Rows.
 func (m *Memory) Members(memberships []mqttstate.Membership) (taken []bool, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, seat := range memberships {
-		taken = append(taken, m.memberships[seat])
+	for _, membership := range memberships {
+		taken = append(taken, m.memberships[membership])
 	}
 	return taken, nil
 }

@@ -40,7 +40,7 @@ func (r *rig) command(program string, args ...string) *exec.Cmd {
 	if _, err := exec.LookPath(program); err != nil {
 		r.Skipf("%s is not installed", program)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), 4*mqtttest.Patience)
+	ctx, cancel := context.WithTimeout(r.Context(), 4*mqtttest.Timeout)
 	r.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.WaitDelay = time.Second

@@ -54,7 +54,7 @@ func pahoStory(r *rig) {
 		select {
 		case got := <-c.arrived:
 			same(r, "message", got, want)
-		case <-time.After(mqtttest.Patience):
+		case <-time.After(mqtttest.Timeout):
 			r.Fatalf("%+v did not arrive", want)
 		}
 	}
@@ -88,7 +88,7 @@ func connectPaho311(r *rig, o pahoOptions) *pahoClient {
 	c := &pahoClient{arrived: make(chan arrival, 16)}
 	wait := func(token paho311.Token) {
 		r.Helper()
-		if !token.WaitTimeout(mqtttest.Patience) || token.Error() != nil {
+		if !token.WaitTimeout(mqtttest.Timeout) || token.Error() != nil {
 			r.Fatalf("%T did not succeed: %v", token, token.Error())
 		}
 	}
@@ -107,14 +107,14 @@ func connectPaho311(r *rig, o pahoOptions) *pahoClient {
 	c.present = connected.(*paho311.ConnectToken).SessionPresent()
 	c.subscribe = func(filter string) { wait(client.Subscribe(filter, 2, nil)) }
 	c.publish = func(m arrival) { wait(client.Publish(m.topic, m.qos, m.retained, m.payload)) }
-	c.leave = func() { client.Disconnect(uint(mqtttest.Patience.Milliseconds())) }
+	c.leave = func() { client.Disconnect(uint(mqtttest.Timeout.Milliseconds())) }
 	r.Cleanup(c.leave)
 	return c
 }
 
 func connectPaho5(r *rig, o pahoOptions) *pahoClient {
 	c := &pahoClient{arrived: make(chan arrival, 16)}
-	ctx, cancel := context.WithTimeout(r.Context(), 4*mqtttest.Patience)
+	ctx, cancel := context.WithTimeout(r.Context(), 4*mqtttest.Timeout)
 	r.Cleanup(cancel)
 	received := func(got paho5.PublishReceived) (bool, error) {
 		p := got.Packet
@@ -122,7 +122,7 @@ func connectPaho5(r *rig, o pahoOptions) *pahoClient {
 		return true, nil
 	}
 	client := paho5.NewClient(paho5.ClientConfig{
-		Conn: o.conn, PacketTimeout: mqtttest.Patience, OnPublishReceived: []func(paho5.PublishReceived) (bool, error){received},
+		Conn: o.conn, PacketTimeout: mqtttest.Timeout, OnPublishReceived: []func(paho5.PublishReceived) (bool, error){received},
 	})
 	hello := &paho5.Connect{ClientID: o.id, KeepAlive: 60, Properties: &paho5.ConnectProperties{SessionExpiryInterval: new(uint32(3600))}}
 	if o.will != "" {

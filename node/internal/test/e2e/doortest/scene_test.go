@@ -93,7 +93,7 @@ func (s *scene) check(err error) {
 }
 
 func (s *scene) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(s.t.Context(), mqtttest.Patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), mqtttest.Timeout)
 	s.t.Cleanup(cancel)
 	return ctx
 }
@@ -147,7 +147,7 @@ func (s *scene) sdk(id string, sync *client.Sync) *client.Client {
 	token, at := s.admit(id)
 	cfg := client.Config{
 		Addrs: []string{at.Addrs().ClientTCP}, Tenant: s.tenant, Client: id, Token: token, Sync: sync,
-		DisableReconnect: true, Timeout: mqtttest.Patience,
+		DisableReconnect: true, Timeout: mqtttest.Timeout,
 	}
 	if s.slots {
 		cfg.DialContext = s.slotDialer()
@@ -191,7 +191,7 @@ func (s *scene) mqtt(hello packet.Connect, filters ...string) *device {
 
 func (d *device) send(p packet.Packet) {
 	if !d.ended {
-		_ = d.Conn.SetWriteDeadline(time.Now().Add(mqtttest.Patience))
+		_ = d.Conn.SetWriteDeadline(time.Now().Add(mqtttest.Timeout))
 		_, _ = d.Conn.Write(p.Append(nil, packet.V5)) // the next read tells of an end
 	}
 }

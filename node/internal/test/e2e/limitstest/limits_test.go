@@ -127,7 +127,7 @@ var elsewhere = map[string]string{
 	"groups, services and filters, each counted once for every node that has it": "raftfsm TestEachTenantHasAPart",
 
 	"publishes at a node that wait for the store":                            "node/internal/test/e2e/mqttclienttest TestBurstOfPublishersIsSlowedDown",
-	"packets over 16 KiB that a node is reading, or that wait for that room": "node/internal/mqtt TestLargePacketWithoutRoom",
+	"packets over 16 KiB that a node is reading, or that wait for that room": "node/internal/mqtt TestLargePacketWithoutMemory",
 	"packet ids with QoS 2 that a persistent session has not released":       "node/internal/store/mqttstate TestSessionRemembersEveryPacketID",
 
 	"retained topics that the store searches for such subscriptions " +

@@ -48,7 +48,7 @@ func must[T any](value T, err error) func(testing.TB) T {
 }
 
 func patient(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*mqtttest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*mqtttest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -72,7 +72,7 @@ func (c *cluster) device(t testing.TB, i int, hello packet.Connect) *mqtttest.Cl
 // sdk connects a client of the Go SDK to node i.
 func (c *cluster) sdk(t testing.TB, i int, id string) *client.Client {
 	t.Helper()
-	cfg := client.Config{Addrs: []string{c.nodes[i].Addrs().ClientTCP}, Client: id, Timeout: mqtttest.Patience}
+	cfg := client.Config{Addrs: []string{c.nodes[i].Addrs().ClientTCP}, Client: id, Timeout: mqtttest.Timeout}
 	app := must(client.Dial(patient(t), cfg))(t)
 	t.Cleanup(func() { _ = app.Close(context.Background()) }) // the node may have ended the session
 	return app

@@ -55,7 +55,7 @@ func meetInGroup(t *testing.T, c *cluster) {
 
 // send sends over HTTP, and returns the result when there is one.
 func (c *cluster) send(t *testing.T, q admin.SendRequest, payload string) <-chan string {
-	q.Payload, q.TimeoutMS = &payload, uint32(mqtttest.Patience.Milliseconds())
+	q.Payload, q.TimeoutMS = &payload, uint32(mqtttest.Timeout.Milliseconds())
 	result, ctx := make(chan string, 1), patient(t)
 	go func() {
 		r, err := c.admin.Send(ctx, q)
@@ -145,7 +145,7 @@ func directWithinWindow(t *testing.T, c *cluster) {
 	results := make(chan wire.Code, count)
 	for i := range count {
 		done := func(r client.Result) { results <- r.Code }
-		must(app.SendAsync("narrow", fmt.Append(nil, i), wire.AckClient, mqtttest.Patience, done))(t)
+		must(app.SendAsync("narrow", fmt.Append(nil, i), wire.AckClient, mqtttest.Timeout, done))(t)
 	}
 	for i := range count {
 		p := device.Receive()

@@ -83,7 +83,7 @@ func overWebSocket(t *testing.T, c *cluster) {
 // TestHooks: MQTT is no way around the back end's decisions.
 func TestHooks(t *testing.T) {
 	c := start(t, 1, func(cfg *node.Config) {
-		cfg.Hooks.Timeout = mqtttest.Patience
+		cfg.Hooks.Timeout = mqtttest.Timeout
 		cfg.Hooks.BeforeJoin = func(_ context.Context, j node.PendingJoin) error {
 			if j.Group != "chat/+" {
 				return node.Refusal("not here")

@@ -186,7 +186,7 @@ func TestMaxSessionExpiry(t *testing.T) {
 func TestSlowHook(t *testing.T) {
 	decide := make(chan struct{})
 	c := start(t, 2, func(cfg *node.Config) {
-		cfg.Hooks.Timeout = mqtttest.Patience
+		cfg.Hooks.Timeout = mqtttest.Timeout
 		cfg.Hooks.BeforeMessage = func(ctx context.Context, m *node.PendingMessage) error {
 			if string(m.Payload) == "slow" {
 				select {

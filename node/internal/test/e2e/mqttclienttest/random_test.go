@@ -95,7 +95,7 @@ func (d dice) play(t *testing.T, addr string) int {
 	}
 	conn := must(net.Dial("tcp", addr))(t)
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(2 * mqtttest.Patience))
+	_ = conn.SetDeadline(time.Now().Add(2 * mqtttest.Timeout))
 	must(conn.Write(script))(t)
 	for in := bufio.NewReader(conn); len(inOrder)+others > 0; {
 		p, err := packet.Read(in, h.Version, packet.FromServer, packet.MaxBody)

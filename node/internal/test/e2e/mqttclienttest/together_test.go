@@ -27,7 +27,7 @@ func TestSubscriptionsTogether(t *testing.T) {
 	var asking atomic.Int64
 	decide := make(chan struct{})
 	c := start(t, 1, func(cfg *node.Config) {
-		cfg.Hooks.Timeout = mqtttest.Patience
+		cfg.Hooks.Timeout = mqtttest.Timeout
 		cfg.Hooks.BeforeJoin = func(ctx context.Context, j node.PendingJoin) error {
 			if strings.HasPrefix(j.Group, "slow/") {
 				asking.Add(1)

@@ -15,7 +15,7 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
-const patience = mqtttest.Patience
+const patience = mqtttest.Timeout
 
 // cluster is nodes in development mode, and a client of the first one's API.
 type cluster struct {

@@ -59,15 +59,15 @@ func (l Limit) String() string {
 // explained names the limit in the answer to the op in hand, if that is wire.Full.
 func (b *batch) explained(a Answer) Answer {
 	if a.Code == wire.Full {
-		a.At = uint64(cmp.Or(b.reached, b.room()))
+		a.At = uint64(cmp.Or(b.reached, b.spaceLimit()))
 	}
 	b.reached = 0
 	return a
 }
 
-// room returns the limit that the op in hand has reached if its bytes do not fit.
-func (b *batch) room() Limit {
-	if b.op.NoRoom {
+// spaceLimit returns the limit that the op in hand has reached if its bytes do not fit.
+func (b *batch) spaceLimit() Limit {
+	if b.op.StoreFull {
 		return StoreLimit
 	}
 	return QuotaLimit
@@ -93,18 +93,18 @@ func userOf(client wire.ClientID) wire.ClientID {
 	return wire.ClientID{Tenant: client.Tenant, ID: client.User()}
 }
 
-// hasRoomForSession reports whether the user of a client may have one more.
-func (b *batch) hasRoomForSession(client wire.ClientID) bool {
+// mayAddSession reports whether the user of a client may have one more.
+func (b *batch) mayAddSession(client wire.ClientID) bool {
 	if b.revised() && b.users[userOf(client)].sessions >= MaxUserSessions {
 		b.reached = UserSessionsLimit
 	}
 	return b.reached == 0
 }
 
-// hasRoomForSubscription reports whether a session may have a filter. isNew: it does not replace one.
-func (b *batch) hasRoomForSubscription(s *session, name string, isNew bool) bool {
+// mayAddSubscription reports whether a session may have a filter. isNew: it does not replace one.
+func (b *batch) mayAddSubscription(s *session, name string, isNew bool) bool {
 	switch {
-	case !b.hasRoomForShape(s, filter.ShapeOf(name)):
+	case !b.mayAddShape(s, filter.ShapeOf(name)):
 		b.reached = ShapesLimit
 	case !isNew:
 	case len(s.subscriptions) >= MaxSubscriptions:
@@ -115,7 +115,7 @@ func (b *batch) hasRoomForSubscription(s *session, name string, isNew bool) bool
 	return b.reached == 0
 }
 
-func (b *batch) hasRoomForShape(s *session, shape filter.Shape) bool {
+func (b *batch) mayAddShape(s *session, shape filter.Shape) bool {
 	x := b.tenants[s.Tenant]
 	if x == nil || shape == "" || x.shapes[shape] > 0 || len(x.shapes) < MaxShapes {
 		return true
@@ -129,7 +129,7 @@ type userShape struct {
 	shape filter.Shape
 }
 
-// countShape notes that a subscription has come (1) or gone (-1).
+// countShape records that a subscription has come (1) or gone (-1).
 func (x *index) countShape(sub *subscription, change int) {
 	k := userShape{sub.session.client().User(), filter.ShapeOf(sub.indexed())}
 	if k.shape == "" {

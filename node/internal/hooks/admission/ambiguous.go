@@ -14,7 +14,7 @@ import (
 
 type irrevocableKey struct{}
 
-// Irrevocable marks a request whose refusal would destroy acknowledged messages. A doubtful refusal then has
+// Irrevocable marks a request whose refusal would destroy acknowledged messages. An ambiguous refusal then has
 // the code of a hook that is down. It never allows anything, whatever Config.OnFailure says.
 func Irrevocable(ctx context.Context) context.Context {
 	return context.WithValue(ctx, irrevocableKey{}, true)
@@ -22,13 +22,13 @@ func Irrevocable(ctx context.Context) context.Context {
 
 func isIrrevocable(ctx context.Context) bool { return ctx.Value(irrevocableKey{}) != nil }
 
-// doubtful is a refusal that the hook may not have meant.
-type doubtful struct{ hooks.Refusal }
+// ambiguous is a refusal that the hook may not have meant.
+type ambiguous struct{ hooks.Refusal }
 
-func (d doubtful) Unwrap() error { return d.Refusal }
+func (d ambiguous) Unwrap() error { return d.Refusal }
 
-// isDoubtful reports whether an answer is about the way to the hook, and not about the message or the join.
-func isDoubtful(d *sender.Denied) bool {
+// isAmbiguous reports whether an answer is about the way to the hook, and not about the message or the join.
+func isAmbiguous(d *sender.Denied) bool {
 	switch d.Status {
 	case http.StatusProxyAuthRequired:
 		return true

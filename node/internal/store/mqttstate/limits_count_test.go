@@ -11,11 +11,11 @@ func TestLimitOfAUsersSubscriptions(t *testing.T) {
 	s := &session{record: record{ID: "greedy/1"}}
 	b := &batch{State: New(), decisions: &decisions{}}
 	b.countUser(s.client(), 1, MaxUserSubscriptions-1)
-	if !b.hasRoomForSubscription(s, "a", true) {
+	if !b.mayAddSubscription(s, "a", true) {
 		t.Error("the last subscription is refused")
 	}
 	b.countUser(wire.ClientID{ID: "greedy/2"}, 1, 1)
-	if !b.hasRoomForSubscription(s, "a", false) || b.hasRoomForSubscription(s, "a", true) || b.reached != UserSubscriptionsLimit {
+	if !b.mayAddSubscription(s, "a", false) || b.mayAddSubscription(s, "a", true) || b.reached != UserSubscriptionsLimit {
 		t.Errorf("only a new subscription must be refused: %v", b.reached)
 	}
 }

@@ -30,7 +30,7 @@ func (s *State) blobPolicy() pebble.ValueSeparationPolicy {
 // tightFor is how long after the last call of Free the store counts as full.
 const tightFor = 10 * time.Second
 
-// Free gives back the room of what was deleted. Pebble does so when new messages come, and a full
+// Free gives back the space of what was deleted. Pebble does so when new messages come, and a full
 // store takes none. Call it every second or so while the store is full: Pebble goes on rewriting
 // files in the background meanwhile.
 func (s *State) Free(ctx context.Context) error {

@@ -12,12 +12,12 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// This file joins the Coordinator to both ends of the line.
+// This file joins the Coordinator to both ends of the connection to the writer.
 
-func (k *Coordinator) newLine() *writerconn.Client {
+func (k *Coordinator) newWriterConn() *writerconn.Client {
 	return writerconn.NewClient(k.ctx, writerconn.ClientConfig{
 		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
-		Local: k.writer.lines, Receiver: &receiver{k: k}, Node: local{k},
+		Local: k.writer.server, Receiver: &receiver{k: k}, Node: local{k},
 	})
 }
 
@@ -26,7 +26,7 @@ type local struct{ k *Coordinator }
 
 func (l local) Started() bool                  { return l.k.started() }
 func (l local) Position() store.At             { return store.At(l.k.position.Load()) }
-func (l local) FullChanged()                   { l.k.line.Wake() }
+func (l local) FullChanged()                   { l.k.writerConn.Wake() }
 func (l local) Full() bool                     { return l.k.driver.Full() }
 func (l local) Cause() string                  { return l.k.cause() }
 func (l local) Voters() ([]wire.NodeID, error) { return l.k.storeVoters() }
@@ -49,10 +49,10 @@ func (k *Coordinator) callHistory(ctx context.Context, to wire.NodeID, query, re
 // is registered, and Closed after its end.
 func (k *Coordinator) Opened(s Session) {
 	k.devices.count(s.Client(), 1)
-	k.line.Want(writerconn.InboxOf(s.Client()))
+	k.writerConn.Want(writerconn.InboxOf(s.Client()))
 }
 
-// Occupied notes that a topic has got its first member on this node, or has lost its last one. It
+// Occupied records that a topic has got its first member on this node, or has lost its last one. It
 // does not block.
 func (k *Coordinator) Occupied(t wire.Topic, occupied bool) {
 	wanted := writerconn.MessagesOf(t)
@@ -62,15 +62,15 @@ func (k *Coordinator) Occupied(t wire.Topic, occupied bool) {
 	switch {
 	case t.Kind != wire.TopicGroup && t.Kind != wire.TopicFilter:
 	case occupied:
-		k.line.Want(wanted)
+		k.writerConn.Want(wanted)
 	default:
-		k.line.Unwant(wanted)
+		k.writerConn.Unwant(wanted)
 	}
 }
 
 // positionAt returns a position before every change that was stored after m.
 func (k *Coordinator) positionAt(m writerconn.Moment) store.At {
-	return k.line.PositionAt(m, func(when time.Duration) (store.At, error) {
+	return k.writerConn.PositionAt(m, func(when time.Duration) (store.At, error) {
 		ctx, cancel := context.WithTimeout(k.ctx, proofWait)
 		defer cancel()
 		var r store.Reply
@@ -102,7 +102,7 @@ func (k *Coordinator) AwaitChanges(ctx context.Context, position uint64) error {
 		}
 	}
 	if k.flushed.Load() < position {
-		k.line.AskForPosition()
+		k.writerConn.AskForPosition()
 	}
 	for n := 0; k.flushed.Load() < position; n++ {
 		if !clock.Sleep(ctx, changePauses.Pause(n)) {
@@ -152,7 +152,7 @@ func (w *writer) Lead() *writerconn.Term {
 	return &writerconn.Term{Number: term, Store: c}
 }
 
-func (w *writer) Guess() wire.NodeID { return w.k.line.Guess() }
+func (w *writer) Guess() wire.NodeID { return w.k.writerConn.Guess() }
 func (w *writer) Cause() string      { return w.k.cause() }
 func (w *writer) CutOff() error      { return w.k.cutOff() }
 
@@ -169,7 +169,7 @@ func (w *writer) Rejection(err error) (cause string, rejected bool) {
 }
 
 // AwaitEnd returns when this node no longer writes in a term. If it leads again, it may have lost some
-// of a line's ops in between.
+// of a connection's ops in between.
 func (w *writer) AwaitEnd(ctx context.Context, term uint64) error {
 	for l := (raftgroup.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
 		var err error
