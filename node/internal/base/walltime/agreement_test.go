@@ -63,7 +63,7 @@ func TestCorrectionShiftsOnlyWrongStamps(t *testing.T) {
 				v.compareAll(t)
 				v.compareAll(t)
 				for i, c := range v.clocks {
-					all, now := Corrections(c.Corrections()), c.Now()
+					all, now := c.Corrections(), c.Now()
 					left := func(stamp time.Time) time.Duration {
 						return time.UnixMilli(all.Deadline(stamp.UnixMilli(), stamp.Add(period).UnixMilli())).Sub(now)
 					}
@@ -93,7 +93,7 @@ func TestStampsOfASlowMajorityAreShiftedAfterARestart(t *testing.T) {
 		v.offsets[0] = 0
 		v.compareAll(t)
 		c := v.clocks[0]
-		if all := Corrections(c.Corrections()); !c.Now().Equal(trueTime()) || stamp.Before(all.Cutoff(c.Now(), 2*time.Minute)) {
+		if all := c.Corrections(); !c.Now().Equal(trueTime()) || stamp.Before(all.Cutoff(c.Now(), 2*time.Minute)) {
 			t.Errorf("at %v, a stamp of a minute ago is deleted after %v", c.Now(), all)
 		}
 	})

@@ -143,8 +143,8 @@ func (c *Clock) credible(system time.Time) bool {
 }
 
 // Corrections returns the last forward jumps of the cluster's time that this node or a voter has seen. The
-// caller must not change them.
-func (c *Clock) Corrections() []Correction { return c.estimate.Load().corrections }
+// caller must not change them. Call it after Now, so that it has every jump that the time has made.
+func (c *Clock) Corrections() Corrections { return c.estimate.Load().corrections }
 
 // skew returns how far the machine's clock is ahead of the cluster's time, or 0 if they agree.
 func (c *Clock) skew() time.Duration {

@@ -140,7 +140,7 @@ func TestUndecidedDisputeBlamesNoClock(t *testing.T) {
 		}
 		v.offsets[2] = 0
 		c.compare(t.Context(), false)
-		if c.Problems() != nil || Corrections(c.Corrections()).Latest() != trueTime().UnixMilli() {
+		if c.Problems() != nil || c.Corrections().Latest() != trueTime().UnixMilli() {
 			t.Errorf("with a majority, the problems are %q, and the corrections %v", c.Problems(), c.Corrections())
 		}
 	})

@@ -284,7 +284,7 @@ func (l *Leader) endBans(ctx context.Context) {
 
 // extendBans gives each ban the time back that a correction has taken, and reports whether all have it.
 func (l *Leader) extendBans(ctx context.Context, now int64) bool {
-	corrections := walltime.Corrections(l.cfg.Clock.Corrections())
+	corrections := l.cfg.Clock.Corrections()
 	for _, b := range l.cfg.Table.Bans() {
 		ends := corrections.Deadline(b.BeganUnix*1000, b.EndsUnix*1000) / 1000
 		if b.BeganUnix == 0 || ends <= max(b.EndsUnix, now) {

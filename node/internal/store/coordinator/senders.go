@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/store"
 )
 
@@ -19,7 +18,7 @@ func (w *writer) retireSenders(ctx context.Context, c store.Storage, now time.Ti
 	if c.Unmigrated() {
 		return nil
 	}
-	now = walltime.Corrections(w.k.cfg.Clock.Corrections()).Cutoff(now, store.SenderMemory).Add(store.SenderMemory)
+	now = w.k.cfg.Clock.Corrections().Cutoff(now, store.SenderMemory).Add(store.SenderMemory)
 	for credit := store.MaxOutdated; credit > 0; {
 		page, err := c.IdleSenders(ctx, now, w.k.nextSender)
 		if err == nil && len(page.Ops) > 0 {
