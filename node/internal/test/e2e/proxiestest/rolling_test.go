@@ -13,7 +13,6 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/internal/cluster"
-	"imroute/node/internal/gateway"
 	"imroute/node/internal/test/kit/proxytest"
 	"imroute/node/internal/test/kit/testcluster"
 )
@@ -163,11 +162,16 @@ type patientClients struct{ cluster.Clients }
 func (c patientClients) All() []cluster.Client {
 	all := c.Clients.All()
 	for i, one := range all {
-		all[i] = patientClient{one.(*gateway.Session)}
+		all[i] = patientClient{one}
 	}
 	return all
 }
 
-type patientClient struct{ *gateway.Session }
+type patientClient struct{ drainedClient }
 
-func (c patientClient) Goaway(code wire.Code, _ time.Duration) { c.Session.Goaway(code, patience) }
+// drainedClient keeps the embedded field from hiding the method Client.
+type drainedClient = cluster.Client
+
+func (c patientClient) Goaway(code wire.Code, _ time.Duration) {
+	c.drainedClient.Goaway(code, patience)
+}
