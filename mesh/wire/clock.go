@@ -1,5 +1,22 @@
 package wire
 
+import "time"
+
+// MaxTimeout is the longest time-out that a message or a request may have.
+const MaxTimeout = 60 * time.Second
+
+// SlowUpload is the size of a payload above which the time-out may be longer, because it includes the upload. A
+// node gives such a message at most MaxTimeout from its arrival.
+const SlowUpload = 64 << 10
+
+// CheckTimeout returns the error for a time-out that a message with so many bytes of payload cannot have, or nil.
+func CheckTimeout(d time.Duration, payload int) *Error {
+	if d > 0 && (d <= MaxTimeout || payload > SlowUpload && d < dated*time.Millisecond) {
+		return nil
+	}
+	return Errorf(BadRequest, "time-out is %s: must be above 0 and at most %.0f s", d, MaxTimeout.Seconds())
+}
+
 // dated marks a deadline in a field for the time left. No time-out is long enough to have this
 // bit. Deadlines are milliseconds of the reader's or the writer's clock, modulo dated.
 const dated = 1 << 31

@@ -76,7 +76,15 @@ func (m *Forward) IsRequest() bool { return m.Terms != nil && m.Terms.Request }
 const (
 	FaultDropped uint32 = 90 // the holder has not begun the request, and never will
 	FaultLost    uint32 = 91 // the holder has ended without an answer
+
+	// FaultCancelled comes from the caller itself: the request must not be begun any more.
+	FaultCancelled uint32 = 92
 )
+
+// IsCancellation reports whether m is the answer with which a caller cancels its own request.
+func (m *Forward) IsCancellation() bool {
+	return m.Fault == FaultCancelled && m.ReInstance == m.Instance
+}
 
 // Memo stores what the receiving node found out about a sender and a recipient.
 type Memo struct{ V any }

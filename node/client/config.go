@@ -257,11 +257,9 @@ func (cfg *Config) validate() error {
 			return fmt.Errorf("client config: %s is %d: must be at least %d, or 0 for the default", f.name, f.v, f.min)
 		}
 	}
-	if cfg.Timeout < time.Millisecond || cfg.Timeout > maxTimeout {
-		return fmt.Errorf("client config: Timeout is %s: must be between 1ms and %s, or 0 for the default", cfg.Timeout, maxTimeout)
+	if cfg.Timeout < time.Millisecond || cfg.Timeout > wire.MaxTimeout {
+		return fmt.Errorf("client config: Timeout is %s: must be between 1 ms and %.0f s, or 0 for the default",
+			cfg.Timeout, wire.MaxTimeout.Seconds())
 	}
 	return nil
 }
-
-// maxTimeout is the longest time-out that fits a frame.
-const maxTimeout = (1<<32 - 1) * time.Millisecond

@@ -3,7 +3,6 @@ package client
 import (
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -23,9 +22,9 @@ func (m Message) Deadline() (deadline time.Time, ok bool) {
 func (c *Client) handleHeld(m *Message) (handled bool) {
 	step := handover.Skipped
 	defer func() { c.noteHandler(m, step) }()
-	if !c.cfg.Holder.MayBegin() {
-		if m.deadline != 0 {
-			m.ReplyFault(&Fault{wire.FaultDropped, "the id has moved or failed before it began this request"})
+	if !c.cfg.Holder.MayBegin() || m.awaitsHandler() && c.in.returning.Load() {
+		if m.awaitsHandler() {
+			c.reply(m.From, m.ID, nil, errNotBegun)
 		}
 		return false
 	}

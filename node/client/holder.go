@@ -32,8 +32,11 @@ func (c *Client) attachHolder() {
 	c.in.forgetAfter = &c.cfg.Holder.ForgetAfter
 	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
 	c.cfg.Holder.Sync = c.syncUnread
+	c.cfg.Holder.Return, c.cfg.Holder.Owed, c.cfg.Holder.Abort = c.returnWaiting, c.in.owed, c.abort
 	c.cfg.Holder.Waiting = func() int { return int(c.in.waiting.Load()) }
 }
+
+func (c *Client) abort(code wire.Code) { c.post(func() { c.stop(&ending{code: code}) }) }
 
 func (c *Client) mayBegin() bool { return c.cfg.Holder == nil || c.cfg.Holder.MayBegin() }
 
@@ -96,6 +99,8 @@ func (s *session) heardStep(f *wire.Frame) {
 		} else {
 			holder.Sealed(time.Duration(left) * time.Millisecond)
 		}
+	case handover.Contested:
+		holder.Contested()
 	case handover.Wanted:
 		holder.Wanted(time.Duration(left) * time.Millisecond)
 	case handover.Withdrawn:

@@ -26,6 +26,8 @@ type inbox struct {
 	transient bool
 	waiting   atomic.Int32 // live messages that the application has not taken, if the inbox is transient
 
+	returning atomic.Bool // see handover.Link.Return
+
 	slot atomic.Pointer[slotmux.Conn] // that fills it, or nil
 
 	mu          sync.Mutex
@@ -34,6 +36,7 @@ type inbox struct {
 	ended       bool   // no more messages come
 	at          uint64 // the last stored message
 	void        uint64 // the position at the last reset that kept it
+	owedBegun   uint64 // see owed
 	seen        dedupe
 	toMany      *heldDedupe   // nil until a held id gets a live message to many
 	forgetAfter *atomic.Int64 // of a held id: see handover.Link
@@ -179,8 +182,11 @@ func (q *inbox) each(done <-chan struct{}, handle func(*Message)) {
 func (q *inbox) takeBlock(done <-chan struct{}) *block {
 	if q.transient {
 		q.mu.Lock()
+		defer q.mu.Unlock()
 		q.claimed = q.first != nil
-	} else if !q.lockWhenReady(done) {
+		return q.takeOneLocked()
+	}
+	if !q.lockWhenReady(done) {
 		return nil
 	}
 	defer q.mu.Unlock()

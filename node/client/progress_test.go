@@ -16,7 +16,7 @@ func withOneSession(t *testing.T, story func(*testing.T, *Client, *fakeConn)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a:1", "b:1")
 		cfg := n.config("a:1", "b:1")
-		cfg.Timeout = 5 * time.Minute
+		cfg.Timeout = wire.MaxTimeout
 		var fc *fakeConn
 		c := open(t, cfg, func() { fc = n.nodes["a:1"].welcome(1) })
 		story(t, c, fc)
@@ -36,7 +36,7 @@ func TestSlowDownloadOutlastsAStall(t *testing.T) {
 			Type: wire.TypeDeliver, From: "ann", Instance: 7, ID: 1, Epoch: 1, Payload: make([]byte, 500_000),
 		})
 		for at := 0; at < len(frame); at += 4000 {
-			if time.Sleep(500 * time.Millisecond); at == 100_000 {
+			if time.Sleep(125 * time.Millisecond); at == 100_000 {
 				time.Sleep(stall)
 			}
 			if _, err := fc.conn.Write(frame[at:min(at+4000, len(frame))]); err != nil {
@@ -54,7 +54,7 @@ func TestSlowDownloadOutlastsAStall(t *testing.T) {
 func TestSlowUploadOutlastsAStall(t *testing.T) {
 	withOneSession(t, func(t *testing.T, c *Client, fc *fakeConn) {
 		results := make(chan Result, 1)
-		if _, err := c.SendAsync("bob", make([]byte, 500_000), wire.AckOwner, 0, func(r Result) { results <- r }); err != nil {
+		if _, err := c.SendAsync("bob", make([]byte, 500_000), wire.AckOwner, 5*time.Minute, func(r Result) { results <- r }); err != nil {
 			t.Fatal(err)
 		}
 		id := fc.want(wire.TypeSend).ID

@@ -48,7 +48,7 @@ func ToService(name string) Address { return Address{kind: wire.ToService, to: n
 //     it. AtMostOnce gives a request to a client the same property.
 //
 // If ctx ends first, the error also holds its cause: with Unknown after a cancellation, and with
-// Timeout after a deadline.
+// Timeout after a deadline. An id that a program holds does not begin the request once it has learned of that.
 //
 // OnMessage and handlers may call Request: an answer does not wait behind earlier messages.
 func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts ...SendOption) (Reply, error) {
@@ -60,6 +60,9 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		o = o.with(opts)
 	}
 	o.timeout = cmp.Or(o.timeout, c.cfg.Timeout)
+	if why := wire.CheckTimeout(o.timeout, len(payload)); why != nil {
+		return Reply{}, why
+	}
 	if deadline, ok := ctx.Deadline(); ok && to.kind == wire.ToClient {
 		// The recipient learns of that deadline, and ctx still ends before the node gives up.
 		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace+contextLead)
@@ -80,6 +83,7 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		if errors.Is(ctx.Err(), context.Canceled) {
 			code = wire.Unknown
 		}
+		c.cancelRequest(to, a.reply.ID, sinceNanos(c.now(), start+int64(o.timeout)))
 		c.abandon(a, code, context.Cause(ctx))
 		<-a.done
 	}
@@ -136,6 +140,10 @@ func (a *asking) mayAnswer(from string) bool {
 
 // replied handles an answer. Late answers, and those of a client that was not asked, are dropped.
 func (c *Client) replied(s *session, f *wire.Frame) {
+	if c.cfg.Holder != nil && isCancellation(f) {
+		c.dropCancelled(wire.MessageID{Instance: f.ReInstance, Counter: f.Re})
+		return
+	}
 	c.mu.Lock()
 	a := c.asks[f.Re]
 	if a == nil || a.reply.ID.Instance != f.ReInstance || !a.mayAnswer(f.From) {

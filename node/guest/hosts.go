@@ -107,6 +107,13 @@ func (g *Guest) leaseLeft() time.Duration {
 	return left
 }
 
+// leaseMayReturn is false while the guest changes its node, because leaseLeft does not say which lease has ended.
+func (g *Guest) leaseMayReturn() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.visits) == 1 && g.visits[0].waitsForLease()
+}
+
 func (g *Guest) endExpired() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -21,6 +21,10 @@ type move struct {
 	began  time.Time
 
 	handledBefore uint64 // Held.handled when it began
+	owedBefore    uint64 // likewise, the messages that Link.Owed counts as begun
+
+	takeover bool            // a taker has begun it, and not a stop
+	returned <-chan struct{} // see Link.Return; nil: the id has not yielded
 
 	deadline time.Time
 	cutoff   time.Time // no handler but Finish begins after it
@@ -53,7 +57,10 @@ func (h *Held) letGoWithin(allowed time.Duration, step uint32, code wire.Code) t
 func (h *Held) onSealed(left time.Duration) { h.noteSeal(left, false) }
 
 // onTakenOver is onSealed for a takeover.
-func (h *Held) onTakenOver(left time.Duration) { h.noteSeal(left, true) }
+func (h *Held) onTakenOver(left time.Duration) {
+	h.onContested()
+	h.noteSeal(left, true)
+}
 
 func (h *Held) noteSeal(left time.Duration, takeover bool) {
 	h.change(func() {
@@ -62,7 +69,9 @@ func (h *Held) noteSeal(left time.Duration, takeover bool) {
 			if takeover {
 				had = h.waitedLocked()
 			}
-			go h.finish(h.beginMoveLocked(left, had))
+			m := h.beginMoveLocked(left, had)
+			m.takeover = takeover
+			go h.finish(m)
 		}
 		h.move.sealed = true
 	})
@@ -71,12 +80,20 @@ func (h *Held) noteSeal(left time.Duration, takeover bool) {
 // beginMoveLocked gives the handlers four fifths of limit, less the time that they have had already.
 func (h *Held) beginMoveLocked(limit, had time.Duration) *move {
 	m := &move{began: time.Now(), handledBefore: h.handled.Load()}
+	_, m.owedBefore = h.link.Owed()
 	m.cutoff = m.began.Add(max(limit-limit/5-had, 0))
 	m.deadline = m.cutoff.Add(limit / 5)
 	m.ctx, m.cancel = context.WithDeadline(h.ctx, m.deadline)
 	h.move = m
 	h.shortenLocked()
 	return m
+}
+
+// endLocked uses up the time of a move.
+func (m *move) endLocked() {
+	now := time.Now()
+	m.deadline, m.cutoff = now, now.Add(-1)
+	m.cancel()
 }
 
 func (h *Held) giveUp(m *move, step uint32, code wire.Code) {
@@ -111,20 +128,41 @@ func (h *Held) finish(m *move) {
 	if !h.advance(m, func() { h.stopped, m.final = true, m.final || h.handler.Finish != nil }) {
 		return
 	}
-	done = done && h.save(m.ctx)
+	done = done && h.save(m)
 	h.link.Flush(m.ctx)
-	overdue := false
+	var overdue, yielded bool
+	var returned <-chan struct{}
 	if !h.advance(m, func() {
 		h.overdue = h.overdue || !done && !time.Now().Before(m.deadline)
-		overdue, m.final = h.overdue, true
+		overdue, yielded, returned, m.final = h.overdue, h.yielding, m.returned, true
 	}) {
 		return
 	}
-	if overdue {
+	h.returnWaiting(returned)
+	if owed, _ := h.link.Owed(); overdue && (!yielded || owed > 0) {
 		h.program.log.Warn("an id moves before its work is done", "client", h.name,
 			"hint", "raise Handler.FinishTimeout, and give a Hold that takes the id over as much time")
 	}
 	h.link.Tell(handover.Finished, wire.None, 0)
+}
+
+// returnWait limits the time in which the senders of returned messages are told. Their nodes may be down.
+const returnWait = 200 * time.Millisecond
+
+// returnWaiting precedes the end of the session, after which senders would get an unknown outcome. earlier is the
+// result of an earlier Link.Return, or nil.
+func (h *Held) returnWaiting(earlier <-chan struct{}) {
+	ctx, cancel := context.WithTimeout(h.ctx, returnWait)
+	defer cancel()
+	for _, told := range []<-chan struct{}{h.link.Return(), earlier} {
+		if told == nil {
+			continue
+		}
+		select {
+		case <-told:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // advance takes a step of a move under the lock. It returns false instead if the move has been called off.
@@ -144,16 +182,17 @@ func (h *Held) idleLocked() bool { return h.busy == 0 }
 func (h *Held) interruptLocked() {
 	if h.handler.Finish != nil && h.handling != nil && h.ctx.Err() == nil {
 		h.overdue, h.move.final = true, true
-		h.stopHandlers()
+		h.stopHandlers(nil)
 	}
 }
 
-// save calls Handler.Finish when nothing else can change the state. It returns false if ctx ends first.
-func (h *Held) save(ctx context.Context) bool {
+// save calls Handler.Finish when nothing else can change the state. It returns false if the move ends first.
+func (h *Held) save(m *move) bool {
+	ctx := m.ctx
 	if !h.await(ctx, h.idleLocked) { // a stored message may have begun after the seal
 		return false
 	}
-	if h.handler.Finish == nil || h.hasPanicked() {
+	if h.handler.Finish == nil || h.hasPanicked() || m.takeover && h.hasConn.Load() {
 		return true
 	}
 	deadline, _ := ctx.Deadline()

@@ -75,7 +75,7 @@ func (h *Held) handlerContext() context.Context {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.handling == nil {
-		h.handling, h.stopHandlers = context.WithCancel(h.ctx)
+		h.handling, h.stopHandlers = context.WithCancelCause(h.ctx)
 	}
 	return h.handling
 }

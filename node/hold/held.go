@@ -3,6 +3,7 @@ package hold
 import (
 	"cmp"
 	"context"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -18,12 +19,22 @@ import (
 type Handler struct {
 	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
 	// drops them, so that a request waits until its time-out. No call begins after Held.Lost, and
-	// Message.Context ends with the id. A request is not begun after its caller's time-out: see
-	// Message.Deadline.
+	// Message.Context ends with the id. A request is not begun once its caller has cancelled it, or after its
+	// time-out: see Message.Deadline. Message.Refuse reports a failure to the sender.
 	Message func(client.Message)
 	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
 	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
 	Stream func(ctx context.Context, c net.Conn)
+	// Conn says that the id stands for a connection, such as a device's socket. It may be nil. Conn is closed
+	// when the id is lost for any reason, but not if Hold fails. Two things change for such an id:
+	//
+	// A takeover wins at once, without Finish. Conn is closed and Message.Context ends. Requests that have
+	// not begun fail as unavailable, and messages with ack client go to the next holder. The senders of other
+	// live messages were told delivered, so Message still gets those for 100 ms, with the ended context.
+	//
+	// The id outlasts a short loss of the majority, by default 10 s. Meanwhile no handler begins and its streams
+	// end. If only this instance is cut off, another one can take the id before Held.Lost is closed.
+	Conn io.Closer
 	// Description tells people about the holder, such as the address and firmware of a device. List and
 	// `imctl route get` show its first 200 bytes, with spaces in place of control characters.
 	Description string
@@ -85,6 +96,11 @@ type state struct {
 	link    handover.Link
 	sender  bool // it is the program's own id
 
+	lose context.CancelCauseFunc // ends Held.ctx
+
+	hasConn   atomic.Bool // handler is fixed, and has a Conn
+	closeOnce sync.Once   // of that Conn
+
 	began    atomic.Int64 // when the running call of Handler.Message did, by package clock; 0: none runs
 	reported atomic.Int64 // the last value of began that the log has named
 
@@ -100,7 +116,7 @@ type state struct {
 	active  time.Time     // when a handler or a stream last ended
 
 	handling     context.Context // see handlerContext; nil before its first use
-	stopHandlers context.CancelFunc
+	stopHandlers context.CancelCauseFunc
 
 	streams     int
 	streaming   context.Context // of their handlers; nil before the first
@@ -113,6 +129,9 @@ type state struct {
 	panicked bool // a handler has
 	saved    bool // Handler.Finish has returned in time
 
+	contested bool // a taker waits
+	yielding  bool // an id with a connection has begun to give way to it
+
 	wanted    time.Time     // when a move must end for its taker; zero: no taker has said so
 	waited    time.Duration // for the present handlers, by takers that have given up
 	waitedEnd time.Time     // when waited is forgotten
@@ -120,7 +139,7 @@ type state struct {
 
 // Lost returns a channel that is closed when the program does not hold the id any more. That
 // happens before any other process can hold it, as long as this process runs. A process that was
-// paused cannot be told in time: see Epoch.
+// paused cannot be told in time: see Epoch. Nor is an id with Handler.Conn whose instance is cut off.
 func (h *Held) Lost() <-chan struct{} { return h.ctx.Done() }
 
 // Context returns a context that ends with Lost. context.Cause then says why the id was lost, for errors.Is with
@@ -152,6 +171,7 @@ func (h *Held) ReleaseWith(reason string) error {
 		return nil
 	}
 	<-h.Lost()
+	h.closeConn()
 	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(deadline), closeWait))
 	defer cancel()
 	err := h.Close(ctx)

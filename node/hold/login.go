@@ -68,6 +68,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
 	h.epoch = h.State().Epoch
+	h.adoptConn()
 	p.track(h)
 	if how.step != 0 && (life.Err() != nil || a.moves != p.moves.Load()) { // Shutdown or Move may have missed it
 		h.letGo(handover.Move, wire.Draining)
@@ -87,7 +88,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 		Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil, Leaves: h.leavesStored,
 		Description: handler.Description, Outcomes: &p.counts.outcomes,
 		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
-		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
+		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn, Contested: h.onContested,
 		Panicked: func(value any) { h.onPanic("Message", value) },
 	}
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
@@ -104,7 +105,7 @@ type attempt struct {
 func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	p := a.held.program
 	lost, lose := context.WithCancelCause(context.Background())
-	a.held.ctx, a.moves = lost, p.moves.Load()
+	a.held.ctx, a.held.lose, a.moves = lost, lose, p.moves.Load()
 	conn, err := p.cfg.Connect(ctx, func(why wire.Code) { lose(a.held.causeOf(why)) })
 	if isFull(err) {
 		a.cancel(err) // another login would meet the same limit

@@ -57,7 +57,7 @@ func (o *ownID) retireLocked() (former *Held) {
 }
 
 func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...client.SendOption) (client.Result, error) {
-	self, opts, err := p.itselfFor(ctx, opts)
+	self, opts, err := p.itselfFor(ctx, payload, opts)
 	if err != nil {
 		return client.Result{Code: wire.ErrorOf(err, wire.Unavailable).Code}, err
 	}
@@ -66,7 +66,7 @@ func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...c
 }
 
 func (p *Program) Request(ctx context.Context, to client.Address, payload []byte, opts ...client.SendOption) (client.Reply, error) {
-	self, opts, err := p.itselfFor(ctx, opts)
+	self, opts, err := p.itselfFor(ctx, payload, opts)
 	if err != nil {
 		return client.Reply{}, err
 	}
@@ -80,13 +80,13 @@ const callTimeout = 5 * time.Second
 var errNoLogin = wire.Errorf(wire.Unavailable, "this program could not log in within the time-out: its node may have no quorum")
 
 // itselfFor is itself within the time-out of a call. It returns the call's options, with the time that is left.
-func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Held, []client.SendOption, error) {
+func (p *Program) itselfFor(ctx context.Context, payload []byte, opts []client.SendOption) (*Held, []client.SendOption, error) {
 	if self := p.self.enterUsual(); self != nil {
 		return self, opts, nil
 	}
 	timeout := client.TimeoutOf(opts...)
-	if timeout < 0 {
-		return nil, nil, wire.Errorf(wire.BadRequest, "time-out is %s: must be above 0", timeout)
+	if why := wire.CheckTimeout(cmp.Or(timeout, callTimeout), len(payload)); why != nil {
+		return nil, nil, why
 	}
 	if _, bounded := ctx.Deadline(); bounded && timeout == 0 { // that deadline is the only time that the caller has named
 		self, err := p.itself(ctx)

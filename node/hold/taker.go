@@ -40,21 +40,21 @@ func (h *Held) shortenLocked() {
 }
 
 // cutShortLocked ends the move now, unless the holder has a backlog, or is working through one: the senders of those
-// messages have been answered delivered.
+// messages have been answered delivered. Requests are no backlog, because they can be returned.
 func (h *Held) cutShortLocked() {
 	m, now := h.move, time.Now()
-	if h.wanted.IsZero() || now.Before(h.wanted) || h.link.Waiting() > 0 || h.handled.Load() > m.handledBefore {
-		return
+	waiting, begun := h.link.Owed()
+	backlog := waiting > 0 || begun > m.owedBefore && h.handled.Load() > m.handledBefore
+	if !h.wanted.IsZero() && !now.Before(h.wanted) && !backlog {
+		m.endLocked()
 	}
-	m.deadline, m.cutoff = now, now.Add(-1)
-	m.cancel()
 }
 
 // onWithdrawn calls off the move for a taker that has given up, unless the program may have noticed the move.
 func (h *Held) onWithdrawn() {
 	calledOff := false
 	h.change(func() {
-		h.wanted = time.Time{}
+		h.wanted, h.contested = time.Time{}, false
 		m := h.move
 		if calledOff = m != nil && !m.final && !h.opening; calledOff {
 			if h.busy > 0 {

@@ -145,8 +145,8 @@ export interface Config {
    */
   background?: boolean;
   /**
-   * How long a send waits for its result, unless the call says otherwise. It includes the upload, so
-   * give a large message more. Default 5000.
+   * How long a send waits for its result, unless the call says otherwise. Default 5000, at most 60000.
+   * It includes the upload, so a call with a payload over 64 KiB may name more.
    */
   timeout?: number;
   /**
@@ -706,7 +706,7 @@ export interface RequestOptions {
   once?: boolean;
   /** How long to wait for the answer. Default: the client's `timeout`. */
   timeout?: number;
-  /** Stops waiting. The request may still be handled. */
+  /** Stops waiting. A holder then does not begin the request, but may have done so already. */
   signal?: AbortSignal;
 }
 
@@ -831,7 +831,10 @@ export interface Message {
   ack(): void;
   /** Answers a message that was sent with `request`. The outcome is not reported. */
   reply(payload: Payload): void;
-  /** Answers such a message with a failure: the requester's promise rejects with this Fault. */
+  /**
+   * Answers such a message with a failure: the requester's promise rejects with this Fault. Any other message is
+   * refused if it is not acknowledged yet, so a sender with the ack `client` gets `refused` with this text.
+   */
   replyFault(code: number, text?: string): void;
 }
 

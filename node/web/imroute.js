@@ -212,7 +212,9 @@ const RETRY_MAX = 5_000;
 const MAX_HELD = 1 << 20; // characters of frames that wait until the former session is read to its end
 const MAX_LEARNED = 32;
 const MAX_LATE = 1024;
-const MAX_TIMEOUT = 2 ** 32 - 1;
+const MAX_TIMEOUT = 60_000;
+const SLOW_UPLOAD = 64 << 10; // bytes; a longer payload may have more than MAX_TIMEOUT, for its upload
+const MAX_UPLOAD_TIMEOUT = 2 ** 31 - 1;
 const MAX_PAYLOAD = 1 << 20;
 const MAX_HEADER = 8 << 10;
 const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
@@ -567,9 +569,10 @@ function checkLimit(n, most = MAX_STORED_PAGE) {
 }
 
 /** @param {unknown} timeout */
-function checkTimeout(timeout) {
-  if (typeof timeout === "number" && timeout > 0 && timeout <= MAX_TIMEOUT) return;
-  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${MAX_TIMEOUT}`);
+function checkTimeout(timeout, payloadSize = 0) {
+  const most = payloadSize > SLOW_UPLOAD ? MAX_UPLOAD_TIMEOUT : MAX_TIMEOUT;
+  if (typeof timeout === "number" && timeout > 0 && timeout <= most) return;
+  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${most}`);
 }
 
 /**
@@ -1896,6 +1899,7 @@ function revisionOf(f, me) {
 class Message extends Content {
   #ack;
   #reply;
+  #refused = false;
   #body; // {text, bytes} in place of the frame's payload; a Growing while the message is open
   constructor(ack, reply, f, me, body, data = decodeData(f.data)) {
     super(f);
@@ -1966,15 +1970,16 @@ class Message extends Content {
     return this;
   }
   ack() {
-    if (this.wantsAck) this.#ack(this);
+    if (this.wantsAck && !this.#refused) this.#ack(this);
   }
   /** Answers a message that was sent with request. */
   reply(payload) {
     this.#reply(this, encodePayload(payload), 0);
   }
-  /** Answers such a message with a failure. */
+  /** Answers such a message with a failure, or refuses another one. */
   replyFault(code, text = "") {
     const fault = new Fault(code, text);
+    this.#refused = true; // the node takes the fault in place of the ack
     this.#reply(this, encodePayload(fault.text), fault.code);
   }
 }
@@ -2177,6 +2182,8 @@ class Receiver {
 // ---- requests.js ----
 // Requests that wait for their answers.
 
+const CANCELLED = 92; // the fault with which a caller answers its own request
+
 class Requests {
   #core;
   /** @type {Map<string, Ask>} by id */
@@ -2225,8 +2232,14 @@ class Requests {
     if (ask.timer !== null) this.#core.env.clearTimeout(ask.timer);
     if (ask.onAbort) ask.signal?.removeEventListener("abort", ask.onAbort);
     this.#core.sending?.forget(ask.id);
+    if (ask.kind === "client" && ask.signal?.aborted && Object(outcome).code === codes.timeout) this.#cancel(ask);
     if (outcome instanceof Error) ask.reject(outcome);
     else ask.resolve(outcome);
+  }
+
+  /** @param {Ask} ask a request that has left, and must not be begun any more */
+  #cancel({ to, id }) {
+    this.#core.sender.reply({ from: to, instance: this.#core.publicInstance, id }, encodePayload(""), CANCELLED);
   }
 
   /**
@@ -2620,7 +2633,7 @@ class Sender {
   post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, resolve, reject }) {
     checkTo(kind, to);
     if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
-    checkTimeout(timeout);
+    checkTimeout(timeout, payload.size);
     checkSignal(signal);
     this.#core.checkAlive();
     const { size, field, value } = payload;

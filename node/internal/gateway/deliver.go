@@ -43,6 +43,9 @@ func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
+	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
+		return wire.Delivered
+	}
 	return s.proto.deliver(m, to, cork)
 }
 

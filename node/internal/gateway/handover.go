@@ -87,6 +87,7 @@ func (s *Session) HandsOver() bool { return s.handover.terms != nil }
 // HandOver lets such a program finish before a takeover. It returns when the program has, when its time is
 // up, or when ctx ends. The caller must still close the session and wait for its fence.
 func (s *Session) HandOver(ctx context.Context) {
+	s.announceTaker()
 	for s.HandsOver() && s.seal(wire.Replaced, handover.MaxTimeout, false) {
 		s.mu.Lock()
 		finished, left := s.handover.finished, s.handover.deadline-s.g.now()
@@ -106,6 +107,21 @@ func (s *Session) HandOver(ctx context.Context) {
 		case <-ctx.Done():
 		}
 		return
+	}
+}
+
+// announceTaker tells a Go program of a takeover if Sealed would not do so at once: it has been sent for another
+// reason, or would wait for other messages or for the lease.
+func (s *Session) announceTaker() {
+	if s.handover.terms != programHandover {
+		return
+	}
+	leased := s.g.cfg.Backend.LeaseLeft() > 0
+	s.mu.Lock()
+	late := s.phase == open && (s.handover.finished != nil || !s.dlv.empty() || !leased)
+	s.mu.Unlock()
+	if late {
+		s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.Contested})
 	}
 }
 

@@ -39,6 +39,7 @@ type awaited struct {
 	confirm   transport.Confirm
 	toService bool
 	taken     bool // the writer has taken the message: bytes may have left
+	returned  bool // the holder has not begun the message, and never will: see onRefusal
 	done      bool // the receipts are given
 	trace     *trace.Step
 }

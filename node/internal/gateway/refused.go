@@ -7,6 +7,9 @@ import (
 
 // onRefusal takes an answer with a fault in place of the acknowledgement of the message that it names. It returns
 // false if no such acknowledgement is awaited, and the answer must go to the sender like any other.
+//
+// With wire.FaultDropped, a holder that is giving up its id returns a message that it has not begun. That goes to
+// the successor, but only when this session has ended, which would take it for a repeat.
 func (s *Session) onRefusal(f *wire.Frame) bool {
 	s.mu.Lock()
 	p := s.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
@@ -14,7 +17,12 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 		s.mu.Unlock()
 		return false
 	}
-	due := s.resolveLocked(p, wire.Refused, nil)
+	var due []receipt
+	if f.Fault == wire.FaultDropped && s.HandsOver() {
+		p.taken, p.returned = false, true
+	} else {
+		due = s.resolveLocked(p, wire.Refused, nil)
+	}
 	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
 	s.mu.Unlock()
 	text := clipTo(string(f.Payload), wire.MaxStatusText)

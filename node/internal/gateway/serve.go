@@ -118,13 +118,13 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 // send passes a message to the node.
 func (s *Session) send(f *wire.Frame) {
 	s.g.st.MessagesIn.Add(1)
-	if f.Fault != 0 && s.onRefusal(f) {
+	if f.Fault != 0 && s.Protocol() == nil && s.onRefusal(f) {
 		return
 	}
 	if f.Keep != 0 {
 		f.Ack = wire.AckOwner // the sender waits until the message is stored
 	}
-	if s.withinLimits(f) && s.mayWait(f) {
+	if s.hasValidTimeout(f) && s.withinLimits(f) && s.mayWait(f) {
 		if f.Open != 0 && s.metered() {
 			s.ownStreams().Opening(f)
 		}

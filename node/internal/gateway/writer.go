@@ -190,7 +190,11 @@ func (s *Session) finish() {
 	}
 	due = s.out.dropLocked(due)
 	for _, p := range s.unacked { // the others were written
-		due = s.resolveLocked(p, wire.Unknown, due)
+		code := wire.Unknown
+		if p.returned {
+			code = wire.NotOwner
+		}
+		due = s.resolveLocked(p, code, due)
 	}
 	due = s.abandonUnconfirmedLocked(due)
 	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil

@@ -140,8 +140,8 @@ func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wir
 	}
 	if m.Ack != wire.AckNone && m.Ref != 0 {
 		msg.reply, msg.ref, msg.open = reply, m.Ref, 1
-		if left <= 0 || left > MaxTimeout {
-			left = MaxTimeout
+		if left <= 0 || left > wire.MaxTimeout {
+			left = wire.MaxTimeout
 		}
 		timer := r.awaitPart(msg, m, clock.Now()+left-min(left/8, answerEarly))
 		if timer == nil {

@@ -36,7 +36,7 @@ func TestMessagesThatArriveDuringATurnShareItsWrites(t *testing.T) {
 	sendNext := func() {
 		if sent < messages {
 			sent++
-			g.receiveForMany(toLobby(sent, MaxTimeout), 0, func(wire.Status) {}, nil)
+			g.receiveForMany(toLobby(sent, wire.MaxTimeout), 0, func(wire.Status) {}, nil)
 		}
 	}
 	l := &corkedListener{onMulticast: sendNext, writes: make(chan int, messages)}

@@ -113,7 +113,7 @@ func BenchmarkFanout(b *testing.B) {
 	for i := range 100_000 {
 		g.join(lobby, &listener{id: fmt.Sprint(i), code: wire.Delivered})
 	}
-	m := toLobby(0, MaxTimeout)
+	m := toLobby(0, wire.MaxTimeout)
 	m.Payload = make([]byte, 1024)
 	done := make(chan uint64, 1)
 	b.ReportAllocs()

@@ -118,6 +118,8 @@ func (r *Router) Send(s Sender, o *Order, m *wire.Forward, timeout time.Duration
 		r.sendToMany(s, m, timeout)
 	case m.Kind == wire.ToService:
 		r.sendToService(s, m, timeout)
+	case m.IsCancellation() && !r.cancel(m):
+		r.tell(s, m.Counter, wire.Outcome{Code: wire.Delivered})
 	case m.Re != 0: // an answer goes to the client that asked, not to other devices of the user
 		r.sendToClient(s, o, m, timeout)
 	default:
@@ -129,9 +131,6 @@ func (r *Router) Send(s Sender, o *Order, m *wire.Forward, timeout time.Duration
 func (r *Router) Refuse(s Sender, m *wire.Forward, why *wire.Error) {
 	r.tell(r.Follow(s, m, false), m.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 }
-
-// MaxTimeout is the longest time-out that a message may have.
-const MaxTimeout = 60 * time.Second
 
 // Texts of outcomes that have several causes.
 const (

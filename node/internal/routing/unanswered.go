@@ -36,6 +36,7 @@ type unanswered struct {
 }
 
 type awaitedAnswer struct {
+	ref      uint64 // of its inFlight, which may have ended
 	from     string
 	holder   holderAt
 	taken    bool
@@ -60,7 +61,8 @@ func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch, doubt bool) {
 		return
 	}
 	u.by[wire.MessageID{Instance: f.m.Instance, Counter: f.m.Counter}] = awaitedAnswer{
-		from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, epoch}, doubt: doubt, deadline: f.deadline,
+		ref: f.ref, from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, epoch},
+		doubt: doubt, deadline: f.deadline,
 	}
 	u.n.Store(int64(len(u.by)))
 	if !u.watched {

@@ -13,13 +13,14 @@ import { Held } from "./held.js";
 import { Mailbox } from "./mailbox.js";
 
 /** The steps of an orderly move, in the field handover. */
-const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, stuck: 12 };
+const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12 };
 const NOT_BEGUN = 90; // the fault for a request that its caller may repeat
 
 const FINISH_TIMEOUT = 5_000;
 const MAX_FINISH_TIMEOUT = 60_000;
 const HOLD_TIMEOUT = 60_000;
 const KICK_WITHIN = 3_000; // after the time of a move
+const RETURN_WITHIN = 200; // for telling the senders of the messages that a move leaves
 const STUCK_AFTER = 30_000;
 const STUCK_AGAIN = 10_000;
 const FOREVER = 2 ** 31 - 1;
@@ -48,6 +49,8 @@ export class Holding {
   ready;
 
   #heldAt = performance.now();
+  #holdTimeout;
+  #wanted = Infinity; // when a move must end for its taker
   /** @type {{resolve(): void, reject(why: unknown): void, failure: string} | undefined} until the first welcome */
   #first;
   /** @type {Promise<void> | undefined} */
@@ -87,6 +90,7 @@ export class Holding {
     this.context = context;
     this.#manualAck = manualAck;
     this.#ifFree = ifFree;
+    this.#holdTimeout = holdTimeout;
     this.startedBy = startedBy;
     this.#opening = startedBy !== undefined;
     this.#setHandlers(options);
@@ -165,7 +169,9 @@ export class Holding {
     const fields = this.fenced
       ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
       : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1) };
-    return this.#ifFree ? { ...fields, if_free: true } : fields;
+    if (this.#ifFree) return { ...fields, if_free: true };
+    if (!this.#first || this.#holdTimeout >= HOLD_TIMEOUT) return fields;
+    return { ...fields, wait_ms: Math.max(1, Math.floor(this.#heldAt + this.#holdTimeout - performance.now())) };
   }
 
   /** @param {Slot} slot */
@@ -180,6 +186,19 @@ export class Holding {
   /** @param {Message} m */
   received(m) {
     if (this.hasHandler) this.#mailbox.add({ message: m, deadline: this.#deadlineOf(m) });
+  }
+
+  /** @param {Frame} f the answer with which a caller cancels its request */
+  cancelled(f) {
+    this.#mailbox.cancel({ instance: f.re_instance, id: f.re });
+  }
+
+  /** @param {Frame} f a pong, which may say how long a taker waits. That needs some of its time to register */
+  wanted({ handover, timeout_ms: left = 0 }) {
+    if (handover === STEP.withdrawn) this.#wanted = Infinity;
+    if (handover !== STEP.wanted || left < 100) return;
+    this.#wanted = Math.min(this.#wanted, performance.now() + left - Math.min(Math.max(left / 5, 100), 500));
+    this.changed();
   }
 
   /** @param {State} state */
@@ -291,10 +310,11 @@ export class Holding {
     this.#close(new ImrouteError(codes.internal, "a handler failed", { cause: err }));
   }
 
-  /** Tells the callers of requests that will never begin. */
+  /** Tells the callers of requests that will never begin. In a move, messages with the ack client follow the id. */
   #dropWaiting() {
     for (const { message, deadline } of this.#mailbox.clear()) {
-      if (deadline !== Infinity) message.replyFault(NOT_BEGUN, "the id has ended before it could begin this request");
+      const returns = deadline !== Infinity || (message.wantsAck && this.#leaving === "stopped");
+      if (returns) message.replyFault(NOT_BEGUN, "the id has ended before it could begin this request");
     }
   }
 
@@ -361,17 +381,27 @@ export class Holding {
 
   /**
    * Finishes the work of the id. Its handlers get four fifths of the time if there is state to save.
+   * Otherwise the move also ends in time for its taker, unless there is a backlog.
    * @param {Frame} f a goaway, which follows the last message
    */
   async sealed(f) {
     if (f.handover !== STEP.sealed || (this.#leaving !== "no" && this.#leaving !== "asked")) return;
     this.#leaving = "sealed";
     const time = Number(f.timeout_ms ?? 0);
-    const deadline = performance.now() + time;
-    const handled = await this.#until(() => this.idle, deadline - (this.#handlers.onFinish ? time / 5 : 0));
+    const began = performance.now();
+    let deadline = began + time;
+    const yields = () => !this.#handlers.onFinish && !this.#opening && !this.#mailbox.hasBacklog(began);
+    const cutoff = () => {
+      if (this.#handlers.onFinish) return deadline - time / 5;
+      const reserve = this.#mailbox.length > 0 ? Math.min(time / 5, RETURN_WITHIN) : 0;
+      return Math.min(deadline - reserve, yields() ? this.#wanted : Infinity);
+    };
+    const handled = await this.#until(() => this.idle, cutoff);
+    const cutShort = !handled && yields() && this.#wanted <= performance.now();
+    if (cutShort) deadline = Math.min(deadline, performance.now() + RETURN_WITHIN);
     this.#leaving = "stopped";
     this.#dropWaiting();
-    const quiet = await this.#until(() => !this.#opening && !this.#mailbox.running, deadline);
+    const quiet = !cutShort && (await this.#until(() => !this.#opening && !this.#mailbox.running, deadline));
     const saved = quiet && (await this.#save(deadline));
     await this.#until(() => this.held.pending === 0, deadline);
     if (this.error) return;
@@ -453,12 +483,12 @@ export class Holding {
   /**
    * Resolves with true once a condition holds, and with false at the deadline or the loss of the id.
    * @param {() => boolean} condition
-   * @param {number} deadline
+   * @param {number | (() => number)} deadline
    * @returns {Promise<boolean>}
    */
   async #until(condition, deadline) {
     while (!this.error && !condition()) {
-      const left = deadline - performance.now();
+      const left = (typeof deadline === "number" ? deadline : deadline()) - performance.now();
       if (left <= 0) return false;
       let timer;
       await new Promise((resolve) => {

@@ -80,10 +80,11 @@ export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxIn
 export interface Handlers {
   /**
    * Gets the messages, one at a time and in order: the next one waits for the promise that it returns. Then
-   * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`.
+   * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`. To refuse
+   * only this message, call `message.replyFault`.
    *
-   * A request whose caller has given up is not begun. `deadline` is that moment by `performance.now()`,
-   * and `Infinity` for other messages.
+   * A request whose caller has cancelled it or timed out is not begun. `deadline` is the time-out by
+   * `performance.now()`, and `Infinity` for other messages.
    */
   onMessage?(message: Message, call: { deadline: number }): unknown;
   /**
@@ -94,6 +95,7 @@ export interface Handlers {
   onFinish?(options: { signal: AbortSignal }): unknown;
   /**
    * Limits such a move. With `onFinish`, messages that have not begun after four fifths of it are dropped.
+   * Without it, a taker gets the id within its `holdTimeout`, unless delivered messages wait for `onMessage`.
    * Default 5000, at most 60000.
    */
   finishTimeout?: number;

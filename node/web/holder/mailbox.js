@@ -5,6 +5,7 @@
 
 const COST = 512; // what a message counts for besides its payload
 const GRACE = 250; // ms after a request's deadline in which it still begins
+const MAX_CANCELLED = 1024;
 
 /**
  * A message that waits. Its deadline is on the monotonic clock, and Infinity unless it is a request.
@@ -28,6 +29,9 @@ export class Mailbox {
   #waiting = [];
   #bytes = 0;
   #running = false;
+  #owedBegan = -Infinity; // when the running handler did, if its message is owed
+  /** @type {Set<string> | undefined} requests that their cancellations may have overtaken */
+  #cancelled;
   #recipient;
 
   /** @param {Recipient} recipient */
@@ -54,6 +58,7 @@ export class Mailbox {
 
   /** @param {Call} call */
   add(call) {
+    if (this.#cancelled?.delete(keyOf(call.message))) return;
     if (this.idle && this.#recipient.mayBegin()) {
       this.#begin(call);
     } else {
@@ -61,6 +66,25 @@ export class Mailbox {
       this.#bytes += costOf(call);
     }
     this.run();
+  }
+
+  /** @param {{instance: string, id: string}} request is not begun any more */
+  cancel(request) {
+    const at = this.#waiting.findIndex(({ message }) => message.id === request.id && message.instance === request.instance);
+    if (at >= 0) {
+      this.#bytes -= costOf(this.#waiting.splice(at, 1)[0]);
+      return;
+    }
+    const cancelled = (this.#cancelled ??= new Set()).add(keyOf(request));
+    if (cancelled.size > MAX_CANCELLED) cancelled.delete(cancelled.values().next().value);
+  }
+
+  /**
+   * Whether it is working through messages whose senders were told delivered, and that cannot be returned.
+   * @param {number} since a handler that began earlier does not count
+   */
+  hasBacklog(since) {
+    return (this.#running && this.#owedBegan > since) || this.#waiting.some(isOwed);
   }
 
   /** Removes the messages that have not begun, and returns them. */
@@ -83,6 +107,7 @@ export class Mailbox {
     this.began = performance.now();
     if (call.deadline + GRACE < this.began) return; // its caller has left
     this.#running = true;
+    this.#owedBegan = isOwed(call) ? this.began : -Infinity;
     let handling;
     try {
       handling = this.#recipient.handle(call);
@@ -107,3 +132,9 @@ export class Mailbox {
 
 /** @param {Call} call */
 const costOf = ({ message }) => message.text.length + COST;
+
+/** @param {Call} call */
+const isOwed = ({ message, deadline }) => deadline === Infinity && !message.wantsAck;
+
+/** @param {{instance: string, id: string}} message */
+const keyOf = ({ instance, id }) => `${instance} ${id}`;

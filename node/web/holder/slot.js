@@ -9,6 +9,7 @@
 import { ImrouteError, codes } from "../imroute.js";
 
 const CREDIT = 64; // messages
+const CANCELLED = 92; // the fault with which a caller answers its own request
 const MAX_HELD = 10_000; // frames; credit limits only the messages among them
 const QUERIES = new Set(["fetch", "list", "reactions", "roster", "blocked"]); // their answers keep their order with messages
 
@@ -169,7 +170,7 @@ export class Slot {
 
   /** @param {Frame} f a frame of the node, which other slots may have too */
   receive(f) {
-    if (f.type === "pong") return;
+    if (f.type === "pong") return this.#holding.wanted(f);
     if (f.type === "kick") {
       this.foundFull = f.full === true;
       if (this.up) this.#lose(f.code, f.text);
@@ -208,6 +209,7 @@ export class Slot {
     if (f.type === "result" && f.id === this.#query) this.#query = "";
     if (f.type === "deliver") {
       if (!(f.re && this.#holding.fenced)) this.#used++; // there, an answer takes no credit
+      if (f.fault === CANCELLED && f.re_instance === f.instance) this.#holding.cancelled(f);
       if (f.to_slots) f.epoch = this.epoch;
       this.#holding.arriving = f;
     }

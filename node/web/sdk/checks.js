@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { MAX_U64 } from "./frames.js";
-import { KINDS, MAX_OWN_DATA, MAX_REACTION_KEY, MAX_REFS, MAX_REFS_BYTES, MAX_STORED_PAGE, MAX_TENANT, MAX_TIMEOUT } from "./limits.js";
+import { KINDS, MAX_OWN_DATA, MAX_REACTION_KEY, MAX_REFS, MAX_REFS_BYTES, MAX_STORED_PAGE, MAX_TENANT, MAX_TIMEOUT, MAX_UPLOAD_TIMEOUT, SLOW_UPLOAD } from "./limits.js";
 import { byteLength, wellFormed } from "./utf8.js";
 
 // eslint-disable-next-line no-control-regex
@@ -104,9 +104,10 @@ export function checkLimit(n, most = MAX_STORED_PAGE) {
 }
 
 /** @param {unknown} timeout */
-export function checkTimeout(timeout) {
-  if (typeof timeout === "number" && timeout > 0 && timeout <= MAX_TIMEOUT) return;
-  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${MAX_TIMEOUT}`);
+export function checkTimeout(timeout, payloadSize = 0) {
+  const most = payloadSize > SLOW_UPLOAD ? MAX_UPLOAD_TIMEOUT : MAX_TIMEOUT;
+  if (typeof timeout === "number" && timeout > 0 && timeout <= most) return;
+  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${most}`);
 }
 
 /**

@@ -59,6 +59,7 @@ export function revisionOf(f, me) {
 export class Message extends Content {
   #ack;
   #reply;
+  #refused = false;
   #body; // {text, bytes} in place of the frame's payload; a Growing while the message is open
   constructor(ack, reply, f, me, body, data = decodeData(f.data)) {
     super(f);
@@ -129,15 +130,16 @@ export class Message extends Content {
     return this;
   }
   ack() {
-    if (this.wantsAck) this.#ack(this);
+    if (this.wantsAck && !this.#refused) this.#ack(this);
   }
   /** Answers a message that was sent with request. */
   reply(payload) {
     this.#reply(this, encodePayload(payload), 0);
   }
-  /** Answers such a message with a failure. */
+  /** Answers such a message with a failure, or refuses another one. */
   replyFault(code, text = "") {
     const fault = new Fault(code, text);
+    this.#refused = true; // the node takes the fault in place of the ack
     this.#reply(this, encodePayload(fault.text), fault.code);
   }
 }

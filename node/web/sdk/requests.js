@@ -11,6 +11,8 @@ import { encodePayload, number, u64 } from "./frames.js";
 import { serviceInstance, standsFor } from "./ids.js";
 import { Content } from "./message.js";
 
+const CANCELLED = 92; // the fault with which a caller answers its own request
+
 export class Requests {
   #core;
   /** @type {Map<string, Ask>} by id */
@@ -59,8 +61,14 @@ export class Requests {
     if (ask.timer !== null) this.#core.env.clearTimeout(ask.timer);
     if (ask.onAbort) ask.signal?.removeEventListener("abort", ask.onAbort);
     this.#core.sending?.forget(ask.id);
+    if (ask.kind === "client" && ask.signal?.aborted && Object(outcome).code === codes.timeout) this.#cancel(ask);
     if (outcome instanceof Error) ask.reject(outcome);
     else ask.resolve(outcome);
+  }
+
+  /** @param {Ask} ask a request that has left, and must not be begun any more */
+  #cancel({ to, id }) {
+    this.#core.sender.reply({ from: to, instance: this.#core.publicInstance, id }, encodePayload(""), CANCELLED);
   }
 
   /**

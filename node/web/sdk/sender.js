@@ -102,7 +102,7 @@ export class Sender {
   post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, resolve, reject }) {
     checkTo(kind, to);
     if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
-    checkTimeout(timeout);
+    checkTimeout(timeout, payload.size);
     checkSignal(signal);
     this.#core.checkAlive();
     const { size, field, value } = payload;

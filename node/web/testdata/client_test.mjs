@@ -1077,8 +1077,8 @@ const tests = {
     c.connect();
     await w.clock.advance(0);
     ok(w.last.accept().take("login").progress, "asks for progress");
-    w.last.welcome();
-    outcome(c.send("bob", "x", { timeout: 3_600_000 }));
+    w.last.welcome({ max_payload: 1 << 20 });
+    outcome(c.send("bob", "x".repeat(70_000), { timeout: 3_600_000 }));
     const parts = [...JSON.stringify(deliver(1))];
     w.last.say({ type: "pong", progress: true, count: parts.length });
     for (const part of parts) {
@@ -1090,6 +1090,13 @@ const tests = {
     w.last.say({ type: "pong", progress: true, count: 2 }).say("{");
     await w.clock.advance(45_300);
     equal(w.sockets[0].readyState, 3);
+  },
+
+  async "a time-out above the limit is refused"(m, w) {
+    const c = await w.up(m);
+    const calls = [outcome(c.send("bob", "x", { timeout: 60_001 })), outcome(c.request("bob", "x", { timeout: 90_000 }))];
+    await w.clock.settle();
+    for (const call of calls) ok(call.error.reason === "bad_request" && call.error.message.includes("60000"), call.error.message);
   },
 
   async "parts that make no frame cost the session"(m, w) {

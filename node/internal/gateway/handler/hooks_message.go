@@ -12,7 +12,6 @@ import (
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/hooks/admission"
 	"imroute/node/internal/mqtt"
-	"imroute/node/internal/routing"
 )
 
 func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
@@ -53,7 +52,7 @@ func (m *waitingMessage) startClock() {
 	if left == 0 {
 		left = uint32(DefaultTimeout.Milliseconds())
 	}
-	m.f.TimeoutMS = wire.Deadline(min(left, uint32(routing.MaxTimeout.Milliseconds())), now)
+	m.f.TimeoutMS = wire.Deadline(min(left, uint32(wire.MaxTimeout.Milliseconds())), now)
 }
 
 var errTooLate = wire.Errorf(wire.Timeout, "the message was not sent: its time-out passed while the back end decided")

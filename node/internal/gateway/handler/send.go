@@ -38,7 +38,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 		c.Router.Refuse(s, a.m, wire.Errorf(wire.Timeout, "the message arrived after its time-out"))
 		return
 	}
-	timeout := min(time.Duration(left)*time.Millisecond, routing.MaxTimeout)
+	timeout := min(time.Duration(left)*time.Millisecond, wire.MaxTimeout) // the rest was for the upload
 	if timeout == 0 {
 		timeout = DefaultTimeout
 	}

@@ -41,6 +41,9 @@ const (
 	// with keep in its welcome.
 	Unread uint32 = 13
 
+	// In a pong that overtakes messages, and only to a Go program.
+	Contested uint32 = 14 // a taker waits, and a Sealed for it may come late or never
+
 	// In a pong to a Go program, just before a message that an operator traces. The other fields describe that message.
 	Traced uint32 = 20
 
@@ -92,6 +95,7 @@ type Link struct {
 	TakenOver func(left time.Duration) // in place of Sealed, if a takeover has sealed the session
 	Wanted    func(left time.Duration)
 	Withdrawn func()
+	Contested func()
 	Panicked  func(value any) // is called by a deferred function of the handler of messages
 
 	Description string // goes with the login, or with Ready
@@ -107,4 +111,11 @@ type Link struct {
 	Waiting func() int
 	// Sync asks for the unread stored messages: see hold.Sync. It may be called once.
 	Sync func(maxAge time.Duration) error
+	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
+	Owed func() (waiting int, begun uint64)
+	// Return gives back the waiting messages whose senders wait for the handler, and lets no such message begin any
+	// more. told is closed when the senders' nodes know.
+	Return func() (told <-chan struct{})
+	// Abort ends the session without waiting for the node.
+	Abort func(wire.Code)
 }

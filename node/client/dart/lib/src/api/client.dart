@@ -60,7 +60,8 @@ final class Imroute {
   ///   [events]. Its argument is true for a gap, which can also come without a return: messages
   ///   may be lost, so reload what they would have changed. Without it, a gap is logged if the app
   ///   uses [events].
-  /// - [timeout] bounds each call, including its wait for a connection.
+  /// - [timeout] bounds each call, including its wait for a connection. A node gives a live
+  ///   message or a request at most 60 s, and such a call is refused if it names more itself.
   /// - [restAfter] is the time in the background without a call until the connection is closed.
   ///
   /// Throws an [ArgumentError] if a URL, a number or a certificate is wrong, or if [saveViews] has

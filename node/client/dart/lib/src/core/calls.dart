@@ -6,6 +6,9 @@ import 'frame.dart';
 import 'link.dart';
 import 'timing.dart';
 
+const _maxTimeoutMillis = 60000;
+const _slowUploadBytes = 64 << 10;
+
 /// What becomes of a call without a result when its session ends.
 enum OnLoss {
   /// The next session repeats it.
@@ -112,12 +115,22 @@ final class Calls {
     if (call._type == 'renew') return null; // a token may be longer than other fields
     final length = call.fields.values.whereType<String>().fold(0, (sum, text) => sum + text.length);
     if (length > _maxFields) return const ImrouteException(Code.badRequest, 'a field is too long');
+    if (_exceedsTimeLimit(call)) {
+      return const ImrouteException(Code.badRequest, 'the time-out must be at most 60 s');
+    }
     if (call._size > _maxBytes) return const ImrouteException(Code.tooLarge, '');
     if (_bytes + call._size > _maxBytes && call.onLoss != OnLoss.cancel) {
       return const ImrouteException(Code.overloaded, 'too many calls wait for their results');
     }
     return null;
   }
+
+  /// A stored message is repeated until its time-out, and a large one needs time for its upload.
+  bool _exceedsTimeLimit(Call call) =>
+      call._type == 'send' &&
+      call.fields['keep'] != true &&
+      (call.timeout?.inMilliseconds ?? 0) > _maxTimeoutMillis &&
+      (call._payload?.bytes.length ?? 0) <= _slowUploadBytes;
 
   void _register(Call call) {
     call._id = '${++_lastId}';
@@ -187,7 +200,7 @@ final class Calls {
       ...call.fields,
       'id': call._id,
       if (call._isOrdered) 'order': call._order,
-      if (call._type == 'send') 'timeout_ms': millis.clamp(1, 60000),
+      if (call._type == 'send') 'timeout_ms': millis.clamp(1, _maxTimeoutMillis),
     });
     call.onSent?.call();
     if (call.fields['ack'] == 'none') _finish(call)._done.complete(Frame(const {}));

@@ -42,7 +42,7 @@ const stories = {
   signsWithFile: (keyFile, kid) => holdOne(signer({ keyFile, kid: kid || undefined })),
 
   async holdsMany(key) {
-    holder = new Holder({ addrs, tokenSource: signer({ key }), timeout: PATIENCE });
+    holder = new Holder({ addrs, tokenSource: signer({ key }), timeout: 60_000 });
     const ids = Array.from({ length: IDS }, (_, i) => holder.hold(`user${i}`, { onMessage: (m) => m.reply(`user${i}`), holdTimeout: PATIENCE }));
     await Promise.all(ids.map((id) => id.ready));
   },

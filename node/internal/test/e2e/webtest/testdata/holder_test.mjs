@@ -348,6 +348,63 @@ test("a request whose caller has left is not begun, but every message is", async
   assert.deepEqual(deadlines, [Infinity, Infinity, arrival + 5_000]);
 });
 
+test("a refused message is not acknowledged, and the id goes on", async (t) => {
+  const { holder, line } = await startHolder(t);
+  holder.hold("device", { onMessage: (m) => m.text && m.replyFault(502, m.text) });
+  await line.welcome();
+  line.deliver(1, "broken pipe", { id: "1", ack: "client" });
+  line.deliver(1, "", { id: "2", ack: "client" });
+  await settle();
+  assert.deepEqual(line.take("send").map((f) => [f.re, f.fault, f.payload]), [["1", 502, "broken pipe"]]);
+  assert.deepEqual(line.take("ack").map((f) => f.id), ["2"]);
+});
+
+test("a cancelled request is not begun, also if its cancellation overtakes it", async (t) => {
+  const { holder, line } = await startHolder(t, FENCED);
+  const slow = gated();
+  holder.hold("device", slow);
+  await line.welcome();
+  for (const id of ["1", "2", "3"]) line.deliver(1, id, { id, ...REQUEST });
+  line.deliver(1, "", { id: "5", re: "2", re_instance: "5", fault: 92 });
+  line.deliver(1, "", { id: "6", re: "4", re_instance: "5", fault: 92 });
+  line.deliver(1, "", { from: "eve", instance: "6", re: "3", re_instance: "5", fault: 92 });
+  line.deliver(1, "4", { id: "4", ...REQUEST });
+  await slow.open();
+  assert.deepEqual(slow.begun, ["1", "3"]);
+});
+
+test("a caller cancels the request that it aborts", async (t) => {
+  const { holder, line } = await startHolder(t);
+  const bob = holder.hold("bob");
+  await line.welcome();
+  const caller = new AbortController();
+  const answer = bob.request("device", "unlock", { signal: caller.signal });
+  caller.abort();
+  await assert.rejects(answer, { reason: "timeout" });
+  const [request, cancellation] = line.take("send");
+  assert.deepEqual([cancellation.to, cancellation.re, cancellation.re_instance, cancellation.fault], ["device", request.id, "9", 92]);
+});
+
+test("waiting requests keep no taker out, but delivered messages do", async (t) => {
+  const { holder, line, pass } = await startHolder(t, FENCED);
+  holder.hold("device", { ...gated(), holdTimeout: 3_000 });
+  holder.hold("room", gated());
+  assert.deepEqual((await line.welcome()).map((f) => f.wait_ms), [3_000, undefined]);
+  for (const slot of [1, 2]) {
+    line.deliver(slot, "running", { id: "1", ...REQUEST });
+    line.deliver(slot, "waiting", { id: "2", ...REQUEST });
+    line.deliver(slot, "waiting", { id: "3", ack: slot === 1 ? "client" : undefined });
+    line.say({ type: "pong", slot, handover: 9, timeout_ms: 2_000 });
+    line.say({ type: "goaway", slot, code: codes.replaced, handover: 8, timeout_ms: 5_000 });
+  }
+  await pass(1_650);
+  const returned = line.take("send");
+  assert.deepEqual(returned.map((f) => [f.slot, f.re, f.fault]), [[1, "2", NOT_BEGUN], [1, "3", NOT_BEGUN]]);
+  for (const { slot, id } of returned) line.say({ type: "result", slot, id, code: codes.delivered });
+  await settle();
+  assert.deepEqual(line.take("ping").filter((f) => f.slot).map((f) => [f.slot, f.handover]), [[1, 7]]);
+});
+
 test("close gives the ids its time, and names those that did not finish", async (t) => {
   const { holder, line, pass } = await startHolder(t, FENCED);
   const pause = (/** @type {number} */ ms) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Client } from "imroute";
-import { PATIENCE, until } from "./until.mjs";
+import { until } from "./until.mjs";
 
 const [seed, admin, ...addrs] = process.argv.slice(2);
 
@@ -21,7 +21,7 @@ const any = (list) => list[below(list.length)];
  * @param {number} node where it logs in first
  */
 async function connect(user, node) {
-  const client = new Client({ client: user, autoDevice: true, addrs: [...addrs.slice(node), ...addrs.slice(0, node)], timeout: PATIENCE });
+  const client = new Client({ client: user, autoDevice: true, addrs: [...addrs.slice(node), ...addrs.slice(0, node)], timeout: 60_000 });
   await client.connect();
   return client;
 }

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import { PATIENCE, until } from "./until.mjs";
+import { until } from "./until.mjs";
 
 const { TextDecoder } = globalThis;
 Object.assign(globalThis, { TextDecoder: undefined });
@@ -26,7 +26,7 @@ const below = (n) => (state = (state * 48271) % 2147483647) % n;
  * @param {ConversationName} conversation
  */
 async function openTab(user, node, conversation) {
-  const client = new Client({ client: user, autoDevice: true, addrs: [...addrs.slice(node), ...addrs.slice(0, node)], timeout: PATIENCE });
+  const client = new Client({ client: user, autoDevice: true, addrs: [...addrs.slice(node), ...addrs.slice(0, node)], timeout: 60_000 });
   const thread = client.inbox.thread(conversation);
   /** @type {Revision[]} */
   const revisions = [];
@@ -54,7 +54,7 @@ async function repeatsAndVersions() {
     }
   }
   const laptop = await openTab("ida", 1, "joe");
-  const phone = new Client({ client: "ida/phone", addrs: [addrs[2]], environment: { WebSocket: LossySocket }, timeout: PATIENCE });
+  const phone = new Client({ client: "ida/phone", addrs: [addrs[2]], environment: { WebSocket: LossySocket }, timeout: 60_000 });
   await phone.connect();
   const { seq } = await phone.send("joe", "at six", { keep: true });
   losing = true;

@@ -4,7 +4,7 @@
 /** @import { Presence, Thread } from "imroute" */
 import assert from "node:assert/strict";
 import { Client } from "imroute";
-import { PATIENCE, until } from "./until.mjs";
+import { until } from "./until.mjs";
 
 const [admin, addr] = process.argv.slice(2);
 
@@ -20,7 +20,7 @@ async function backEnd(method, path, body) {
 
 /** @param {string} user */
 async function openTab(user) {
-  const client = new Client({ client: user, autoDevice: true, addrs: [addr], timeout: PATIENCE });
+  const client = new Client({ client: user, autoDevice: true, addrs: [addr], timeout: 60_000 });
   const { inbox } = client;
   await client.connect();
   await until(() => assert.equal(inbox.getSnapshot().loading, false));

@@ -16,7 +16,7 @@ final class Calls {
   /** How long a result may follow the deadline that the node was given. */
   private static final long GRACE_MILLIS = 300;
 
-  private static final long MAX_NODE_TIMEOUT = 60_000;
+  static final long MAX_NODE_TIMEOUT = 60_000;
   private static final long NO_DEADLINE = Long.MAX_VALUE / 2;
 
   private final Session session;
@@ -238,6 +238,24 @@ final class Calls {
       fail(call, ImrouteException.ofFault(answer, call.sends > 1));
     } else {
       succeed(call, answer);
+    }
+  }
+
+  /** Ends a request that the application has cancelled, and keeps a holder from beginning it. */
+  void cancel(Call request) {
+    if (!isPending(request)) {
+      return;
+    }
+    fail(request, new ImrouteException(Code.BYE, "the call was cancelled"));
+    if (request.sends > 0 && !Call.isForService(request.frame)) {
+      Frame cancellation =
+          Recipient.client(request.frame.getString("to"))
+              .frame("send")
+              .put("ack", "owner")
+              .putLong("re", request.id)
+              .putLong("re_instance", session.publicInstance())
+              .putInt("fault", Faults.CANCELLED);
+      start(new Call(cancellation).within(session.shared.timeoutMillis));
     }
   }
 

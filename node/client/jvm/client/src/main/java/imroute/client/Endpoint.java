@@ -383,6 +383,13 @@ public abstract class Endpoint {
         };
     if (!post(future, start)) {
       shared.release(weight);
+    } else if (call.wantsAnswer) {
+      future.whenComplete(
+          (answer, error) -> {
+            if (future.isCancelled()) {
+              loop.post(() -> session.calls.cancel(call));
+            }
+          });
     }
     return future;
   }

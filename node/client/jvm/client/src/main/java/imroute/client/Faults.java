@@ -12,6 +12,9 @@ final class Faults {
   /** The holder has ended without an answer. */
   static final int LOST = 91;
 
+  /** The caller answers its own request, which must not be begun any more. */
+  static final int CANCELLED = 92;
+
   private Faults() {}
 
   /** If the request was repeated, a holder that drops it says nothing about the first copy. */

@@ -18,6 +18,8 @@ public final class Held extends Endpoint {
   private static final int MOVE = 6;
   private static final int FINISHED = 7;
   private static final int SEALED = 8;
+  private static final int WANTED = 9;
+  private static final int WITHDRAWN = 10;
   private static final int STUCK = 12;
 
   /** How long a first login may take, and how long the node may take to confirm a release. */
@@ -27,6 +29,10 @@ public final class Held extends Endpoint {
 
   /** A kick is confirmed after this time even if the application's reaction blocks. */
   private static final long CONFIRM_MILLIS = 1000;
+
+  // A move leaves its taker a fifth of its time to register, within these limits.
+  private static final long MIN_REGISTER_MILLIS = 100;
+  private static final long MAX_REGISTER_MILLIS = 500;
 
   private static final long MAX_AGE_MILLIS = 0xffffffffL;
 
@@ -41,6 +47,8 @@ public final class Held extends Endpoint {
   // Owned by the loop.
   private Slots.@Nullable Slot login;
   private Loop.Timer timer;
+  private Loop.Timer takerDue;
+  private long owedAtSeal = -1; // see Waiting.owedBegun; -1 before the seal
   private boolean awaitsToken;
   private boolean leaving;
   private boolean releasing;
@@ -59,6 +67,7 @@ public final class Held extends Endpoint {
     this.options = options;
     this.kind = kind;
     this.timer = loop.noTimer;
+    this.takerDue = loop.noTimer;
     session.receiver.gate = this::admits;
     session.receiver.onFailure = holder.fenced ? this::listenerFailed : null;
     session.receiver.answersAreFree = holder.fenced;
@@ -199,6 +208,10 @@ public final class Held extends Endpoint {
       if (frame.getInt("handover") == SEALED) {
         finish(slot, frame.getInt("timeout_ms"));
       }
+    } else if (frame.type().equals("pong") && frame.getInt("handover") == WANTED) {
+      wanted(slot, frame.getInt("timeout_ms"));
+    } else if (frame.type().equals("pong") && frame.getInt("handover") == WITHDRAWN) {
+      takerDue.cancel();
     } else {
       if (holder.fenced && !isHeld()) {
         session.sendsReceipts = false;
@@ -283,7 +296,8 @@ public final class Held extends Endpoint {
    * backlog gets only four fifths of the time, because it must not cost the state.
    */
   private void finish(Slots.Slot slot, long millis) {
-    loop.after(millis - millis / 5, () -> closing = true);
+    owedAtSeal = session.receiver.waiting.owedBegun();
+    loop.after(millis - millis / 5, this::stopHandling);
     session.receiver.tell(
         listener -> {
           if (isHeld()) {
@@ -291,6 +305,40 @@ public final class Held extends Endpoint {
           }
         });
     session.receiver.afterQueued(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
+  }
+
+  private void stopHandling() {
+    closing = true;
+    session.receiver.returnWaiting();
+  }
+
+  /** Ends the move in time for a taker, unless that would cost the state or a backlog. */
+  private void wanted(Slots.Slot slot, long millis) {
+    if (millis < MIN_REGISTER_MILLIS || takerDue.isSet()) {
+      return;
+    }
+    long reserve = Math.min(Math.max(millis / 5, MIN_REGISTER_MILLIS), MAX_REGISTER_MILLIS);
+    takerDue =
+        loop.after(
+            millis - reserve,
+            () -> {
+              boolean mayYield = owedAtSeal >= 0 && !closing && !savesState();
+              if (mayYield && !session.receiver.waiting.hasBacklog(owedAtSeal)) {
+                stopHandling();
+                loop.post(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
+              }
+            });
+  }
+
+  /** An id of a kind may still be opening, and get a listener with onFinish. */
+  private boolean savesState() {
+    try {
+      Class<?> type = session.receiver.listener.getClass();
+      boolean isOpening = kind != null && activeAt == 0;
+      return isOpening || type.getMethod("onFinish").getDeclaringClass() != Listener.class;
+    } catch (NoSuchMethodException e) {
+      return true; // an obfuscator has renamed it
+    }
   }
 
   /**

@@ -25,6 +25,8 @@ public final class Message {
   /** When the caller of a request gives up, on the loop's clock. */
   private final long deadline;
 
+  private volatile boolean refused;
+
   // Owned by the loop.
   private Loop.@Nullable Timer answerDue;
   private boolean answered;
@@ -244,9 +246,17 @@ public final class Message {
   /**
    * Answers that a request has failed. The caller gets the fault and the text. The faults below 100
    * belong to the SDKs.
+   *
+   * <p>Before its listener has returned, any other live message is refused this way. A sender with
+   * {@link Ack#CLIENT} then gets {@code REFUSED} with the text.
    */
   public void fail(int fault, String text) {
+    refused = true;
     answer(Payload.of(text), Math.max(Faults.HANDLER_FAILED, fault));
+  }
+
+  boolean isRefused() {
+    return refused;
   }
 
   void expectAnswer(Loop.Timer due) {

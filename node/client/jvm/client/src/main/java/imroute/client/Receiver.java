@@ -38,6 +38,8 @@ final class Receiver {
   /** Set when a client is closed or an id is abandoned. What still waits is then dropped. */
   volatile boolean closed;
 
+  final Waiting waiting = new Waiting();
+
   private volatile boolean abandoned;
   private volatile boolean loggedDrop;
   private volatile long handlingSince = IDLE;
@@ -115,32 +117,45 @@ final class Receiver {
     Repeats.Reader seen = repeatsOf(from.slot == 0 ? null : delivery.audience);
     Message message = new Message(delivery.frame, delivery.payload, session);
     retain(delivery);
+    waiting.add(message, delivery);
     queue.execute(() -> deliverOnce(from, delivery, message, seen));
   }
 
   private void deliverOnce(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
-    if (isInStoredRange(delivery) || seen.contains(delivery.sender, delivery.id)) {
+    if (!waiting.begin(message, delivery)) {
+      settle(from, delivery, false);
+    } else if (isInStoredRange(delivery) || seen.contains(delivery.sender, delivery.id)) {
       settle(from, delivery, message.wantsAck());
     } else if (admits(message)) {
       handle(
           message,
           handled -> {
-            if (handled) {
+            boolean accepted = handled && !(message.wantsAck() && message.isRefused());
+            if (accepted) {
               seen.add(delivery.sender, delivery.id);
               extendStoredRange(delivery);
-            } else {
+            } else if (!handled) {
               failed(message);
             }
-            settle(from, delivery, handled && message.wantsAck());
+            settle(from, delivery, accepted && message.wantsAck());
           });
     } else {
       if (message.isRequest() && !message.isExpired()) {
-        message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
+        drop(message);
       } else if (!message.isRequest() && !message.wantsAck()) {
         logDrop();
       }
       settle(from, delivery, false);
     }
+  }
+
+  /** Fails the waiting requests, and lets messages with the ack client follow the id. */
+  void returnWaiting() {
+    waiting.takeReturnable().forEach(Receiver::drop);
+  }
+
+  private static void drop(Message message) {
+    message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
   }
 
   /** The senders of such messages get no error, so only the log can tell of the loss. */

@@ -7,6 +7,9 @@ public final class SendOptions {
   private static final SendOptions LIVE = new SendOptions(new Frame(), 0);
   private static final SendOptions STORED = new SendOptions(new Frame().put("keep", true), 0);
 
+  /** A longer payload may have a time-out above the limit, for its upload. */
+  private static final int SLOW_UPLOAD_BYTES = 64 << 10;
+
   private final Frame fields;
   private final long timeoutMillis;
 
@@ -30,7 +33,10 @@ public final class SendOptions {
     return with(fields.copy().put("ack", ack.name().toLowerCase(Locale.ROOT)));
   }
 
-  /** Sets the time-out, which includes the wait for a connection. */
+  /**
+   * Sets the time-out, which includes the wait for a connection. A live message or a request with
+   * more than 60,000 is refused, unless its payload is over 64 KiB.
+   */
   public SendOptions timeoutMillis(long millis) {
     return new SendOptions(fields, Settings.positive("timeoutMillis", millis));
   }
@@ -85,6 +91,10 @@ public final class SendOptions {
 
   Call call(Recipient to, Payload payload, Shared shared) {
     boolean keep = fields.getBoolean("keep");
+    if (!keep && timeoutMillis > Calls.MAX_NODE_TIMEOUT && payload.size() <= SLOW_UPLOAD_BYTES) {
+      throw new IllegalArgumentException(
+          "timeoutMillis is " + timeoutMillis + ": at most " + Calls.MAX_NODE_TIMEOUT);
+    }
     Frame frame = (keep ? to.conversationFrame("send") : to.frame("send")).putAll(fields);
     String ack = fields.has("ack") ? fields.getString("ack") : shared.ack.name();
     frame.put("ack", keep || ack.equalsIgnoreCase("none") ? "" : ack.toLowerCase(Locale.ROOT));

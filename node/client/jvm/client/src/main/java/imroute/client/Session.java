@@ -389,7 +389,7 @@ final class Session {
     boolean isStale = isOlderThan(handledEpoch, frame);
     if (isStale || frame.has("re")) {
       if (!isStale) {
-        calls.answer(frame);
+        takeAnswer(frame);
         if (frame.getString("ack").equals("client")) {
           from.write(Delivery.ackOf(frame));
         }
@@ -404,6 +404,15 @@ final class Session {
       sync.deliver(from, delivery);
     } else {
       receiver.deliver(from, delivery);
+    }
+  }
+
+  private void takeAnswer(Frame answer) {
+    String caller = answer.getString("re_instance");
+    if (answer.getInt("fault") == Faults.CANCELLED && caller.equals(answer.getString("instance"))) {
+      receiver.waiting.cancel(caller + "-" + answer.getString("re"));
+    } else {
+      calls.answer(answer);
     }
   }
 

@@ -82,7 +82,10 @@ public abstract class Settings<B extends Settings<B>> {
     return self();
   }
 
-  /** Sets the time-out of calls, which includes the wait for a connection. The default is 10 s. */
+  /**
+   * Sets the time-out of calls, which includes the wait for a connection. The default is 10 s. A
+   * node gives a live message or a request at most 60 s of it.
+   */
   public B timeoutMillis(long millis) {
     timeoutMillis = positive("timeoutMillis", millis);
     return self();

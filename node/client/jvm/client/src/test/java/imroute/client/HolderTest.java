@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -213,6 +214,95 @@ final class HolderTest {
       assertEquals("7-3", third.getId());
       assertTrue(third.getMillisLeft() > 0 && third.getMillisLeft() < 3_600_000 - 250);
     }
+  }
+
+  @Test
+  void aCancelledRequestIsNotBegun() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    BlockingQueue<Message> begun = new LinkedBlockingQueue<>();
+    try (Holder holder = builder().start()) {
+      holder.hold("device", waitsFor(stuck, begun));
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(deliver(slot, 1));
+      peer.write(request(slot, 2, 60_000));
+      peer.write(cancellation(slot, 5, 2));
+      peer.write(cancellation(slot, 6, 3));
+      peer.write(cancellation(slot, 1, 4).put("from", "eve").putLong("instance", 8));
+      peer.write(request(slot, 3, 60_000));
+      peer.write(request(slot, 4, 60_000));
+      flush(peer);
+      stuck.countDown();
+      assertEquals("7-1", Await.next(begun).getId());
+      assertEquals("7-4", Await.next(begun).getId());
+    }
+  }
+
+  private static Frame cancellation(long slot, long id, long request) {
+    Frame answer = deliver(slot, id).put("ack", "owner").putLong("re", request);
+    return answer.putLong("re_instance", 7).putInt("fault", Faults.CANCELLED);
+  }
+
+  @Test
+  void aCallerCancelsItsRequest() throws Exception {
+    try (Holder holder = builder().start()) {
+      Held bob = holder.hold("bob", message -> {});
+      FakeNode.Peer peer = node.accept();
+      Recipient device = Recipient.client("device");
+      CompletableFuture<Message> answer = bob.request(device, "unlock", SendOptions.live());
+      String id = peer.read("send").getString("id");
+      answer.cancel(false);
+      assertEquals(id + ": 92", answerOf(peer));
+
+      SendOptions tooLong = SendOptions.live().timeoutMillis(60_001);
+      Exception refusal =
+          assertThrows(IllegalArgumentException.class, () -> bob.request(device, "", tooLong));
+      assertEquals("timeoutMillis is 60001: at most 60000", refusal.getMessage());
+    }
+  }
+
+  @Test
+  void aRefusedMessageIsNotAcknowledged() throws Exception {
+    Listener device =
+        message -> {
+          if (message.getId().equals("7-1")) {
+            message.fail(502, "broken pipe");
+          }
+        };
+    try (Holder holder = builder().start()) {
+      holder.hold("device", device);
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(deliver(slot, 1));
+      peer.write(deliver(slot, 2));
+      assertEquals("1: 502", answerOf(peer));
+      assertEquals(2, peer.read("ack").getLong("id"));
+    }
+  }
+
+  @Test
+  void waitingRequestsKeepNoTakerOut() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    BlockingQueue<Message> begun = new LinkedBlockingQueue<>();
+    try (Holder holder = builder().fenced().start()) {
+      holder.hold("device", waitsFor(stuck, begun));
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(request(slot, 1, 60_000));
+      Await.next(begun);
+      peer.write(request(slot, 2, 60_000));
+      peer.write(deliver(slot, 3));
+      Frame sealed = new Frame("goaway").putInt("slot", slot).putInt("handover", 8);
+      peer.write(sealed.putInt("timeout_ms", 3_600_000));
+      Frame wanted = new Frame("pong").putInt("slot", slot).putInt("handover", 9);
+      peer.write(wanted.putInt("timeout_ms", 150));
+      assertEquals("2: 90", answerOf(peer));
+      assertEquals("3: 90", answerOf(peer));
+      peer.read(frame -> frame.getInt("handover") == 7);
+      stuck.countDown();
+      peer.cut();
+    }
+    assertNull(begun.poll());
   }
 
   private static Listener waitsFor(CountDownLatch latch, BlockingQueue<Message> begun) {

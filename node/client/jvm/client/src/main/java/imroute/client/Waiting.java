@@ -1,0 +1,81 @@
+package imroute.client;
+
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Knows which live messages wait in a listener's queue, so that the loop can withdraw some while
+ * the listener blocks.
+ *
+ * <p>The sender of a request, or of a direct message with the ack client, still waits for the
+ * listener, so such a message can be returned. All others are owed to the listener, and are only
+ * counted.
+ */
+final class Waiting {
+  private static final int MAX_CANCELLED = 1024;
+
+  // Guarded by this. The sets keep the order of arrival.
+  private final Set<Message> returnable = new LinkedHashSet<>(0);
+  private @Nullable Set<String> cancelled;
+
+  // The loop writes the first, and the listener's queue the second.
+  private long owedAdded;
+  private volatile long owedBegun;
+
+  /** Runs in the loop. */
+  void add(Message message, Delivery delivery) {
+    if (!isReturnable(message, delivery)) {
+      owedAdded++;
+      return;
+    }
+    synchronized (this) {
+      returnable.add(message);
+    }
+  }
+
+  /** Runs in the listener's queue. Returns false if the message was returned or cancelled. */
+  boolean begin(Message message, Delivery delivery) {
+    if (!isReturnable(message, delivery)) {
+      owedBegun++;
+      return true;
+    }
+    synchronized (this) {
+      boolean isCancelled = cancelled != null && cancelled.remove(message.getId());
+      return returnable.remove(message) && !isCancelled;
+    }
+  }
+
+  private static boolean isReturnable(Message message, Delivery delivery) {
+    return message.isRequest() || (message.wantsAck() && delivery.audience == null);
+  }
+
+  /** The request may still be on its way, because its cancellation can overtake it. */
+  synchronized void cancel(String requestId) {
+    if (cancelled == null) {
+      cancelled = new LinkedHashSet<>();
+    }
+    cancelled.add(requestId);
+    if (cancelled.size() > MAX_CANCELLED) {
+      cancelled.remove(cancelled.iterator().next());
+    }
+  }
+
+  synchronized List<Message> takeReturnable() {
+    List<Message> all = new ArrayList<>(returnable);
+    returnable.clear();
+    return all;
+  }
+
+  /** Returns how many owed messages have begun so far. */
+  long owedBegun() {
+    return owedBegun;
+  }
+
+  /** Runs in the loop. Returns whether owed messages wait, or have begun since an earlier count. */
+  boolean hasBacklog(long begunBefore) {
+    return owedAdded > begunBefore;
+  }
+}
