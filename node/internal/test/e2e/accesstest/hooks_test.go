@@ -242,7 +242,7 @@ func TestHookDecidesOnJoins(t *testing.T) {
 		if kick := c.RawLoginFrame(n, &login).Want(wire.TypeKick); kick.Code != wire.Busy {
 			t.Errorf("%+v", kick)
 		}
-		if got := strings.Join(n.Parts().Problems(), "\n"); !strings.Contains(got, "the join hook fails at node n1") {
+		if got := strings.Join(n.Parts().Host.Problems(), "\n"); !strings.Contains(got, "the join hook fails at node n1") {
 			t.Errorf("problems: %s", got)
 		}
 	})

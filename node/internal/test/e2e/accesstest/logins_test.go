@@ -69,7 +69,7 @@ func TestIdentityProviders(t *testing.T) {
 			if err := refusedWith(err, wire.BadToken, "audience"); err != nil {
 				t.Error(err)
 			}
-			if hints := n.Parts().Hints(); len(hints) > 0 {
+			if hints := n.Parts().Host.Hints(); len(hints) > 0 {
 				t.Errorf("hints: %q", hints)
 			}
 		})
@@ -98,7 +98,7 @@ func TestIssuerRevokesAllKeys(t *testing.T) {
 	revoked.Store(true)
 	n.Reload()
 	c.Until("the problem", func() error {
-		if all := strings.Join(n.Parts().Problems(), "\n"); !strings.Contains(all, "no client can log in") {
+		if all := strings.Join(n.Parts().Host.Problems(), "\n"); !strings.Contains(all, "no client can log in") {
 			return errors.New("the problems are: " + all)
 		}
 		return nil

@@ -115,7 +115,7 @@ func TestRetriedEventsLoseRemovedTexts(t *testing.T) {
 			}
 			return errors.New("none yet")
 		})
-		if got := strings.Join(n.Parts().Problems(), "\n"); !strings.Contains(got, "does not accept a change") {
+		if got := strings.Join(n.Parts().Host.Problems(), "\n"); !strings.Contains(got, "does not accept a change") {
 			t.Errorf("problems: %s", got)
 		}
 		hook.accept(true)

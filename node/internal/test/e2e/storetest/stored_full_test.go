@@ -32,7 +32,7 @@ func TestRepeatInFullStore(t *testing.T) {
 			t.Errorf("full does not name its limit: %q", r.Text)
 		}
 	}
-	if hints := n.Parts().Hints(); len(hints) != 1 || !strings.Contains(hints[0], "bytes of the store at node n1") {
+	if hints := n.Parts().Host.Hints(); len(hints) != 1 || !strings.Contains(hints[0], "bytes of the store at node n1") {
 		t.Errorf("hints: %q", hints)
 	}
 	if again := alice.Stores(bob, "one", client.KeepOnce("order-1")); again.At != first.At {
