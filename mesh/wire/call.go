@@ -65,6 +65,8 @@ const (
 	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many
 	CallReplay CallKind = 86 // node → former owner: what have these clients missed?
 
+	CallDeposit CallKind = 90 // node → node: keep this payload for the messages that follow, or drop it
+
 	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
 )
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // typeForward is the first byte of an encoded Forward. No client frame has this type.
@@ -59,10 +60,22 @@ type Forward struct {
 	// Terms may be nil. Only their Request travels.
 	Terms *Terms
 
+	// Sharers is set if many messages have the same Payload, which then never changes. It counts those that wait
+	// for their outcome. Deposit is set if other nodes have that payload already. Neither field travels.
+	Sharers *atomic.Int32
+	Deposit *Deposit
+
 	// Memo belongs to the receiving node. All messages that a lane receives under one context share
 	// one Memo: they have the same Tenant, To, Incarnation, Epoch, From and Instance. Only the
 	// lane's reader may use the Memo. It is nil for messages without context.
 	Memo *Memo
+}
+
+// Deposit is a payload that some nodes keep for a moment. A message to a client at one of these nodes travels
+// without its payload, and has the ID in Share instead.
+type Deposit struct {
+	ID    string
+	Nodes []NodeID
 }
 
 // WholeSender as the Epoch of a message of kind ToOthers excludes every session of From, and every
@@ -191,13 +204,17 @@ func DecodeForward(body []byte, m *Forward) error {
 	return nil
 }
 
-// Clone returns a copy of m that shares no memory with m, except for Memo.
+// Clone returns a copy of m that shares no memory with m, except for Memo and a payload with Sharers. The copy
+// has no Deposit, because it may outlive that.
 func (m *Forward) Clone() Forward {
 	c := *m
 	names := strings.Join([]string{m.Tenant, m.To, m.From}, "") // one allocation; + may share memory
 	c.Tenant, names = names[:len(m.Tenant)], names[len(m.Tenant):]
 	c.To, c.From = names[:len(m.To)], names[len(m.To):]
-	c.Payload, c.Props, c.Share = slices.Clone(m.Payload), slices.Clone(m.Props), strings.Clone(m.Share)
+	c.Props, c.Share, c.Deposit = slices.Clone(m.Props), strings.Clone(m.Share), nil
+	if m.Sharers == nil {
+		c.Payload = slices.Clone(m.Payload)
+	}
 	return c
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,8 @@ type FenceRequest struct {
 	Scope *Scope `cbor:"2,keyasint,omitempty"` // nil: nobody has to leave, as after a mute
 
 	Emptying *Emptying `cbor:"3,keyasint,omitempty"` // a pointer keeps the type comparable
+	// Groups takes the place of Scope.Group, for a user who has left several. It needs raftfsm.BatchFeatureLevel.
+	Groups *[]string `cbor:"4,keyasint,omitempty"`
 }
 
 // Emptying takes every session out of the group of a Scope, whose members have all left.
@@ -55,14 +58,32 @@ func (g *Guard) Fence(ctx context.Context, scope *Scope) error {
 	return g.fence(ctx, &FenceRequest{Scope: scope})
 }
 
-// usersAtOnce bounds the size of a FenceRequest.
-const usersAtOnce = 1000
+// namesAtOnce bounds the size of a FenceRequest.
+const namesAtOnce = 1000
+
+// FenceUser is Fence for the removal of a user from several groups.
+func (g *Guard) FenceUser(ctx context.Context, user wire.ClientID, groups []string) error {
+	most := namesAtOnce
+	if g.cfg.Table.FeatureLevel() < raftfsm.BatchFeatureLevel {
+		most = 1
+	}
+	for some := range slices.Chunk(groups, most) {
+		q := &FenceRequest{Scope: &Scope{Tenant: user.Tenant, Group: some[0], User: user.ID}}
+		if len(some) > 1 {
+			q.Groups = &some
+		}
+		if err := g.fence(ctx, q); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Empty is Fence for the removal of all members of a group, who were the users. It also takes out the
 // sessions that had only joined.
 func (g *Guard) Empty(ctx context.Context, group wire.Topic, users []string) error {
 	for {
-		n := min(len(users), usersAtOnce)
+		n := min(len(users), namesAtOnce)
 		err := g.fence(ctx, &FenceRequest{Scope: &Scope{Tenant: group.Tenant, Group: group.Name}, Emptying: &Emptying{users[:n]}})
 		if users = users[n:]; err != nil || len(users) == 0 {
 			return err
@@ -109,6 +130,12 @@ func (g *Guard) fenceHere(ctx context.Context, q *FenceRequest) error {
 	case q.Scope == nil:
 	case q.Emptying != nil:
 		g.empty(*q.Scope, q.Emptying.Users)
+	case q.Groups != nil:
+		for _, group := range *q.Groups {
+			if err := g.enforce(ctx, Scope{Tenant: q.Scope.Tenant, Group: group, User: q.Scope.User}); err != nil {
+				return err
+			}
+		}
 	default:
 		if err := g.enforce(ctx, *q.Scope); err != nil {
 			return err

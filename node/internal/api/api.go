@@ -163,6 +163,9 @@ func (o *Ops) caughtUp() error {
 		WithHint("start enough voters to have a majority; if all addresses have changed, start nodes with --join ADDR of another one")
 }
 
+// batches reports whether all nodes understand the requests of raftfsm.BatchFeatureLevel.
+func (o *Ops) batches() bool { return o.Table.FeatureLevel() >= raftfsm.BatchFeatureLevel }
+
 func (o *Ops) leaseLeft() time.Duration { return o.Lease.Left(clock.Now()) }
 
 // find returns the member with that name or id.

@@ -96,6 +96,7 @@ func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallTrace, wire.Answer(o.traceHere))
 	o.Mesh.Handle(wire.CallApplied, wire.Answer(o.applied))
 	o.Mesh.Handle(wire.CallRecent, wire.Answer(o.recentHere))
+	o.Mesh.Handle(wire.CallDeposit, wire.Answer(o.depositHere))
 }
 
 // answerWait is the time limit for answers of other nodes.

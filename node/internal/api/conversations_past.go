@@ -11,68 +11,6 @@ import (
 	"imroute/node/internal/store"
 )
 
-// erase is the last part of ForgetUser. ends are the ops that delete the user's direct messages and
-// end the memberships. written are the groups in which the user has written.
-func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []store.Op, written []string) error {
-	for i := range ends {
-		if ends[i].Kind == store.Forget {
-			ends[i].Kind = store.Erase
-		}
-	}
-	if err := o.doAll(ctx, ends...); err != nil {
-		return err
-	}
-	spans, err := o.spans(ctx, user.Tenant, user.ID)
-	if err != nil {
-		return err
-	}
-	groups := slices.Clone(written)
-	for _, s := range spans {
-		if s.Left != 0 { // otherwise an earlier call has erased it
-			groups = append(groups, s.Group)
-		}
-	}
-	slices.Sort(groups)
-	var erases []store.Op
-	for _, group := range slices.Compact(groups) {
-		erases = append(erases, store.Op{Kind: store.Erase, Tenant: user.Tenant, From: user.ID, To: store.AddressOf(wire.ToGroup, group)})
-	}
-	for _, op := range erases {
-		if err := o.retractReactions(ctx, store.NamespaceOf(&op)); err != nil {
-			return err
-		}
-	}
-	// Before the erases, which make the spans useless to a repeated call.
-	if err := o.forgetInGroups(ctx, user, erases); err != nil {
-		return err
-	}
-	return o.doAll(ctx, erases...)
-}
-
-// retractReactions deletes the reactions of a user in a group that the user has left.
-func (o *Ops) retractReactions(ctx context.Context, in store.Namespace) error {
-	ask := func(q store.Query) (store.Reply, error) { return o.read(ctx, q) }
-	for from := []byte(nil); ; {
-		ops, next, err := store.Retractions(ask, in, from)
-		if err == nil {
-			err = o.doAll(ctx, ops...)
-		}
-		if from = next; err != nil || next == nil {
-			return err
-		}
-	}
-}
-
-// forgetLastSeen deletes when a user was last seen. It asks first, because the op would found a store
-// or raise its format.
-func (o *Ops) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
-	times, err := store.LastSeen(func(q store.Query) (store.Reply, error) { return o.read(ctx, q) }, user)
-	if err != nil || times[0] == 0 {
-		return err
-	}
-	return o.doAll(ctx, store.DeleteLastSeenOf(user))
-}
-
 // spans returns the memberships of a user that have ended.
 func (o *Ops) spans(ctx context.Context, tenant, user string) ([]store.Span, error) {
 	r, err := o.read(ctx, store.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})

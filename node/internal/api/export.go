@@ -18,6 +18,7 @@ type export struct {
 	user  wire.ClientID
 	table *raftfsm.FSM
 	ask   store.Asking
+	batch bool // see store.PagesQuery.EachPage
 	emit  Emit
 }
 
@@ -27,7 +28,7 @@ func (o *Ops) ExportUser(ctx context.Context, user wire.ClientID, emit Emit) err
 	if err := o.prepareExport(ctx); err != nil {
 		return err
 	}
-	e := &export{user: user, table: o.Table, ask: o.asking(ctx), emit: emit}
+	e := &export{user: user, table: o.Table, ask: o.asking(ctx), batch: o.batches(), emit: emit}
 	for _, part := range []func() error{e.begin, e.blocks, e.bans, e.groupRules, e.conversations} {
 		if err := part(); err != nil {
 			return err

@@ -18,6 +18,7 @@ const endless store.Seq = math.MaxInt64
 type exported struct {
 	head  store.Head
 	spans []store.Span // the messages that are or were for the user; they may overlap
+	wrote bool         // the user has written to this group
 }
 
 // nextCovered returns the first number from seq on that a span has, or endless.
@@ -50,15 +51,33 @@ func (e *export) conversations() error {
 	if err := e.listFormer(list); err != nil {
 		return err
 	}
-	byName := func(a, b store.Address) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
-	}
-	for _, to := range slices.SortedFunc(maps.Keys(list), byName) {
-		if err := e.conversation(list[to]); err != nil {
-			return err
+	var direct, groups []*exported
+	for _, c := range slices.SortedFunc(maps.Values(list), func(a, b *exported) int { return cmp.Compare(a.head.To.Name, b.head.To.Name) }) {
+		if c.head.To.Kind == wire.ToGroup {
+			groups = append(groups, c)
+		} else {
+			direct = append(direct, c)
 		}
 	}
-	return nil
+	if err := e.emitAll(direct, store.ReadableMessages); err != nil {
+		return err
+	}
+	return e.emitAll(groups, store.AllMessages)
+}
+
+// emitAll emits conversations of one kind. Most have one page, so it reads their first pages together.
+func (e *export) emitAll(all []*exported, of store.Selection) error {
+	first, err := e.pagesAfter(all, of, 0)
+	if err != nil {
+		return err
+	}
+	return first.EachPage(e.ask, e.batch, func(i int, page []store.Change, more bool) error {
+		c := all[i]
+		if err := e.emitHead(c); err != nil {
+			return err
+		}
+		return e.emitMessages(c, of, page, more)
+	})
 }
 
 func (e *export) listPresent(list exportList) error {
@@ -90,12 +109,12 @@ func (e *export) listFormer(list exportList) error {
 	}
 	written, err := e.ask(store.WrittenQuery{Tenant: e.user.Tenant, User: e.user.ID})
 	for _, name := range written.Members {
-		list.group(name)
+		list.group(name).wrote = true
 	}
 	return err
 }
 
-func (e *export) conversation(c *exported) error {
+func (e *export) emitHead(c *exported) error {
 	about := ConversationOf(c.head)
 	lines := []admin.ExportLine{{Type: admin.ExportTypeConversation, Conversation: &about}}
 	slices.SortFunc(c.spans, func(a, b store.Span) int { return cmp.Compare(a.Until, b.Until) })
@@ -106,32 +125,41 @@ func (e *export) conversation(c *exported) error {
 		}
 		lines = append(lines, line)
 	}
-	emit := func(line admin.ExportLine) error {
-		line.Kind, line.With = about.Kind, about.With
-		return e.emit(line)
-	}
 	for _, line := range lines {
-		if err := emit(line); err != nil {
+		if err := e.emitAbout(c, line); err != nil {
 			return err
 		}
 	}
-	return e.messages(c, emit)
+	return nil
 }
 
-func (e *export) messages(c *exported, emit Emit) error {
-	for after := store.Seq(0); ; {
-		page, err := e.page(c, after)
-		if err != nil || len(page.Changes) == 0 {
-			return err
+func (e *export) emitAbout(c *exported, line admin.ExportLine) error {
+	line.Kind, line.With = KindOf(c.head.To.Kind), c.head.To.Name
+	return e.emit(line)
+}
+
+// emitMessages emits the first page of a conversation, and then reads and emits the further ones.
+func (e *export) emitMessages(c *exported, of store.Selection, page []store.Change, more bool) error {
+	for {
+		for i := range page {
+			if m := &page[i]; e.includes(c, m) {
+				if err := e.emitAbout(c, admin.ExportLine{Type: admin.ExportTypeMessage, Message: new(MessageOf(m))}); err != nil {
+					return err
+				}
+			}
 		}
-		for i := range page.Changes {
-			m := &page.Changes[i]
-			if after = m.Seq; !e.includes(c, m) {
-				continue
-			}
-			if err := emit(admin.ExportLine{Type: admin.ExportTypeMessage, Message: new(MessageOf(m))}); err != nil {
-				return err
-			}
+		if !more {
+			return nil
+		}
+		next, err := e.pagesAfter([]*exported{c}, of, page[len(page)-1].Seq)
+		if err == nil {
+			err = next.EachPage(e.ask, e.batch, func(_ int, p []store.Change, m bool) error {
+				page, more = p, m
+				return nil
+			})
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
@@ -141,26 +169,25 @@ func (e *export) includes(c *exported, m *store.Change) bool {
 	return m.To.Kind != wire.ToGroup || c.nextCovered(m.Seq) == m.Seq || !m.Gone && store.UserOf(m.From) == e.user.ID
 }
 
-// page returns messages after a number. In a group, it skips to the first one that the export includes.
-func (e *export) page(c *exported, after store.Seq) (store.Reply, error) {
-	q := store.PageQuery{
-		Tenant: e.user.Tenant, User: e.user.ID, With: c.head.To, After: after, Forward: true, Limit: store.MaxPage,
-	}
-	if q.With.Kind != wire.ToGroup {
-		return e.ask(q)
-	}
-	first := c.nextCovered(after + 1)
-	if first > after+1 {
-		next := store.OwnQuery(q)
-		next.Limit = 1
-		own, err := e.ask(next)
-		if err != nil {
-			return own, err
+// pagesAfter returns the query for the messages after a number. In a group, it skips to the first one that the
+// export includes.
+func (e *export) pagesAfter(all []*exported, of store.Selection, after store.Seq) (store.PagesQuery, error) {
+	q := store.PagesQuery{Tenant: e.user.Tenant, User: e.user.ID, Of: of, Limit: store.MaxPage, Starts: make([]store.PageStart, len(all))}
+	own := store.PagesQuery{Tenant: e.user.Tenant, User: e.user.ID, Of: store.OwnMessages, Limit: 1}
+	var skipping []*store.PageStart // for each of own.Starts
+	for i, c := range all {
+		start := store.PageStart{With: c.head.To, After: after}
+		if q.Starts[i] = start; start.With.Kind == wire.ToGroup {
+			q.Starts[i].After = c.nextCovered(after+1) - 1
 		}
-		if len(own.Changes) > 0 {
-			first = min(first, own.Changes[0].Seq)
+		if c.wrote && q.Starts[i].After > after {
+			own.Starts, skipping = append(own.Starts, start), append(skipping, &q.Starts[i])
 		}
 	}
-	q.After = first - 1
-	return e.ask(store.FormerQuery(q))
+	return q, own.EachPage(e.ask, e.batch, func(i int, page []store.Change, _ bool) error {
+		if len(page) > 0 {
+			skipping[i].After = min(skipping[i].After, page[0].Seq-1)
+		}
+		return nil
+	})
 }

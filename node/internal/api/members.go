@@ -69,38 +69,28 @@ func (o *Ops) fenceRemoval(ctx context.Context, group wire.Topic, user string) e
 	return o.fence(ctx, &access.Scope{Tenant: group.Tenant, Group: group.Name, User: user})
 }
 
-// lastingMembers reads one page of the users who are members of a group until they leave.
-func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
-	out := admin.GroupMembers{Group: group.Name, Tenant: group.Tenant}
-	r, err := o.read(ctx, store.MembersQuery{Tenant: group.Tenant, Group: store.AddressOf(wire.ToGroup, group.Name)})
-	out.Count = uint32(len(r.Members))
-	r.Members = slices.DeleteFunc(r.Members, func(user string) bool { return user <= q.Cursor })
-	slices.Sort(r.Members)
-	for _, user := range r.Members[:min(len(r.Members), q.Limit)] {
-		out.Members = append(out.Members, admin.GroupMember{Client: user})
-	}
-	if len(r.Members) > q.Limit {
-		out.Next = r.Members[q.Limit-1]
-	}
-	if err == nil {
-		err = o.addReadMarks(ctx, &out, q)
-	}
-	return out, err
-}
-
-// addReadMarks completes a page of persistent members.
-func (o *Ops) addReadMarks(ctx context.Context, page *admin.GroupMembers, q admin.GroupQuery) error {
-	r, err := o.read(ctx, store.RosterQuery{Tenant: page.Tenant, Group: page.Group, After: q.Cursor, Limit: q.Limit})
-	page.Members = nil // the members may have changed since they were counted
-	for _, m := range r.Roster {
-		page.Members = append(page.Members, admin.GroupMember{Client: m.User, Read: uint64(m.Read)})
-	}
-	if len(r.Roster) == q.Limit && page.Next != "" {
-		page.Next = r.Roster[q.Limit-1].User
-	}
-	return err
-}
-
 func memberOp(kind store.Kind, group wire.Topic, user string) store.Op {
 	return store.Op{Kind: kind, Tenant: group.Tenant, From: user, To: store.AddressOf(wire.ToGroup, group.Name)}
+}
+
+// persistentMembers reads one page of the users who are members of a group until they leave.
+func (o *Ops) persistentMembers(ctx context.Context, group wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
+	out := admin.GroupMembers{Group: group.Name, Tenant: group.Tenant}
+	roster := store.RosterQuery{Tenant: group.Tenant, Group: group.Name, After: q.Cursor, Limit: q.Limit, Count: o.batches()}
+	r, err := o.read(ctx, roster)
+	if err != nil {
+		return out, err
+	}
+	last := q.Cursor
+	for _, m := range r.Roster {
+		out.Members, last = append(out.Members, admin.GroupMember{Client: m.User, Read: uint64(m.Read)}), m.User
+	}
+	if !roster.Count {
+		r, err = o.read(ctx, store.MembersQuery{Tenant: group.Tenant, Group: store.AddressOf(wire.ToGroup, group.Name)})
+		r.Total, r.More = len(r.Members), slices.ContainsFunc(r.Members, func(user string) bool { return user > last })
+	}
+	if out.Count = uint32(r.Total); r.More {
+		out.Next = last
+	}
+	return out, err
 }

@@ -27,11 +27,39 @@ type Message struct {
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.
 // terms may be nil.
 func (o *Ops) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
-	started := time.Now()
+	s := o.newSend(m, terms)
+	s.forward.Open = open
+	if !m.Keep {
+		o.Router.Send(s.end, nil, &s.forward, m.Timeout)
+		return o.awaitResult(ctx, s), nil
+	}
+	sender := o.Router.FollowStored(s.end, &s.forward, s.seenID)
+	if left, why := o.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
+		sender.Ended(m.ID.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
+	} else {
+		o.Coordinator.Send(sender, &s.forward, s.seenID, m.Refs, left)
+	}
+	result := o.awaitResult(ctx, s)
+	if result.Code == wire.BadRequest || result.Code == wire.Refused {
+		return admin.SendResult{}, wire.Errorf(result.Code, "%s", result.Text)
+	}
+	return result, nil
+}
+
+// send is a message on its way to one address.
+type send struct {
+	Message
+	forward wire.Forward
+	seenID  wire.MessageID // that recipients see
+	began   time.Time
+	end     outcome
+}
+
+func (o *Ops) newSend(m Message, terms *wire.Terms) *send {
 	o.recent.sent.Add(1)
 	f := wire.Forward{
 		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
-		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Open: open, Terms: terms,
+		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Terms: terms,
 	}
 	if m.From == "" {
 		f.From = idempotency.DefaultFrom
@@ -39,57 +67,49 @@ func (o *Ops) SendMessage(ctx context.Context, m Message, open bool, terms *wire
 		f.Epoch = wire.WholeSender
 	}
 	envelope := idempotency.Envelope{Tenant: f.Tenant, From: f.From, Kind: f.Kind, To: f.To, Keep: m.Keep}
-	if f.Terms != nil && f.Terms.Exclusive { // the devices of a user compete for it
+	if terms != nil && terms.Exclusive { // the devices of a user compete for it
 		envelope.From = wire.ClientID{ID: f.From}.User()
 	}
 	f.Instance = envelope.Sender(m.ID.Instance)
-	id := envelope.Seen(m.ID)
-	end := make(outcome, 1)
-	if m.Keep {
-		sender := o.Router.FollowStored(end, &f, id)
-		if left, why := o.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
-			sender.Ended(f.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
-		} else {
-			o.Coordinator.Send(sender, &f, id, m.Refs, left)
-		}
-	} else {
-		o.Router.Send(end, nil, &f, m.Timeout)
-	}
-	out := wire.Outcome{Code: wire.Accepted}
-	if m.Ack == wire.AckNone && !m.Keep {
+	return &send{Message: m, forward: f, seenID: envelope.Seen(m.ID), began: time.Now(), end: make(outcome, 1)}
+}
+
+// awaitResult waits for the outcome, unless the caller wants none.
+func (o *Ops) awaitResult(ctx context.Context, s *send) admin.SendResult {
+	out := ending{wire.Outcome{Code: wire.Accepted}, time.Now()}
+	if len(s.end) > 0 { // as after an immediate refusal
+		out = <-s.end
+	} else if s.Ack != wire.AckNone || s.Keep {
 		select {
-		case out = <-end: // refused at once
-		default:
-		}
-	} else {
-		select {
-		case out = <-end:
+		case out = <-s.end:
 		case <-ctx.Done():
-			out.Code = wire.Unknown
+			out = ending{wire.Outcome{Code: wire.Unknown}, time.Now()}
 		}
 	}
-	if refusal.Is(out.Code) {
+	if f := &s.forward; refusal.Is(out.Code) {
 		o.Gateway.Refusals().Report(refusal.Event{
 			What: refusal.Message, Client: wire.ClientID{Tenant: f.Tenant, ID: f.From}, Target: f.To,
 			Code: out.Code, Text: out.Text, Traced: true,
 		})
 	}
-	if m.Keep && (out.Code == wire.BadRequest || out.Code == wire.Refused) {
-		return admin.SendResult{}, wire.Errorf(out.Code, "%s", out.Text)
-	}
 	return admin.SendResult{
-		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: m.ID.String(), SeenID: id.String(),
+		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: s.ID.String(), SeenID: s.seenID.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
-		RTTUS: uint32(time.Since(started).Microseconds()), Stream: out.Claim,
-	}, nil
+		RTTUS: uint32(out.time.Sub(s.began).Microseconds()), Stream: out.Claim,
+	}
 }
 
 // outcome takes the outcome of one message. Its capacity is 1.
-type outcome chan wire.Outcome
+type outcome chan ending
+
+type ending struct {
+	wire.Outcome
+	time time.Time
+}
 
 func (c outcome) Ended(_ uint64, out wire.Outcome) {
 	select {
-	case c <- out:
+	case c <- ending{out, time.Now()}:
 	default:
 	}
 }

@@ -119,7 +119,7 @@ func (o *Ops) holdersOf(ctx context.Context, t wire.Topic) ([]raftfsm.Node, erro
 
 func (o *Ops) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
 	if q.Lasting {
-		return o.lastingMembers(ctx, t, q)
+		return o.persistentMembers(ctx, t, q)
 	}
 	out := admin.GroupMembers{Group: t.Name, Tenant: t.Tenant}
 	nodes, err := o.holdersOf(ctx, t)
@@ -146,16 +146,12 @@ func (o *Ops) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery
 }
 
 func (o *Ops) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*membersReply, error) {
-	members := o.members(q.Group)
-	var ids []string
-	for _, m := range members {
-		if id := m.Client().ID; id > q.After {
-			ids = append(ids, id)
-		}
+	here := o.Host.Topics()
+	if here == nil {
+		return &membersReply{}, nil
 	}
-	slices.Sort(ids)
-	ids = ids[:min(len(ids), max(q.Limit, 0), admin.MaxPage+1)]
-	return &membersReply{Count: uint32(len(members)), Clients: ids}, nil
+	ids, total := here.Page(q.Group, q.After, min(max(q.Limit, 0), admin.MaxPage+1))
+	return &membersReply{Count: uint32(total), Clients: ids}, nil
 }
 
 func (o *Ops) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admin.GroupClosed, error) {

@@ -2,10 +2,10 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/access"
 	"imroute/node/internal/store"
 	"imroute/raftfsm"
 )
@@ -38,36 +38,14 @@ func (o *Ops) forgetUser(ctx context.Context, user wire.ClientID, written []stri
 	if err := o.Stored.Discard(ctx, user); err != nil {
 		return out, unfinished(err)
 	}
-	for _, group := range written {
-		n, err := o.recallAll(ctx, store.Op{Tenant: user.Tenant, From: user.ID, To: store.Address{Kind: wire.ToGroup, Name: group}})
-		if err != nil {
-			return out, unfinished(err)
-		}
-		out.Recalled += n
-	}
-	r, err := o.read(ctx, store.TopsQuery{Tenant: user.Tenant, User: user.ID})
-	if err != nil {
+	var err error
+	if out.Recalled, err = o.recallAll(ctx, user, written); err != nil {
 		return out, unfinished(err)
 	}
-	var ends []store.Op
-	for _, h := range r.Heads {
-		op := store.Op{Kind: store.Forget, Tenant: user.Tenant, From: user.ID, To: h.To, Seq: h.Seq}
-		switch {
-		case h.To.Kind == wire.ToGroup:
-			out.Groups++
-			op.Kind = store.Leave
-		case len(ends) >= store.MaxPage: // an exact count would take too long
-			out.Direct++
-		default:
-			last, err := o.read(ctx, store.PageQuery{Tenant: user.Tenant, User: user.ID, With: h.To, Limit: 1})
-			if err != nil {
-				return out, unfinished(err)
-			}
-			out.Direct += uint32(len(last.Changes)) // 0: an earlier call has deleted all messages
-		}
-		ends = append(ends, op)
+	if err := o.endConversations(ctx, user, &out); err != nil {
+		return out, unfinished(err)
 	}
-	if err := o.erase(ctx, user, ends, written); err != nil {
+	if err := o.eraseInGroups(ctx, user, written); err != nil {
 		return out, unfinished(err)
 	}
 	if err := o.withdrawUser(ctx, user); err != nil {
@@ -86,30 +64,108 @@ func unfinished(err error) error {
 	}
 }
 
-// recallAll recalls all messages that op.From has sent to a group, a page at a time.
-func (o *Ops) recallAll(ctx context.Context, op store.Op) (n uint32, err error) {
-	q := store.OwnQuery{Tenant: op.Tenant, User: op.From, With: op.To, Limit: store.MaxPage}
-	for op.Kind = store.Recall; ; {
-		r, err := o.read(ctx, q)
-		if err != nil || len(r.Changes) == 0 {
-			return n, err
-		}
-		var own []store.Op
-		for _, c := range r.Changes {
-			op.Seq = c.Seq
-			own = append(own, op)
-		}
-		if err := o.doAll(ctx, own...); err != nil {
-			return n, err
-		}
-		n += uint32(len(own))
-		q.Before = r.Changes[0].Seq
+// recallAll recalls all messages that a user has sent to some groups. Each round reads one page of every group
+// that has some left.
+func (o *Ops) recallAll(ctx context.Context, user wire.ClientID, groups []string) (n uint32, err error) {
+	var open []store.PageStart
+	for _, group := range groups {
+		open = append(open, store.PageStart{With: store.AddressOf(wire.ToGroup, group)})
 	}
+	var recalls []store.Op
+	flush := func() error {
+		err := o.doAll(ctx, recalls...)
+		if err == nil {
+			n += uint32(len(recalls))
+		}
+		recalls = nil
+		return err
+	}
+	for len(open) > 0 && err == nil {
+		q := store.PagesQuery{Tenant: user.Tenant, User: user.ID, Of: store.OwnMessages, Limit: store.MaxPage, Starts: open}
+		open = nil
+		err = q.EachPage(o.asking(ctx), o.batches(), func(i int, page []store.Change, more bool) error {
+			with := q.Starts[i].With
+			for _, c := range page {
+				recalls = append(recalls, store.Op{Kind: store.Recall, Tenant: user.Tenant, From: user.ID, To: with, Seq: c.Seq})
+			}
+			if more {
+				open = append(open, store.PageStart{With: with, After: page[len(page)-1].Seq})
+			}
+			if len(recalls) < store.MaxPage {
+				return nil
+			}
+			return flush()
+		})
+	}
+	if err == nil {
+		err = flush()
+	}
+	return n, err
 }
 
-// forgetInGroups is part of ForgetUser. It removes the user's name from the rules, and fences the groups
-// that the user has left.
-func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, erases []store.Op) error {
+// endConversations deletes the direct conversations of a user and ends the memberships. It counts both in out.
+func (o *Ops) endConversations(ctx context.Context, user wire.ClientID, out *admin.UserForgotten) error {
+	r, err := o.read(ctx, store.TopsQuery{Tenant: user.Tenant, User: user.ID})
+	if err != nil {
+		return err
+	}
+	var ends []store.Op
+	direct := store.PagesQuery{Tenant: user.Tenant, User: user.ID, Of: store.ReadableMessages, Limit: 1}
+	for _, h := range r.Heads {
+		op := store.Op{Kind: store.Erase, Tenant: user.Tenant, From: user.ID, To: h.To, Seq: h.Seq}
+		switch {
+		case h.To.Kind == wire.ToGroup:
+			out.Groups++
+			op.Kind = store.Leave
+		case len(ends) >= store.MaxPage: // an exact count would take too long
+			out.Direct++
+		default:
+			direct.Starts = append(direct.Starts, store.PageStart{With: h.To})
+		}
+		ends = append(ends, op)
+	}
+	err = direct.EachPage(o.asking(ctx), o.batches(), func(_ int, page []store.Change, _ bool) error {
+		out.Direct += uint32(len(page)) // 0: an earlier call has deleted all messages
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return o.doAll(ctx, ends...)
+}
+
+// eraseInGroups deletes the reactions and the name of a user in the groups that the user has left or written to.
+func (o *Ops) eraseInGroups(ctx context.Context, user wire.ClientID, written []string) error {
+	spans, err := o.spans(ctx, user.Tenant, user.ID)
+	if err != nil {
+		return err
+	}
+	groups := slices.Clone(written)
+	for _, s := range spans {
+		if s.Left != 0 { // otherwise an earlier call has erased it
+			groups = append(groups, s.Group)
+		}
+	}
+	slices.Sort(groups)
+	groups = slices.Compact(groups)
+	erases, namespaces := make([]store.Op, len(groups)), make([]store.Namespace, len(groups))
+	for i, group := range groups {
+		erases[i] = memberOp(store.Erase, wire.Topic{Tenant: user.Tenant, Name: group}, user.ID)
+		namespaces[i] = store.NamespaceOf(&erases[i])
+	}
+	err = store.Retractions(o.asking(ctx), namespaces, func(ops ...store.Op) error { return o.doAll(ctx, ops...) })
+	if err != nil {
+		return err
+	}
+	// Before the erases, which make the spans useless to a repeated call.
+	if err := o.forgetInGroups(ctx, user, groups); err != nil {
+		return err
+	}
+	return o.doAll(ctx, erases...)
+}
+
+// forgetInGroups removes the user's name from the rules, and fences the groups that the user has left.
+func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, groups []string) error {
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
@@ -123,12 +179,7 @@ func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, erases []s
 	if err := o.proposeGroupRules(ctx, named...); err != nil {
 		return err
 	}
-	for _, op := range erases {
-		if err := o.Access.Fence(ctx, &access.Scope{Tenant: user.Tenant, Group: op.To.Name, User: user.ID}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return o.Access.FenceUser(ctx, user, groups)
 }
 
 // forgetBlocks deletes the list of a user. The lists of others keep the name, or deleting an
@@ -139,4 +190,14 @@ func (o *Ops) forgetBlocks(ctx context.Context, user wire.ClientID) error {
 		return err
 	}
 	return o.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
+}
+
+// forgetLastSeen deletes when a user was last seen. It asks first, because the op would found a store
+// or raise its format.
+func (o *Ops) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
+	times, err := store.LastSeen(o.asking(ctx), user)
+	if err != nil || times[0] == 0 {
+		return err
+	}
+	return o.doAll(ctx, store.DeleteLastSeenOf(user))
 }

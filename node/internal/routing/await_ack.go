@@ -48,7 +48,7 @@ type lanePosition struct {
 
 // await makes m wait for its outcome. If there is no room, it tells s and returns nil.
 func (r *Router) await(s Sender, m *wire.Forward, timeout time.Duration) *inFlight {
-	if !r.inFlight.reserve(m.Bytes()) {
+	if !r.inFlight.reserveFor(m) {
 		r.tell(s, m.Counter, wire.Outcome{Code: wire.Overloaded, Text: textFull})
 		return nil
 	}
@@ -219,6 +219,29 @@ func (t *inFlightTable) reserve(n int) bool {
 
 func (t *inFlightTable) release(n int) { t.bytes.Add(-int64(n + inFlightCost)) }
 
+// reserveFor is reserve for a clone of m. Of the messages that share a payload, only the first one counts it.
+func (t *inFlightTable) reserveFor(m *wire.Forward) bool {
+	if m.Sharers == nil {
+		return t.reserve(m.Bytes())
+	}
+	if !t.reserve(m.Bytes() - len(m.Payload)) {
+		return false
+	}
+	if m.Sharers.Add(1) == 1 {
+		t.bytes.Add(int64(len(m.Payload)))
+	}
+	return true
+}
+
+// releaseFor undoes reserveFor.
+func (t *inFlightTable) releaseFor(m *wire.Forward) {
+	size := m.Bytes()
+	if m.Sharers != nil && m.Sharers.Add(-1) > 0 {
+		size -= len(m.Payload)
+	}
+	t.release(size)
+}
+
 // add gives f its ref. The caller has reserved its bytes.
 func (t *inFlightTable) add(f *inFlight) {
 	i := (f.m.Instance + f.m.Counter) % inFlightShards
@@ -299,7 +322,7 @@ func (t *inFlightTable) removeLocked(sh *inFlightShard, f *inFlight) {
 	delete(sh.byRef, f.ref)
 	sh.unlink(f)
 	t.count.Add(-1)
-	t.release(f.m.Bytes())
+	t.releaseFor(&f.m)
 }
 
 // expired removes and returns the messages with a deadline up to now. last is the time of the

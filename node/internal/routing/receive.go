@@ -167,7 +167,7 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 	case m.Kind != wire.ToClient:
 		r.stats.Refusals.Add(wire.BadRequest)
 		return wire.BadRequest, 0
-	case in.mustWait(m) && !isAhead(m):
+	case in.mustWait(m) && !isAhead(m), !r.deposits.restore(m):
 		code = wire.NotOwner
 	default:
 		code = r.deliver(m, in, &in.cork)
@@ -238,7 +238,7 @@ func (r *Router) cameBack(m *wire.Forward, code wire.Code, index uint64, back la
 		}
 		return
 	}
-	if m.LeftMS == 0 {
+	if m.LeftMS == 0 || !r.deposits.restore(m) {
 		r.tell(s, m.Counter, wire.Outcome{Code: wire.Timeout, Text: textOverdue})
 		return
 	}

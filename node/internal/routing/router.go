@@ -53,6 +53,7 @@ type Router struct {
 	inFlight   *inFlightTable
 	retries    retryQueues
 	overtaken  overtaken
+	deposits   deposits
 	unanswered unanswered
 	groups     groupQueues
 	sending    sending

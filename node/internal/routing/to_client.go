@@ -120,7 +120,7 @@ func (r *Router) sendToNode(node wire.NodeID, key wire.ClientID, m *wire.Forward
 		began = clock.Now()
 	}
 	l = r.laneTo(node, key)
-	code, seq = r.put(l, m, c)
+	code, seq = r.put(l, forLane(m, node), c)
 	if m.Traced {
 		r.noteSent(m, node, code, began)
 	}

@@ -180,8 +180,8 @@ func (r *Router) sendToDevices(
 //
 // The search takes at most half of the message's time-out. The other half is for the answers.
 func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Duration) {
-	counter, size := m.Counter, len(m.Payload)
-	if !r.inFlight.reserve(size) {
+	counter := m.Counter
+	if !r.inFlight.reserveFor(m) {
 		u.partEnded(counter, wire.Outcome{Code: wire.Offline})
 		return
 	}
@@ -195,11 +195,11 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Dur
 		} else {
 			code = wire.Unavailable // the sender learns the outcome for the known devices
 		}
-		r.inFlight.release(size)
+		r.inFlight.releaseFor(&copied)
 		u.partEnded(counter, wire.Outcome{Code: code})
 	})
 	if code != wire.None {
-		r.inFlight.release(size)
+		r.inFlight.releaseFor(&copied)
 		u.partEnded(counter, refusal(code))
 	}
 }

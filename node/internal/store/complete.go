@@ -47,6 +47,10 @@ func complete(a Answerer, q Query, r *Reply) error {
 		return err
 	case FormerQuery:
 		return addStates(a, r, q.User)
+	case PagesQuery:
+		if q.Of != OwnMessages {
+			return addStates(a, r, q.User)
+		}
 	}
 	return nil
 }
@@ -55,6 +59,8 @@ func complete(a Answerer, q Query, r *Reply) error {
 type lookups struct {
 	ranges []AttributeRange
 	uses   []func([]Attribute)
+
+	onlyKeys bool // see AttributesQuery
 }
 
 // add has use called with the attributes of a range in the conversation of c.
@@ -78,7 +84,7 @@ func (l *lookups) ask(ask Asking) error {
 	if len(l.ranges) == 0 {
 		return nil
 	}
-	r, err := ask(AttributesQuery{Ranges: l.ranges})
+	r, err := ask(AttributesQuery{Ranges: l.ranges, OnlyKeys: l.onlyKeys})
 	for i := 0; err == nil && i < len(r.Attributes); i++ { // a cluster without a store has none
 		l.uses[i](r.Attributes[i])
 	}

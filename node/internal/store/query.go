@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Query is one of the types in this file, backlog.go and room_queries.go. Each says which fields of the Reply
+// Query is one of the types in this file, backlog.go, pages.go and room_queries.go. Each says which fields of the Reply
 // it fills, beside At. A Limit counts as MaxPage at most.
 type Query interface {
 	askOf(Answerer) (Reply, error)
@@ -23,6 +23,7 @@ type Answerer interface {
 	Refs(RefsQuery) (Reply, error)
 	Former(FormerQuery) (Reply, error)
 	Own(OwnQuery) (Reply, error)
+	Pages(PagesQuery) (Reply, error)
 	Written(WrittenQuery) (Reply, error)
 	Tops(TopsQuery) (Reply, error)
 	Members(MembersQuery) (Reply, error)

@@ -52,6 +52,8 @@ type Question struct {
 
 	Backlog bool       `cbor:"90,keyasint,omitempty"`
 	Pick    *PickQuery `cbor:"91,keyasint,omitempty"`
+
+	Pages *PagesQuery `cbor:"100,keyasint,omitempty"`
 }
 
 // QueryOf returns what a question asks. Of several choices, the first one here counts.
@@ -62,6 +64,8 @@ func QueryOf(q Question) Query {
 		return *q.Attributes
 	case q.Pick != nil:
 		return *q.Pick
+	case q.Pages != nil:
+		return *q.Pages
 	case q.Roster != nil:
 		return *q.Roster
 	case q.Rooms != nil:
@@ -114,6 +118,8 @@ func UsersOf(query Query) (users []wire.ClientID) {
 			users = append(users, wire.ClientID{Tenant: in.Namespace.Tenant, ID: in.Namespace.User})
 		}
 		return users
+	case q.Pages != nil:
+		return []wire.ClientID{{Tenant: q.Pages.Tenant, ID: q.Pages.User}}
 	case q.Roster != nil:
 		return []wire.ClientID{{Tenant: q.Roster.Tenant}}
 	case q.Rooms != nil:
@@ -184,6 +190,7 @@ func (q FeedQuery) question() Question {
 func (q AttributesQuery) question() Question { return Question{Attributes: &q} }
 func (q PickQuery) question() Question       { return Question{Pick: &q} }
 
+func (q PagesQuery) question() Question  { return Question{Pages: &q} }
 func (q RosterQuery) question() Question { return Question{Roster: &q} }
 func (q RoomsQuery) question() Question  { return Question{Rooms: &q} }
 

@@ -42,19 +42,19 @@ func TestQuestions(t *testing.T) {
 	if got := QueryOf(QuestionOf(attributes)); !reflect.DeepEqual(got, attributes) {
 		t.Errorf("%+v is read as %+v", attributes, got)
 	}
-	for _, query := range []Query{PickQuery{"u", []byte{1}}, SyncQuery{Backlog: true}} {
+	for _, query := range []Query{PickQuery{"u", []byte{1}}, SyncQuery{Backlog: true}, PagesQuery{"t", "u", OwnMessages, 1, []PageStart{{g, 2}}}} {
 		if got := QueryOf(QuestionOf(query)); !reflect.DeepEqual(got, query) {
 			t.Errorf("%+v is read as %+v", query, got)
 		}
 	}
-	whole := []Query{RosterQuery{"t", "g", "u", 1}, RoomsQuery{"t", "g", 1}} // a Question points to these
+	whole := []Query{RosterQuery{"t", "g", "u", 1, true}, RoomsQuery{"t", "g", 1}} // a Question points to these
 	for _, query := range whole {
 		if got := QueryOf(QuestionOf(query)); got != query {
 			t.Errorf("%#v is read as %#v", query, got)
 		}
 	}
-	// A DeviceQuery has no method, and neither an AttributesQuery nor a PickQuery can be a key.
-	if want := reflect.TypeFor[Answerer]().NumMethod() - 1; len(cases)+len(whole) != want {
+	// A DeviceQuery has no method, and an AttributesQuery, a PickQuery or a PagesQuery cannot be a key.
+	if want := reflect.TypeFor[Answerer]().NumMethod() - 2; len(cases)+len(whole) != want {
 		t.Errorf("%d of %d queries have a case", len(cases)+len(whole), want)
 	}
 }

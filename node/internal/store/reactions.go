@@ -183,25 +183,44 @@ func (q ReactorsQuery) Ask(ask Asking) (page []Reactor, found bool, err error) {
 	return page, true, nil
 }
 
-// Retractions returns the ops that delete the reactions of in.User in a group. No index leads to them,
-// so it looks at some attributes after from, which is nil at first. next is nil after the last one.
-func Retractions(ask Asking, in Namespace, from []byte) (ops []Op, next []byte, err error) {
-	keys := Under([]byte{attributeMessages})
-	if from != nil {
-		keys.From = from
+// Retractions calls do with the ops that delete a user's reactions in some groups. No index leads to them, so it
+// looks at all attributes of the groups' messages.
+func Retractions(ask Asking, groups []Namespace, do func(...Op) error) error {
+	const rangesAtOnce, keysAtOnce = 250, 4 * MaxPage
+	var open []AttributeRange
+	for _, in := range groups {
+		open = append(open, AttributeRange{Namespace: in, Keys: Under([]byte{attributeMessages})})
 	}
-	r, err := ask(AttributesQuery{Ranges: []AttributeRange{{Namespace: in, Keys: keys, Most: MaxPage}}, OnlyKeys: true})
-	if err != nil || len(r.Attributes) == 0 {
-		return nil, nil, err
+	for len(open) > 0 {
+		var l lookups
+		var ops []Op
+		n := min(len(open), rangesAtOnce)
+		for _, r := range open[:n] {
+			r.Most = min(keysAtOnce/n, MaxPage)
+			l.addRange(r, func(found []Attribute) {
+				ops = append(ops, retractionsIn(r.Namespace, found)...)
+				if len(found) == r.Most {
+					r.Keys.From = Only(found[r.Most-1].Key).To
+					open = append(open, r)
+				}
+			})
+		}
+		open, l.onlyKeys = open[n:], true
+		if err := l.ask(ask); err != nil {
+			return err
+		}
+		if err := do(ops...); err != nil {
+			return err
+		}
 	}
-	attributes := r.Attributes[0]
+	return nil
+}
+
+func retractionsIn(in Namespace, attributes []Attribute) (ops []Op) {
 	for _, n := range attributes {
 		if reactor, is := reactorOf(n.Key); is && reactor.User == in.User {
 			ops = append(ops, Op{Kind: Retract, Tenant: in.Tenant, From: in.User, To: in.With, Seq: reactor.Seq, Payload: []byte(reactor.Key)})
 		}
 	}
-	if len(attributes) == MaxPage {
-		next = Only(attributes[MaxPage-1].Key).To
-	}
-	return ops, next, nil
+	return ops
 }

@@ -13,6 +13,9 @@ type RosterQuery struct {
 	Group  string `cbor:"2,keyasint"`
 	After  string `cbor:"3,keyasint,omitempty"` // the last user of the page before
 	Limit  int    `cbor:"4,keyasint,omitempty"`
+	// Count asks for the Total of all members, and for More if another page follows. It needs
+	// raftfsm.BatchFeatureLevel.
+	Count bool `cbor:"5,keyasint,omitempty"`
 }
 
 // RosterRow is a member of a group. Its fields are those of Membership.
@@ -23,8 +26,13 @@ type RosterRow struct {
 }
 
 func (q RosterQuery) askOf(a Answerer) (Reply, error) {
-	q.Limit = bounded(q.Limit)
-	return a.Roster(q)
+	limit := bounded(q.Limit)
+	if q.Limit = limit; q.Count {
+		q.Limit++
+	}
+	r, err := a.Roster(q)
+	r.Roster, r.More = r.Roster[:min(len(r.Roster), limit)], len(r.Roster) > limit
+	return r, err
 }
 
 // RoomsQuery asks for a page of a tenant's Rooms, sorted by name: the groups that have members, messages

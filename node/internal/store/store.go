@@ -139,6 +139,10 @@ type Reply struct {
 	Memberships []Span      `cbor:",omitempty"`
 	Roster      []RosterRow `cbor:",omitempty"`
 	Rooms       []RoomRow   `cbor:",omitempty"`
+	// Total is the number of all members, if a RosterQuery asks for it.
+	Total int `cbor:",omitempty"`
+	// PageSizes divides the Changes into the pages of a PagesQuery.
+	PageSizes []int `cbor:",omitempty"`
 	// Attributes has those of each range of an AttributesQuery.
 	Attributes [][]Attribute `cbor:"Notes,omitempty"`
 	// Backlog names further changes that belong to the reply, as far as they are not above At. See Replay.

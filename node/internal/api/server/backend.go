@@ -146,6 +146,8 @@ type Backend interface {
 	// SendMessage waits for the outcome, at most m.Timeout. An outcome such as offline is a result. An
 	// error means that the message was never tried. It keeps m.Payload.
 	SendMessage(ctx context.Context, m api.Message, open bool, terms *wire.Terms) (admin.SendResult, error)
+	// SendToEach sends a live message to clients, and returns their results in the same order.
+	SendToEach(ctx context.Context, m api.Message, to []wire.ClientID) []admin.SendResult
 
 	// Groups, GroupMembers and Services include every join that was acknowledged before the call.
 	Groups(ctx context.Context, q admin.GroupQuery) (admin.GroupPage, error)

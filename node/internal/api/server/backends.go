@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"strings"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
-	"imroute/node/internal/api"
 )
 
 // Handlers for back ends: messages, presence, groups, kicks, login tokens.
@@ -190,9 +188,6 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	return res, nil
 }
 
-// sendWorkers is the number of recipients of one call that are served at the same time.
-const sendWorkers = 32
-
 func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 	ids, err := clientIDs("to", r.in, q.To, admin.MaxRecipients)
 	if err != nil {
@@ -208,18 +203,7 @@ func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 	r.note("from", q.From, "recipients", len(ids), "id", m.ID.String(), "bytes", len(m.Payload))
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
 	defer cancel()
-	out := admin.SendManyResult{ID: m.ID.String(), Results: make([]admin.SendResult, len(ids))}
-	until := time.Now().Add(m.Timeout)
-	var wg sync.WaitGroup
-	free := make(chan struct{}, sendWorkers)
-	for i, id := range ids {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			out.Results[i] = r.sendOne(ctx, m, id, until)
-		})
-	}
-	wg.Wait()
+	out := admin.SendManyResult{ID: m.ID.String(), Results: r.s.backend.SendToEach(ctx, m, ids)}
 	for _, one := range out.Results {
 		if one.Code == wire.Delivered {
 			out.Delivered++
@@ -236,20 +220,4 @@ func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 	}
 	r.note("delivered", out.Delivered)
 	return out, nil
-}
-
-// sendOne sends m to one of several recipients. An error becomes a result. The other recipients may
-// have the message, and the caller needs to know which.
-func (r *request) sendOne(ctx context.Context, m api.Message, to wire.ClientID, until time.Time) admin.SendResult {
-	code := wire.Timeout // no time was left for this recipient
-	if m.Timeout = time.Until(until); m.Timeout > 0 {
-		m.To = to
-		m.Payload = append([]byte(nil), m.Payload...) // the backend keeps it
-		res, err := r.s.backend.SendMessage(ctx, m, false, nil)
-		if err == nil {
-			return res
-		}
-		code = asError(err).Code
-	}
-	return admin.SendResult{Result: code.String(), Code: code, ID: m.ID.String()}
 }

@@ -28,9 +28,6 @@ func decodeBody(raw []byte, v any) error {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return nil
 	}
-	if err := checkCounts(raw); err != nil {
-		return err
-	}
 	err = json.Unmarshal(raw, v, json.RejectUnknownMembers(true), fieldReaders)
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return e
@@ -44,16 +41,33 @@ func decodeBody(raw []byte, v any) error {
 	return err
 }
 
-var fieldReaders = json.WithUnmarshalers(json.JoinUnmarshalers(json.UnmarshalFromFunc(readPayload), json.UnmarshalFromFunc(readTime)))
+// fieldReaders make all checks while the body is decoded, because a further pass would parse the payload again.
+var fieldReaders = json.WithUnmarshalers(json.JoinUnmarshalers(
+	json.UnmarshalFromFunc(limitItems), json.UnmarshalFromFunc(readText), json.UnmarshalFromFunc(readTime),
+))
 
-// readPayload reads a payload that is no string as its JSON text.
-func readPayload(dec *jsontext.Decoder, to *string) error {
-	if dec.PeekKind() == '"' || dec.StackPointer() != "/payload" {
+// readText reads a payload that is no string as its JSON text. It also refuses an empty key, which a SendRequest
+// cannot tell from none.
+func readText(dec *jsontext.Decoder, to *string) error {
+	if dec.StackDepth() != 1 {
 		return errors.ErrUnsupported
 	}
-	value, err := dec.ReadValue()
-	*to = string(value)
-	return err
+	switch field, isString := dec.StackPointer(), dec.PeekKind() == '"'; {
+	case field == "/payload" && !isString:
+		value, err := dec.ReadValue()
+		*to = string(value)
+		return err
+	case field == "/key" && isString:
+		token, err := dec.ReadToken()
+		if err != nil {
+			return err
+		}
+		if *to = token.String(); *to == "" {
+			return badRequest(`field "key" is empty`).WithHint(`name the message, or use "keep" to store it without a key`)
+		}
+		return nil
+	}
+	return errors.ErrUnsupported
 }
 
 // readTime reads the spellings of admin.ParseTime.
@@ -146,14 +160,4 @@ func fieldWants(t reflect.Type) string {
 		return fieldWants(t.Elem())
 	}
 	return ""
-}
-
-// hasKey tells whether a valid body has a text in its field "key". A SendRequest cannot tell an
-// empty key from none.
-func hasKey(raw []byte) bool {
-	raw, _ = textfile.DecodeMarked(raw) // it was decoded before
-	var body struct {
-		Key *string `json:"key"`
-	}
-	return bytes.Contains(raw, []byte(`"key"`)) && json.Unmarshal(raw, &body) == nil && body.Key != nil
 }

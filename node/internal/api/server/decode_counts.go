@@ -1,7 +1,7 @@
 package server
 
 import (
-	"bytes"
+	"errors"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -9,37 +9,21 @@ import (
 	"imroute/mesh/wire"
 )
 
-// maxItems is the most items of any list or object in a request, apart from a payload.
+// maxItems is the most items of any list in a request, apart from those in a payload or in data.
 const maxItems = 1000
 
-// checkCounts refuses a long list before it is decoded. An empty object takes three bytes in a
-// request and fifty times as many in memory. Errors of syntax are left to the decoder.
-func checkCounts(raw []byte) error {
-	dec := jsontext.NewDecoder(bytes.NewBuffer(raw))
-	var field string // of the request, whose value is being read
-	for {
-		token, err := dec.ReadToken()
-		if err != nil || dec.StackDepth() == 0 {
-			return nil
-		}
-		if kind, n := dec.StackIndex(1); kind == '{' && dec.StackDepth() == 1 && n%2 == 1 {
-			field = token.String()
-			if field == "payload" && dec.SkipValue() != nil {
-				return nil
-			}
-		}
-		most := int64(maxItems)
-		if field == "refs" && dec.StackDepth() == 2 {
-			most = wire.MaxRefs
-		}
-		kind, items := dec.StackIndex(dec.StackDepth())
-		if kind == '{' {
-			items /= 2 // names and values
-		}
-		if items > most {
-			return badRequest("field %.40q has more than %d items", field, most)
-		}
+// limitItems precedes the decoding of each value, and refuses one item too many. An empty object takes three
+// bytes in a request and fifty times as many in memory.
+func limitItems(dec *jsontext.Decoder, _ any) error {
+	kind, before := dec.StackIndex(dec.StackDepth())
+	if kind != '[' || before != wire.MaxRefs && before != maxItems {
+		return errors.ErrUnsupported
 	}
+	field, _, _ := strings.Cut(fieldName(dec.StackPointer()), "/")
+	if before == maxItems || field == "refs" {
+		return badRequest("field %.40q has more than %d items", field, before)
+	}
+	return errors.ErrUnsupported
 }
 
 // bodyLimit is the largest body of a route in bytes. JSON may write each byte of a payload or an id

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -387,6 +388,11 @@ func (f *fake) SendMessage(ctx context.Context, m api.Message, _ bool, _ *wire.T
 		return f.onSend(ctx, m)
 	}
 	return f.sent, nil
+}
+
+func (f *fake) SendToEach(ctx context.Context, m api.Message, to []wire.ClientID) []admin.SendResult {
+	_ = f.called(ctx, "SendToEach", m, to) // it has no errors
+	return slices.Repeat([]admin.SendResult{f.sent}, len(to))
 }
 
 func (f *fake) ClientToken(ctx context.Context, c wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {

@@ -44,9 +44,6 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 		}
 	}
 	m.From = q.From
-	if q.Key == "" && hasKey(r.raw) {
-		return m, badRequest(`field "key" is empty`).WithHint(`name the message, or use "keep" to store it without a key`)
-	}
 	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null
 	for _, ref := range q.Refs {
 		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them

@@ -34,7 +34,7 @@ func TestTexts(t *testing.T) {
 		{"", 200, "goroutine?debug=1"},
 		{"goroutine?debug=2", 200, "TestTexts"},
 		{"trace?seconds=0.01", 200, " trace"},
-		{fmt.Sprintf("symbol?x+%#x", reflect.ValueOf(serveProfiles).Pointer()), 200, "profiles.Serve"},
+		{fmt.Sprintf("symbol?x+%#x", reflect.ValueOf(serveProfiles).Pointer()), 200, "server.serveProfiles"},
 		{"nothing", 404, "no such profile"},
 		{"heap?debug=1&seconds=1", 400, "either"},
 	} {

@@ -102,6 +102,7 @@ type entry[M key] struct {
 	inFlight bool      // a Join (if not agreed) or a Leave (if agreed) is in flight
 	waiting  []joining[M]
 	hidden   map[M]bool // see Hide
+	listing  *listing   // nil until somebody asks for a Page
 }
 
 // joining is a member whose Join was not answered yet.
@@ -154,7 +155,7 @@ func (r *Registry[M]) Join(t wire.Topic, m M, answered func(*wire.Error)) (inOrd
 		e.at[m] = len(e.members)
 		e.members = append(e.members, m)
 		e.snapshot = nil
-		sh.tellLocked(t, m, true)
+		sh.tellLocked(t, e, m, true)
 		if len(e.members) == 1 {
 			r.occupied(t, true)
 		}
@@ -275,7 +276,7 @@ func (r *Registry[M]) removeLocked(t wire.Topic, e *entry[M], m M) bool {
 		delete(sh.members, t.Tenant)
 	}
 	if !e.hidden[m] {
-		sh.tellLocked(t, m, false)
+		sh.tellLocked(t, e, m, false)
 	}
 	delete(e.hidden, m)
 	if last == 0 {
@@ -298,11 +299,14 @@ func (r *Registry[M]) Hide(t wire.Topic, m M) {
 			e.hidden = map[M]bool{}
 		}
 		e.hidden[m] = true
-		sh.tellLocked(t, m, false)
+		sh.tellLocked(t, e, m, false)
 	}
 }
 
-func (sh *shard[M]) tellLocked(t wire.Topic, m M, in bool) {
+func (sh *shard[M]) tellLocked(t wire.Topic, e *entry[M], m M, in bool) {
+	if e.listing != nil && !e.listing.note(m.Client().ID, in) {
+		e.listing = nil
+	}
 	for _, f := range sh.followers[t] {
 		f(m.Client().User(), in)
 	}

@@ -44,7 +44,7 @@ func queriesFor(users, groups []string, changes []store.Change) []store.Query {
 	for _, tenant := range tenants {
 		all = append(all, store.RoomsQuery{Tenant: tenant, Limit: 10})
 		for _, name := range groups {
-			all = append(all, store.RosterQuery{Tenant: tenant, Group: name, Limit: 10})
+			all = append(all, store.RosterQuery{Tenant: tenant, Group: name, Limit: 10, Count: true})
 			all = append(all, store.MembersQuery{Tenant: tenant, Group: group(name)})
 		}
 		for _, user := range users {
@@ -72,6 +72,7 @@ func aboutUser(tenant, user string, positions []store.At) []store.Query {
 
 func aboutConversations(tenant, user string, users, groups []string) (all []store.Query) {
 	page := store.PageQuery{Tenant: tenant, User: user, Limit: 100}
+	pages := store.PagesQuery{Tenant: tenant, User: user, Limit: 100}
 	for _, name := range slices.Concat(users, groups) {
 		page.With = store.Address{Name: name}
 		if slices.Contains(groups, name) {
@@ -79,8 +80,9 @@ func aboutConversations(tenant, user string, users, groups []string) (all []stor
 			all = append(all, store.FormerQuery(page), store.OwnQuery(page))
 		}
 		all = append(all, page, allAttributes(store.Namespace{Tenant: tenant, User: user, With: page.With}))
+		pages.Starts = append(pages.Starts, store.PageStart{With: page.With})
 	}
-	return all
+	return append(all, pages)
 }
 
 func TestMoveIsAskedEveryQuery(t *testing.T) {

@@ -74,6 +74,23 @@ func (a answerer) Own(q store.OwnQuery) (store.Reply, error) {
 	return r, err
 }
 
+func (a answerer) Pages(q store.PagesQuery) (store.Reply, error) {
+	r, user := a.begin(), hashOfUser(q.Tenant, q.User)
+	err := r.AddPages(len(q.Starts), func(i int) ([]store.Change, error) {
+		page, one := q.Page(q.Starts[i]), store.Reply{At: r.At}
+		if q.Of == store.ReadableMessages {
+			m, err := a.s.membership(user, conversation(q.Tenant, q.User, page.With))
+			if m == nil {
+				return nil, err
+			}
+			page.After = max(page.After, m.Joined)
+		}
+		err := a.s.page(page, page.Stretch(), q.Of == store.OwnMessages, &one)
+		return one.Changes, err
+	})
+	return r, err
+}
+
 func (a answerer) Written(q store.WrittenQuery) (r store.Reply, err error) {
 	r = a.begin()
 	r.Members, err = a.s.names(rowWritten, hashOfUser(q.Tenant, q.User), 0)

@@ -32,6 +32,8 @@ type batch struct {
 	renamed []store.At         // changes whose author is Nobody now
 	deleted map[hash]store.Seq // see recordDeletion
 
+	memberChanges []memberChange // see rosterCache
+
 	relinked []*store.Change // see trimChain
 	indexes  bool            // the batch has an op of kind Index
 	lists    []hash          // the users whose rowList it writes

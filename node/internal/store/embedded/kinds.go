@@ -27,6 +27,7 @@ func (b *batch) AddMark(*store.Change, int) error { return nil }
 
 func (b *batch) AddJoin(c *store.Change, i int) error {
 	b.set(key(rowMember, []hash{b.Places[i].Conversation, authorOf(c)}), []byte(store.UserOf(c.From)))
+	b.memberChanges = append(b.memberChanges, memberChange{b.Places[i].Conversation, store.UserOf(c.From), true})
 	if b.format < store.Format6 {
 		return nil
 	}

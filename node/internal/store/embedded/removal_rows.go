@@ -15,6 +15,7 @@ import (
 func (b *batch) AddLeave(c *store.Change, i int) error {
 	conv, user := b.Places[i].Conversation, authorOf(c)
 	b.delete(key(rowMember, []hash{conv, user}))
+	b.memberChanges = append(b.memberChanges, memberChange{conv, store.UserOf(c.From), false})
 	left := store.Membership{To: store.Address{Kind: c.To.Kind | leftBit, Name: c.To.Name}, Changed: c.At}
 	b.set(key(rowMembership, []hash{user, conv}), encodeMembership(&left))
 	if span, ok := b.Ended[c.At]; ok {

@@ -8,15 +8,17 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Roster implements store.Answerer. The rows are in the order of hashes, so it reads all names.
+// Roster implements store.Answerer.
 func (a answerer) Roster(q store.RosterQuery) (store.Reply, error) {
 	r, conv := a.begin(), conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, q.Group))
-	users, err := a.s.names(rowMember, conv, 0)
+	users, total, err := a.s.memberNames(conv).After(q.After)
 	if err != nil {
 		return r, err
 	}
-	users = slices.DeleteFunc(users, func(user string) bool { return user <= q.After })
-	slices.Sort(users)
+	if q.Count {
+		r.Total = total
+	}
+	a.s.rosters.weigh(conv, total)
 	for _, user := range users {
 		if len(r.Roster) == q.Limit {
 			break

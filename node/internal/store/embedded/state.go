@@ -35,6 +35,7 @@ type State struct {
 	fs        *guardedFS
 	cache     *pebble.Cache
 	heads     heads
+	rosters   rosterCache
 	orders    store.Orders[hash]
 	ages      store.Ages
 	mqttState *mqttstate.State
@@ -339,6 +340,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	}
 	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
+	s.rosters.note(b.memberChanges)
 	s.recordUsage(&b.tally)
 	s.learnImports(b)
 	for _, user := range b.lists {

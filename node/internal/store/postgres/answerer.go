@@ -101,6 +101,10 @@ func (a *answerer) Own(q store.OwnQuery) (store.Reply, error) {
 	return a.current(a.s.page(a.ctx, page, page.Stretch(), writtenBy(q.User)))
 }
 
+func (a *answerer) Pages(q store.PagesQuery) (store.Reply, error) {
+	return a.current(a.s.pages(a.ctx, q))
+}
+
 func (a *answerer) Written(q store.WrittenQuery) (r store.Reply, err error) {
 	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
 		b.Queue(written, q.User, q.Tenant+":").Query(into(&r.Members, pgx.RowTo[string]))

@@ -80,7 +80,7 @@ const written = `
 	)
 	select substr(name, length($2) + 1) from found where starts_with(name, $2) and name <> $2`
 
-// unreadMessages selects those of a member m, including the member's own. Only unreadIndex has them in few rows.
+// unreadMessages selects those of a member m, including the member's own. Only change_unread has them in few rows.
 const unreadMessages = `select 1 from imroute.change
 	where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and ` + mayBeUnread
 
@@ -131,20 +131,49 @@ var everything = selection{where: "$2::text is not null"} // every parameter nee
 
 // page returns the user's head, and messages from a stretch of the conversation of q.
 func (s *Store) page(ctx context.Context, q store.PageQuery, of store.Stretch, which selection) (r store.Reply, err error) {
-	conv, order := conversation(q.Tenant, q.User, q.With), "asc"
-	if of.Backward {
-		order = "desc"
-	}
 	var rows []row
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(pageHead, who(q.Tenant, q.User), q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
-		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which.where+`
-			order by place `+order+` limit $5`, order), conv, which.arg, num(of.After), num(cmp.Or(of.Before, math.MaxInt64)), q.Limit).
-			Query(into(&rows, pgx.RowToStructByPos))
+		b.Queue(pageHead, who(q.Tenant, q.User), q.User, -1, conversation(q.Tenant, q.User, q.With)).Query(into(&r.Heads, headOf(q.User)))
+		queuePage(b, q, of, which, &rows)
 	})
 	r.Changes = changes(fitting(rows))
 	if of.Backward {
 		slices.Reverse(r.Changes)
+	}
+	return r, err
+}
+
+func queuePage(b *pgx.Batch, q store.PageQuery, of store.Stretch, which selection, rows *[]row) {
+	conv, order := conversation(q.Tenant, q.User, q.With), "asc"
+	if of.Backward {
+		order = "desc"
+	}
+	b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which.where+`
+		order by place `+order+` limit $5`, order), conv, which.arg, num(of.After), num(cmp.Or(of.Before, math.MaxInt64)), q.Limit).
+		Query(into(rows, pgx.RowToStructByPos))
+}
+
+// pagesAtOnce bounds the memory of a PagesQuery: each of its pages may fill a reply.
+const pagesAtOnce = 32
+
+// pages reads the first pages of q in one round trip.
+func (s *Store) pages(ctx context.Context, q store.PagesQuery) (r store.Reply, err error) {
+	which := forMember(q.Tenant, q.User)
+	switch q.Of {
+	case store.AllMessages:
+		which = everything
+	case store.OwnMessages:
+		which = writtenBy(q.User)
+	}
+	rows := make([][]row, min(len(q.Starts), pagesAtOnce))
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		for i := range rows {
+			page := q.Page(q.Starts[i])
+			queuePage(b, page, page.Stretch(), which, &rows[i])
+		}
+	})
+	if err == nil {
+		err = r.AddPages(len(rows), func(i int) ([]store.Change, error) { return changes(fitting(rows[i])), nil })
 	}
 	return r, err
 }

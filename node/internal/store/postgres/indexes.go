@@ -33,9 +33,15 @@ var (
 const dropLists = `delete from imroute.list; delete from imroute.list_entry;
 	update imroute.indexed set who = '', conversation = '', complete = false`
 
-// unreadIndex lets a count of unread messages pass over imported and recalled ones. Queries work without it.
-const unreadIndex = `change_unread on imroute.change (conversation, place) include (author)
-	where kind = 1 and not gone and ` + mayBeUnread
+// optionalIndex makes some queries faster. They work without it.
+type optionalIndex struct{ name, definition string }
+
+var optionalIndexes = []optionalIndex{
+	// A count of unread messages passes over imported and recalled ones.
+	{"change_unread", "imroute.change (conversation, place) include (author) where kind = 1 and not gone and " + mayBeUnread},
+	// A page of members needs no sort.
+	{"member_roster", "imroute.member (conversation, who)"},
+}
 
 // Index implements store.Upkeep.
 func (s statements) Index() error {
@@ -52,7 +58,12 @@ func (s *storage) BuildIndexes(ctx context.Context) error {
 	if err := store.IndexUntil(ctx, s, func() (bool, error) { return s.listsBuilt(ctx) }); err != nil {
 		return err
 	}
-	return s.explain(s.indexUnread(ctx, store.IsSmall(s)))
+	for _, index := range optionalIndexes {
+		if err := s.createIndex(ctx, index, store.IsSmall(s)); err != nil {
+			return s.explain(err)
+		}
+	}
+	return nil
 }
 
 func (s *Store) listsBuilt(ctx context.Context) (built bool, err error) {
@@ -65,11 +76,12 @@ func (s *Store) listsBuilt(ctx context.Context) (built bool, err error) {
 	return built, err
 }
 
-// indexUnread creates unreadIndex, and replaces one whose creation was interrupted.
-func (s *Store) indexUnread(ctx context.Context, small bool) error {
+// createIndex creates a missing index, and replaces one whose creation was interrupted.
+func (s *Store) createIndex(ctx context.Context, index optionalIndex, small bool) error {
+	name, creation := "imroute."+index.name, index.name+" on "+index.definition
 	var valid []bool
 	_, err := s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select indisvalid from pg_index where indexrelid = to_regclass('imroute.change_unread')").
+		b.Queue("select indisvalid from pg_index where indexrelid = to_regclass($1)", name).
 			Query(into(&valid, pgx.RowTo[bool]))
 	})
 	if err != nil || len(valid) > 0 && valid[0] {
@@ -77,7 +89,7 @@ func (s *Store) indexUnread(ctx context.Context, small bool) error {
 	}
 	if small { // a concurrent build would wait for all long transactions in the database
 		return s.inspect(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
-			_, err := conn.Exec(ctx, begin+"; drop index if exists imroute.change_unread; create index "+unreadIndex+"; commit")
+			_, err := conn.Exec(ctx, begin+"; drop index if exists "+name+"; create index "+creation+"; commit")
 			return err
 		})
 	}
@@ -89,10 +101,10 @@ func (s *Store) indexUnread(ctx context.Context, small bool) error {
 	}
 	conn := pooled.Hijack() // it may be the only one for queries
 	if len(valid) > 0 {
-		_, err = conn.Exec(ctx, "drop index concurrently if exists imroute.change_unread")
+		_, err = conn.Exec(ctx, "drop index concurrently if exists "+name)
 	}
 	if err == nil {
-		_, err = conn.Exec(ctx, "create index concurrently "+unreadIndex)
+		_, err = conn.Exec(ctx, "create index concurrently "+creation)
 	}
 	return errors.Join(err, conn.Close(ctx))
 }

@@ -17,6 +17,9 @@ func (a *answerer) Roster(q store.RosterQuery) (r store.Reply, err error) {
 	conv := conversation(q.Tenant, "", store.AddressOf(wire.ToGroup, q.Group))
 	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
 		b.Queue(roster, conv, who(q.Tenant, q.After), q.Limit, utf8.RuneCountInString(q.Tenant)+2).Query(into(&r.Roster, pgx.RowToStructByPos))
+		if q.Count {
+			b.Queue("select count(*) from imroute.member where conversation = $1", conv).QueryRow(func(row pgx.Row) error { return row.Scan(&r.Total) })
+		}
 	})
 	return a.current(r, err)
 }

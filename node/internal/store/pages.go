@@ -1,0 +1,105 @@
+package store
+
+import "slices"
+
+// PagesQuery asks for one page of each of several conversations of a user. The pages follow each other in Changes,
+// and PageSizes divides them. A store answers the first one, and further ones while the reply has capacity. Each page
+// is the same as if it were asked alone. The query needs raftfsm.BatchFeatureLevel, and is not for clients.
+type PagesQuery struct {
+	Tenant string      `cbor:"1,keyasint,omitempty"`
+	User   string      `cbor:"2,keyasint"`
+	Of     Selection   `cbor:"3,keyasint,omitempty"`
+	Limit  int         `cbor:"4,keyasint,omitempty"` // messages of each page
+	Starts []PageStart `cbor:"5,keyasint"`
+}
+
+// Selection says which messages the pages of a PagesQuery have.
+type Selection uint8
+
+const (
+	ReadableMessages Selection = iota // those of a PageQuery
+	AllMessages                       // those of a FormerQuery
+	OwnMessages                       // those of an OwnQuery
+)
+
+// PageStart names the page with the first messages after a number.
+type PageStart struct {
+	With  Address `cbor:"1,keyasint"`
+	After Seq     `cbor:"2,keyasint,omitempty"`
+}
+
+func (q PagesQuery) askOf(a Answerer) (Reply, error) {
+	q.Limit = bounded(q.Limit)
+	return a.Pages(q)
+}
+
+// Page returns the fields of one page's own query.
+func (q PagesQuery) Page(start PageStart) PageQuery {
+	return PageQuery{Tenant: q.Tenant, User: q.User, With: start.With, After: start.After, Forward: true, Limit: q.Limit}
+}
+
+// alone returns the query for only one page.
+func (q PagesQuery) alone(start PageStart) Query {
+	switch q.Of {
+	case AllMessages:
+		return FormerQuery(q.Page(start))
+	case OwnMessages:
+		return OwnQuery(q.Page(start))
+	}
+	return q.Page(start)
+}
+
+// AddPages fills the reply to a PagesQuery. page returns the messages for each index of its Starts, up to n.
+func (r *Reply) AddPages(n int, page func(i int) ([]Change, error)) error {
+	size := 0
+	for i := 0; i < n && size < MaxReply && len(r.Changes) < MaxPage; i++ {
+		changes, err := page(i)
+		if size += weightOf(changes); err != nil || i > 0 && size > MaxReply {
+			return err
+		}
+		r.Changes, r.PageSizes = append(r.Changes, changes...), append(r.PageSizes, len(changes))
+	}
+	return nil
+}
+
+func weightOf(changes []Change) (size int) {
+	for i := range changes {
+		size += Weight(&changes[i])
+	}
+	return size
+}
+
+// EachPage calls visit with each page of q and its index, in order. With more, the conversation may have further
+// messages. Unless batch is set, it asks for each page by itself, as all releases can.
+func (q PagesQuery) EachPage(ask Asking, batch bool, visit func(i int, page []Change, more bool) error) error {
+	all := q.Starts
+	for i, n := 0, MaxPage; i < len(all); {
+		query := q.alone(all[i])
+		if q.Starts = all[i:min(i+n, len(all))]; batch && len(q.Starts) > 1 {
+			query = q
+		}
+		r, err := ask(query)
+		if err != nil {
+			return err
+		}
+		if len(r.PageSizes) == 0 {
+			r.PageSizes = []int{len(r.Changes)}
+		}
+		for _, size := range r.PageSizes {
+			page := r.Changes[:size]
+			more := size > 0 && (size == bounded(q.Limit) || mayBeCut(page))
+			if err := visit(i, page, more); err != nil {
+				return err
+			}
+			i, r.Changes = i+1, r.Changes[size:]
+		}
+		n = 2 * len(r.PageSizes) // a store may read the pages that do not fit, too
+	}
+	return nil
+}
+
+// mayBeCut reports whether a store may have ended a page at MaxReply. A text that was revised or recalled may have
+// been longer when the store weighed it.
+func mayBeCut(page []Change) bool {
+	return weightOf(page) >= MaxReply || slices.ContainsFunc(page, func(c Change) bool { return c.State != nil || c.Gone })
+}
