@@ -85,11 +85,11 @@ func (b backupNode) Restored() bool               { return b.Generation() >= raf
 func (b backupNode) ExpectedBy() (uint64, string) { return b.n.mesh.ExpectedBy() }
 
 func (b backupNode) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
-	return b.n.ops.Backup(ctx)
+	return b.n.api.Backup(ctx)
 }
 
 func (b backupNode) Restore(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
-	return b.n.ops.RestoreAfter(ctx, backup, replace, begin)
+	return b.n.api.RestoreAfter(ctx, backup, replace, begin)
 }
 
 func (b backupNode) Exchange(ctx context.Context, to wire.NodeID, own backup.Report) (r backup.Report, err error) {

@@ -99,7 +99,7 @@ func (n *Node) clientMux(overTLS bool) http.Handler {
 	// For balancers that check the port to which they forward. Anybody may ask here, so the answer has no reasons.
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
-		if !n.ops.Ready().Ready {
+		if !n.api.Ready().Ready {
 			http.Error(w, "not ready", http.StatusServiceUnavailable)
 			return
 		}
@@ -110,7 +110,7 @@ func (n *Node) clientMux(overTLS bool) http.Handler {
 
 // assignFor chooses a node for a request whose Host header is host. See Config.ProxyHost.
 func (n *Node) assignFor(ctx context.Context, q api.AssignQuery, host string) (admin.Assignment, error) {
-	to, err := n.ops.Assign(ctx, q)
+	to, err := n.api.Assign(ctx, q)
 	proxied, _ := path.Match(strings.ToLower(n.cfg.ProxyHost), lowerHost(host)) // a wrong pattern matches nothing
 	if err != nil || n.cfg.ProxyHost == "" || !proxied {
 		return to, err

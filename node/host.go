@@ -76,7 +76,7 @@ func (n *Node) loadClock(lastRun time.Time) {
 // Parts is not for users. The tests of this module inspect an open node through it.
 func (n *Node) Parts() Parts {
 	return Parts{
-		Ops: n.ops, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
+		Service: n.api, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
 		Backends: n.backends, Files: n.files, Routed: n.routed(),
 	}
 }

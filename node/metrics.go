@@ -22,7 +22,7 @@ type nodeMetrics struct {
 // openMetrics makes the node's values readable.
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = metrics.ForNode(metrics.Parts{
-		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
+		Service: n.api, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
 		Replays: &n.metrics.replays, Figures: figures{n}, Program: n.program.Metrics(),
 	})
 	return err

@@ -13,7 +13,7 @@ import (
 
 // Parts names the parts of a running node, for the tests of whole clusters. It is not for users.
 type Parts struct {
-	*api.Ops // the operations of the admin API. Its Config has most parts, such as Table and Mesh
+	*api.Service // answers the HTTP API. Its Config has most parts, such as Table and Mesh
 
 	Dir      *datadir.Dir
 	Lead     *leader.Leader

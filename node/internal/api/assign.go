@@ -17,10 +17,10 @@ import (
 //
 // A node has a lease if the leader received its renewal less than a lease ago. A node without a
 // leader names only itself, and no node after its own lease.
-func (o *Ops) Takers(transport string) (nodes []assign.Node) {
+func (s *Service) Takers(transport string) (nodes []assign.Node) {
 	at := clock.Now()
-	heard := o.Member.Loads()
-	for _, node := range o.Table.Nodes() {
+	heard := s.Member.Loads()
+	for _, node := range s.Table.Nodes() {
 		addr := transports.AddrOf(node.Addrs, transport)
 		if node.State != raftfsm.Up || addr == "" {
 			continue
@@ -29,16 +29,16 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 		known = known && load.Incarnation == node.Incarnation
 		age := time.Duration(load.AgeMS)*time.Millisecond + at - heard.At
 		taker := assign.Node{ID: node.ID, Name: node.Name, Addr: addr, Clients: int(load.Clients), At: at - age}
-		if node.ID == o.Self {
-			if o.Owner.Current() == nil || o.leaseLeft() <= 0 || !o.Host.TakesClients() {
+		if node.ID == s.Self {
+			if s.Owner.Current() == nil || s.leaseLeft() <= 0 || !s.Host.TakesClients() {
 				continue
 			}
 			// The figure from the leader is as old as those of the other nodes. A newer figure
 			// would count clients twice that were sent here meanwhile.
 			if !known {
-				taker.Clients, taker.At = o.Gateway.Count(), at
+				taker.Clients, taker.At = s.Gateway.Count(), at
 			}
-		} else if !known || load.Closed || age >= o.Timings.Lease-o.Timings.Margin {
+		} else if !known || load.Closed || age >= s.Timings.Lease-s.Timings.Margin {
 			continue
 		}
 		nodes = append(nodes, taker)
@@ -48,37 +48,37 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 
 // Unreported tells whether the leader's current report lacks another node that is up. A new leader
 // knows only the nodes that have renewed their leases with it.
-func (o *Ops) Unreported() bool {
-	loads := o.Member.Loads().ByNode
+func (s *Service) Unreported() bool {
+	loads := s.Member.Loads().ByNode
 	lacks := func(node raftfsm.Node) bool {
 		load := loads[node.ID]
-		stale := time.Duration(load.AgeMS)*time.Millisecond >= o.Timings.Lease-o.Timings.Margin // from an earlier term
-		return node.ID != o.Self && node.State == raftfsm.Up && (load.Incarnation != node.Incarnation || stale)
+		stale := time.Duration(load.AgeMS)*time.Millisecond >= s.Timings.Lease-s.Timings.Margin // from an earlier term
+		return node.ID != s.Self && node.State == raftfsm.Up && (load.Incarnation != node.Incarnation || stale)
 	}
-	return o.leaseLeft() > 0 && slices.ContainsFunc(o.Table.Nodes(), lacks)
+	return s.leaseLeft() > 0 && slices.ContainsFunc(s.Table.Nodes(), lacks)
 }
 
-func (o *Ops) Assign(_ context.Context, q AssignQuery) (admin.Assignment, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) Assign(_ context.Context, q AssignQuery) (admin.Assignment, error) {
+	if err := s.caughtUp(); err != nil {
 		return admin.Assignment{}, err
 	}
-	to, ok := o.Picker.Pick(q.Client, clock.Now(), o.Takers(q.Transport))
+	to, ok := s.Picker.Pick(q.Client, clock.Now(), s.Takers(q.Transport))
 	if !ok {
 		return admin.Assignment{}, admin.Errorf(admin.StatusUnavailable,
 			"no node takes clients by %s: every node is down, draining, full or without a lease", q.Transport).
 			WithHint("try again in a moment; `imctl cluster health` says what is wrong")
 	}
 	return admin.Assignment{
-		Client: q.Client.ID, Tenant: q.Client.Tenant, Node: to.Name, Transport: q.Transport, Addr: to.Addr, URL: o.clientURL(q.Transport, to.Addr),
-		Policy: o.Picker.Policy().String(), Clients: uint32(to.Clients),
+		Client: q.Client.ID, Tenant: q.Client.Tenant, Node: to.Name, Transport: q.Transport, Addr: to.Addr, URL: s.clientURL(q.Transport, to.Addr),
+		Policy: s.Picker.Policy().String(), Clients: uint32(to.Clients),
 	}, nil
 }
 
-func (o *Ops) ownClientURLs() (urls []string) {
-	self, _ := o.Table.Node(o.Self)
+func (s *Service) ownClientURLs() (urls []string) {
+	self, _ := s.Table.Node(s.Self)
 	for _, transport := range []string{transports.WS, transports.TCP, transports.MQTT} {
 		if addr := transports.AddrOf(self.Addrs, transport); addr != "" {
-			urls = append(urls, o.clientURL(transport, addr))
+			urls = append(urls, s.clientURL(transport, addr))
 		}
 	}
 	return urls
@@ -86,6 +86,6 @@ func (o *Ops) ownClientURLs() (urls []string) {
 
 // clientURL returns how a client reaches a node that advertises addr. Nodes do not publish whether
 // their ports use TLS, so this node assumes that all are set up as it is.
-func (o *Ops) clientURL(transport, addr string) string {
-	return transports.URL(transport, addr, o.ClientTLS || slices.Contains(o.ProxyTLS, transport))
+func (s *Service) clientURL(transport, addr string) string {
+	return transports.URL(transport, addr, s.ClientTLS || slices.Contains(s.ProxyTLS, transport))
 }

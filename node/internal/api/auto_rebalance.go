@@ -76,20 +76,20 @@ func (b *balancer) began(now time.Duration) {
 }
 
 // followMembers does what changes of the membership require of this part, until ctx ends.
-func (o *Ops) followMembers(ctx context.Context) {
+func (s *Service) followMembers(ctx context.Context) {
 	var b balancer
 	for clock.Tick(ctx, balanceTick) {
-		members := o.Table.Nodes()
-		changed, on := b.observe(clock.Now(), members), o.Table.Settings().AutoRebalance
+		members := s.Table.Nodes()
+		changed, on := b.observe(clock.Now(), members), s.Table.Settings().AutoRebalance
 		if changed {
-			o.probes.keepOnly(members)
+			s.probes.keepOnly(members)
 		}
-		if b.started && (changed || !on || !o.Store.IsLeader()) {
+		if b.started && (changed || !on || !s.Store.IsLeader()) {
 			b.started = false
-			o.askRebalance(ctx, o.upNodes(), rebalanceCall{Target: endRebalance})
+			s.askRebalance(ctx, s.upNodes(), rebalanceCall{Target: endRebalance})
 		}
-		if on && o.Store.IsLeader() {
-			o.autoRebalance(ctx, &b)
+		if on && s.Store.IsLeader() {
+			s.autoRebalance(ctx, &b)
 		}
 	}
 }
@@ -100,25 +100,25 @@ func allowsRebalance(st admin.ClusterStatus) bool {
 	return st.Health == admin.HealthOK || st.Health == admin.HealthDegraded && len(st.Problems) == int(st.NodesDown)
 }
 
-func (o *Ops) autoRebalance(ctx context.Context, b *balancer) {
+func (s *Service) autoRebalance(ctx context.Context, b *balancer) {
 	ctx, cancel := context.WithTimeout(ctx, balanceQuiet)
 	defer cancel()
-	rate := b.rate(clock.Now(), o.anyTakers())
+	rate := b.rate(clock.Now(), s.anyTakers())
 	if rate == 0 && !b.started {
 		return
 	}
-	if running, err := o.Rebalance(ctx, 0); err != nil || running.Moving { // also an operator's
+	if running, err := s.Rebalance(ctx, 0); err != nil || running.Moving { // also an operator's
 		return
 	}
 	if b.started = false; rate == 0 {
 		return
 	}
-	if st, err := o.ClusterStatus(ctx); err != nil || !allowsRebalance(st) {
+	if st, err := s.ClusterStatus(ctx); err != nil || !allowsRebalance(st) {
 		b.notBefore = clock.Now() + balanceQuiet/2 // health asks all nodes
 		return
 	}
 	b.began(clock.Now())
-	if _, err := o.Rebalance(ctx, rate); err != nil {
-		o.Log.Warn("cannot move clients to the nodes that have too few; trying again later", "err", err)
+	if _, err := s.Rebalance(ctx, rate); err != nil {
+		s.Log.Warn("cannot move clients to the nodes that have too few; trying again later", "err", err)
 	}
 }

@@ -108,16 +108,16 @@ func damaged(why string) error {
 }
 
 // Backup returns what outlives the nodes as one stream, and its size.
-func (o *Ops) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
-	if err := o.fresh(ctx, "what to back up"); err != nil {
+func (s *Service) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
+	if err := s.fresh(ctx, "what to back up"); err != nil {
 		return nil, 0, err
 	}
-	conversations, size, err := o.Coordinator.Backup(ctx)
+	conversations, size, err := s.Coordinator.Backup(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	h := headOf(o.Table, o.Member.Inherited(), o.now())
-	h.Settings.Database = o.Coordinator.InDatabase() // the table learns that only from the first writer
+	h := headOf(s.Table, s.Member.Inherited(), s.now())
+	h.Settings.Database = s.Coordinator.InDatabase() // the table learns that only from the first writer
 	return h.stream(conversations, size)
 }
 

@@ -113,7 +113,7 @@ func checkConversations(r io.Reader, size int64) error {
 	return nil
 }
 
-// BackupStopped is Ops.Backup for the data folder of a stopped node. See cluster.ReadStopped.
+// BackupStopped is Service.Backup for the data folder of a stopped node. See cluster.ReadStopped.
 func BackupStopped(ctx context.Context, data string, log *slog.Logger) (io.ReadCloser, int64, error) {
 	folder, err := cluster.ReadStopped(ctx, data, log)
 	if err != nil {

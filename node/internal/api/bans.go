@@ -11,14 +11,14 @@ import (
 	"imroute/raftfsm"
 )
 
-func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
+func (s *Service) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
-		now := o.now()
+		now := s.now()
 		b.EndsUnix = now.Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 		b.BeganUnix = now.Unix()
 	}
-	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: idempotency.Of(ctx).Stamp()})
+	r, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: idempotency.Of(ctx).Stamp()})
 	if err != nil {
 		return admin.Ban{}, err
 	}
@@ -27,12 +27,12 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 	// longer than its sessions do.
 	wait, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	_ = o.Everywhere(wait, r.Index)
+	_ = s.Everywhere(wait, r.Index)
 	out := BanOf(b)
 	for {
 		out.Connected = nil
-		for _, d := range o.Table.Devices(client, nil) {
-			if _, banned := o.Table.Ban(d.Client); banned {
+		for _, d := range s.Table.Devices(client, nil) {
+			if _, banned := s.Table.Ban(d.Client); banned {
 				out.Connected = append(out.Connected, d.Client.ID)
 			}
 		}
@@ -42,15 +42,15 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 	}
 }
 
-func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
-	if err := o.Quorum.Refresh(ctx); err != nil {
+func (s *Service) Unban(ctx context.Context, client wire.ClientID) error {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: idempotency.Of(ctx).Stamp()}
-	switch b, ok := o.Table.Ban(client); {
+	switch b, ok := s.Table.Ban(client); {
 	case !ok:
 		if cmd.Stamp.Number != 0 { // the caller may have given up on a ban that is still on its way
-			if r, err := o.propose(ctx, cmd); err != nil || r.Superseded != 0 {
+			if r, err := s.propose(ctx, cmd); err != nil || r.Superseded != 0 {
 				return err
 			}
 		}
@@ -59,16 +59,16 @@ func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
 		return admin.Errorf(admin.StatusConflict, "%s is banned as a device of %s", client, b.Client).
 			WithHint("lift the ban of the user: `imctl route unban %s`", admin.ShellWord(b.Client.ID))
 	}
-	_, err := o.propose(ctx, cmd)
+	_, err := s.propose(ctx, cmd)
 	return err
 }
 
-func (o *Ops) Bans(ctx context.Context, tenant *string) ([]admin.Ban, error) {
-	if err := o.fresh(ctx, "who is banned"); err != nil {
+func (s *Service) Bans(ctx context.Context, tenant *string) ([]admin.Ban, error) {
+	if err := s.fresh(ctx, "who is banned"); err != nil {
 		return nil, err
 	}
 	var out []admin.Ban
-	for _, b := range o.Table.Bans() {
+	for _, b := range s.Table.Bans() {
 		if tenant == nil || b.Client.Tenant == *tenant {
 			out = append(out, BanOf(b))
 		}

@@ -11,7 +11,7 @@ import (
 
 // Blocks between users. Clients ask for them too, so errors are those of package wire.
 
-func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
+func (s *Service) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
 	if blocked && other == idempotency.DefaultFrom {
 		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
 	}
@@ -20,27 +20,27 @@ func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, 
 		cmd.Kind = raftfsm.KindBlock
 	}
 	cmd.Stamp = idempotency.Of(ctx).Stamp()
-	return o.changeBlocks(ctx, cmd)
+	return s.changeBlocks(ctx, cmd)
 }
 
-func (o *Ops) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
-	if err := o.Table.Check(cmd); err != nil {
+func (s *Service) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
+	if err := s.Table.Check(cmd); err != nil {
 		return wire.Errorf(wire.BadRequest, "%v", err)
 	}
-	r, err := o.proposeForCaller(ctx, cmd)
+	r, err := s.proposeForCaller(ctx, cmd)
 	if err != nil {
 		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be repeated: %v", err)
 	}
 	if err := r.Err(); err != nil {
 		return err
 	}
-	return o.Everywhere(ctx, r.Index)
+	return s.Everywhere(ctx, r.Index)
 }
 
 // Blocked returns the users whom a user blocks, sorted. The answer is linearizable.
-func (o *Ops) Blocked(ctx context.Context, user wire.ClientID) ([]string, error) {
-	if err := o.Quorum.Refresh(ctx); err != nil {
+func (s *Service) Blocked(ctx context.Context, user wire.ClientID) ([]string, error) {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return nil, wire.Errorf(wire.Unavailable, "without a quorum nobody can say who is blocked")
 	}
-	return slices.Clone(o.Table.Blocked(user)), nil
+	return slices.Clone(s.Table.Blocked(user)), nil
 }

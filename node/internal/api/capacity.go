@@ -84,30 +84,30 @@ func (c *census) take(table *raftfsm.FSM) []string {
 }
 
 // tableHints warns of the table's limits that are nearly reached.
-func (o *Ops) tableHints() []string {
+func (s *Service) tableHints() []string {
 	bans := usage{}
-	for _, b := range o.Table.Bans() {
+	for _, b := range s.Table.Bans() {
 		bans[b.Client.Tenant]++
 	}
 	return slices.Concat(
 		bans.warning(raftfsm.MaxBans, "bans", "`imctl route bans` shows them"),
-		o.census.take(o.Table),
-		usage{"": o.Table.Stats().Holdings}.warning(raftfsm.MaxHoldings, "groups and filters, counted once for each node that has them",
+		s.census.take(s.Table),
+		usage{"": s.Table.Stats().Holdings}.warning(raftfsm.MaxHoldings, "groups and filters, counted once for each node that has them",
 			"--tenant-groups limits those of a tenant"),
-		usage{"": len(o.Table.APIKeys())}.warning(raftfsm.MaxAPIKeys, "API keys", "revoke those that are not needed"))
+		usage{"": len(s.Table.APIKeys())}.warning(raftfsm.MaxAPIKeys, "API keys", "revoke those that are not needed"))
 }
 
 // maxQuotaHints bounds the tenants that the health check names.
 const maxQuotaHints = 10
 
 // quotaHints warns of the fullest quotas. Without a working writer it says nothing: checkStore does.
-func (o *Ops) quotaHints(ctx context.Context, copies []coordinator.Copy) (hints []string) {
+func (s *Service) quotaHints(ctx context.Context, copies []coordinator.Copy) (hints []string) {
 	if !slices.ContainsFunc(copies, func(c coordinator.Copy) bool { return c.Writes && c.Problem == "" }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	quotas, err := o.StoreQuotas(ctx)
+	quotas, err := s.StoreQuotas(ctx)
 	if err != nil {
 		return nil
 	}

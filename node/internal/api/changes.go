@@ -7,9 +7,9 @@ import (
 )
 
 // Changes returns a page of the feed of stored changes. It does not wait for one.
-func (o *Ops) Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error) {
+	if err := s.caughtUp(); err != nil {
 		return admin.ChangePage{}, err
 	}
-	return o.Coordinator.Changes(ctx, q)
+	return s.Coordinator.Changes(ctx, q)
 }

@@ -16,12 +16,12 @@ import (
 const kicksAtOnce = 32
 
 // Kick closes the session of a device, or those of all devices of a user.
-func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error) {
-	if err := o.Quorum.Refresh(ctx); err != nil {
+func (s *Service) Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error) {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return admin.KickResult{}, err
 	}
 	var routes []raftfsm.Route
-	for _, d := range o.Table.Devices(wire.ClientID{Tenant: client.Tenant, ID: client.User()}, nil) {
+	for _, d := range s.Table.Devices(wire.ClientID{Tenant: client.Tenant, ID: client.User()}, nil) {
 		if client.ID == client.User() || d.Client == client {
 			routes = append(routes, d.Route)
 		}
@@ -36,18 +36,18 @@ func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (ad
 		if r.Client == client || named.Client != client && r.Epoch > named.Epoch {
 			named = r
 		}
-		all.Go(func() error { return o.Owner.Kick(ctx, r, reason) })
+		all.Go(func() error { return s.Owner.Kick(ctx, r, reason) })
 	}
 	if err := all.Wait(); err != nil {
 		return admin.KickResult{}, err
 	}
 	return admin.KickResult{
-		Client: client.ID, Tenant: client.Tenant, Node: o.Table.NameOf(named.Node), Epoch: named.Epoch, Count: uint32(len(routes)),
+		Client: client.ID, Tenant: client.Tenant, Node: s.Table.NameOf(named.Node), Epoch: named.Epoch, Count: uint32(len(routes)),
 	}, nil
 }
 
-func (o *Ops) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
-	t := &o.LoginTokens
+func (s *Service) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
+	t := &s.LoginTokens
 	switch {
 	case t.Off:
 		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster signs no login tokens").
@@ -56,18 +56,18 @@ func (o *Ops) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Du
 		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster checks login tokens with its operator's own keys").
 			WithHint("get the token from your own issuer, whose keys --client-keys or --client-jwks names")
 	}
-	keys, err := auth.ParseKeys([]byte(o.Secrets.Secrets().ClientKeys))
+	keys, err := auth.ParseKeys([]byte(s.Secrets.Secrets().ClientKeys))
 	if err != nil {
 		return admin.ClientToken{}, err
 	}
 	token, err := auth.Sign(keys[0], auth.Token{
-		Client: client, Issued: t.Issued, Lists: g, Begins: o.now(), TTL: ttl,
+		Client: client, Issued: t.Issued, Lists: g, Begins: s.now(), TTL: ttl,
 	})
 	if err != nil {
 		return admin.ClientToken{}, admin.Errorf(admin.StatusBadRequest, "%v", err)
 	}
-	expires := o.now().Add(ttl).UTC().Truncate(time.Second)
-	if err := o.recordToken(ctx, expires); err != nil {
+	expires := s.now().Add(ttl).UTC().Truncate(time.Second)
+	if err := s.recordToken(ctx, expires); err != nil {
 		return admin.ClientToken{}, err
 	}
 	return admin.ClientToken{Client: client.ID, Tenant: client.Tenant, Token: token, Expires: expires}, nil

@@ -9,16 +9,16 @@ import (
 	"imroute/node/internal/store"
 )
 
-func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
+func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
 	out := admin.ConversationList{User: user.ID, Tenant: user.Tenant}
-	r, err := o.read(ctx, store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: store.At(since), Groups: since > 0})
+	r, err := s.read(ctx, store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: store.At(since), Groups: since > 0})
 	if err == nil && uint64(r.At) < since { // a caller that ignores Reset must not skip what is there
-		out, err = o.Conversations(ctx, user, 0)
+		out, err = s.Conversations(ctx, user, 0)
 		out.Reset = true
 		return out, err
 	}
 	if err == nil {
-		err = o.describeHeads(ctx, user, store.At(since), &r)
+		err = s.describeHeads(ctx, user, store.At(since), &r)
 	}
 	out.At, out.Reset = uint64(r.At), r.Void
 	for _, h := range r.Heads {
@@ -27,17 +27,17 @@ func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint6
 	if err != nil || since == 0 {
 		return out, err
 	}
-	err = o.addPast(ctx, &out, store.At(since))
+	err = s.addPast(ctx, &out, store.At(since))
 	return out, err
 }
 
-func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.MessageQuery) (admin.MessagePage, error) {
+func (s *Service) Messages(ctx context.Context, of admin.ConversationRef, q admin.MessageQuery) (admin.MessagePage, error) {
 	out := admin.MessagePage{User: of.User, Tenant: of.Tenant, Kind: of.Kind, With: of.With}
 	if q.Former {
-		err := o.addFormer(ctx, &out, q)
+		err := s.addFormer(ctx, &out, q)
 		return out, err
 	}
-	r, err := o.read(ctx, queryOf(of, q))
+	r, err := s.read(ctx, queryOf(of, q))
 	if err == nil && len(r.Heads) == 0 && of.Kind == wire.ToGroup {
 		err = admin.Errorf(admin.StatusNotFound, "%s is no lasting member of %s", of.User, of.With).
 			WithHint("`imctl group add %s %s` makes a lasting member, who can read later messages", admin.ShellWord(of.With), admin.ShellWord(of.User))
@@ -59,26 +59,26 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) store.Query {
 	}
 }
 
-func (o *Ops) Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error {
+func (s *Service) Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error {
 	op := store.Op{Kind: store.Recall, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)}
-	answer, err := o.Coordinator.Recall(ctx, storeWait, op)
+	answer, err := s.Coordinator.Recall(ctx, storeWait, op)
 	if err == nil {
 		err = refusalOf(answer)
 	}
 	if err == nil {
-		o.withdrawRecalled(ctx, purge.Notice{Tenant: of.Tenant, User: of.User, With: of.With, Group: of.Kind == wire.ToGroup, Seq: seq})
+		s.withdrawRecalled(ctx, purge.Notice{Tenant: of.Tenant, User: of.User, With: of.With, Group: of.Kind == wire.ToGroup, Seq: seq})
 	}
 	return err
 }
 
-func (o *Ops) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64) error {
-	return o.doAll(ctx, store.Op{Kind: store.Read, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)})
+func (s *Service) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64) error {
+	return s.doAll(ctx, store.Op{Kind: store.Read, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)})
 }
 
 // describeHeads adds what attributes say to the reply with a user's conversations. After since, a conversation also
 // counts as changed if only its room's data or the user's preferences have.
-func (o *Ops) describeHeads(ctx context.Context, user wire.ClientID, since store.At, r *store.Reply) error {
-	ask := o.asking(ctx)
+func (s *Service) describeHeads(ctx context.Context, user wire.ClientID, since store.At, r *store.Reply) error {
+	ask := s.asking(ctx)
 	rooms, err := store.ChangedRooms(ask, user.Tenant, r.Members, since, r.At)
 	if err != nil {
 		return err

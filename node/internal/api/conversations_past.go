@@ -12,14 +12,14 @@ import (
 )
 
 // spans returns the memberships of a user that have ended.
-func (o *Ops) spans(ctx context.Context, tenant, user string) ([]store.Span, error) {
-	r, err := o.read(ctx, store.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})
+func (s *Service) spans(ctx context.Context, tenant, user string) ([]store.Span, error) {
+	r, err := s.read(ctx, store.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})
 	return r.Spans, err
 }
 
 // addPast adds the deletions and leaves after since to a list.
-func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since store.At) error {
-	r, err := o.read(ctx, store.PastQuery{Tenant: list.Tenant, User: list.User, Since: since})
+func (s *Service) addPast(ctx context.Context, list *admin.ConversationList, since store.At) error {
+	r, err := s.read(ctx, store.PastQuery{Tenant: list.Tenant, User: list.User, Since: since})
 	if err != nil {
 		return err
 	}
@@ -36,14 +36,14 @@ func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since s
 		return &list.Conversations[index[to]]
 	}
 	covered := func(at store.At) bool { return at > since && at <= store.At(list.At) }
-	for _, s := range r.Spans {
-		group := store.AddressOf(wire.ToGroup, s.Group)
-		if covered(s.Left) {
+	for _, span := range r.Spans {
+		group := store.AddressOf(wire.ToGroup, span.Group)
+		if covered(span.Left) {
 			entry(group, true)
 		}
-		if covered(s.Cleared) {
+		if covered(span.Cleared) {
 			c := entry(group, true)
-			c.Deleted = max(c.Deleted, uint64(s.Until))
+			c.Deleted = max(c.Deleted, uint64(span.Until))
 		}
 	}
 	for _, d := range r.Deletions {
@@ -56,30 +56,30 @@ func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since s
 }
 
 // addFormer adds a page from the nearest ended membership that has messages for q.
-func (o *Ops) addFormer(ctx context.Context, page *admin.MessagePage, q admin.MessageQuery) error {
-	spans, err := o.spans(ctx, page.Tenant, page.User)
+func (s *Service) addFormer(ctx context.Context, page *admin.MessagePage, q admin.MessageQuery) error {
+	spans, err := s.spans(ctx, page.Tenant, page.User)
 	if err != nil {
 		return err
 	}
-	spans = slices.DeleteFunc(spans, func(s store.Span) bool { return s.Group != page.With || s.Cleared != 0 })
+	spans = slices.DeleteFunc(spans, func(span store.Span) bool { return span.Group != page.With || span.Cleared != 0 })
 	slices.SortFunc(spans, func(a, b store.Span) int { return cmp.Compare(a.Joined, b.Joined) })
 	var reached store.Seq
-	spans = slices.DeleteFunc(spans, func(s store.Span) bool { // a membership with all history covers the earlier ones
-		covered := s.Until <= reached
-		reached = max(reached, s.Until)
+	spans = slices.DeleteFunc(spans, func(span store.Span) bool { // a membership with all history covers the earlier ones
+		covered := span.Until <= reached
+		reached = max(reached, span.Until)
 		return covered
 	})
 	forward := q.Forward || q.After != 0
 	if !forward {
 		slices.Reverse(spans)
 	}
-	for _, s := range spans {
-		after := max(s.Joined, store.Seq(q.After))
-		before := min(s.Until+1, store.Seq(cmp.Or(q.Before, math.MaxUint64)))
+	for _, span := range spans {
+		after := max(span.Joined, store.Seq(q.After))
+		before := min(span.Until+1, store.Seq(cmp.Or(q.Before, math.MaxUint64)))
 		if after >= before-1 {
 			continue
 		}
-		r, err := o.read(ctx, store.FormerQuery{
+		r, err := s.read(ctx, store.FormerQuery{
 			Tenant: page.Tenant, User: page.User, With: store.AddressOf(wire.ToGroup, page.With),
 			After: after, Before: before, Forward: forward, Limit: q.Limit,
 		})

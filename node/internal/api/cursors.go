@@ -9,12 +9,12 @@ import (
 )
 
 // Cursor returns the position of the feed that is saved under a name.
-func (o *Ops) Cursor(ctx context.Context, name wire.ClientID) (admin.FeedCursor, error) {
-	position, err := store.Cursor(o.asking(ctx), name)
+func (s *Service) Cursor(ctx context.Context, name wire.ClientID) (admin.FeedCursor, error) {
+	position, err := store.Cursor(s.asking(ctx), name)
 	return admin.FeedCursor{Position: position}, err
 }
 
 // SetCursor saves a position of the feed under a name. A nil position deletes the cursor.
-func (o *Ops) SetCursor(ctx context.Context, name wire.ClientID, position *uint64) error {
-	return o.revise(ctx, store.CursorOp(name, position))
+func (s *Service) SetCursor(ctx context.Context, name wire.ClientID, position *uint64) error {
+	return s.revise(ctx, store.CursorOp(name, position))
 }

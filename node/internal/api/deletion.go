@@ -19,11 +19,11 @@ var errOvertaken error = admin.Errorf(admin.StatusConflict, "the deletion would 
 
 // deleteInOrder orders a deletion with the other calls of its caller. It calls steps, unless the deletion is
 // finished or overtaken. mark is of kind store.MarkDeletion.
-func (o *Ops) deleteInOrder(ctx context.Context, mark store.Op, steps func() error) error {
+func (s *Service) deleteInOrder(ctx context.Context, mark store.Op, steps func() error) error {
 	call := idempotency.Of(ctx)
 	mark.Stamp = call.Stamp()
 	if call != nil {
-		answers, err := o.Coordinator.DoAll(ctx, storeWait, mark)
+		answers, err := s.Coordinator.DoAll(ctx, storeWait, mark)
 		if err != nil {
 			return err
 		}
@@ -40,12 +40,12 @@ func (o *Ops) deleteInOrder(ctx context.Context, mark store.Op, steps func() err
 		return err
 	}
 	mark.ID = store.DeletionFinished
-	_, err := o.Coordinator.DoAll(ctx, storeWait, mark)
+	_, err := s.Coordinator.DoAll(ctx, storeWait, mark)
 	return err
 }
 
 // detached runs a removal that continues if the caller gives up. Its context has the caller's order.
-func (o *Ops) detached(ctx context.Context, removal func(context.Context) error) (done bool, _ error) {
+func (s *Service) detached(ctx context.Context, removal func(context.Context) error) (done bool, _ error) {
 	call := idempotency.Of(ctx)
-	return access.Remove(ctx, o.Access, func(ctx context.Context) error { return removal(idempotency.With(ctx, call)) })
+	return access.Remove(ctx, s.Access, func(ctx context.Context) error { return removal(idempotency.With(ctx, call)) })
 }

@@ -17,15 +17,15 @@ const appliedWait = 500 * time.Millisecond
 
 // Everywhere returns once no node serves clients from a table that lacks an entry: each node has
 // applied it, or has lost its lease.
-func (o *Ops) Everywhere(ctx context.Context, index uint64) error {
-	if err := o.Table.WaitApplied(ctx, index); err != nil {
-		return unconfirmed(o.Name)
+func (s *Service) Everywhere(ctx context.Context, index uint64) error {
+	if err := s.Table.WaitApplied(ctx, index); err != nil {
+		return unconfirmed(s.Name)
 	}
-	silent := allnodes.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
-		if node == o.Self {
+	silent := allnodes.Await(ctx, s.Table, func(ctx context.Context, node wire.NodeID) error {
+		if node == s.Self {
 			return nil
 		}
-		return o.ask(ctx, node, wire.CallApplied, appliedCall{index}, &nothing{})
+		return s.ask(ctx, node, wire.CallApplied, appliedCall{index}, &nothing{})
 	})
 	if len(silent) > 0 {
 		return unconfirmed(silent[0].Node.Name)
@@ -37,8 +37,8 @@ func unconfirmed(node string) error {
 	return wire.Errorf(wire.Timeout, "the cluster has the change, but node %s has not confirmed it yet: repeat the call", node)
 }
 
-func (o *Ops) applied(ctx context.Context, _ wire.NodeID, q *appliedCall) (*nothing, error) {
+func (s *Service) applied(ctx context.Context, _ wire.NodeID, q *appliedCall) (*nothing, error) {
 	ctx, cancel := context.WithTimeout(ctx, appliedWait)
 	defer cancel()
-	return &nothing{}, o.Table.WaitApplied(ctx, q.Index)
+	return &nothing{}, s.Table.WaitApplied(ctx, q.Index)
 }

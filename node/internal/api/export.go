@@ -24,27 +24,27 @@ type export struct {
 
 // ExportUser emits all that is stored of a user. It reads page by page, so it may or may not have what
 // changes meanwhile.
-func (o *Ops) ExportUser(ctx context.Context, user wire.ClientID, emit Emit) error {
-	if err := o.prepareExport(ctx); err != nil {
+func (s *Service) ExportUser(ctx context.Context, user wire.ClientID, emit Emit) error {
+	if err := s.prepareExport(ctx); err != nil {
 		return err
 	}
-	e := &export{user: user, table: o.Table, ask: o.asking(ctx), batch: o.batches(), emit: emit}
+	e := &export{user: user, table: s.Table, ask: s.asking(ctx), batch: s.batches(), emit: emit}
 	for _, part := range []func() error{e.begin, e.blocks, e.bans, e.groupRules, e.conversations} {
 		if err := part(); err != nil {
 			return err
 		}
 	}
-	if err := o.exportMQTT(ctx, user, emit); err != nil {
+	if err := s.exportMQTT(ctx, user, emit); err != nil {
 		return err
 	}
 	return emit(admin.ExportLine{Type: admin.ExportTypeEnd})
 }
 
 // prepareExport makes sure that this node's table is current, and that the writer knows all queries.
-func (o *Ops) prepareExport(ctx context.Context) error {
+func (s *Service) prepareExport(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
-	if err := o.Quorum.Refresh(ctx); err != nil {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return wire.Errorf(wire.Unavailable, "an export needs a quorum: %v", err)
 	}
 	return nil

@@ -15,14 +15,14 @@ import (
 )
 
 // Filters lists the subscriptions of a tenant that name no group: filters and shares.
-func (o *Ops) Filters(ctx context.Context, q admin.GroupQuery) (page admin.FilterPage, err error) {
+func (s *Service) Filters(ctx context.Context, q admin.GroupQuery) (page admin.FilterPage, err error) {
 	row := func(t wire.Topic, nodes []string, members, _ uint32) {
 		_, stored := filter.CutStored(t.Name)
 		page.Filters = append(page.Filters, admin.FilterRow{
 			Filter: filter.Subscription(t), Tenant: t.Tenant, Nodes: nodes, Subscribers: members, Persistent: stored,
 		})
 	}
-	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicFilter, row)
+	page.Next, page.Errors, err = s.topicPage(ctx, q, wire.TopicFilter, row)
 	return page, err
 }
 
@@ -47,21 +47,21 @@ type probeReply struct {
 const maxSubscriptions = 20
 
 // probe tells whether this node serves the session of a route, and describes it.
-func (o *Ops) probe(q wire.ProbeRequest) *probeReply {
+func (s *Service) probe(q wire.ProbeRequest) *probeReply {
 	r := &probeReply{}
-	r.Code = o.Owner.Probe(q.Client, q.Incarnation, q.Epoch)
+	r.Code = s.Owner.Probe(q.Client, q.Incarnation, q.Epoch)
 	if r.Code != wire.OK {
 		return r
 	}
-	o.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
-	r.Last = o.remembered(q.Client)
-	if l := o.Owner.Current(); l != nil {
-		o.describeSubscriber(l.Find(q.Client, q.Epoch), r)
+	s.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
+	r.Last = s.remembered(q.Client)
+	if l := s.Owner.Current(); l != nil {
+		s.describeSubscriber(l.Find(q.Client, q.Epoch), r)
 	}
 	return r
 }
 
-func (o *Ops) describeSubscriber(h ownership.Holder, r *probeReply) {
+func (s *Service) describeSubscriber(h ownership.Holder, r *probeReply) {
 	if h == nil {
 		return
 	}
@@ -92,14 +92,14 @@ func connectionOf(t *transport.Terms) *admin.MQTTConnection {
 
 // storedSession returns the persistent MQTT session of a client. It returns nil if there is none, or
 // if the store does not answer in time: where a client is must not depend on the store.
-func (o *Ops) storedSession(ctx context.Context, c wire.ClientID) *admin.StoredSession {
+func (s *Service) storedSession(ctx context.Context, c wire.ClientID) *admin.StoredSession {
 	serves := func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" }
-	if !slices.ContainsFunc(o.Table.Nodes(), serves) {
+	if !slices.ContainsFunc(s.Table.Nodes(), serves) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	h, err := o.Stored.Head(ctx, c)
+	h, err := s.Stored.Head(ctx, c)
 	if err != nil || !h.Persistent {
 		return nil
 	}
@@ -110,10 +110,10 @@ func (o *Ops) storedSession(ctx context.Context, c wire.ClientID) *admin.StoredS
 
 // storedSubscriptions returns the first subscriptions of a persistent session, or none if the store does
 // not answer in time.
-func (o *Ops) storedSubscriptions(ctx context.Context, c wire.ClientID) []string {
+func (s *Service) storedSubscriptions(ctx context.Context, c wire.ClientID) []string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	names, err := o.Stored.FirstSubscriptions(ctx, c, maxSubscriptions)
+	names, err := s.Stored.FirstSubscriptions(ctx, c, maxSubscriptions)
 	if err != nil {
 		return nil
 	}

@@ -22,17 +22,17 @@ func accessOf(private bool) string {
 }
 
 // Group returns who has access to a group, and who may write there.
-func (o *Ops) Group(ctx context.Context, group wire.Topic) (admin.GroupSettings, error) {
-	if err := o.fresh(ctx, "who has access to "+group.Name); err != nil {
+func (s *Service) Group(ctx context.Context, group wire.Topic) (admin.GroupSettings, error) {
+	if err := s.fresh(ctx, "who has access to "+group.Name); err != nil {
 		return admin.GroupSettings{}, err
 	}
-	return o.groupSettings(group), nil
+	return s.groupSettings(group), nil
 }
 
-func (o *Ops) groupSettings(group wire.Topic) admin.GroupSettings {
-	rules := o.Table.GroupRules()
+func (s *Service) groupSettings(group wire.Topic) admin.GroupSettings {
+	rules := s.Table.GroupRules()
 	own := rules.Flags(group.Tenant, group.Name, "")
-	mode := o.Access.Rules().ModeOf(group.Tenant, group.Name)
+	mode := s.Access.Rules().ModeOf(group.Tenant, group.Name)
 	out := admin.GroupSettings{
 		Group: group.Name, Tenant: group.Tenant, Access: accessOf(mode != access.Open), Grants: mode == access.Granted,
 		Inherited: own&raftfsm.GroupAccess == 0, Announcements: own&raftfsm.GroupAnnouncements != 0,
@@ -48,30 +48,30 @@ func (o *Ops) groupSettings(group wire.Topic) admin.GroupSettings {
 	return out
 }
 
-func (o *Ops) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
+func (s *Service) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
 	rule := raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name}
 	if change.Announcements != nil {
 		rule = withFlag(rule, raftfsm.GroupAnnouncements, *change.Announcements)
 	}
-	err := o.setGroupRule(ctx, withAccess(rule, change.Access))
-	return o.groupSettings(group), err
+	err := s.setGroupRule(ctx, withAccess(rule, change.Access))
+	return s.groupSettings(group), err
 }
 
-func (o *Ops) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
-	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
+func (s *Service) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
+	return s.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
 }
 
-func (o *Ops) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
-	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
+func (s *Service) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
+	return s.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
 }
 
 // GroupDefaults returns the access to groups that have no setting of their own.
-func (o *Ops) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
-	if err := o.fresh(ctx, "whether groups are private"); err != nil {
+func (s *Service) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
+	if err := s.fresh(ctx, "whether groups are private"); err != nil {
 		return admin.GroupDefaults{}, err
 	}
-	rules := o.Table.GroupRules()
-	mode := o.Access.Rules().ModeOf(raftfsm.AllTenants, "")
+	rules := s.Table.GroupRules()
+	mode := s.Access.Rules().ModeOf(raftfsm.AllTenants, "")
 	out := admin.GroupDefaults{Access: accessOf(mode != access.Open), Grants: mode == access.Granted}
 	for r := range rules.All() {
 		if r.Group == "" && r.Tenant != raftfsm.AllTenants {
@@ -81,8 +81,8 @@ func (o *Ops) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
 	return out, nil
 }
 
-func (o *Ops) SetGroupDefault(ctx context.Context, tenant, value string) error {
-	return o.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
+func (s *Service) SetGroupDefault(ctx context.Context, tenant, value string) error {
+	return s.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
 }
 
 func userRule(group wire.Topic, user string) raftfsm.GroupRule {
@@ -107,21 +107,21 @@ func withAccess(r raftfsm.GroupRule, value string) raftfsm.GroupRule {
 	return r
 }
 
-func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
+func (s *Service) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
 	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: idempotency.Of(ctx).Stamp()}
-	if _, err := o.propose(ctx, cmd); err != nil {
+	if _, err := s.propose(ctx, cmd); err != nil {
 		return err
 	}
-	defer o.Coordinator.AwaitRecord(ctx) // after the fence, which must not wait for the database
+	defer s.Coordinator.AwaitRecord(ctx) // after the fence, which must not wait for the database
 	if rule.Clear&raftfsm.GroupAccess == 0 {
-		return o.fence(ctx, nil)
+		return s.fence(ctx, nil)
 	}
-	return o.fence(ctx, &access.Scope{Tenant: rule.Tenant, Group: rule.Group})
+	return s.fence(ctx, &access.Scope{Tenant: rule.Tenant, Group: rule.Group})
 }
 
-func (o *Ops) proposeGroupRules(ctx context.Context, rules ...raftfsm.GroupRule) error {
+func (s *Service) proposeGroupRules(ctx context.Context, rules ...raftfsm.GroupRule) error {
 	for part := range raftfsm.SplitGroupRules(slices.Values(rules)) {
-		if _, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: part}); err != nil {
+		if _, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: part}); err != nil {
 			return err
 		}
 	}
@@ -129,8 +129,8 @@ func (o *Ops) proposeGroupRules(ctx context.Context, rules ...raftfsm.GroupRule)
 }
 
 // fence returns nil once no node acts on what was valid before a change.
-func (o *Ops) fence(ctx context.Context, scope *access.Scope) error {
-	return unfenced(o.Access.Fence(ctx, scope))
+func (s *Service) fence(ctx context.Context, scope *access.Scope) error {
+	return unfenced(s.Access.Fence(ctx, scope))
 }
 
 const repeatHint = "repeat the call; `imctl cluster health` says what is missing"
@@ -147,11 +147,11 @@ func unfenced(err error) error {
 }
 
 // fenceRestore follows a restore, which has replaced the members of all groups.
-func (o *Ops) fenceRestore(ctx context.Context) error {
-	if o.Table.GroupRules().Len() == 0 && !o.Access.Rules().PrivateByDefault() {
+func (s *Service) fenceRestore(ctx context.Context) error {
+	if s.Table.GroupRules().Len() == 0 && !s.Access.Rules().PrivateByDefault() {
 		return nil
 	}
-	if err := o.Access.Fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants}); err != nil {
+	if err := s.Access.Fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants}); err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private groups may still have sessions of users who are not members in it: %v", err).
 			WithHint("run the command again, with --replace")
 	}

@@ -21,10 +21,10 @@ import (
 //
 // This node's lease proves that there was a quorum. A leader grants a lease only after a majority
 // has confirmed the leader.
-func (o *Ops) electing() bool {
+func (s *Service) electing() bool {
 	// time since the grant; longer if the leader grants shorter leases
-	granted := o.Timings.Lease - o.Timings.Margin - o.leaseLeft()
-	return granted < o.Timings.LongestElection()
+	granted := s.Timings.Lease - s.Timings.Margin - s.leaseLeft()
+	return granted < s.Timings.LongestElection()
 }
 
 // findings collects the problems and the health of the cluster.
@@ -43,33 +43,33 @@ func (f *findings) add(health, format string, args ...any) {
 }
 
 // ClusterStatus has the problems that any reachable node knows.
-func (o *Ops) ClusterStatus(ctx context.Context) (admin.ClusterStatus, error) {
-	now, err := o.lookOver(ctx)
+func (s *Service) ClusterStatus(ctx context.Context) (admin.ClusterStatus, error) {
+	now, err := s.lookOver(ctx)
 	return now.Cluster, err
 }
 
 // judge returns what this node knows of the cluster, without its own problems: see ownProblems.
-func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
-	voters, levels := o.voters(), o.levels()
+func (s *Service) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
+	voters, levels := s.voters(), s.levels()
 	st := admin.ClusterStatus{
-		ClusterID: fmt.Sprintf("%016x", o.Secrets.Identity().Cluster), Node: o.Name,
-		Term: o.Store.Term(), AppliedIndex: o.Table.Applied(), Generation: o.Table.Generation(),
-		Voters: uint32(len(voters)), Quorum: uint32(len(voters)/2 + 1), Routes: uint32(o.Table.Stats().Routes),
-		FeatureLevel: o.Table.FeatureLevel(), PossibleLevel: levels.Possible, HeldBackBy: levels.HeldBack,
-		Settings: o.settings(),
+		ClusterID: fmt.Sprintf("%016x", s.Secrets.Identity().Cluster), Node: s.Name,
+		Term: s.Store.Term(), AppliedIndex: s.Table.Applied(), Generation: s.Table.Generation(),
+		Voters: uint32(len(voters)), Quorum: uint32(len(voters)/2 + 1), Routes: uint32(s.Table.Stats().Routes),
+		FeatureLevel: s.Table.FeatureLevel(), PossibleLevel: levels.Possible, HeldBackBy: levels.HeldBack,
+		Settings: s.settings(),
 	}
-	if leader, ok := o.Store.Leader(); ok {
-		st.Leader = o.Table.NameOf(leader)
+	if leader, ok := s.Store.Leader(); ok {
+		st.Leader = s.Table.NameOf(leader)
 	}
 	f := &findings{health: admin.HealthOK}
-	quorum := o.checkQuorum(ctx, f, &st)
-	o.checkNodes(f, &st, quorum)
-	o.checkLanes(f)
-	survey := o.Member.Survey(ctx)
-	if st.Hints = o.tableHints(); quorum {
-		st.Hints = append(st.Hints, o.quotaHints(ctx, survey.Copies())...)
+	quorum := s.checkQuorum(ctx, f, &st)
+	s.checkNodes(f, &st, quorum)
+	s.checkLanes(f)
+	survey := s.Member.Survey(ctx)
+	if st.Hints = s.tableHints(); quorum {
+		st.Hints = append(st.Hints, s.quotaHints(ctx, survey.Copies())...)
 	}
-	for _, problem := range survey.Check(&st, o.Table.Nodes(), quorum) {
+	for _, problem := range survey.Check(&st, s.Table.Nodes(), quorum) {
 		f.add(admin.HealthDegraded, "%s", problem)
 	}
 	if quorum {
@@ -79,32 +79,32 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 }
 
 // ownProblems lists what only this node knows, for example of its disk and its certificates.
-func (o *Ops) ownProblems() []string {
-	out := o.Host.Problems()
-	if err := o.Coordinator.UpgradeObstacle(); err != nil {
+func (s *Service) ownProblems() []string {
+	out := s.Host.Problems()
+	if err := s.Coordinator.UpgradeObstacle(); err != nil {
 		out = append(out, "the stored conversations are not migrated yet: "+err.Error())
 	}
-	if _, led := o.Store.Leader(); !led {
+	if _, led := s.Store.Leader(); !led {
 		return out // judge tells why
 	}
-	if ready := o.canServe(); !ready.Ready && !o.Member.Draining() { // all nodes know who drains
-		out = append(out, fmt.Sprintf("node %s is not ready: %s", o.Name, strings.Join(ready.Reasons, ", ")))
+	if ready := s.canServe(); !ready.Ready && !s.Member.Draining() { // all nodes know who drains
+		out = append(out, fmt.Sprintf("node %s is not ready: %s", s.Name, strings.Join(ready.Reasons, ", ")))
 	}
 	return out
 }
 
 // checkQuorum proves a quorum by a linearizable read. A known leader proves nothing, because the
 // knowledge may be old.
-func (o *Ops) checkQuorum(ctx context.Context, f *findings, st *admin.ClusterStatus) bool {
-	ctx, cancel := context.WithTimeout(ctx, min(2*time.Second, o.Timings.Lease))
+func (s *Service) checkQuorum(ctx context.Context, f *findings, st *admin.ClusterStatus) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(2*time.Second, s.Timings.Lease))
 	defer cancel()
-	_, err := o.Quorum.Prove(ctx)
-	switch behind := o.Member.LeftBehind(); {
+	_, err := s.Quorum.Prove(ctx)
+	switch behind := s.Member.LeftBehind(); {
 	case err == nil:
 		return true
-	case o.electing():
+	case s.electing():
 		f.add(admin.HealthElecting, "no leader answers. The last one was lost less than %v ago, so the voters may be electing another one. "+
-			"Logins and linearizable reads wait for the election. If this continues, there is no quorum", o.Timings.LongestElection())
+			"Logins and linearizable reads wait for the election. If this continues, there is no quorum", s.Timings.LongestElection())
 	case behind != "":
 		f.add(admin.HealthNoQuorum, "no quorum at this node: %s", behind)
 	default:
@@ -124,31 +124,31 @@ func strandedOnLoopback(node raftfsm.Node, all []raftfsm.Node) bool {
 }
 
 // hearsNobody tells whether this node has no connection to any other.
-func (o *Ops) hearsNobody() bool {
-	return !slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.ID != o.Self && o.Mesh.Connected(n.ID) })
+func (s *Service) hearsNobody() bool {
+	return !slices.ContainsFunc(s.Table.Nodes(), func(n raftfsm.Node) bool { return n.ID != s.Self && s.Mesh.Connected(n.ID) })
 }
 
 // checkNodes counts the nodes and names those that need an operator. Each of st.NodesDown adds one problem.
-func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
-	voters := o.voters()
+func (s *Service) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
+	voters := s.voters()
 	live, eligible, open, signers := 0, 0, 0, 0
-	loads := o.Member.Loads().ByNode
-	for _, node := range o.Table.Nodes() {
-		switch state := o.state(node); {
+	loads := s.Member.Loads().ByNode
+	for _, node := range s.Table.Nodes() {
+		switch state := s.state(node); {
 		case node.Role == raftfsm.RoleRemoved && state == admin.StateDown:
 			st.NodesDown++
 			f.add(admin.HealthDegraded, "node %s is being removed. That ends once a majority of the other voters is up: start those that are down, or remove them, too", node.Name)
 			continue
-		case state == admin.StateDown && quorum && strandedOnLoopback(node, o.Table.Nodes()):
+		case state == admin.StateDown && quorum && strandedOnLoopback(node, s.Table.Nodes()):
 			st.NodesDown++
 			f.add(admin.HealthDegraded, "node %[1]s is down: its mesh address %[2]s is on loopback, which members on other machines cannot reach. "+
 				"Restart it with --advertise HOST or --mesh HOST:PORT, or remove it with `imctl node remove %[1]s`", node.Name, node.Addrs.Mesh)
 			continue
 		case state == admin.StateUnreachable, state == admin.StateDown && !quorum:
 			st.NodesDown++
-			if self, ok := o.Table.Node(o.Self); ok && node.ID != o.Self && o.hearsNobody() {
+			if self, ok := s.Table.Node(s.Self); ok && node.ID != s.Self && s.hearsNobody() {
 				f.add(admin.HealthDegraded, "node %s does not answer: start it if it has stopped. If it runs, leave it running: "+
-					"node %s hears no other node, so check whether a firewall blocks UDP to %s", node.Name, o.Name, self.Addrs.Mesh)
+					"node %s hears no other node, so check whether a firewall blocks UDP to %s", node.Name, s.Name, self.Addrs.Mesh)
 				continue
 			}
 			f.add(admin.HealthDegraded, "node %[1]s does not answer: restart it"+ifInVain, node.Name, node.Addrs.Mesh)
@@ -160,7 +160,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 			continue
 		case state == admin.StateDown && st.Settings.RemoveAfterSeconds != 0:
 			st.NodesDown++
-			f.add(admin.HealthDegraded, "node %s is down. %s", node.Name, o.removalOutlook(node, voters))
+			f.add(admin.HealthDegraded, "node %s is down. %s", node.Name, s.removalOutlook(node, voters))
 			continue
 		case state == admin.StateDown:
 			st.NodesDown++
@@ -174,7 +174,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 				signers++
 			}
 		}
-		if node.Role != raftfsm.RoleNonVoter && !node.Stopping && !nostore.Unfit(node, o.Table.Settings()) {
+		if node.Role != raftfsm.RoleNonVoter && !node.Stopping && !nostore.Unfit(node, s.Table.Settings()) {
 			eligible++
 		}
 		switch {
@@ -211,27 +211,27 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 }
 
 // removalOutlook says what becomes of a node that stays down, in a cluster with Settings.RemoveAfter.
-func (o *Ops) removalOutlook(node raftfsm.Node, voters []wire.NodeID) string {
-	if slices.Contains(voters, node.ID) && len(o.upNodes()) < leader.MinVoters {
+func (s *Service) removalOutlook(node raftfsm.Node, voters []wire.NodeID) string {
+	if slices.Contains(voters, node.ID) && len(s.upNodes()) < leader.MinVoters {
 		return fmt.Sprintf("It is not removed while fewer than %d other nodes can vote: restart it, or add a node", leader.MinVoters)
 	}
 	return fmt.Sprintf("Unless it is restarted, it is removed once it has been down for %v and %d other voters are sound",
-		o.Table.Settings().RemoveAfter, leader.MinVoters)
+		s.Table.Settings().RemoveAfter, leader.MinVoters)
 }
 
 // checkLanes names each pair of living nodes between which messages do not arrive, or take a detour.
-func (o *Ops) checkLanes(f *findings) {
+func (s *Service) checkLanes(f *findings) {
 	up := func(id wire.NodeID) bool {
-		node, ok := o.Table.Node(id)
+		node, ok := s.Table.Node(id)
 		return ok && node.State != raftfsm.Down
 	}
-	loads := o.Member.Loads().ByNode
-	for _, from := range o.Table.Nodes() {
+	loads := s.Member.Loads().ByNode
+	for _, from := range s.Table.Nodes() {
 		for _, to := range loads[from.ID].Stuck {
 			if up(from.ID) && up(to) {
 				f.add(admin.HealthDegraded, "messages from node %s to node %s do not arrive, or only through a third node: "+
 					"check the network between them; if it works, restart node %[1]s",
-					from.Name, o.Table.NameOf(to))
+					from.Name, s.Table.NameOf(to))
 			}
 		}
 	}

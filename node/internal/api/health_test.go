@@ -13,17 +13,17 @@ import (
 
 func TestElecting(t *testing.T) {
 	lease := ownership.NewLease(4*time.Second, 250*time.Millisecond)
-	o := New(Config{
+	s := New(Config{
 		Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Lease: lease,
 		Timings: cluster.DefaultTimings(),
 	})
-	if o.electing() {
+	if s.electing() {
 		t.Error("without ever having heard of a quorum")
 	}
 	for age, want := range map[time.Duration]bool{0: true, 2 * time.Second: true, 4 * time.Second: false, time.Hour: false} {
 		lease.Drop()
 		lease.Extend(lease.Until(clock.Now()-age, 0))
-		if got := o.electing(); got != want {
+		if got := s.electing(); got != want {
 			t.Errorf("%v after the last renewal: %v, want %v", age, got, want)
 		}
 	}

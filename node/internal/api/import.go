@@ -19,13 +19,13 @@ type Imported struct {
 }
 
 // Import stores messages of another system. They share this node's line, so they keep their order.
-func (o *Ops) Import(ctx context.Context, tenant string, messages []Imported) (out admin.ImportResult, _ error) {
+func (s *Service) Import(ctx context.Context, tenant string, messages []Imported) (out admin.ImportResult, _ error) {
 	ops := make([]store.Op, len(messages))
 	for i, m := range messages {
 		op := store.Op{Tenant: tenant, From: m.From, To: store.AddressOf(m.Kind, m.To), Payload: m.Payload}
 		ops[i] = store.ImportOf(op, m.Key, m.Time)
 	}
-	answers, err := o.Coordinator.DoAll(ctx, storeWait, ops...)
+	answers, err := s.Coordinator.DoAll(ctx, storeWait, ops...)
 	if err != nil {
 		return out, err
 	}

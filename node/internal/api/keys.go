@@ -56,20 +56,20 @@ var errUnconfirmed = admin.Errorf(admin.StatusUnavailable, "this node reaches no
 
 // ConfirmCaller fails if this node's table may be out of date. The node's own token needs no confirmed table,
 // because operators must see into a node without a quorum.
-func (o *Ops) ConfirmCaller(ctx context.Context, secret string) error {
-	if wire.Key(sha256.Sum256([]byte(secret))) != o.Secrets.Keys().Admin && o.Owner.ConfirmTable(ctx) != nil {
+func (s *Service) ConfirmCaller(ctx context.Context, secret string) error {
+	if wire.Key(sha256.Sum256([]byte(secret))) != s.Secrets.Keys().Admin && s.Owner.ConfirmTable(ctx) != nil {
 		return errUnconfirmed
 	}
 	return nil
 }
 
 // CheckKey returns what an API key may do.
-func (o *Ops) CheckKey(key string) (Key, bool) {
+func (s *Service) CheckKey(key string) (Key, bool) {
 	id, secret, ok := parseKey(key)
 	if !ok {
 		return Key{}, false
 	}
-	return matchKey(o.Table.APIKey, id, secret, o.now())
+	return matchKey(s.Table.APIKey, id, secret, s.now())
 }
 
 func matchKey(find func(string) (raftfsm.APIKey, bool), id, secret string, at time.Time) (Key, bool) {
@@ -86,52 +86,52 @@ func matchKey(find func(string) (raftfsm.APIKey, bool), id, secret string, at ti
 }
 
 // KeyCatchUp updates the table after a refusal. Another node may have made the key a moment ago.
-func (o *Ops) KeyCatchUp(ctx context.Context, key string) error {
+func (s *Service) KeyCatchUp(ctx context.Context, key string) error {
 	// Known ids cause a read as well. The time of a refusal must not reveal which ids exist.
 	if _, _, ok := parseKey(key); !ok && !strings.HasPrefix(key, cluster.TokenPrefix) {
 		return nil
 	}
-	if err := o.Quorum.CatchUp(ctx); err != nil {
+	if err := s.Quorum.CatchUp(ctx); err != nil {
 		return errUnconfirmed
 	}
 	return nil
 }
 
 // CheckToken accepts the tokens that members have made.
-func (o *Ops) CheckToken(token string) bool {
+func (s *Service) CheckToken(token string) bool {
 	hash := wire.Key(sha256.Sum256([]byte(token)))
-	if hash == o.Member.Inherited().Admin {
+	if hash == s.Member.Inherited().Admin {
 		return true
 	}
-	if hash == o.Secrets.Keys().Admin { // it also opens a node whose table is still empty
-		self, _ := o.Table.Node(o.Self)
+	if hash == s.Secrets.Keys().Admin { // it also opens a node whose table is still empty
+		self, _ := s.Table.Node(s.Self)
 		return hash != self.Ended.Admin
 	}
-	return slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.Keys.Admin == hash })
+	return slices.ContainsFunc(s.Table.Nodes(), func(n raftfsm.Node) bool { return n.Keys.Admin == hash })
 }
 
-func (o *Ops) keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
+func (s *Service) keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
 	info := admin.APIKeyInfo{ID: k.ID, Name: k.Name, Scopes: k.Scopes.Names()}
 	if k.OneTenant {
 		info.Tenant = &k.Tenant
 	}
 	if k.ExpiresUnix != 0 {
 		expires := time.Unix(k.ExpiresUnix, 0).UTC()
-		info.Expires, info.Expired = &expires, !o.now().Before(expires)
+		info.Expires, info.Expired = &expires, !s.now().Before(expires)
 	}
 	return info
 }
 
-func (o *Ops) CreateAPIKey(ctx context.Context, q Key, ttl time.Duration) (admin.APIKey, error) {
+func (s *Service) CreateAPIKey(ctx context.Context, q Key, ttl time.Duration) (admin.APIKey, error) {
 	id, key, hash := newKey()
 	k := raftfsm.APIKey{ID: id, Hash: hash, Scopes: q.Scopes, Name: q.Name, Tenant: q.Tenant, OneTenant: q.OneTenant}
 	if ttl > 0 {
-		k.ExpiresUnix = o.now().Add(ttl).Unix()
+		k.ExpiresUnix = s.now().Add(ttl).Unix()
 	}
-	if _, err := o.propose(ctx, newKeyCommand(k)); err != nil {
+	if _, err := s.propose(ctx, newKeyCommand(k)); err != nil {
 		return admin.APIKey{}, err
 	}
-	return admin.APIKey{APIKeyInfo: o.keyInfo(k), Key: key}, nil
+	return admin.APIKey{APIKeyInfo: s.keyInfo(k), Key: key}, nil
 }
 
 func newKeyCommand(k raftfsm.APIKey) *raftfsm.Command {
@@ -141,51 +141,51 @@ func newKeyCommand(k raftfsm.APIKey) *raftfsm.Command {
 	}
 }
 
-func (o *Ops) APIKeys(context.Context) ([]admin.APIKeyInfo, error) {
+func (s *Service) APIKeys(context.Context) ([]admin.APIKeyInfo, error) {
 	var out []admin.APIKeyInfo
-	for _, k := range o.Table.APIKeys() {
-		out = append(out, o.keyInfo(k))
+	for _, k := range s.Table.APIKeys() {
+		out = append(out, s.keyInfo(k))
 	}
 	return out, nil
 }
 
-func (o *Ops) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked, error) {
+func (s *Service) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked, error) {
 	out := admin.APIKeyRevoked{ID: id, Revoked: true}
-	if err := o.Quorum.Refresh(ctx); err != nil {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return out, err
 	}
-	if _, ok := o.Table.APIKey(id); !ok {
+	if _, ok := s.Table.APIKey(id); !ok {
 		return out, admin.Errorf(admin.StatusNotFound, "there is no API key %q", id).WithHint("`imctl api key list` shows them")
 	}
-	if _, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindKeyRevoke, ID: id}); err != nil {
+	if _, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindKeyRevoke, ID: id}); err != nil {
 		return out, err
 	}
 	// A node that is cut off accepts the key until its lease ends.
-	ctx, cancel := context.WithTimeout(ctx, o.Timings.Lease+answerWait)
+	ctx, cancel := context.WithTimeout(ctx, s.Timings.Lease+answerWait)
 	defer cancel()
 	// The key is revoked. If Refresh fails, the list of nodes may be slightly out of date.
-	if err := o.Quorum.Refresh(ctx); err != nil {
-		o.Log.Debug("the list of nodes may be a moment old", "err", err)
+	if err := s.Quorum.Refresh(ctx); err != nil {
+		s.Log.Debug("the list of nodes may be a moment old", "err", err)
 	}
-	silent := allnodes.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
-		return o.ask(ctx, node, wire.CallKeyRevoked, keyCall{ID: id}, &nothing{})
+	silent := allnodes.Await(ctx, s.Table, func(ctx context.Context, node wire.NodeID) error {
+		return s.ask(ctx, node, wire.CallKeyRevoked, keyCall{ID: id}, &nothing{})
 	})
-	for _, s := range silent {
-		o.Log.Warn("a node did not confirm that an API key was revoked", "peer", s.Node.ID, "key", id, "err", s.Err)
-		out.Unconfirmed = append(out.Unconfirmed, s.Node.Name)
+	for _, node := range silent {
+		s.Log.Warn("a node did not confirm that an API key was revoked", "peer", node.Node.ID, "key", id, "err", node.Err)
+		out.Unconfirmed = append(out.Unconfirmed, node.Node.Name)
 	}
 	return out, nil
 }
 
 // keyRevoked confirms that this node refuses a key.
-func (o *Ops) keyRevoked(ctx context.Context, _ wire.NodeID, q *keyCall) (*nothing, error) {
-	if _, ok := o.Table.APIKey(q.ID); !ok {
+func (s *Service) keyRevoked(ctx context.Context, _ wire.NodeID, q *keyCall) (*nothing, error) {
+	if _, ok := s.Table.APIKey(q.ID); !ok {
 		return &nothing{}, nil
 	}
-	if err := o.Quorum.Refresh(ctx); err != nil {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if _, ok := o.Table.APIKey(q.ID); ok {
+	if _, ok := s.Table.APIKey(q.ID); ok {
 		return nil, wire.Errorf(wire.Refused, "API key %q still exists", q.ID)
 	}
 	return &nothing{}, nil

@@ -11,24 +11,24 @@ import (
 const signAhead = time.Hour
 
 // recordToken returns once the cluster will keep this node's key until a token has expired.
-func (o *Ops) recordToken(ctx context.Context, expires time.Time) error {
-	me, _ := o.Table.Node(o.Self)
-	if me.SignedUntil > expires.Unix() || o.Table.FeatureLevel() < raftfsm.PrivateFeatureLevel {
+func (s *Service) recordToken(ctx context.Context, expires time.Time) error {
+	me, _ := s.Table.Node(s.Self)
+	if me.SignedUntil > expires.Unix() || s.Table.FeatureLevel() < raftfsm.PrivateFeatureLevel {
 		return nil
 	}
-	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeSigns, Node: o.Self, ExpiresUnix: expires.Add(signAhead).Unix()})
+	_, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeSigns, Node: s.Self, ExpiresUnix: expires.Add(signAhead).Unix()})
 	return err
 }
 
 // revokeFormer revokes the login tokens of the former members that had a name or an id. It returns notFound if
 // the cluster has no key of such a node.
-func (o *Ops) revokeFormer(ctx context.Context, ref string, notFound error) error {
+func (s *Service) revokeFormer(ctx context.Context, ref string, notFound error) error {
 	result := notFound
-	for _, k := range o.Table.FormerKeys() {
+	for _, k := range s.Table.FormerKeys() {
 		if k.Name != ref && k.Node.String() != ref {
 			continue
 		}
-		if _, result = o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindFormerKeysEnd, Node: k.Node}); result != nil {
+		if _, result = s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindFormerKeysEnd, Node: k.Node}); result != nil {
 			break
 		}
 	}

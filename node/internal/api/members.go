@@ -13,13 +13,13 @@ import (
 
 // Persistent members of groups. topics.go has the connected ones.
 
-func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, member bool) error {
+func (s *Service) SetMember(ctx context.Context, group wire.Topic, user string, member bool) error {
 	op := memberOp(store.Leave, group, user)
 	if !member {
-		return o.removeMember(ctx, group, op)
+		return s.removeMember(ctx, group, op)
 	}
 	op.Kind = store.Join
-	answer, err := o.doOnce(ctx, op)
+	answer, err := s.doOnce(ctx, op)
 	if err != nil {
 		return err
 	}
@@ -36,16 +36,16 @@ func tooManyGroups() error {
 
 // removeMember stores the end of a persistent membership, and then takes the user's sessions out of
 // the group on all nodes. That goes on if the caller gives up.
-func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave store.Op) error {
-	done, err := o.detached(ctx, func(ctx context.Context) error {
-		answer, err := o.doOnce(ctx, leave)
+func (s *Service) removeMember(ctx context.Context, group wire.Topic, leave store.Op) error {
+	done, err := s.detached(ctx, func(ctx context.Context) error {
+		answer, err := s.doOnce(ctx, leave)
 		if err != nil {
 			return err
 		}
 		if answer.Code != wire.Left { // with OK, the user has joined again since
 			return refusalOf(answer)
 		}
-		return o.fenceRemoval(ctx, group, leave.From)
+		return s.fenceRemoval(ctx, group, leave.From)
 	})
 	if done {
 		return err
@@ -57,16 +57,16 @@ func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave store.Op
 }
 
 // fenceRemoval follows the end of a persistent membership.
-func (o *Ops) fenceRemoval(ctx context.Context, group wire.Topic, user string) error {
-	if err := o.Quorum.Refresh(ctx); err != nil {
+func (s *Service) fenceRemoval(ctx context.Context, group wire.Topic, user string) error {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return unfenced(err)
 	}
-	if o.Table.GroupRules().Flags(group.Tenant, group.Name, user)&raftfsm.GroupWriter != 0 {
-		if err := o.proposeGroupRules(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, false)); err != nil {
+	if s.Table.GroupRules().Flags(group.Tenant, group.Name, user)&raftfsm.GroupWriter != 0 {
+		if err := s.proposeGroupRules(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, false)); err != nil {
 			return unfenced(err)
 		}
 	}
-	return o.fence(ctx, &access.Scope{Tenant: group.Tenant, Group: group.Name, User: user})
+	return s.fence(ctx, &access.Scope{Tenant: group.Tenant, Group: group.Name, User: user})
 }
 
 func memberOp(kind store.Kind, group wire.Topic, user string) store.Op {
@@ -74,10 +74,10 @@ func memberOp(kind store.Kind, group wire.Topic, user string) store.Op {
 }
 
 // persistentMembers reads one page of the users who are members of a group until they leave.
-func (o *Ops) persistentMembers(ctx context.Context, group wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
+func (s *Service) persistentMembers(ctx context.Context, group wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
 	out := admin.GroupMembers{Group: group.Name, Tenant: group.Tenant}
-	roster := store.RosterQuery{Tenant: group.Tenant, Group: group.Name, After: q.Cursor, Limit: q.Limit, Count: o.batches()}
-	r, err := o.read(ctx, roster)
+	roster := store.RosterQuery{Tenant: group.Tenant, Group: group.Name, After: q.Cursor, Limit: q.Limit, Count: s.batches()}
+	r, err := s.read(ctx, roster)
 	if err != nil {
 		return out, err
 	}
@@ -86,7 +86,7 @@ func (o *Ops) persistentMembers(ctx context.Context, group wire.Topic, q admin.G
 		out.Members, last = append(out.Members, admin.GroupMember{Client: m.User, Read: uint64(m.Read)}), m.User
 	}
 	if !roster.Count {
-		r, err = o.read(ctx, store.MembersQuery{Tenant: group.Tenant, Group: store.AddressOf(wire.ToGroup, group.Name)})
+		r, err = s.read(ctx, store.MembersQuery{Tenant: group.Tenant, Group: store.AddressOf(wire.ToGroup, group.Name)})
 		r.Total, r.More = len(r.Members), slices.ContainsFunc(r.Members, func(user string) bool { return user > last })
 	}
 	if out.Count = uint32(r.Total); r.More {

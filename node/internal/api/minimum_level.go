@@ -38,22 +38,22 @@ const (
 	rehearsalPause = 2 * time.Second
 )
 
-func (o *Ops) belowMinimumLevel() bool { return o.Table.FeatureLevel() < raftfsm.MinFeatureLevel }
+func (s *Service) belowMinimumLevel() bool { return s.Table.FeatureLevel() < raftfsm.MinFeatureLevel }
 
 // ReachMinimumLevel raises the cluster's feature level if it is too low for this program. If that is not possible
 // yet, it returns the cause after a pause. The table must be current, and calls must not overlap.
-func (o *Ops) ReachMinimumLevel(ctx context.Context) error {
-	if !o.belowMinimumLevel() {
+func (s *Service) ReachMinimumLevel(ctx context.Context) error {
+	if !s.belowMinimumLevel() {
 		return nil
 	}
-	m, from := &o.minimum, o.Table.FeatureLevel()
+	m, from := &s.minimum, s.Table.FeatureLevel()
 	if m.began == 0 {
 		m.began = clock.Now()
-		o.Log.Info("the data is from an earlier release; raising the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
+		s.Log.Info("the data is from an earlier release; raising the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
 	}
-	obstacle := o.raiseToMinimum(ctx)
+	obstacle := s.raiseToMinimum(ctx)
 	if obstacle == nil {
-		o.Log.Info("raised the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
+		s.Log.Info("raised the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
 		return nil
 	}
 	m.obstacle.Store(obstacle)
@@ -62,56 +62,56 @@ func (o *Ops) ReachMinimumLevel(ctx context.Context) error {
 		pause = rehearsalPause
 	}
 	// Nodes that were stopped for the upgrade count as up until their leases have ended.
-	lasts := !m.rehearsed || clock.Now()-m.began > 2*o.Timings.Lease
+	lasts := !m.rehearsed || clock.Now()-m.began > 2*s.Timings.Lease
 	if lasts && obstacle.Text != m.logged && ctx.Err() == nil {
 		m.logged = obstacle.Text
-		o.Log.Warn(obstacle.Text, "hint", obstacle.Hint)
+		s.Log.Warn(obstacle.Text, "hint", obstacle.Hint)
 	}
 	clock.Sleep(ctx, pause)
 	return obstacle
 }
 
 // raiseToMinimum cannot be undone, so it first checks that the store can follow.
-func (o *Ops) raiseToMinimum(ctx context.Context) *admin.Error {
+func (s *Service) raiseToMinimum(ctx context.Context) *admin.Error {
 	ctx, cancel := context.WithTimeout(ctx, raiseWait)
 	defer cancel()
-	if !o.minimum.rehearsed {
-		if err := o.Coordinator.RehearseUpgrade(ctx); err != nil {
-			return o.levelTooLow("the stored conversations cannot be migrated: " + err.Error()).
+	if !s.minimum.rehearsed {
+		if err := s.Coordinator.RehearseUpgrade(ctx); err != nil {
+			return s.levelTooLow("the stored conversations cannot be migrated: " + err.Error()).
 				WithHint("nothing was changed: remove the cause, and the node continues by itself")
 		}
-		o.minimum.rehearsed = true
+		s.minimum.rehearsed = true
 	}
-	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: raftfsm.MinFeatureLevel, Inherited: o.Member.Inherited()}
-	r, err := o.Quorum.Propose(ctx, raise)
+	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: raftfsm.MinFeatureLevel, Inherited: s.Member.Inherited()}
+	r, err := s.Quorum.Propose(ctx, raise)
 	if err == nil && r.Code != wire.OK {
 		err = &wire.Error{Code: r.Code, Text: r.Text}
 	}
 	if err == nil {
-		err = o.Table.WaitApplied(ctx, r.Index)
+		err = s.Table.WaitApplied(ctx, r.Index)
 	}
 	if err == nil {
 		return nil
 	}
 	// A leader that does not know the level cannot read the command, and answers BadRequest.
 	if refusal, ok := errors.AsType[*wire.Error](err); ok && (refusal.Code == wire.Refused || refusal.Code == wire.BadRequest) {
-		if running := o.runningVersions(); len(running) > 0 {
-			return o.levelTooLow("not all of these nodes support it: " + strings.Join(running, ", ")).
+		if running := s.runningVersions(); len(running) > 0 {
+			return s.levelTooLow("not all of these nodes support it: " + strings.Join(running, ", ")).
 				WithHint("start those of a release before 0.8.0 with release 0.8.0 or with this version")
 		}
 	}
-	return o.levelTooLow("the leader has not raised it: " + err.Error()).WithHint("the node tries again by itself")
+	return s.levelTooLow("the leader has not raised it: " + err.Error()).WithHint("the node tries again by itself")
 }
 
-func (o *Ops) levelTooLow(cause string) *admin.Error {
+func (s *Service) levelTooLow(cause string) *admin.Error {
 	return admin.Errorf(admin.StatusUnavailable, "this node waits for feature level %d, because the cluster has level %d and %s",
-		raftfsm.MinFeatureLevel, o.Table.FeatureLevel(), cause)
+		raftfsm.MinFeatureLevel, s.Table.FeatureLevel(), cause)
 }
 
 // runningVersions names the other nodes that count as up, each with its version.
-func (o *Ops) runningVersions() (running []string) {
-	for _, node := range o.Table.Nodes() {
-		if node.ID != o.Self && node.State != raftfsm.Down {
+func (s *Service) runningVersions() (running []string) {
+	for _, node := range s.Table.Nodes() {
+		if node.ID != s.Self && node.State != raftfsm.Down {
 			running = append(running, fmt.Sprintf("%s (%s)", node.Name, node.Version))
 		}
 	}
@@ -119,24 +119,24 @@ func (o *Ops) runningVersions() (running []string) {
 }
 
 // levelObstacle returns why this node still waits for the level, or nil.
-func (o *Ops) levelObstacle() *admin.Error {
-	if !o.belowMinimumLevel() {
+func (s *Service) levelObstacle() *admin.Error {
+	if !s.belowMinimumLevel() {
 		return nil
 	}
-	return o.minimum.obstacle.Load()
+	return s.minimum.obstacle.Load()
 }
 
 // CheckLevel implements server.Backend. The table of a starting node begins at level 1, so a low level may only
 // mean that the node has not caught up.
-func (o *Ops) CheckLevel(ctx context.Context) error {
-	if !o.belowMinimumLevel() {
+func (s *Service) CheckLevel(ctx context.Context) error {
+	if !s.belowMinimumLevel() {
 		return nil
 	}
-	if err := o.fresh(ctx, "the state of the cluster, which this node has not loaded yet"); err != nil {
-		return cmp.Or(o.caughtUp(), err)
+	if err := s.fresh(ctx, "the state of the cluster, which this node has not loaded yet"); err != nil {
+		return cmp.Or(s.caughtUp(), err)
 	}
-	if !o.belowMinimumLevel() {
+	if !s.belowMinimumLevel() {
 		return nil
 	}
-	return cmp.Or(o.levelObstacle(), o.levelTooLow("is being upgraded").WithHint("try again in a moment"))
+	return cmp.Or(s.levelObstacle(), s.levelTooLow("is being upgraded").WithHint("try again in a moment"))
 }

@@ -10,17 +10,17 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
-func (o *Ops) PublishMQTT(ctx context.Context, p Publication) (admin.PublishResult, error) {
+func (s *Service) PublishMQTT(ctx context.Context, p Publication) (admin.PublishResult, error) {
 	props, err := propertiesFrom(p.Properties)
 	if err != nil {
 		return admin.PublishResult{}, err
 	}
 	publish := &packet.Publish{Topic: p.Topic, Payload: p.Payload, QoS: p.QoS, Retain: p.Retain, Properties: props}
-	m, why := mqtt.Compose(p.From.ID, publish, o.MaxPayload, o.now())
+	m, why := mqtt.Compose(p.From.ID, publish, s.MaxPayload, s.now())
 	if why != nil {
 		return admin.PublishResult{}, why
 	}
-	got, why := o.Sessions.PublishFor(ctx, p.From.Tenant, m)
+	got, why := s.Sessions.PublishFor(ctx, p.From.Tenant, m)
 	switch {
 	case why != nil && why.Code == wire.Forbidden:
 		hint := fmt.Sprintf(`the rules for the client %q apply: change them, or name another sender in "from"`, p.From.ID)

@@ -11,23 +11,23 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
-func (o *Ops) RetainedValue(ctx context.Context, tenant, topic string) (admin.RetainedMessage, error) {
+func (s *Service) RetainedValue(ctx context.Context, tenant, topic string) (admin.RetainedMessage, error) {
 	if err := packet.CheckTopic(topic); err != nil {
 		return admin.RetainedMessage{}, badRequest("topic: %v", err)
 	}
-	page, err := o.Stored.AllRetained(ctx, tenant, topic, "", 1)
+	page, err := s.Stored.AllRetained(ctx, tenant, topic, "", 1)
 	if err != nil {
 		return admin.RetainedMessage{}, err
 	}
 	if len(page.Messages) == 0 {
 		return admin.RetainedMessage{}, errNotRetained(topic)
 	}
-	return o.describeRetained(tenant, page.Messages[0]), nil
+	return s.describeRetained(tenant, page.Messages[0]), nil
 }
 
 // Retained lists the retained messages of a tenant that match a filter, or all if that is empty. They have their
 // payloads and properties only with values.
-func (o *Ops) Retained(ctx context.Context, filter string, q admin.GroupQuery, values bool) (admin.RetainedPage, error) {
+func (s *Service) Retained(ctx context.Context, filter string, q admin.GroupQuery, values bool) (admin.RetainedPage, error) {
 	page := admin.RetainedPage{Messages: []admin.RetainedMessage{}}
 	if err := packet.CheckFilter(filter); filter != "" && err != nil {
 		return page, badRequest("filter: %v", err)
@@ -38,9 +38,9 @@ func (o *Ops) Retained(ctx context.Context, filter string, q admin.GroupQuery, v
 	}
 	describe := retainedRow
 	if values {
-		describe = o.describeRetained
+		describe = s.describeRetained
 	}
-	found, err := o.Stored.AllRetained(ctx, q.Tenant, filter, string(after), q.Limit)
+	found, err := s.Stored.AllRetained(ctx, q.Tenant, filter, string(after), q.Limit)
 	for _, m := range found.Messages {
 		page.Messages = append(page.Messages, describe(q.Tenant, m))
 	}
@@ -54,9 +54,9 @@ func retainedRow(tenant string, m *mqttmsg.Message) admin.RetainedMessage {
 	}
 }
 
-func (o *Ops) describeRetained(tenant string, m *mqttmsg.Message) admin.RetainedMessage {
+func (s *Service) describeRetained(tenant string, m *mqttmsg.Message) admin.RetainedMessage {
 	out := retainedRow(tenant, m)
-	out.Properties = propertiesOf(m, o.now())
+	out.Properties = propertiesOf(m, s.now())
 	out.SetPayload(m.Payload)
 	return out
 }
@@ -66,22 +66,22 @@ func errNotRetained(topic string) error {
 }
 
 // DeleteRetained deletes the retained message of a topic.
-func (o *Ops) DeleteRetained(ctx context.Context, tenant, topic string) error {
+func (s *Service) DeleteRetained(ctx context.Context, tenant, topic string) error {
 	if err := packet.CheckTopic(topic); err != nil {
 		return badRequest("topic: %v", err)
 	}
-	found, err := o.Stored.DeleteRetained(ctx, tenant, topic)
+	found, err := s.Stored.DeleteRetained(ctx, tenant, topic)
 	if err == nil && !found {
 		return errNotRetained(topic)
 	}
 	return err
 }
 
-func (o *Ops) DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error) {
+func (s *Service) DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error) {
 	if err := packet.CheckFilter(filter); err != nil {
 		return 0, badRequest("filter: %v", err)
 	}
-	n, err := o.Stored.DeleteRetainedMatching(ctx, tenant, filter)
+	n, err := s.Stored.DeleteRetainedMatching(ctx, tenant, filter)
 	if err != nil && n > 0 {
 		return n, &admin.Error{
 			Code: wire.Unknown, Status: admin.StatusTimeout, Err: err, Hint: "repeat the call",

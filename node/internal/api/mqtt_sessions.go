@@ -10,17 +10,17 @@ import (
 )
 
 // MQTTSessions lists the persistent sessions of a tenant.
-func (o *Ops) MQTTSessions(ctx context.Context, q admin.GroupQuery) (admin.MQTTSessionPage, error) {
+func (s *Service) MQTTSessions(ctx context.Context, q admin.GroupQuery) (admin.MQTTSessionPage, error) {
 	page := admin.MQTTSessionPage{Sessions: []admin.MQTTSession{}}
-	list, err := o.Stored.Sessions(ctx, mqttstate.ListQuestion{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
-	for _, s := range list {
-		row := admin.MQTTSession{Client: s.ID, Tenant: q.Tenant, Left: timeOf(s.Left), Stored: admin.StoredSession{
-			Subscriptions: uint32(s.Subscribed), Queued: s.Queued, Bytes: uint64(s.Bytes), Dropped: uint64(s.Dropped),
+	list, err := s.Stored.Sessions(ctx, mqttstate.ListQuestion{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
+	for _, session := range list {
+		row := admin.MQTTSession{Client: session.ID, Tenant: q.Tenant, Left: timeOf(session.Left), Stored: admin.StoredSession{
+			Subscriptions: uint32(session.Subscribed), Queued: session.Queued, Bytes: uint64(session.Bytes), Dropped: uint64(session.Dropped),
 		}}
-		if s.Owner.Node != 0 {
-			row.Node = o.Table.NameOf(s.Owner.Node)
-		} else if s.Expiry != mqttstate.Never {
-			row.Expires = timeOf(s.Left + int64(s.Expiry)*1000)
+		if session.Owner.Node != 0 {
+			row.Node = s.Table.NameOf(session.Owner.Node)
+		} else if session.Expiry != mqttstate.Never {
+			row.Expires = timeOf(session.Left + int64(session.Expiry)*1000)
 		}
 		page.Sessions = append(page.Sessions, row)
 	}
@@ -39,8 +39,8 @@ func timeOf(ms int64) *time.Time {
 }
 
 // DeleteMQTTSession deletes the persistent session of a client.
-func (o *Ops) DeleteMQTTSession(ctx context.Context, client wire.ClientID) error {
-	found, err := o.Stored.DeleteSession(ctx, client)
+func (s *Service) DeleteMQTTSession(ctx context.Context, client wire.ClientID) error {
+	found, err := s.Stored.DeleteSession(ctx, client)
 	if err == nil && !found {
 		return admin.Errorf(admin.StatusNotFound, "%s has no persistent session", client).WithHint("see `imctl mqtt sessions`")
 	}

@@ -63,7 +63,7 @@ func checkWebhookTopic(tenant, f string) error {
 
 // MQTTWebhook posts queued MQTT messages as events. It implements persist.WebhookConsumer.
 type MQTTWebhook struct {
-	Service *Ops
+	Service *Service
 	Sender  *sender.Sender
 	Limit   int64 // of each queue, in bytes
 }

@@ -21,14 +21,14 @@ import (
 // poll is the time between two checks of a change that takes effect elsewhere.
 const poll = 50 * time.Millisecond
 
-func (o *Ops) Ready() admin.Readiness {
-	return heldUp(o.canServe(), o.Member.StartObstacle)
+func (s *Service) Ready() admin.Readiness {
+	return heldUp(s.canServe(), s.Member.StartObstacle)
 }
 
 // ReadyForRollout is like Ready, but a voter that has just started waits as long as no other node may stop. A spare
 // waits for its copy, and a new node until any one machine may be replaced.
-func (o *Ops) ReadyForRollout() admin.Readiness {
-	return heldUp(o.Ready(), o.Member.RolloutObstacle)
+func (s *Service) ReadyForRollout() admin.Readiness {
+	return heldUp(s.Ready(), s.Member.RolloutObstacle)
 }
 
 // heldUp withdraws readiness if there is an obstacle.
@@ -43,73 +43,73 @@ func heldUp(ready admin.Readiness, obstacle func() string) admin.Readiness {
 }
 
 // canServe is the readiness of this node by itself.
-func (o *Ops) canServe() admin.Readiness {
+func (s *Service) canServe() admin.Readiness {
 	why := []string{}
-	if err := o.gone(); err != nil {
+	if err := s.gone(); err != nil {
 		why = append(why, err.Error())
 	}
-	if _, ok := o.Store.Leader(); !ok && o.electing() {
+	if _, ok := s.Store.Leader(); !ok && s.electing() {
 		why = append(why, "electing: no leader is known at the moment")
 	} else if !ok {
 		why = append(why, "no quorum: no leader is known")
 	}
-	switch obstacle := o.levelObstacle(); {
+	switch obstacle := s.levelObstacle(); {
 	case obstacle != nil:
 		why = append(why, "upgrading: "+obstacle.Text+": "+obstacle.Hint)
-	case o.Owner.Current() == nil:
+	case s.Owner.Current() == nil:
 		why = append(why, "not caught up: this node has not come up in the cluster yet")
-	case o.leaseLeft() <= 0:
+	case s.leaseLeft() <= 0:
 		why = append(why, "no lease: this node may not deliver at the moment")
 	}
-	if o.FirstRestore.Pending() {
+	if s.FirstRestore.Pending() {
 		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
 	}
-	if superseded := o.Member.Superseded(); superseded != "" {
+	if superseded := s.Member.Superseded(); superseded != "" {
 		why = append(why, superseded)
 	}
-	if o.Member.Draining() {
+	if s.Member.Draining() {
 		why = append(why, "draining")
 	}
-	if o.Coordinator.Filling() {
+	if s.Coordinator.Filling() {
 		why = append(why, "conversations: this node does not have all of them yet; no other node should be replaced meanwhile")
 	}
-	if free, err := o.Host.FreeDisk(); err != nil {
+	if free, err := s.Host.FreeDisk(); err != nil {
 		why = append(why, "disk: "+err.Error())
-	} else if free < o.MinFreeDisk {
+	} else if free < s.MinFreeDisk {
 		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there",
-			free>>20, o.MinFreeDisk>>20))
+			free>>20, s.MinFreeDisk>>20))
 	}
 	return admin.Readiness{Ready: len(why) == 0, Reasons: why}
 }
 
-func (o *Ops) Version() admin.VersionInfo {
-	v := o.Build
-	v.Node = o.Name
+func (s *Service) Version() admin.VersionInfo {
+	v := s.Build
+	v.Node = s.Name
 	return v
 }
 
-func (o *Ops) Nodes(context.Context) ([]admin.Node, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) Nodes(context.Context) ([]admin.Node, error) {
+	if err := s.caughtUp(); err != nil {
 		return nil, err
 	}
-	voters := o.voters()
-	leader, _ := o.Store.Leader()
+	voters := s.voters()
+	leader, _ := s.Store.Leader()
 	out := []admin.Node{}
-	for _, node := range o.Table.Nodes() {
-		out = append(out, o.describe(node, slices.Contains(voters, node.ID), leader))
+	for _, node := range s.Table.Nodes() {
+		out = append(out, s.describe(node, slices.Contains(voters, node.ID), leader))
 	}
 	return out, nil
 }
 
 // voters are the voters of the latest Raft configuration that this node has.
-func (o *Ops) voters() []wire.NodeID {
-	voters, _ := o.Store.Voters()
+func (s *Service) voters() []wire.NodeID {
+	voters, _ := s.Store.Voters()
 	return voters
 }
 
-func (o *Ops) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.Node {
+func (s *Service) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.Node {
 	d := admin.Node{
-		Name: node.Name, ID: node.ID, Role: admin.RoleNonVoter, State: o.state(node),
+		Name: node.Name, ID: node.ID, Role: admin.RoleNonVoter, State: s.state(node),
 		Incarnation: node.Incarnation, Voter: voter, Leader: node.ID == leader,
 		Version: node.Version, Addrs: node.Addrs, Zone: node.Zone,
 	}
@@ -119,9 +119,9 @@ func (o *Ops) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.
 	case voter:
 		d.Role = admin.RoleVoter
 	}
-	if node.ID == o.Self {
-		d.Clients, d.AppliedIndex = uint32(o.Gateway.Count()), o.Table.Applied()
-	} else if loads := o.Member.Loads().ByNode; node.State != raftfsm.Down {
+	if node.ID == s.Self {
+		d.Clients, d.AppliedIndex = uint32(s.Gateway.Count()), s.Table.Applied()
+	} else if loads := s.Member.Loads().ByNode; node.State != raftfsm.Down {
 		d.Clients, d.AppliedIndex = uint32(loads[node.ID].Clients), loads[node.ID].Applied
 	}
 	return d
@@ -129,10 +129,10 @@ func (o *Ops) describe(node raftfsm.Node, voter bool, leader wire.NodeID) admin.
 
 // state returns the API's name for the state of a node. Without a leader nobody declares nodes
 // down, so the table may call a dead node up. This node then says which nodes it cannot reach.
-func (o *Ops) state(node raftfsm.Node) string {
-	_, led := o.Store.Leader()
+func (s *Service) state(node raftfsm.Node) string {
+	_, led := s.Store.Leader()
 	switch {
-	case node.State != raftfsm.Down && !led && node.ID != o.Self && !o.Mesh.Connected(node.ID):
+	case node.State != raftfsm.Down && !led && node.ID != s.Self && !s.Mesh.Connected(node.ID):
 		return admin.StateUnreachable
 	case node.State != raftfsm.Down && node.Role == raftfsm.RoleRemoved:
 		return admin.StateRemoving
@@ -141,143 +141,143 @@ func (o *Ops) state(node raftfsm.Node) string {
 }
 
 // again describes a node after a change.
-func (o *Ops) again(node raftfsm.Node) admin.Node {
-	leader, _ := o.Store.Leader()
-	if fresh, ok := o.Table.Node(node.ID); ok {
+func (s *Service) again(node raftfsm.Node) admin.Node {
+	leader, _ := s.Store.Leader()
+	if fresh, ok := s.Table.Node(node.ID); ok {
 		node = fresh
 	}
-	return o.describe(node, slices.Contains(o.voters(), node.ID), leader)
+	return s.describe(node, slices.Contains(s.voters(), node.ID), leader)
 }
 
-func (o *Ops) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error) {
-	node, err := o.find(ref)
+func (s *Service) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error) {
+	node, err := s.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
-	_, err = o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: cancel})
-	return o.again(node), err
+	_, err = s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: cancel})
+	return s.again(node), err
 }
 
-func (o *Ops) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
-	node, err := o.find(ref)
+func (s *Service) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	node, err := s.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
-	if !slices.ContainsFunc(o.upNodes(), func(v raftfsm.Node) bool { return v.ID != node.ID }) {
+	if !slices.ContainsFunc(s.upNodes(), func(v raftfsm.Node) bool { return v.ID != node.ID }) {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last node that is up: there is no cluster left to leave", node.Name).
 			WithHint("stop its process instead. Keep its data folder, which may have the last copy of the data")
 	}
 	// Without a quorum the node would keep the request, and leave long after the operator was told
 	// "no".
-	if _, err := o.Quorum.Prove(ctx); err != nil {
+	if _, err := s.Quorum.Prove(ctx); err != nil {
 		return admin.Node{}, err
 	}
 	q := stopCall{Insist: force}
 	switch {
 	case force: // a node that can be spared hands its copy over as usual
-		q.Force = o.Member.AwaitSpare(ctx, node, o.Timings.LongestElection()) != nil
+		q.Force = s.Member.AwaitSpare(ctx, node, s.Timings.LongestElection()) != nil
 	case node.State != raftfsm.Down && node.Role != raftfsm.RoleNonVoter: // a repeated call may find it without a vote
-		if refusal := o.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
+		if refusal := s.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
 			return admin.Node{}, refusal
 		}
 	}
-	if err := o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{}); err != nil {
+	if err := s.ask(ctx, node.ID, wire.CallLeave, q, &nothing{}); err != nil {
 		if node.State == raftfsm.Down {
 			return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot leave by itself", node.Name).
 				WithHint("`imctl node remove %s` removes a dead node", node.Name)
 		}
 		return admin.Node{}, err
 	}
-	return o.again(node), nil
+	return s.again(node), nil
 }
 
-func (o *Ops) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+func (s *Service) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
 	if q.Force || q.Insist {
-		return &nothing{}, o.Member.ForceLeave(from)
+		return &nothing{}, s.Member.ForceLeave(from)
 	}
-	return &nothing{}, o.Member.Leave(from)
+	return &nothing{}, s.Member.Leave(from)
 }
 
-func (o *Ops) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
-	node, err := o.find(ref)
+func (s *Service) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	node, err := s.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
-	err = o.ask(ctx, node.ID, wire.CallRestart, stopCall{Force: force}, &nothing{})
-	return o.again(node), err
+	err = s.ask(ctx, node.ID, wire.CallRestart, stopCall{Force: force}, &nothing{})
+	return s.again(node), err
 }
 
 // restartHere first reads what the next start needs, because the last check may be hours old.
-func (o *Ops) restartHere(ctx context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+func (s *Service) restartHere(ctx context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
 	if !q.Force {
-		if damage := o.Member.CheckFolder(ctx); damage != "" {
+		if damage := s.Member.CheckFolder(ctx); damage != "" {
 			return nil, wire.Errorf(wire.Refused, "%s", damage)
 		}
-		if err := cmp.Or(ctx.Err(), o.Files.Err()); err != nil {
+		if err := cmp.Or(ctx.Err(), s.Files.Err()); err != nil {
 			return nil, wire.Errorf(wire.Refused, "it may not start again: %v", err)
 		}
 	}
-	o.Member.Restart(from)
+	s.Member.Restart(from)
 	return &nothing{}, nil
 }
 
-func (o *Ops) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.setRole(ctx, ref, raftfsm.RoleVoter, false)
+func (s *Service) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
+	return s.setRole(ctx, ref, raftfsm.RoleVoter, false)
 }
 
-func (o *Ops) DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
-	return o.setRole(ctx, ref, raftfsm.RoleNonVoter, force)
+func (s *Service) DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
+	return s.setRole(ctx, ref, raftfsm.RoleNonVoter, force)
 }
 
 // setRole records the wanted role. The leader then changes the Raft configuration.
-func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role, force bool) (admin.Node, error) {
-	node, err := o.find(ref)
+func (s *Service) setRole(ctx context.Context, ref string, role raftfsm.Role, force bool) (admin.Node, error) {
+	node, err := s.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
 	if role == raftfsm.RoleVoter && node.State == raftfsm.Down {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot become a voter", node.Name).WithHint("start it first")
 	}
-	if role == raftfsm.RoleNonVoter && o.isLastVoter(node.ID) {
+	if role == raftfsm.RoleNonVoter && s.isLastVoter(node.ID) {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last voter", node.Name).WithHint(promoteFirst)
 	}
-	if role == raftfsm.RoleNonVoter && !force && slices.Contains(o.voters(), node.ID) {
-		if _, err := o.Quorum.Prove(ctx); err != nil {
+	if role == raftfsm.RoleNonVoter && !force && slices.Contains(s.voters(), node.ID) {
+		if _, err := s.Quorum.Prove(ctx); err != nil {
 			return admin.Node{}, err
 		}
-		if refusal := o.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
+		if refusal := s.Member.AwaitSpare(ctx, node, cluster.SpareWait); refusal != nil {
 			return admin.Node{}, refusal
 		}
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: role}
-	if _, err := o.propose(ctx, cmd); err != nil {
+	if _, err := s.propose(ctx, cmd); err != nil {
 		return admin.Node{}, err
 	}
-	for slices.Contains(o.voters(), node.ID) != (role == raftfsm.RoleVoter) {
+	for slices.Contains(s.voters(), node.ID) != (role == raftfsm.RoleVoter) {
 		if !clock.Sleep(ctx, poll) {
 			return admin.Node{}, admin.Errorf(admin.StatusTimeout, "%s was asked to change its role and has not changed yet", node.Name).
 				WithHint("`imctl node list` shows when it has")
 		}
 	}
-	return o.again(node), nil
+	return s.again(node), nil
 }
 
 const promoteFirst = "promote another node first: imctl node promote NAME"
 
-func (o *Ops) isLastVoter(id wire.NodeID) bool {
-	return slices.Equal(o.voters(), []wire.NodeID{id})
+func (s *Service) isLastVoter(id wire.NodeID) bool {
+	return slices.Equal(s.voters(), []wire.NodeID{id})
 }
 
 // RemoveNode records the removal. The leader then no longer renews the node's lease, and removes
 // the node after the end of that lease. This happens even if this call has ended.
-func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
+func (s *Service) RemoveNode(ctx context.Context, ref string, force bool) error {
 	// The table must be up to date before it decides whether a node is down.
-	if err := o.Quorum.Refresh(ctx); err != nil {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
-	node, err := o.find(ref)
+	node, err := s.find(ref)
 	if admin.IsNotFound(err) {
-		return o.revokeFormer(ctx, ref, err)
+		return s.revokeFormer(ctx, ref, err)
 	} else if err != nil {
 		return err
 	}
@@ -285,20 +285,20 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 		return admin.Errorf(admin.StatusConflict, "%s is %s", node.Name, node.State).
 			WithHint("use `imctl node leave %s`; if the node hangs or cannot be reached, wait until it is down or use --force", node.Name)
 	}
-	if o.isLastVoter(node.ID) {
+	if s.isLastVoter(node.ID) {
 		return admin.Errorf(admin.StatusConflict, "%s is the last voter: without it the cluster has no quorum", node.Name).WithHint(promoteFirst)
 	}
 	if !force {
-		if refusal := o.Member.AwaitSpare(ctx, node, o.Timings.LongestElection()); refusal != nil {
+		if refusal := s.Member.AwaitSpare(ctx, node, s.Timings.LongestElection()); refusal != nil {
 			return refusal.WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; "+
 				"`imctl raft recover --help` says how to go on", node.Name)
 		}
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: raftfsm.RoleRemoved}
-	if _, err := o.propose(ctx, cmd); err != nil {
+	if _, err := s.propose(ctx, cmd); err != nil {
 		return err
 	}
-	for !o.isRemoved(ctx, node.ID) {
+	for !s.isRemoved(ctx, node.ID) {
 		if !clock.Sleep(ctx, poll) {
 			return admin.Errorf(admin.StatusTimeout, "%s is being removed; it is gone once its lease has run out", node.Name).
 				WithHint("`imctl node list` shows when it is")
@@ -309,26 +309,26 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 
 // isRemoved asks the other nodes whether this node itself was removed. They have disconnected a
 // removed node, so its own table may never show the removal.
-func (o *Ops) isRemoved(ctx context.Context, id wire.NodeID) bool {
-	return o.Table.Removed(id) || id == o.Self && (o.gone() != nil || o.Member.IsRemoved(ctx))
+func (s *Service) isRemoved(ctx context.Context, id wire.NodeID) bool {
+	return s.Table.Removed(id) || id == s.Self && (s.gone() != nil || s.Member.IsRemoved(ctx))
 }
 
 // upNodes are the members that are not down, by name.
-func (o *Ops) upNodes() []raftfsm.Node {
-	return slices.DeleteFunc(o.Table.Nodes(), func(v raftfsm.Node) bool { return v.State == raftfsm.Down })
+func (s *Service) upNodes() []raftfsm.Node {
+	return slices.DeleteFunc(s.Table.Nodes(), func(v raftfsm.Node) bool { return v.State == raftfsm.Down })
 }
 
 // Node asks the node itself. A node that does not answer in time is no error.
-func (o *Ops) Node(ctx context.Context, ref string) (admin.NodeDetail, error) {
-	node, err := o.find(ref)
+func (s *Service) Node(ctx context.Context, ref string) (admin.NodeDetail, error) {
+	node, err := s.find(ref)
 	if err != nil {
 		return admin.NodeDetail{}, err
 	}
-	d := admin.NodeDetail{Node: o.again(node)}
+	d := admin.NodeDetail{Node: s.again(node)}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	var inside admin.Detail
-	if err := o.ask(ctx, node.ID, wire.CallDetail, nothing{}, &inside); err == nil {
+	if err := s.ask(ctx, node.ID, wire.CallDetail, nothing{}, &inside); err == nil {
 		d.Reachable, d.Detail, d.Clients = true, &inside, inside.Clients
 	}
 	return d, nil
@@ -343,32 +343,32 @@ func RaftState(st raftgroup.Stats) string {
 }
 
 // detail returns the internal state of this node.
-func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, error) {
-	st, gw := o.Store.Stats(), o.Gateway.Stats()
+func (s *Service) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, error) {
+	st, gw := s.Store.Stats(), s.Gateway.Stats()
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
-	free, _ := o.Host.FreeDisk()
+	free, _ := s.Host.FreeDisk()
 	d := &admin.Detail{
 		RaftState: RaftState(st), Term: st.Term,
 		CommitIndex: st.CommitIndex, LastLogIndex: st.LastLog, SnapshotIndex: st.SnapshotIndex,
-		LeaseLeftMS:   int32(max(o.leaseLeft().Milliseconds(), -1<<31)),
-		UptimeSeconds: uint32(time.Since(o.born).Seconds()), ClockMS: uint64(time.Now().UnixMilli()),
+		LeaseLeftMS:   int32(max(s.leaseLeft().Milliseconds(), -1<<31)),
+		UptimeSeconds: uint32(time.Since(s.born).Seconds()), ClockMS: uint64(time.Now().UnixMilli()),
 		StoreBytes: uint64(st.StoreBytes), FsyncP99US: uint32(st.Fsync.Quantile(.99).Microseconds()), FreeDiskBytes: free,
-		Routes: uint32(o.Table.Stats().Routes), Clients: uint32(o.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
-		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
+		Routes: uint32(s.Table.Stats().Routes), Clients: uint32(s.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
+		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: s.ownProblems(),
 	}
-	d.UnsetFlags, d.Dev, d.ClientURLs = o.UnsetFlags, o.Dev, o.ownClientURLs()
-	d.LastBackup, d.Hints, d.Webhooks = o.Backups.Status().Newest, o.Host.Hints(), o.Host.Webhooks()
-	d.Slots, d.Holders = o.holders()
+	d.UnsetFlags, d.Dev, d.ClientURLs = s.UnsetFlags, s.Dev, s.ownClientURLs()
+	d.LastBackup, d.Hints, d.Webhooks = s.Backups.Status().Newest, s.Host.Hints(), s.Host.Webhooks()
+	d.Slots, d.Holders = s.holders()
 	links := map[wire.NodeID]mesh.PeerInfo{}
-	for _, p := range o.Mesh.Peers() {
+	for _, p := range s.Mesh.Peers() {
 		links[p.ID] = p
 	}
-	for _, node := range o.Table.Nodes() {
+	for _, node := range s.Table.Nodes() {
 		switch l := links[node.ID]; {
-		case node.ID == o.Self:
+		case node.ID == s.Self:
 			d.Boot = uint64(node.Boot)
-		case o.Mesh.Connected(node.ID):
+		case s.Mesh.Connected(node.ID):
 			d.PeersUp = append(d.PeersUp, node.Name)
 			d.Links = append(d.Links, admin.Link{To: node.Name, RTTUS: uint32(l.RTT.Microseconds()), Sent: l.Sent, Lost: l.Lost})
 		default:

@@ -18,7 +18,7 @@ const gapWait = 5 * time.Second
 
 // Append adds a piece to an open message. Requests that are under way together may overtake each other,
 // so a piece that leaves a gap is tried again for a while.
-func (o *Ops) Append(ctx context.Context, of admin.ConversationRef, seq uint64, p admin.Piece) error {
+func (s *Service) Append(ctx context.Context, of admin.ConversationRef, seq uint64, p admin.Piece) error {
 	op := revisionOf(store.Append, of, seq, p.Payload)
 	op.Author = AuthorOf(p.Author)
 	if op.ID = uint64(p.Offset); p.End {
@@ -26,7 +26,7 @@ func (o *Ops) Append(ctx context.Context, of admin.ConversationRef, seq uint64, 
 	}
 	pauses := backoff.Policy{First: 4 * time.Millisecond, Max: 50 * time.Millisecond, Jitter: backoff.Around}
 	for try, until := 0, clock.Now()+gapWait; ; try++ {
-		answer, err := o.doOnce(ctx, op)
+		answer, err := s.doOnce(ctx, op)
 		if err != nil {
 			return err
 		}
@@ -46,13 +46,13 @@ func AuthorOf(name string) uint64 {
 }
 
 // Stop ends an open message with its text so far.
-func (o *Ops) Stop(ctx context.Context, of admin.ConversationRef, seq uint64) error {
-	return o.revise(ctx, revisionOf(store.Stop, of, seq, nil))
+func (s *Service) Stop(ctx context.Context, of admin.ConversationRef, seq uint64) error {
+	return s.revise(ctx, revisionOf(store.Stop, of, seq, nil))
 }
 
 // SetData replaces the data of a message.
-func (o *Ops) SetData(ctx context.Context, of admin.ConversationRef, seq uint64, data admin.JSON, author string) error {
+func (s *Service) SetData(ctx context.Context, of admin.ConversationRef, seq uint64, data admin.JSON, author string) error {
 	op := revisionOf(store.SetData, of, seq, []byte(data))
 	op.Author = AuthorOf(author)
-	return o.revise(ctx, op)
+	return s.revise(ctx, op)
 }

@@ -22,19 +22,19 @@ type overview struct {
 	voters []wire.NodeID // at that time
 }
 
-func (o *Ops) Overview(ctx context.Context) (admin.Overview, error) {
-	v := &o.overview
+func (s *Service) Overview(ctx context.Context) (admin.Overview, error) {
+	v := &s.overview
 	select {
 	case v.asking <- struct{}{}:
 		defer func() { <-v.asking }()
 	case <-ctx.Done():
 		return admin.Overview{}, context.Cause(ctx)
 	}
-	voters := o.voters() // which nodes can be spared changes with them
+	voters := s.voters() // which nodes can be spared changes with them
 	if clock.Now() < v.until && slices.Equal(voters, v.voters) {
 		return v.last, nil
 	}
-	out, err := o.lookOver(ctx)
+	out, err := s.lookOver(ctx)
 	if err == nil && ctx.Err() == nil { // otherwise nodes may be missing because the caller is gone
 		v.last, v.until, v.voters = out, clock.Now()+overviewRest, voters
 	}
@@ -42,18 +42,18 @@ func (o *Ops) Overview(ctx context.Context) (admin.Overview, error) {
 }
 
 // lookOver asks all nodes that may be alive, and judges the cluster meanwhile.
-func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
-	if err := o.gone(); err != nil {
+func (s *Service) lookOver(ctx context.Context) (out admin.Overview, err error) {
+	if err := s.gone(); err != nil {
 		return out, err
 	}
 	var found *findings
 	var wg sync.WaitGroup
-	wg.Go(func() { out.Cluster, found = o.judge(ctx) })
+	wg.Go(func() { out.Cluster, found = s.judge(ctx) })
 
-	nodes := o.upNodes()
+	nodes := s.upNodes()
 	var odd []string
-	wg.Go(func() { odd = o.settingsHints(ctx, nodes) })
-	inside, errs := askAll[admin.Detail](ctx, o, nodes, wire.CallDetail, nothing{})
+	wg.Go(func() { odd = s.settingsHints(ctx, nodes) })
+	inside, errs := askAll[admin.Detail](ctx, s, nodes, wire.CallDetail, nothing{})
 	wg.Wait()
 	out.Cluster.Hints = append(out.Cluster.Hints, odd...)
 	answered := map[wire.NodeID]*admin.Detail{}
@@ -62,10 +62,10 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 			answered[node.ID] = &inside[i]
 		}
 	}
-	leader, _ := o.Store.Leader()
-	voters := o.voters()
-	for _, node := range o.Table.Nodes() {
-		d := admin.NodeDetail{Node: o.describe(node, slices.Contains(voters, node.ID), leader), Detail: answered[node.ID]}
+	leader, _ := s.Store.Leader()
+	voters := s.voters()
+	for _, node := range s.Table.Nodes() {
+		d := admin.NodeDetail{Node: s.describe(node, slices.Contains(voters, node.ID), leader), Detail: answered[node.ID]}
 		if found.survey != nil {
 			d.Needed = found.survey.MayNotStop(node.ID)
 			d.Spare = d.Needed == ""
@@ -85,6 +85,6 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 		}
 		out.Nodes = append(out.Nodes, d)
 	}
-	out.At, out.Cluster.Health, out.Cluster.Problems = o.now().UTC(), found.health, found.problems
+	out.At, out.Cluster.Health, out.Cluster.Problems = s.now().UTC(), found.health, found.problems
 	return out, nil
 }

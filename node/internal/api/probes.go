@@ -40,10 +40,10 @@ func probeOf(r raftfsm.Route) wire.ProbeRequest {
 }
 
 // probeAll answers a probeCall.
-func (o *Ops) probeAll(_ context.Context, _ wire.NodeID, q *probeCall) (*probeReply, error) {
-	reply := o.probe(q.ProbeRequest)
+func (s *Service) probeAll(_ context.Context, _ wire.NodeID, q *probeCall) (*probeReply, error) {
+	reply := s.probe(q.ProbeRequest)
 	for _, other := range q.Others {
-		reply.Others = append(reply.Others, o.probe(other))
+		reply.Others = append(reply.Others, s.probe(other))
 	}
 	return reply, nil
 }
@@ -142,17 +142,17 @@ func sendProbes(nodes caller, probes []*earlyProbe) {
 }
 
 // probeEarly returns nil unless this node's table names another node as the client's owner.
-func (o *Ops) probeEarly(client wire.ClientID) *earlyProbe {
-	if route, ok := o.Table.Lookup(client); ok && route.Node != o.Self {
-		return o.probes.start(o.Quorum, route)
+func (s *Service) probeEarly(client wire.ClientID) *earlyProbe {
+	if route, ok := s.Table.Lookup(client); ok && route.Node != s.Self {
+		return s.probes.start(s.Quorum, route)
 	}
 	return nil
 }
 
 // askOwner returns the owner's answer about a proven route, and how long ago it arrived. early may be nil.
-func (o *Ops) askOwner(ctx context.Context, route raftfsm.Route, early *earlyProbe) (*probeReply, time.Duration, error) {
-	if route.Node == o.Self {
-		return o.probe(probeOf(route)), 0, nil
+func (s *Service) askOwner(ctx context.Context, route raftfsm.Route, early *earlyProbe) (*probeReply, time.Duration, error) {
+	if route.Node == s.Self {
+		return s.probe(probeOf(route)), 0, nil
 	}
 	deadline := time.Now().Add(time.Second)
 	if reply, age := early.confirmation(ctx, route); reply != nil {
@@ -161,5 +161,5 @@ func (o *Ops) askOwner(ctx context.Context, route raftfsm.Route, early *earlyPro
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	reply := new(probeReply)
-	return reply, 0, o.Quorum.Ask(ctx, route.Node, wire.CallProbe, probeOf(route), reply)
+	return reply, 0, s.Quorum.Ask(ctx, route.Node, wire.CallProbe, probeOf(route), reply)
 }

@@ -9,12 +9,12 @@ import (
 )
 
 // StoreQuotas lists what each tenant has stored, and may store.
-func (o *Ops) StoreQuotas(ctx context.Context) (admin.StoreQuotas, error) {
+func (s *Service) StoreQuotas(ctx context.Context) (admin.StoreQuotas, error) {
 	out := admin.StoreQuotas{Tenants: []admin.TenantUsage{}}
-	if err := o.fresh(ctx, "what the quotas are"); err != nil {
+	if err := s.fresh(ctx, "what the quotas are"); err != nil {
 		return out, err
 	}
-	r, err := o.read(ctx, store.UsageQuery{})
+	r, err := s.read(ctx, store.UsageQuery{})
 	var usual int64
 	for _, u := range r.Usage {
 		if u.Tenant == store.EveryTenant {
@@ -41,21 +41,21 @@ func maxBytes(quota int64) uint64 {
 }
 
 // SetStoreQuota sets the quota of a tenant, or of admin.EveryTenant. 0 means no limit.
-func (o *Ops) SetStoreQuota(ctx context.Context, tenant string, maxBytes uint64) error {
-	return o.setQuota(ctx, tenant, min(cmp.Or(maxBytes, store.Unlimited), store.Unlimited))
+func (s *Service) SetStoreQuota(ctx context.Context, tenant string, maxBytes uint64) error {
+	return s.setQuota(ctx, tenant, min(cmp.Or(maxBytes, store.Unlimited), store.Unlimited))
 }
 
 // RemoveStoreQuota removes the quota of a tenant, or of admin.EveryTenant.
-func (o *Ops) RemoveStoreQuota(ctx context.Context, tenant string) error {
-	return o.setQuota(ctx, tenant, 0)
+func (s *Service) RemoveStoreQuota(ctx context.Context, tenant string) error {
+	return s.setQuota(ctx, tenant, 0)
 }
 
 // setQuota may have to wait until the nodes have made the store.
-func (o *Ops) setQuota(ctx context.Context, tenant string, quota uint64) error {
-	if err := o.fresh(ctx, "what the quotas are"); err != nil {
+func (s *Service) setQuota(ctx context.Context, tenant string, quota uint64) error {
+	if err := s.fresh(ctx, "what the quotas are"); err != nil {
 		return err
 	}
 	upgrade := store.Op{Kind: store.Upgrade} // the writer may not have noticed the level yet
-	_, err := o.Coordinator.DoAll(ctx, 3*storeWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
+	_, err := s.Coordinator.DoAll(ctx, 3*storeWait, upgrade, store.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
 	return err
 }

@@ -15,52 +15,52 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-func (o *Ops) RaftPeers(context.Context) (admin.RaftPeers, error) {
-	members, index, err := o.Store.Members()
+func (s *Service) RaftPeers(context.Context) (admin.RaftPeers, error) {
+	members, index, err := s.Store.Members()
 	if err != nil {
 		return admin.RaftPeers{}, err
 	}
-	p := admin.RaftPeers{Term: o.Store.Term(), CommitIndex: o.Store.CommitIndex(), ConfigIndex: index}
-	leader, ok := o.Store.Leader()
+	p := admin.RaftPeers{Term: s.Store.Term(), CommitIndex: s.Store.CommitIndex(), ConfigIndex: index}
+	leader, ok := s.Store.Leader()
 	if ok {
-		p.Leader = o.Table.NameOf(leader)
+		p.Leader = s.Table.NameOf(leader)
 	}
 	for _, m := range members {
-		node, _ := o.Table.Node(m.ID)
-		d := o.describe(node, m.Voter, leader)
+		node, _ := s.Table.Node(m.ID)
+		d := s.describe(node, m.Voter, leader)
 		p.Peers = append(p.Peers, admin.RaftPeer{
-			Name: o.Table.NameOf(m.ID), ID: m.ID, Mesh: node.Addrs.Mesh, Voter: m.Voter, Leader: m.ID == leader,
+			Name: s.Table.NameOf(m.ID), ID: m.ID, Mesh: node.Addrs.Mesh, Voter: m.Voter, Leader: m.ID == leader,
 			State: d.State, AppliedIndex: d.AppliedIndex,
 		})
 	}
 	return p, nil
 }
 
-func (o *Ops) TransferLeadership(ctx context.Context, to string) (admin.TransferResult, error) {
+func (s *Service) TransferLeadership(ctx context.Context, to string) (admin.TransferResult, error) {
 	var target wire.NodeID
 	if to != "" {
-		node, err := o.find(to)
+		node, err := s.find(to)
 		if err != nil {
 			return admin.TransferResult{}, err
 		}
-		if !slices.Contains(o.voters(), node.ID) {
+		if !slices.Contains(s.voters(), node.ID) {
 			return admin.TransferResult{}, admin.Errorf(admin.StatusConflict, "%s is not a voter and cannot lead", node.Name).
 				WithHint("run `imctl node promote %s` first", node.Name)
 		}
 		target = node.ID
 	}
-	from, ok := o.Store.Leader()
+	from, ok := s.Store.Leader()
 	if !ok {
 		return admin.TransferResult{}, wire.Errorf(wire.Unavailable, "there is no leader at the moment")
 	}
 	if from != target {
-		if err := o.ask(ctx, from, wire.CallTransfer, transferCall{To: target}, &nothing{}); err != nil {
+		if err := s.ask(ctx, from, wire.CallTransfer, transferCall{To: target}, &nothing{}); err != nil {
 			return admin.TransferResult{}, err
 		}
 	}
 	for {
-		if leader, ok := o.Store.Leader(); ok && (leader != from || from == target) {
-			return admin.TransferResult{From: o.Table.NameOf(from), Leader: o.Table.NameOf(leader), Term: o.Store.Term()}, nil
+		if leader, ok := s.Store.Leader(); ok && (leader != from || from == target) {
+			return admin.TransferResult{From: s.Table.NameOf(from), Leader: s.Table.NameOf(leader), Term: s.Store.Term()}, nil
 		}
 		if !clock.Sleep(ctx, poll) {
 			return admin.TransferResult{}, admin.Errorf(admin.StatusTimeout, "no new leader was seen in time").
@@ -74,20 +74,20 @@ func (o *Ops) TransferLeadership(ctx context.Context, to string) (admin.Transfer
 const transferTries = 3
 
 // transfer hands the leadership of this node over.
-func (o *Ops) transfer(ctx context.Context, _ wire.NodeID, q *transferCall) (*nothing, error) {
-	if !o.Store.IsLeader() {
+func (s *Service) transfer(ctx context.Context, _ wire.NodeID, q *transferCall) (*nothing, error) {
+	if !s.Store.IsLeader() {
 		return nil, wire.Errorf(wire.NotLeader, "not the leader")
 	}
 	var err error
 	for range transferTries {
-		err = o.Store.TransferLeadership(ctx, q.To)
+		err = s.Store.TransferLeadership(ctx, q.To)
 		if err == nil {
 			return &nothing{}, nil
 		}
-		if errors.Is(err, raftgroup.ErrNoTarget) || !o.Store.IsLeader() {
+		if errors.Is(err, raftgroup.ErrNoTarget) || !s.Store.IsLeader() {
 			break
 		}
-		o.Log.Info("leadership was not taken over", "err", err)
+		s.Log.Info("leadership was not taken over", "err", err)
 		if !clock.Sleep(ctx, 2*poll) {
 			break
 		}
@@ -97,15 +97,15 @@ func (o *Ops) transfer(ctx context.Context, _ wire.NodeID, q *transferCall) (*no
 
 // VerifyTables writes a mark into the log. Each table keeps a copy of itself at the mark until a
 // node asks for the hash.
-func (o *Ops) VerifyTables(ctx context.Context) (admin.VerifyResult, error) {
-	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop, Mark: true})
+func (s *Service) VerifyTables(ctx context.Context) (admin.VerifyResult, error) {
+	r, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop, Mark: true})
 	if err != nil {
 		return admin.VerifyResult{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	nodes := o.Table.Nodes()
-	replies, errs := allnodes.Call[hashReply](ctx, o.ask, nodes, wire.CallHash, hashCall{Index: r.Index})
+	nodes := s.Table.Nodes()
+	replies, errs := allnodes.Call[hashReply](ctx, s.ask, nodes, wire.CallHash, hashCall{Index: r.Index})
 	v := admin.VerifyResult{Index: r.Index, Agree: true}
 	for i, node := range nodes {
 		one := admin.VerifyNode{Name: node.Name, Index: r.Index}
@@ -121,11 +121,11 @@ func (o *Ops) VerifyTables(ctx context.Context) (admin.VerifyResult, error) {
 }
 
 // hash hashes this node's table as it was at a mark.
-func (o *Ops) hash(ctx context.Context, _ wire.NodeID, q *hashCall) (*hashReply, error) {
-	if err := o.Table.WaitApplied(ctx, q.Index); err != nil {
-		return nil, wire.Errorf(wire.Timeout, "this node has applied %d so far", o.Table.Applied())
+func (s *Service) hash(ctx context.Context, _ wire.NodeID, q *hashCall) (*hashReply, error) {
+	if err := s.Table.WaitApplied(ctx, q.Index); err != nil {
+		return nil, wire.Errorf(wire.Timeout, "this node has applied %d so far", s.Table.Applied())
 	}
-	view := o.Table.TakeMark(q.Index)
+	view := s.Table.TakeMark(q.Index)
 	if view == nil {
 		return nil, wire.Errorf(wire.NotReady,
 			"there is no copy of the table at %d: the table was restored from a snapshot or another check ran; try again", q.Index)
@@ -133,13 +133,13 @@ func (o *Ops) hash(ctx context.Context, _ wire.NodeID, q *hashCall) (*hashReply,
 	return &hashReply{Hash: view.Hash()}, nil
 }
 
-func (o *Ops) TakeSnapshot(ctx context.Context) (admin.SnapshotResult, error) {
-	if err := o.Store.Snapshot(ctx); err != nil {
+func (s *Service) TakeSnapshot(ctx context.Context) (admin.SnapshotResult, error) {
+	if err := s.Store.Snapshot(ctx); err != nil {
 		return admin.SnapshotResult{}, err
 	}
-	st := o.Store.Stats()
+	st := s.Store.Stats()
 	return admin.SnapshotResult{
-		Node: o.Name, ID: fmt.Sprintf("%d-%d", st.SnapshotTerm, st.SnapshotIndex),
+		Node: s.Name, ID: fmt.Sprintf("%d-%d", st.SnapshotTerm, st.SnapshotIndex),
 		Index: st.SnapshotIndex, Bytes: uint64(st.SnapshotBytes),
 	}, nil
 }

@@ -11,16 +11,16 @@ import (
 )
 
 // SetReaction sets or removes a user's reaction.
-func (o *Ops) SetReaction(ctx context.Context, of admin.ConversationRef, seq uint64, key string, set bool) error {
+func (s *Service) SetReaction(ctx context.Context, of admin.ConversationRef, seq uint64, key string, set bool) error {
 	kind := store.Unreact
 	if set {
 		kind = store.React
 	}
-	return o.revise(ctx, revisionOf(kind, of, seq, []byte(key)))
+	return s.revise(ctx, revisionOf(kind, of, seq, []byte(key)))
 }
 
 // Reactions returns a page of who has reacted to a message.
-func (o *Ops) Reactions(ctx context.Context, of admin.ConversationRef, seq uint64, q admin.ReactionQuery) (admin.ReactionPage, error) {
+func (s *Service) Reactions(ctx context.Context, of admin.ConversationRef, seq uint64, q admin.ReactionQuery) (admin.ReactionPage, error) {
 	var out admin.ReactionPage
 	cursor, err := base64.RawURLEncoding.DecodeString(q.Cursor)
 	if err != nil {
@@ -31,7 +31,7 @@ func (o *Ops) Reactions(ctx context.Context, of admin.ConversationRef, seq uint6
 		Seq:       store.Seq(seq), Key: q.Key, Limit: q.Limit,
 	}
 	ask.After.Key, ask.After.User, _ = strings.Cut(string(cursor), "\x00")
-	page, found, err := ask.Ask(o.asking(ctx))
+	page, found, err := ask.Ask(s.asking(ctx))
 	if err != nil {
 		return out, err
 	}

@@ -43,20 +43,20 @@ type rebalance struct {
 }
 
 // Rebalance computes each node's share and starts moving clients. Rate 0 only reports.
-func (o *Ops) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, error) {
-	check := o.caughtUp
+func (s *Service) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, error) {
+	check := s.caughtUp
 	if rate > 0 { // without a quorum, the operator learns this at once
-		check = func() error { return o.Quorum.Refresh(ctx) }
+		check = func() error { return s.Quorum.Refresh(ctx) }
 	}
 	if err := check(); err != nil {
 		return admin.Rebalance{}, err
 	}
-	nodes := o.upNodes()
-	out := o.askRebalance(ctx, nodes, rebalanceCall{})
+	nodes := s.upNodes()
+	out := s.askRebalance(ctx, nodes, rebalanceCall{})
 	if rate == 0 {
 		return out, nil
 	}
-	takers := o.anyTakers()
+	takers := s.anyTakers()
 	var share []assign.Node
 	target := uint32(0)
 	for i, one := range out.Nodes {
@@ -75,20 +75,20 @@ func (o *Ops) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, erro
 	if target == 0 {
 		target = uint32(assign.Share(share))
 	}
-	return o.askRebalance(ctx, nodes, rebalanceCall{Rate: rate, Target: target}), nil
+	return s.askRebalance(ctx, nodes, rebalanceCall{Rate: rate, Target: target}), nil
 }
 
 // anyTakers returns the Takers of all transports, each once and ordered by id.
-func (o *Ops) anyTakers() (nodes []assign.Node) {
+func (s *Service) anyTakers() (nodes []assign.Node) {
 	for _, transport := range transports.Names {
-		nodes = append(nodes, o.Takers(transport)...)
+		nodes = append(nodes, s.Takers(transport)...)
 	}
 	slices.SortFunc(nodes, func(a, b assign.Node) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.CompactFunc(nodes, func(a, b assign.Node) bool { return a.ID == b.ID })
 }
 
-func (o *Ops) askRebalance(ctx context.Context, nodes []raftfsm.Node, q rebalanceCall) admin.Rebalance {
-	states, errs := askAll[admin.RebalanceNode](ctx, o, nodes, wire.CallRebalance, q)
+func (s *Service) askRebalance(ctx context.Context, nodes []raftfsm.Node, q rebalanceCall) admin.Rebalance {
+	states, errs := askAll[admin.RebalanceNode](ctx, s, nodes, wire.CallRebalance, q)
 	out := admin.Rebalance{Nodes: states}
 	for i, err := range errs {
 		if err != nil {
@@ -100,14 +100,14 @@ func (o *Ops) askRebalance(ctx context.Context, nodes []raftfsm.Node, q rebalanc
 }
 
 // rebalanceHere starts moving clients away from this node, or only reports the progress.
-func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) (*admin.RebalanceNode, error) {
-	r := &o.rebalance
+func (s *Service) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) (*admin.RebalanceNode, error) {
+	r := &s.rebalance
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	count := o.Gateway.Count()
+	count := s.Gateway.Count()
 	if q.Target == endRebalance {
 		r.ended = r.moving
-	} else if q.Rate > 0 && !o.Member.Draining() {
+	} else if q.Rate > 0 && !s.Member.Draining() {
 		r.ended = false
 		r.target, r.rate = max(int(q.Target), 1), q.Rate
 		if !r.moving {
@@ -115,39 +115,39 @@ func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) 
 		}
 		if !r.moving && count > r.target {
 			r.moving = true
-			o.Log.Info("rebalancing: clients are asked to move", "clients", count, "target", r.target, "rate", r.rate)
+			s.Log.Info("rebalancing: clients are asked to move", "clients", count, "target", r.target, "rate", r.rate)
 			work.Wake(r.wake)
 		}
 	}
 	return &admin.RebalanceNode{
-		Name: o.Name, Clients: uint32(count), Target: uint32(r.target), Moved: uint32(r.moved), Moving: r.moving,
+		Name: s.Name, Clients: uint32(count), Target: uint32(r.target), Moved: uint32(r.moved), Moving: r.moving,
 	}, nil
 }
 
 // Run moves clients away from this node during each rebalance, and keeps the figures of the last
 // hour, until ctx ends.
-func (o *Ops) Run(ctx context.Context) {
-	defer o.probes.calls.Wait() // they may outlast their look-ups by a moment
+func (s *Service) Run(ctx context.Context) {
+	defer s.probes.calls.Wait() // they may outlast their look-ups by a moment
 	var background work.Group
 	defer background.Wait()
-	background.Go(func() { o.keepRecent(ctx) })
-	background.Go(func() { o.followMembers(ctx) })
+	background.Go(func() { s.keepRecent(ctx) })
+	background.Go(func() { s.followMembers(ctx) })
 	for {
 		select {
-		case <-o.rebalance.wake:
+		case <-s.rebalance.wake:
 		case <-ctx.Done():
 			return
 		}
-		o.moveClients(ctx)
+		s.moveClients(ctx)
 	}
 }
 
 // mover is one run of moveClients.
 type mover struct {
-	o      *Ops
-	target int
-	asked  map[*gateway.Session]bool // asked to move, and still here
-	sent   []sentTo                  // oldest first
+	service *Service
+	target  int
+	asked   map[*gateway.Session]bool // asked to move, and still here
+	sent    []sentTo                  // oldest first
 }
 
 // sentTo is a client that was sent to a node whose figure may not count the client yet.
@@ -161,29 +161,29 @@ type sentTo struct {
 //
 // A session stays in asked for as long as the gateway may count it. Otherwise it would look like one
 // that has yet to be asked, and another client would move in its place.
-func (o *Ops) moveClients(ctx context.Context) {
-	r := &o.rebalance
-	m := &mover{o: o, asked: map[*gateway.Session]bool{}}
+func (s *Service) moveClients(ctx context.Context) {
+	r := &s.rebalance
+	m := &mover{service: s, asked: map[*gateway.Session]bool{}}
 	credit, lastMove := 0.0, clock.Now()
 	for {
-		for s := range m.asked {
-			if !o.Gateway.Has(s) {
-				delete(m.asked, s)
+		for session := range m.asked {
+			if !s.Gateway.Has(session) {
+				delete(m.asked, session)
 			}
 		}
 		r.mu.Lock()
 		m.target = r.target
-		excess := o.Gateway.Count() - len(m.asked) - r.target
+		excess := s.Gateway.Count() - len(m.asked) - r.target
 		if r.ended {
 			excess = 0
 		}
 		stuck := excess > 0 && len(m.asked) == 0 && clock.Now()-lastMove > moveTimeout
-		if o.Member.Draining() || excess <= 0 && len(m.asked) == 0 || stuck {
+		if s.Member.Draining() || excess <= 0 && len(m.asked) == 0 || stuck {
 			r.moving = false
 			if stuck {
-				o.Log.Warn("rebalancing ended: the other nodes take no more clients", "clients", o.Gateway.Count(), "target", r.target)
+				s.Log.Warn("rebalancing ended: the other nodes take no more clients", "clients", s.Gateway.Count(), "target", r.target)
 			} else {
-				o.Log.Info("rebalanced", "clients", o.Gateway.Count(), "moved", r.moved)
+				s.Log.Info("rebalanced", "clients", s.Gateway.Count(), "moved", r.moved)
 			}
 			r.mu.Unlock()
 			return
@@ -215,15 +215,15 @@ func (m *mover) ask(some int) (told int) {
 	}
 	places := map[string][]assign.Node{}
 	for _, transport := range transports.Names {
-		nodes := m.o.Takers(transport)
-		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.o.Self }); len(nodes) > 0 {
+		nodes := m.service.Takers(transport)
+		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.service.Self }); len(nodes) > 0 {
 			places[transport] = nodes
 		}
 	}
 	// A node's figure includes a client two renewals after the login. The login itself takes some
 	// time, too.
-	settled := clock.Now() + 2*m.o.Timings.Renew + time.Second
-	m.o.Gateway.Sessions(func(s *gateway.Session) bool {
+	settled := clock.Now() + 2*m.service.Timings.Renew + time.Second
+	m.service.Gateway.Sessions(func(s *gateway.Session) bool {
 		if _, holder := s.Slots(); holder || m.asked[s] { // a holder would take all its slots along
 			return true
 		}

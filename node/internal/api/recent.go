@@ -45,25 +45,25 @@ const (
 )
 
 // keepRecent adds a sample at the end of each step.
-func (o *Ops) keepRecent(ctx context.Context) {
-	before := o.totals()
-	for step := hour.StepAt(o.now()) + 1; clock.Sleep(ctx, min(hour.End(step).Sub(o.now()), hour.Step)); {
-		now := o.totals()
+func (s *Service) keepRecent(ctx context.Context) {
+	before := s.totals()
+	for step := hour.StepAt(s.now()) + 1; clock.Sleep(ctx, min(hour.End(step).Sub(s.now()), hour.Step)); {
+		now := s.totals()
 		sample := now.since(before)
-		sample.Source, sample.Step, sample.Clients = o.recent.source, step, uint32(o.Gateway.Count())
-		o.recent.book.Add(step, sample)
+		sample.Source, sample.Step, sample.Clients = s.recent.source, step, uint32(s.Gateway.Count())
+		s.recent.book.Add(step, sample)
 		before = now
 		if clock.Sleep(ctx, settling) {
-			o.copyRecent(ctx, o.nextNode(), false)
+			s.copyRecent(ctx, s.nextNode(), false)
 		}
-		step = hour.StepAt(o.now()) + 1
+		step = hour.StepAt(s.now()) + 1
 	}
 }
 
 // nextNode returns the node that follows this one in a ring of all that are up, if there is one.
-func (o *Ops) nextNode() []raftfsm.Node {
-	nodes := o.upNodes()
-	i := slices.IndexFunc(nodes, func(n raftfsm.Node) bool { return n.ID == o.Self })
+func (s *Service) nextNode() []raftfsm.Node {
+	nodes := s.upNodes()
+	i := slices.IndexFunc(nodes, func(n raftfsm.Node) bool { return n.ID == s.Self })
 	if i < 0 || len(nodes) == 1 {
 		return nil
 	}
@@ -71,52 +71,52 @@ func (o *Ops) nextNode() []raftfsm.Node {
 }
 
 // copyRecent adds the samples of other nodes, and returns those nodes that did not answer.
-func (o *Ops) copyRecent(ctx context.Context, nodes []raftfsm.Node, ownOnly bool) (failed []admin.NodeError) {
-	marks := o.recent.book.Marks()
-	replies, errs := askAll[recentReply](ctx, o, nodes, wire.CallRecent, recentCall{marks[:min(len(marks), maxMarks)], ownOnly})
+func (s *Service) copyRecent(ctx context.Context, nodes []raftfsm.Node, ownOnly bool) (failed []admin.NodeError) {
+	marks := s.recent.book.Marks()
+	replies, errs := askAll[recentReply](ctx, s, nodes, wire.CallRecent, recentCall{marks[:min(len(marks), maxMarks)], ownOnly})
 	for _, r := range replies {
-		o.recent.book.Add(hour.StepAt(o.now()), r.Samples...)
+		s.recent.book.Add(hour.StepAt(s.now()), r.Samples...)
 	}
 	return failures(nodes, errs)
 }
 
-func (o *Ops) recentHere(_ context.Context, _ wire.NodeID, q *recentCall) (*recentReply, error) {
+func (s *Service) recentHere(_ context.Context, _ wire.NodeID, q *recentCall) (*recentReply, error) {
 	var only hour.Source
 	if q.OwnOnly {
-		only = o.recent.source
+		only = s.recent.source
 	}
-	return &recentReply{o.recent.book.Missing(q.Marks, only, maxSamples)}, nil
+	return &recentReply{s.recent.book.Missing(q.Marks, only, maxSamples)}, nil
 }
 
 // Recent returns the figures of the last hour. It works without a quorum.
-func (o *Ops) Recent(ctx context.Context) (admin.Recent, error) {
-	if err := o.gone(); err != nil {
+func (s *Service) Recent(ctx context.Context) (admin.Recent, error) {
+	if err := s.gone(); err != nil {
 		return admin.Recent{}, err
 	}
-	last := hour.StepAt(o.now().Add(-settling))
-	o.recent.mu.Lock()
-	out := o.recent.answer
-	o.recent.mu.Unlock()
+	last := hour.StepAt(s.now().Add(-settling))
+	s.recent.mu.Lock()
+	out := s.recent.answer
+	s.recent.mu.Unlock()
 	if out.At.Equal(hour.End(last)) {
 		return out, nil
 	}
 	out = admin.Recent{At: hour.End(last), StepSeconds: uint32(hour.Step / time.Second)}
-	o.copyRecent(ctx, o.nextNode(), false) // this node may have just started
-	others := slices.DeleteFunc(o.upNodes(), func(n raftfsm.Node) bool { return n.ID == o.Self })
-	out.Errors = o.copyRecent(ctx, others, true)
+	s.copyRecent(ctx, s.nextNode(), false) // this node may have just started
+	others := slices.DeleteFunc(s.upNodes(), func(n raftfsm.Node) bool { return n.ID == s.Self })
+	out.Errors = s.copyRecent(ctx, others, true)
 	bounds := new(raftgroup.Durations).Read().Bounds
-	for _, s := range o.recent.book.Sums(last) {
+	for _, sum := range s.recent.book.Sums(last) {
 		out.Steps = append(out.Steps, admin.RecentStep{
-			At: hour.End(s.Step), Clients: s.Clients, Messages: s.Messages, Failures: s.Failures,
-			P50US: quantileUS(bounds, s.Took, 0.5), P99US: quantileUS(bounds, s.Took, 0.99),
+			At: hour.End(sum.Step), Clients: sum.Clients, Messages: sum.Messages, Failures: sum.Failures,
+			P50US: quantileUS(bounds, sum.Took, 0.5), P99US: quantileUS(bounds, sum.Took, 0.99),
 		})
 	}
 	if err := context.Cause(ctx); err != nil { // nodes may be missing because the caller is gone
 		return out, err
 	}
-	o.recent.mu.Lock()
-	defer o.recent.mu.Unlock()
-	o.recent.answer = out
+	s.recent.mu.Lock()
+	defer s.recent.mu.Unlock()
+	s.recent.answer = out
 	return out, nil
 }
 
@@ -150,9 +150,9 @@ var refusedByGateway = []gateway.Drop{
 	gateway.DropClientRate, gateway.DropClientBytes, gateway.DropTenantRate, gateway.DropTenantBytes,
 }
 
-func (o *Ops) totals() totals {
-	gw, routed := o.Gateway.Stats(), o.Router.Stats()
-	t := totals{messages: gw.MessagesIn.Load() + o.recent.sent.Load(), failures: routed.NotStored.Load()}
+func (s *Service) totals() totals {
+	gw, routed := s.Gateway.Stats(), s.Router.Stats()
+	t := totals{messages: gw.MessagesIn.Load() + s.recent.sent.Load(), failures: routed.NotStored.Load()}
 	drops := gw.Drops()
 	for _, why := range refusedByGateway {
 		t.failures += drops[why]

@@ -21,19 +21,19 @@ type viewReply struct {
 const incidentsWait = 500 * time.Millisecond
 
 // remembered returns the last refusals of a client on this node, and the end of its last session.
-func (o *Ops) remembered(c wire.ClientID) []refusal.Record {
-	return o.Gateway.Refusals().Last(c)
+func (s *Service) remembered(c wire.ClientID) []refusal.Record {
+	return s.Gateway.Refusals().Last(c)
 }
 
 // incidents asks all nodes what they remember of a client. A node that does not answer is left out.
 // A look-up that has already waited for an election gives the former leader less time.
-func (o *Ops) incidents(ctx context.Context, c wire.ClientID, waited time.Duration) (all []admin.Incident) {
+func (s *Service) incidents(ctx context.Context, c wire.ClientID, waited time.Duration) (all []admin.Incident) {
 	ctx, cancel := context.WithTimeout(ctx, min(incidentsWait, max(3*incidentsWait-waited, incidentsWait/4)))
 	defer cancel()
-	nodes := o.upNodes()
-	replies, _ := allnodes.Call[viewReply](ctx, o.ask, nodes, wire.CallView, viewCall{Client: c})
+	nodes := s.upNodes()
+	replies, _ := allnodes.Call[viewReply](ctx, s.ask, nodes, wire.CallView, viewCall{Client: c})
 	for i, r := range replies {
-		all = append(all, incidentsOf(nodes[i].Name, r.Last, o.now())...)
+		all = append(all, incidentsOf(nodes[i].Name, r.Last, s.now())...)
 	}
 	return latest(all)
 }

@@ -24,30 +24,30 @@ import (
 
 // Restore brings a backup into this cluster. Its private groups are closed before its conversations take effect.
 // Their writer checks them completely, and takes all or none. The rest of the table follows.
-func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error {
-	return o.RestoreAfter(ctx, backup, replace, func() error { return nil })
+func (s *Service) Restore(ctx context.Context, backup io.Reader, replace bool) error {
+	return s.RestoreAfter(ctx, backup, replace, func() error { return nil })
 }
 
 // RestoreAfter is Restore. It calls begin after the checks of the cluster, and before the first change.
-func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
+func (s *Service) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
 	h, err := readHead(backup)
 	if err != nil {
 		return err
 	}
-	err = o.restore(ctx, h, backup, replace, begin)
+	err = s.restore(ctx, h, backup, replace, begin)
 	if info := h.info(); err == nil {
-		o.FirstRestore.Record(info.Cluster, info.Made)
+		s.FirstRestore.Record(info.Cluster, info.Made)
 	}
 	return err
 }
 
 // restore reads the rest of a backup after its head.
-func (o *Ops) restore(ctx context.Context, h *backupHead, backup io.Reader, replace bool, begin func() error) error {
+func (s *Service) restore(ctx context.Context, h *backupHead, backup io.Reader, replace bool, begin func() error) error {
 	saved := access.NewSavedRules(h.GroupRules)
-	if err := o.mayRestore(ctx, h, saved, replace); err != nil {
+	if err := s.mayRestore(ctx, h, saved, replace); err != nil {
 		return err
 	}
-	unset, err := o.unsetModes(ctx, h)
+	unset, err := s.unsetModes(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -55,53 +55,53 @@ func (o *Ops) restore(ctx context.Context, h *backupHead, backup io.Reader, repl
 		return err
 	}
 	if h.lacksMessages() {
-		o.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
+		s.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
 	}
 	if h.Conversations > 0 {
 		var unclosed error // the writer would only report an incomplete backup
-		held := holdEnd(backup, h.Conversations, func() error { unclosed = o.closeGroups(ctx, saved, unset); return unclosed })
-		if err := o.restoreConversations(ctx, held, h.Conversations); err != nil {
+		held := holdEnd(backup, h.Conversations, func() error { unclosed = s.closeGroups(ctx, saved, unset); return unclosed })
+		if err := s.restoreConversations(ctx, held, h.Conversations); err != nil {
 			return cmp.Or(unclosed, err)
 		}
 	}
-	if replace && h.Cluster == o.Table.ClusterID() { // this cluster still has its keys and bans
-		if err := o.closeGroups(ctx, saved, unset); err != nil {
+	if replace && h.Cluster == s.Table.ClusterID() { // this cluster still has its keys and bans
+		if err := s.closeGroups(ctx, saved, unset); err != nil {
 			return err
 		}
-		return o.fenceRestore(ctx)
+		return s.fenceRestore(ctx)
 	}
 	// The caller may go now. Half a restored table would help nobody.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreWait)
 	defer cancel()
-	up := o.upNodes()
-	if err := o.restoreTable(ctx, h, saved, unset); err != nil {
+	up := s.upNodes()
+	if err := s.restoreTable(ctx, h, saved, unset); err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
 			WithHint("run the command again, with --replace")
 	}
-	if err := o.closeNewerGroups(ctx, h); err != nil {
+	if err := s.closeNewerGroups(ctx, h); err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private rooms that are newer than it may be open: %v", err).
 			WithHint("run the command again, with --replace")
 	}
-	o.awaitReturn(ctx, up)
-	return o.fenceRestore(ctx)
+	s.awaitReturn(ctx, up)
+	return s.fenceRestore(ctx)
 }
 
 // unsetModes returns what the groups without a setting count as when a backup's rules are merged into the table's.
 // The table has a say only if the messages that it protects outlast the restore, which they do in a database, and
 // if that database has recorded its rules.
-func (o *Ops) unsetModes(ctx context.Context, h *backupHead) (access.Unset, error) {
-	rules := o.Access.Rules()
+func (s *Service) unsetModes(ctx context.Context, h *backupHead) (access.Unset, error) {
+	rules := s.Access.Rules()
 	unset := access.Unset{Saved: rules.UnsetAt(h.FeatureLevel)}
 	opens := slices.ContainsFunc(h.GroupRules, func(r raftfsm.GroupRule) bool { return r.Flags&raftfsm.GroupOpen != 0 })
-	if !opens || !o.Coordinator.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
+	if !opens || !s.Coordinator.InDatabase() || h.Conversations > 0 || h.info().ClosesNewerRooms() {
 		return unset, nil
 	}
-	if _, err := o.storeTimeline(ctx, storeWait); err != nil { // a new cluster may have no writer yet
+	if _, err := s.storeTimeline(ctx, storeWait); err != nil { // a new cluster may have no writer yet
 		return unset, err
 	}
-	changes, _, err := o.storeHas(ctx)
+	changes, _, err := s.storeHas(ctx)
 	if changes {
-		unset.Table = rules.UnsetAt(o.Table.FeatureLevel())
+		unset.Table = rules.UnsetAt(s.Table.FeatureLevel())
 	}
 	return unset, err
 }
@@ -111,15 +111,15 @@ const namesPerLine = 100
 
 // closeNewerGroups makes the groups private whose access nobody knows. They are in the database and newer than a
 // backup whose cluster may have recorded no rules there. It follows restoreTable.
-func (o *Ops) closeNewerGroups(ctx context.Context, h *backupHead) error {
-	if !h.info().ClosesNewerRooms() || !o.Coordinator.InDatabase() || h.Cluster == o.Table.ClusterID() {
+func (s *Service) closeNewerGroups(ctx context.Context, h *backupHead) error {
+	if !h.info().ClosesNewerRooms() || !s.Coordinator.InDatabase() || h.Cluster == s.Table.ClusterID() {
 		return nil
 	}
-	groups, err := o.Coordinator.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
+	groups, err := s.Coordinator.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
 	if err != nil {
 		return err
 	}
-	table := o.Table.GroupRules()
+	table := s.Table.GroupRules()
 	var closed []raftfsm.GroupRule
 	for _, g := range groups {
 		known := table.Flags(g.Tenant, g.Name, "")&raftfsm.GroupAccess != 0
@@ -132,43 +132,43 @@ func (o *Ops) closeNewerGroups(ctx context.Context, h *backupHead) error {
 		for _, r := range part {
 			names = append(names, r.Tenant+":"+r.Group)
 		}
-		o.Log.Warn("making rooms private that are newer than the backup, because their access is unknown", "names", names,
+		s.Log.Warn("making rooms private that are newer than the backup, because their access is unknown", "names", names,
 			"hint", "open those that were open: imctl group set GROUP --tenant TENANT --access open")
 	}
-	return o.proposeGroupRules(ctx, closed...)
+	return s.proposeGroupRules(ctx, closed...)
 }
 
 // closeGroups returns once the groups that are private in a backup are private on all nodes.
-func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules, unset access.Unset) error {
-	if err := o.fresh(ctx, "which groups are private"); err != nil {
+func (s *Service) closeGroups(ctx context.Context, saved access.SavedRules, unset access.Unset) error {
+	if err := s.fresh(ctx, "which groups are private"); err != nil {
 		return err
 	}
-	changes := saved.AccessChanges(o.Table.GroupRules(), unset)
+	changes := saved.AccessChanges(s.Table.GroupRules(), unset)
 	if len(changes) > 0 {
-		o.Log.Warn("taking access settings of groups from the backup, which may make groups private",
+		s.Log.Warn("taking access settings of groups from the backup, which may make groups private",
 			"hint", "`imctl group default` and `imctl group show` say what applies now")
 	}
-	if err := o.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
+	if err := s.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
 		return err
 	}
-	return o.fence(ctx, nil)
+	return s.fence(ctx, nil)
 }
 
 // restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
 // install a large backup, so the writer loses its leadership although the backup takes effect.
-func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
-	before, err := o.storeTimeline(ctx, storeWait)
+func (s *Service) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
+	before, err := s.storeTimeline(ctx, storeWait)
 	if err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
 	}
-	defer o.Stored.AnnounceRestore() // also if the outcome is unknown
-	if err = o.Coordinator.Restore(ctx, backup, size); err == nil {
+	defer s.Stored.AnnounceRestore() // also if the outcome is unknown
+	if err = s.Coordinator.Restore(ctx, backup, size); err == nil {
 		return nil
 	}
 	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
 		return err // nothing was changed
 	}
-	if now, err := o.storeTimeline(ctx, restoreWait); err == nil && now > before {
+	if now, err := s.storeTimeline(ctx, restoreWait); err == nil && now > before {
 		return nil
 	}
 	return &admin.Error{
@@ -178,26 +178,26 @@ func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size i
 }
 
 // storeTimeline waits until a majority follows a writer, and returns a number that each restore raises.
-func (o *Ops) storeTimeline(ctx context.Context, wait time.Duration) (store.At, error) {
-	if _, err := o.Coordinator.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
+func (s *Service) storeTimeline(ctx context.Context, wait time.Duration) (store.At, error) {
+	if _, err := s.Coordinator.DoAll(ctx, wait, store.Renewal{}.Op()); err != nil { // it changes nothing
 		return 0, err
 	}
-	r, err := o.read(ctx, store.RulesQuery{})
+	r, err := s.read(ctx, store.RulesQuery{})
 	if r.Timeline != 0 {
 		return r.Timeline, err
 	}
 	// A store without lives has generations. Its next message would reach that of the table.
-	return store.At(max(wire.Epoch(r.At).Generation(), o.Table.Generation())), err
+	return store.At(max(wire.Epoch(r.At).Generation(), s.Table.Generation())), err
 }
 
 // restoreWait limits how long settings, keys and bans take.
 const restoreWait = 2 * time.Minute
 
-func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedRules, replace bool) error {
-	if err := o.fresh(ctx, "whether this cluster is empty"); err != nil {
+func (s *Service) mayRestore(ctx context.Context, h *backupHead, saved access.SavedRules, replace bool) error {
+	if err := s.fresh(ctx, "whether this cluster is empty"); err != nil {
 		return err
 	}
-	if needs, level := h.FeatureLevel, o.Table.FeatureLevel(); level < needs {
+	if needs, level := h.FeatureLevel, s.Table.FeatureLevel(); level < needs {
 		return admin.Errorf(admin.StatusConflict, "this cluster cannot restore backups of feature level %d yet: it has agreed on %d", needs, level).
 			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
 	}
@@ -205,22 +205,22 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedR
 		return nil
 	}
 	var has []string
-	if len(o.Table.APIKeys()) > 0 {
+	if len(s.Table.APIKeys()) > 0 {
 		has = append(has, "API keys")
 	}
-	if len(o.Table.Bans()) > 0 {
+	if len(s.Table.Bans()) > 0 {
 		has = append(has, "bans")
 	}
-	if o.Table.HasBlocks() {
+	if s.Table.HasBlocks() {
 		has = append(has, "blocks")
 	}
-	if own, err := o.hasOwnRules(ctx, h, saved); err != nil {
+	if own, err := s.hasOwnRules(ctx, h, saved); err != nil {
 		return err
 	} else if own {
 		has = append(has, "rules for groups")
 	}
 	if h.Conversations > 0 {
-		changes, sessions, err := o.storeHas(ctx)
+		changes, sessions, err := s.storeHas(ctx)
 		if err != nil {
 			return err
 		}
@@ -241,11 +241,11 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedR
 
 // hasOwnRules reports whether somebody has set rules for groups in this cluster. It leaves out those that came
 // with the database, and those of an attempt to restore this backup that failed after closeGroups.
-func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.SavedRules) (bool, error) {
-	resumes := h.Conversations > 0 && h.Cluster != o.Table.ClusterID()
-	for r := range o.Table.GroupRules().All() {
+func (s *Service) hasOwnRules(ctx context.Context, h *backupHead, saved access.SavedRules) (bool, error) {
+	resumes := h.Conversations > 0 && h.Cluster != s.Table.ClusterID()
+	for r := range s.Table.GroupRules().All() {
 		if name := (raftfsm.GroupRule{Tenant: r.Tenant, Group: r.Group}); !resumes || r.Flags != saved[name]&raftfsm.GroupAccess {
-			inherited, err := o.Coordinator.InheritsRules(ctx)
+			inherited, err := s.Coordinator.InheritsRules(ctx)
 			return !inherited, err
 		}
 	}
@@ -254,19 +254,19 @@ func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.Saved
 
 // storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
 // answer.
-func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
-	if o.Coordinator.InDatabase() {
-		r, err := o.read(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
+func (s *Service) storeHas(ctx context.Context) (changes, sessions bool, err error) {
+	if s.Coordinator.InDatabase() {
+		r, err := s.read(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
 		var st mqttstate.Stats
 		if err == nil {
-			st, err = o.Stored.Stats(ctx)
+			st, err = s.Stored.Stats(ctx)
 		}
 		if err != nil {
 			return false, false, err
 		}
 		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
 	}
-	for _, c := range o.Coordinator.Nodes(ctx) {
+	for _, c := range s.Coordinator.Nodes(ctx) {
 		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
 	}
 	return changes, sessions, nil
@@ -274,28 +274,28 @@ func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) 
 
 // restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be
 // repeated.
-func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules, unset access.Unset) error {
+func (s *Service) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules, unset access.Unset) error {
 	// First, so that private groups are open for as short a time as possible. A database has writers that are newer
 	// than the backup's.
-	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules(), unset, o.Coordinator.InDatabase())...); err != nil {
+	if err := s.proposeGroupRules(ctx, saved.Changes(s.Table.GroupRules(), unset, s.Coordinator.InDatabase())...); err != nil {
 		return err
 	}
-	o.Coordinator.AwaitRecord(ctx) // a new generation merges the record into the table
-	if h.Cluster != o.Table.ClusterID() {
-		if err := o.newGeneration(ctx, h); err != nil {
+	s.Coordinator.AwaitRecord(ctx) // a new generation merges the record into the table
+	if h.Cluster != s.Table.ClusterID() {
+		if err := s.newGeneration(ctx, h); err != nil {
 			return err
 		}
 	}
-	s := h.Settings
-	commands := []*raftfsm.Command{{Kind: raftfsm.KindSetSettings, Inherited: s.Inherited, Settings: raftfsm.SettingsChange{
-		Duplicate: &s.Duplicate, Voters: &s.Voters, OnePerClass: &s.OnePerClass, LoginKeys: h.LoginKeys[:min(len(h.LoginKeys), raftfsm.MaxNodes)],
+	settings := h.Settings
+	commands := []*raftfsm.Command{{Kind: raftfsm.KindSetSettings, Inherited: settings.Inherited, Settings: raftfsm.SettingsChange{
+		Duplicate: &settings.Duplicate, Voters: &settings.Voters, OnePerClass: &settings.OnePerClass, LoginKeys: h.LoginKeys[:min(len(h.LoginKeys), raftfsm.MaxNodes)],
 	}}}
 	// A backup without these settings leaves those of the founding in force. This cluster's lease may be longer.
-	if s.RemoveAfter != 0 && leader.CheckRemoveAfter(s.RemoveAfter, o.Timings.Lease) == nil {
-		commands[0].Settings.RemoveAfter = &s.RemoveAfter
+	if settings.RemoveAfter != 0 && leader.CheckRemoveAfter(settings.RemoveAfter, s.Timings.Lease) == nil {
+		commands[0].Settings.RemoveAfter = &settings.RemoveAfter
 	}
-	if s.AutoRebalance {
-		commands[0].Settings.AutoRebalance = &s.AutoRebalance
+	if settings.AutoRebalance {
+		commands[0].Settings.AutoRebalance = &settings.AutoRebalance
 	}
 	commands = append(commands, raftfsm.FormerKeyCommands(h.FormerKeys)...)
 	for _, k := range h.APIKeys {
@@ -310,7 +310,7 @@ func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.Save
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(64)
 	for _, c := range commands {
-		g.Go(func() error { _, err := o.propose(gctx, c); return err })
+		g.Go(func() error { _, err := s.propose(gctx, c); return err })
 	}
 	return g.Wait()
 }
@@ -320,12 +320,12 @@ const returnWait = 5 * time.Second
 
 // awaitReturn waits until nodes have begun their next incarnation after a new generation, and this one has its
 // lease. Until then they refuse logins.
-func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
+func (s *Service) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
 	isDown := func(n raftfsm.Node) bool {
-		now, member := o.Table.Node(n.ID)
+		now, member := s.Table.Node(n.ID)
 		return member && now.State == raftfsm.Down
 	}
-	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || o.Owner.Current() == nil || o.leaseLeft() <= 0; {
+	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || s.Owner.Current() == nil || s.leaseLeft() <= 0; {
 		if clock.Now() > end || !clock.Sleep(ctx, poll) {
 			return
 		}
@@ -334,23 +334,23 @@ func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
 
 // newGeneration makes epochs and message numbers higher than all that the lost cluster gave out,
 // also after the backup. Programs and devices remember them.
-func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
-	written, err := o.Coordinator.DatabaseGeneration(ctx)
+func (s *Service) newGeneration(ctx context.Context, h *backupHead) error {
+	written, err := s.Coordinator.DatabaseGeneration(ctx)
 	if err != nil {
 		return err
 	}
 	want := int(h.Generation) + raftfsm.RestoredGeneration
-	if written > o.Table.Generation() { // by a cluster that was restored before
+	if written > s.Table.Generation() { // by a cluster that was restored before
 		want = max(want, int(written)+1)
 	}
-	if next := uint16(min(want, math.MaxUint16)); next > o.Table.Generation() {
-		if _, err := o.propose(ctx, o.Table.Recovery(next, o.now())); err != nil {
+	if next := uint16(min(want, math.MaxUint16)); next > s.Table.Generation() {
+		if _, err := s.propose(ctx, s.Table.Recovery(next, s.now())); err != nil {
 			return err
 		}
 	}
-	if h.Conversations == 0 && !o.Coordinator.InDatabase() {
+	if h.Conversations == 0 && !s.Coordinator.InDatabase() {
 		return nil
 	}
-	_, err = o.Coordinator.DoAll(ctx, restoreWait, store.Renewal{Recoveries: o.Table.Generation()}.Op())
+	_, err = s.Coordinator.DoAll(ctx, restoreWait, store.Renewal{Recoveries: s.Table.Generation()}.Op())
 	return err
 }

@@ -33,8 +33,8 @@ func revisionRefusal(kind store.Kind, answer store.Answer) error {
 	return nil
 }
 
-func (o *Ops) revise(ctx context.Context, op store.Op) error {
-	answer, err := o.doOnce(ctx, op)
+func (s *Service) revise(ctx context.Context, op store.Op) error {
+	answer, err := s.doOnce(ctx, op)
 	if err != nil {
 		return err
 	}
@@ -42,13 +42,13 @@ func (o *Ops) revise(ctx context.Context, op store.Op) error {
 }
 
 // Edit replaces the payload of a message.
-func (o *Ops) Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error {
-	return o.revise(ctx, revisionOf(store.Edit, of, seq, payload))
+func (s *Service) Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error {
+	return s.revise(ctx, revisionOf(store.Edit, of, seq, payload))
 }
 
 // EditIf is Edit for a message that must still have the text of a version.
-func (o *Ops) EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error {
+func (s *Service) EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error {
 	op := revisionOf(store.Edit, of, seq, payload)
 	op.IfVersion = store.At(version)
-	return o.revise(ctx, op)
+	return s.revise(ctx, op)
 }

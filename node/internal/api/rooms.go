@@ -11,8 +11,8 @@ import (
 )
 
 // AddRoom sets History and Data.
-func (o *Ops) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSettings) error {
-	room, err := store.AskRoom(o.asking(ctx), group.Tenant, group.Name)
+func (s *Service) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSettings) error {
+	room, err := store.AskRoom(s.asking(ctx), group.Tenant, group.Name)
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,7 @@ func (o *Ops) AddRoom(ctx context.Context, group wire.Topic, to *admin.GroupSett
 }
 
 // SetRoom takes History and Data of a change, which are valid.
-func (o *Ops) SetRoom(ctx context.Context, group wire.Topic, change admin.GroupChange) error {
+func (s *Service) SetRoom(ctx context.Context, group wire.Topic, change admin.GroupChange) error {
 	var setting store.RoomSetting
 	switch change.Data {
 	case "":
@@ -36,15 +36,15 @@ func (o *Ops) SetRoom(ctx context.Context, group wire.Topic, change admin.GroupC
 	if change.History != "" {
 		setting.AllHistory = new(change.History == admin.HistoryAll)
 	}
-	if _, err := o.doOnce(ctx, setting.Op(group.Tenant, group.Name)); err != nil || change.History != admin.HistoryAll {
+	if _, err := s.doOnce(ctx, setting.Op(group.Tenant, group.Name)); err != nil || change.History != admin.HistoryAll {
 		return err
 	}
-	return o.reveal(ctx, group)
+	return s.reveal(ctx, group)
 }
 
 // reveal opens the earlier messages to the members who have joined before the setting.
-func (o *Ops) reveal(ctx context.Context, group wire.Topic) error {
-	return store.EachMember(o.asking(ctx), group.Tenant, group.Name, func(members []store.RosterRow) error {
+func (s *Service) reveal(ctx context.Context, group wire.Topic) error {
+	return store.EachMember(s.asking(ctx), group.Tenant, group.Name, func(members []store.RosterRow) error {
 		var ops []store.Op
 		for _, m := range members {
 			if m.Joined > 0 {
@@ -55,7 +55,7 @@ func (o *Ops) reveal(ctx context.Context, group wire.Topic) error {
 			return nil
 		}
 		announce := store.RoomSetting{Announce: true}.Op(group.Tenant, group.Name)
-		answers, err := o.Coordinator.DoAll(ctx, storeWait, append(ops, announce)...)
+		answers, err := s.Coordinator.DoAll(ctx, storeWait, append(ops, announce)...)
 		if err != nil {
 			return err
 		}
@@ -64,8 +64,8 @@ func (o *Ops) reveal(ctx context.Context, group wire.Topic) error {
 }
 
 // AddStoredGroups makes a page of the groups with connected members one of all groups.
-func (o *Ops) AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error {
-	r, err := o.read(ctx, store.RoomsQuery{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
+func (s *Service) AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error {
+	r, err := s.read(ctx, store.RoomsQuery{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
 	if err != nil {
 		return err
 	}

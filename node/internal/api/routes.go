@@ -13,73 +13,73 @@ import (
 )
 
 // Route looks a client up. A linearizable look-up also asks the owner whether it serves the client.
-func (o *Ops) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
+func (s *Service) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 	out := admin.Route{
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Consistency: q.Consistency, OwnerCheck: admin.OwnerSkipped,
 	}
-	began := o.now()
+	began := s.now()
 	linearizable := q.Consistency == admin.Linearizable
 	var route raftfsm.Route
 	var early *earlyProbe
 	if linearizable {
-		early = o.probeEarly(q.Client)
-		at, err := o.locate(ctx, q.Client)
+		early = s.probeEarly(q.Client)
+		at, err := s.locate(ctx, q.Client)
 		if err != nil {
 			return out, err
 		}
 		route, out.Found, out.Index = at.Route, at.Found, at.Index
 	} else {
-		if err := o.caughtUp(); err != nil {
+		if err := s.caughtUp(); err != nil {
 			return out, err
 		}
-		out.Index = o.Table.Applied()
-		route, out.Found = o.Table.Lookup(q.Client)
+		out.Index = s.Table.Applied()
+		route, out.Found = s.Table.Lookup(q.Client)
 	}
-	o.describeRoute(route, &out)
+	s.describeRoute(route, &out)
 	if out.Found && linearizable {
-		o.checkOwner(ctx, route, early, &out)
+		s.checkOwner(ctx, route, early, &out)
 	}
 	if q.Client.User() == q.Client.ID {
 		if linearizable {
-			if err := o.Table.WaitApplied(ctx, out.Index); err != nil {
+			if err := s.Table.WaitApplied(ctx, out.Index); err != nil {
 				return out, err
 			}
 		}
-		out.Devices = o.devices(q.Client)
+		out.Devices = s.devices(q.Client)
 	}
 	if linearizable {
-		out.Stored, out.Waiting = o.storedSession(ctx, q.Client), o.waitingMessages(ctx, q.Client)
+		out.Stored, out.Waiting = s.storedSession(ctx, q.Client), s.waitingMessages(ctx, q.Client)
 	}
 	if !out.Found && out.Stored != nil && out.Stored.Subscriptions > 0 {
-		out.StoredSubscriptions = o.storedSubscriptions(ctx, q.Client)
+		out.StoredSubscriptions = s.storedSubscriptions(ctx, q.Client)
 	}
 	if linearizable && !out.Found && len(out.Devices) == 0 {
-		out.Incidents = o.incidents(ctx, q.Client, time.Since(began))
+		out.Incidents = s.incidents(ctx, q.Client, time.Since(began))
 	}
 	if q.AllNodes {
-		out.Nodes = o.views(ctx, q.Client)
+		out.Nodes = s.views(ctx, q.Client)
 	}
 	return out, nil
 }
 
 // Where is a linearizable look-up that asks only the leader. It lists the devices of an id that nobody holds.
-func (o *Ops) Where(ctx context.Context, client wire.ClientID) (admin.Route, error) {
+func (s *Service) Where(ctx context.Context, client wire.ClientID) (admin.Route, error) {
 	out := admin.Route{Client: client.ID, Tenant: client.Tenant, Consistency: admin.Linearizable, OwnerCheck: admin.OwnerSkipped}
-	at, err := o.locate(ctx, client)
+	at, err := s.locate(ctx, client)
 	if err != nil {
 		return out, err
 	}
 	out.Found, out.Index = at.Found, at.Index
-	o.describeRoute(at.Route, &out)
+	s.describeRoute(at.Route, &out)
 	if at.Devices {
-		err = o.Table.WaitApplied(ctx, at.Index)
-		out.Devices = o.devices(client)
+		err = s.Table.WaitApplied(ctx, at.Index)
+		out.Devices = s.devices(client)
 	}
 	return out, err
 }
 
-func (o *Ops) locate(ctx context.Context, client wire.ClientID) (quorum.Location, error) {
-	at, err := o.Quorum.Locate(ctx, client)
+func (s *Service) locate(ctx context.Context, client wire.ClientID) (quorum.Location, error) {
+	at, err := s.Quorum.Locate(ctx, client)
 	if err != nil {
 		return at, &admin.Error{
 			Code: wire.Unavailable, Status: admin.StatusUnavailable, Err: err,
@@ -91,40 +91,40 @@ func (o *Ops) locate(ctx context.Context, client wire.ClientID) (quorum.Location
 }
 
 // describeRoute adds what this node knows about the result of a look-up.
-func (o *Ops) describeRoute(route raftfsm.Route, out *admin.Route) {
-	if leader, known := o.Store.Leader(); known { // after the answer, which may have waited for a new one
-		out.Leader = o.Table.NameOf(leader)
+func (s *Service) describeRoute(route raftfsm.Route, out *admin.Route) {
+	if leader, known := s.Store.Leader(); known { // after the answer, which may have waited for a new one
+		out.Leader = s.Table.NameOf(leader)
 	}
 	if !out.Found {
 		return
 	}
 	out.Incarnation, out.Session, out.Epoch = route.Incarnation, route.Session.String(), route.Epoch
-	out.Node = o.Table.NameOf(route.Node)
-	if node, ok := o.Table.Node(route.Node); ok {
+	out.Node = s.Table.NameOf(route.Node)
+	if node, ok := s.Table.Node(route.Node); ok {
 		out.NodeState = node.State.String()
 	}
 }
 
-func (o *Ops) row(r raftfsm.Route) admin.RouteRow {
+func (s *Service) row(r raftfsm.Route) admin.RouteRow {
 	return admin.RouteRow{
-		Client: r.Client.ID, Tenant: r.Client.Tenant, Node: o.Table.NameOf(r.Node),
+		Client: r.Client.ID, Tenant: r.Client.Tenant, Node: s.Table.NameOf(r.Node),
 		Incarnation: r.Incarnation, Session: r.Session.String(), Epoch: r.Epoch,
 	}
 }
 
 // devices are the routes of a user's devices, without the route of the bare user id.
-func (o *Ops) devices(user wire.ClientID) (out []admin.RouteRow) {
-	for _, d := range o.Table.Devices(user, nil) {
+func (s *Service) devices(user wire.ClientID) (out []admin.RouteRow) {
+	for _, d := range s.Table.Devices(user, nil) {
 		if d.ID != "" {
-			out = append(out, o.row(d.Route))
+			out = append(out, s.row(d.Route))
 		}
 	}
 	return out
 }
 
 // checkOwner asks the owner whether it serves the session of a route, since when and from where.
-func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyProbe, out *admin.Route) {
-	reply, age, err := o.askOwner(ctx, route, early)
+func (s *Service) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyProbe, out *admin.Route) {
+	reply, age, err := s.askOwner(ctx, route, early)
 	switch {
 	case err != nil:
 		out.OwnerCheck = admin.OwnerUnreachable
@@ -137,7 +137,7 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyP
 	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
 	out.Description, out.MQTT = reply.Description, connectionOf(reply.Terms)
 	out.Holder, out.Slot, out.Slots = holderOf(reply.Holder), reply.Slot, uint32(reply.Slots)
-	answered := o.now().Add(-age)
+	answered := s.now().Add(-age)
 	out.Incidents = latest(incidentsOf(out.Node, reply.Last, answered))
 	ago := func(ms uint64) time.Time {
 		return answered.Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
@@ -152,9 +152,9 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyP
 }
 
 // views returns the route of a client in every node's own table.
-func (o *Ops) views(ctx context.Context, c wire.ClientID) []admin.RouteView {
-	nodes := o.Table.Nodes()
-	views, errs := askAll[admin.RouteView](ctx, o, nodes, wire.CallView, viewCall{Client: c})
+func (s *Service) views(ctx context.Context, c wire.ClientID) []admin.RouteView {
+	nodes := s.Table.Nodes()
+	views, errs := askAll[admin.RouteView](ctx, s, nodes, wire.CallView, viewCall{Client: c})
 	for i, err := range errs {
 		if err != nil {
 			views[i] = admin.RouteView{Name: nodes[i].Name, Error: err.Error()}
@@ -163,27 +163,27 @@ func (o *Ops) views(ctx context.Context, c wire.ClientID) []admin.RouteView {
 	return views
 }
 
-func (o *Ops) view(_ context.Context, _ wire.NodeID, q *viewCall) (*viewReply, error) {
-	v := &viewReply{admin.RouteView{Name: o.Name, Index: o.Table.Applied()}, o.remembered(q.Client)}
-	if r, ok := o.Table.Lookup(q.Client); ok {
-		v.Found, v.Node, v.Incarnation, v.Epoch = true, o.Table.NameOf(r.Node), r.Incarnation, r.Epoch
+func (s *Service) view(_ context.Context, _ wire.NodeID, q *viewCall) (*viewReply, error) {
+	v := &viewReply{admin.RouteView{Name: s.Name, Index: s.Table.Applied()}, s.remembered(q.Client)}
+	if r, ok := s.Table.Lookup(q.Client); ok {
+		v.Found, v.Node, v.Incarnation, v.Epoch = true, s.Table.NameOf(r.Node), r.Incarnation, r.Epoch
 	}
 	return v, nil
 }
 
-func (o *Ops) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePage, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePage, error) {
+	if err := s.caughtUp(); err != nil {
 		return admin.RoutePage{}, err
 	}
 	var node wire.NodeID
 	if q.Node != "" {
-		v, err := o.find(q.Node)
+		v, err := s.find(q.Node)
 		if err != nil {
 			return admin.RoutePage{}, err
 		}
 		node = v.ID
 	}
-	view := o.Table.Grab()
+	view := s.Table.Grab()
 	rows, next, err := view.Routes(q.Cursor, q.Limit, func(r raftfsm.Route) bool {
 		return (node == 0 || r.Node == node) && (q.Tenant == nil || r.Client.Tenant == *q.Tenant) &&
 			strings.HasPrefix(r.Client.ID, q.Prefix)
@@ -191,22 +191,22 @@ func (o *Ops) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePa
 	if err != nil {
 		return admin.RoutePage{}, admin.Errorf(admin.StatusBadRequest, "cursor: %v", err).WithHint("start again without a cursor")
 	}
-	page := admin.RoutePage{Next: next, Index: view.Index, Stale: o.stale()}
+	page := admin.RoutePage{Next: next, Index: view.Index, Stale: s.stale()}
 	for _, r := range rows {
-		page.Routes = append(page.Routes, o.row(r))
+		page.Routes = append(page.Routes, s.row(r))
 	}
 	if q.Since {
-		o.addSince(ctx, rows, page.Routes)
+		s.addSince(ctx, rows, page.Routes)
 	}
 	return page, nil
 }
 
 // addSince asks the owners of routes when the sessions began.
-func (o *Ops) addSince(ctx context.Context, routes []raftfsm.Route, rows []admin.RouteRow) {
+func (s *Service) addSince(ctx context.Context, routes []raftfsm.Route, rows []admin.RouteRow) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	now := o.now()
-	for i, age := range o.Owner.Ages(ctx, routes) {
+	now := s.now()
+	for i, age := range s.Owner.Ages(ctx, routes) {
 		if age > 0 {
 			rows[i].Since = new(now.Add(-age).UTC().Truncate(time.Millisecond))
 		}
@@ -215,33 +215,33 @@ func (o *Ops) addSince(ctx context.Context, routes []raftfsm.Route, rows []admin
 
 // stale tells how old this node's table may be. The result is nil with a lease, because the leader
 // was heard recently.
-func (o *Ops) stale() *admin.Stale {
-	if o.leaseLeft() > 0 {
+func (s *Service) stale() *admin.Stale {
+	if s.leaseLeft() > 0 {
 		return nil
 	}
-	s := &admin.Stale{Node: o.Name, LeaderHeardMS: -1}
-	if heard := o.Store.Stats().LastContact; heard >= 0 {
-		s.LeaderHeardMS = int32(min(heard.Milliseconds(), 1<<31-1))
+	out := &admin.Stale{Node: s.Name, LeaderHeardMS: -1}
+	if heard := s.Store.Stats().LastContact; heard >= 0 {
+		out.LeaderHeardMS = int32(min(heard.Milliseconds(), 1<<31-1))
 	}
-	return s
+	return out
 }
 
-func (o *Ops) RouteStats(context.Context) (admin.RouteStats, error) {
-	st := o.Table.Stats()
-	view := o.Table.Grab()
+func (s *Service) RouteStats(context.Context) (admin.RouteStats, error) {
+	st := s.Table.Stats()
+	view := s.Table.Grab()
 	out := admin.RouteStats{
 		Routes: uint32(st.Routes), Void: uint32(st.Void), ByNode: map[string]uint32{},
-		Pages: uint32(st.Pages), Bytes: uint64(st.Bytes), Index: view.Index, Stale: o.stale(),
+		Pages: uint32(st.Pages), Bytes: uint64(st.Bytes), Index: view.Index, Stale: s.stale(),
 	}
 	for id, count := range view.CountByNode() {
-		out.ByNode[o.Table.NameOf(id)] = uint32(count)
+		out.ByNode[s.Table.NameOf(id)] = uint32(count)
 	}
 	return out, nil
 }
 
-func (o *Ops) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, error) {
-	nodes := o.upNodes() // a node that is down owns nothing
-	checks, errs := allnodes.Call[admin.NodeCheck](ctx, o.ask, nodes, wire.CallCheck, admin.CheckRequest{Fix: fix})
+func (s *Service) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, error) {
+	nodes := s.upNodes() // a node that is down owns nothing
+	checks, errs := allnodes.Call[admin.NodeCheck](ctx, s.ask, nodes, wire.CallCheck, admin.CheckRequest{Fix: fix})
 	out := admin.CheckResult{Clean: true, Nodes: checks}
 	for i := range checks {
 		r := &checks[i]
@@ -254,8 +254,8 @@ func (o *Ops) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, err
 }
 
 // checkHere compares this node's sessions with its routes in the table.
-func (o *Ops) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckRequest) (*admin.NodeCheck, error) {
-	life := o.Owner.Current()
+func (s *Service) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckRequest) (*admin.NodeCheck, error) {
+	life := s.Owner.Current()
 	if life == nil {
 		return nil, wire.Errorf(wire.NotReady, "this node is not up at the moment: it has no sessions")
 	}
@@ -264,7 +264,7 @@ func (o *Ops) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckReques
 		return nil, wire.Errorf(wire.Unavailable, "%v", err)
 	}
 	out := &admin.NodeCheck{
-		Name: o.Name, Index: r.Index, Rows: r.Rows, Sessions: r.Holders, More: r.More, Repaired: r.Repaired,
+		Name: s.Name, Index: r.Index, Rows: r.Rows, Sessions: r.Holders, More: r.More, Repaired: r.Repaired,
 	}
 	for _, d := range r.Differences {
 		kind := admin.RowWithoutSession
@@ -282,10 +282,10 @@ func (o *Ops) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckReques
 // dropped.
 const watchBuffer = 4096
 
-func (o *Ops) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error {
-	sub := o.Table.Subscribe(watchBuffer)
+func (s *Service) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error {
+	sub := s.Table.Subscribe(watchBuffer)
 	defer sub.Close()
-	if err := emit(admin.RouteEvent{Event: admin.EventResync, Index: o.Table.Applied()}); err != nil {
+	if err := emit(admin.RouteEvent{Event: admin.EventResync, Index: s.Table.Applied()}); err != nil {
 		return err
 	}
 	for {
@@ -296,7 +296,7 @@ func (o *Ops) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(adm
 			}
 			return err
 		}
-		if out, ok := o.event(e); ok && passes(q, &out) {
+		if out, ok := s.event(e); ok && passes(q, &out) {
 			if err := emit(out); err != nil {
 				return err
 			}
@@ -306,7 +306,7 @@ func (o *Ops) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(adm
 
 // event translates an event of the table. The result is false for events that operators do not
 // need.
-func (o *Ops) event(e raftfsm.Event) (admin.RouteEvent, bool) {
+func (s *Service) event(e raftfsm.Event) (admin.RouteEvent, bool) {
 	out := admin.RouteEvent{Index: e.Index}
 	switch e.Kind {
 	case raftfsm.RouteSet, raftfsm.RouteGone:
@@ -314,7 +314,7 @@ func (o *Ops) event(e raftfsm.Event) (admin.RouteEvent, bool) {
 		if e.Kind == raftfsm.RouteGone {
 			out.Event = admin.EventGone
 		}
-		r := o.row(e.Route)
+		r := s.row(e.Route)
 		out.Client, out.Tenant, out.Node = r.Client, r.Tenant, r.Node
 		out.Incarnation, out.Session, out.Epoch = r.Incarnation, r.Session, r.Epoch
 	case raftfsm.NodeChanged, raftfsm.NodeRemoved:

@@ -26,20 +26,20 @@ type Message struct {
 
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.
 // terms may be nil.
-func (o *Ops) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
-	s := o.newSend(m, terms)
-	s.forward.Open = open
+func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
+	one := s.newSend(m, terms)
+	one.forward.Open = open
 	if !m.Keep {
-		o.Router.Send(s.end, nil, &s.forward, m.Timeout)
-		return o.awaitResult(ctx, s), nil
+		s.Router.Send(one.end, nil, &one.forward, m.Timeout)
+		return s.awaitResult(ctx, one), nil
 	}
-	sender := o.Router.FollowStored(s.end, &s.forward, s.seenID)
-	if left, why := o.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
+	sender := s.Router.FollowStored(one.end, &one.forward, one.seenID)
+	if left, why := s.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
 		sender.Ended(m.ID.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 	} else {
-		o.Coordinator.Send(sender, &s.forward, s.seenID, m.Refs, left)
+		s.Coordinator.Send(sender, &one.forward, one.seenID, m.Refs, left)
 	}
-	result := o.awaitResult(ctx, s)
+	result := s.awaitResult(ctx, one)
 	if result.Code == wire.BadRequest || result.Code == wire.Refused {
 		return admin.SendResult{}, wire.Errorf(result.Code, "%s", result.Text)
 	}
@@ -55,8 +55,8 @@ type send struct {
 	end     outcome
 }
 
-func (o *Ops) newSend(m Message, terms *wire.Terms) *send {
-	o.recent.sent.Add(1)
+func (s *Service) newSend(m Message, terms *wire.Terms) *send {
+	s.recent.sent.Add(1)
 	f := wire.Forward{
 		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
 		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Terms: terms,
@@ -75,27 +75,27 @@ func (o *Ops) newSend(m Message, terms *wire.Terms) *send {
 }
 
 // awaitResult waits for the outcome, unless the caller wants none.
-func (o *Ops) awaitResult(ctx context.Context, s *send) admin.SendResult {
+func (s *Service) awaitResult(ctx context.Context, one *send) admin.SendResult {
 	out := ending{wire.Outcome{Code: wire.Accepted}, time.Now()}
-	if len(s.end) > 0 { // as after an immediate refusal
-		out = <-s.end
-	} else if s.Ack != wire.AckNone || s.Keep {
+	if len(one.end) > 0 { // as after an immediate refusal
+		out = <-one.end
+	} else if one.Ack != wire.AckNone || one.Keep {
 		select {
-		case out = <-s.end:
+		case out = <-one.end:
 		case <-ctx.Done():
 			out = ending{wire.Outcome{Code: wire.Unknown}, time.Now()}
 		}
 	}
-	if f := &s.forward; refusal.Is(out.Code) {
-		o.Gateway.Refusals().Report(refusal.Event{
+	if f := &one.forward; refusal.Is(out.Code) {
+		s.Gateway.Refusals().Report(refusal.Event{
 			What: refusal.Message, Client: wire.ClientID{Tenant: f.Tenant, ID: f.From}, Target: f.To,
 			Code: out.Code, Text: out.Text, Traced: true,
 		})
 	}
 	return admin.SendResult{
-		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: s.ID.String(), SeenID: s.seenID.String(),
+		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: one.ID.String(), SeenID: one.seenID.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
-		RTTUS: uint32(out.time.Sub(s.began).Microseconds()), Stream: out.Claim,
+		RTTUS: uint32(out.time.Sub(one.began).Microseconds()), Stream: out.Claim,
 	}
 }
 

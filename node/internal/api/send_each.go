@@ -31,23 +31,23 @@ type depositCall struct {
 	TTL     time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
-func (o *Ops) depositHere(_ context.Context, _ wire.NodeID, q *depositCall) (*nothing, error) {
+func (s *Service) depositHere(_ context.Context, _ wire.NodeID, q *depositCall) (*nothing, error) {
 	if len(q.Payload) == 0 {
-		o.Router.DropDeposit(q.ID)
-	} else if !o.Router.Deposit(q.ID, q.Payload, q.TTL) {
+		s.Router.DropDeposit(q.ID)
+	} else if !s.Router.Deposit(q.ID, q.Payload, q.TTL) {
 		return nil, wire.Errorf(wire.Overloaded, "too many messages of this node wait for their outcome")
 	}
 	return &nothing{}, nil
 }
 
 // SendToEach sends a live message to clients, and returns their results in the same order. m.To is ignored.
-func (o *Ops) SendToEach(ctx context.Context, m Message, to []wire.ClientID) []admin.SendResult {
+func (s *Service) SendToEach(ctx context.Context, m Message, to []wire.ClientID) []admin.SendResult {
 	deadline := time.Now().Add(m.Timeout)
 	// Lanes must settle even if the caller gives up, or a refused message could lose its payload.
 	sending, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	defer cancel()
-	nodes := o.otherOwners(to)
-	deposit := o.deposit(sending, m, slices.Concat(nodes...))
+	nodes := s.otherOwners(to)
+	deposit := s.deposit(sending, m, slices.Concat(nodes...))
 	sends, sharers, queued := make([]*send, len(to)), new(atomic.Int32), map[wire.NodeID]int{}
 	for i, client := range to {
 		for _, node := range nodes[i] {
@@ -55,34 +55,34 @@ func (o *Ops) SendToEach(ctx context.Context, m Message, to []wire.ClientID) []a
 				continue
 			}
 			if queued[node] += len(m.Payload); queued[node] > paceBytes {
-				o.awaitLanes(sending, node)
+				s.awaitLanes(sending, node)
 				queued[node] = len(m.Payload)
 			}
 		}
 		m.To = client
-		s := o.newSend(m, nil)
-		s.forward.Sharers, s.forward.Deposit, sends[i] = sharers, deposit, s
+		one := s.newSend(m, nil)
+		one.forward.Sharers, one.forward.Deposit, sends[i] = sharers, deposit, one
 		if left := time.Until(deadline); left >= time.Millisecond {
-			o.Router.Send(s.end, nil, &s.forward, left)
+			s.Router.Send(one.end, nil, &one.forward, left)
 		} else {
-			s.end.Ended(0, wire.Outcome{Code: wire.Timeout})
+			one.end.Ended(0, wire.Outcome{Code: wire.Timeout})
 		}
 	}
-	o.dropDeposit(sending, deposit)
+	s.dropDeposit(sending, deposit)
 	results := make([]admin.SendResult, len(to))
-	for i, s := range sends {
-		results[i] = o.awaitResult(ctx, s)
+	for i, one := range sends {
+		results[i] = s.awaitResult(ctx, one)
 	}
 	return results
 }
 
 // otherOwners returns for each client the nodes of its devices, apart from this node.
-func (o *Ops) otherOwners(clients []wire.ClientID) [][]wire.NodeID {
+func (s *Service) otherOwners(clients []wire.ClientID) [][]wire.NodeID {
 	owners := make([][]wire.NodeID, len(clients))
 	for i, client := range clients {
-		for _, d := range o.Table.Devices(client, nil) {
+		for _, d := range s.Table.Devices(client, nil) {
 			addressed := client.ID == client.User() || d.Client == client
-			if addressed && d.Node != o.Self && o.Mesh.Connected(d.Node) {
+			if addressed && d.Node != s.Self && s.Mesh.Connected(d.Node) {
 				owners[i] = append(owners[i], d.Node)
 			}
 		}
@@ -91,21 +91,21 @@ func (o *Ops) otherOwners(clients []wire.ClientID) [][]wire.NodeID {
 }
 
 // deposit gives the payload to the nodes where that pays. owners has a node once for each of its recipients.
-func (o *Ops) deposit(ctx context.Context, m Message, owners []wire.NodeID) *wire.Deposit {
+func (s *Service) deposit(ctx context.Context, m Message, owners []wire.NodeID) *wire.Deposit {
 	d := &wire.Deposit{ID: strconv.FormatUint(wire.NewID(), 36)}
 	recipients := map[wire.NodeID]int{}
 	for _, node := range owners {
 		recipients[node]++
 	}
 	maps.DeleteFunc(recipients, func(_ wire.NodeID, n int) bool { return (n-1)*len(m.Payload) < depositFrom })
-	if len(recipients) == 0 || !o.batches() || !o.Router.Deposit(d.ID, m.Payload, m.Timeout) {
+	if len(recipients) == 0 || !s.batches() || !s.Router.Deposit(d.ID, m.Payload, m.Timeout) {
 		return d
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.Timeout/4) // a node that hangs must not use up the others' time
 	defer cancel()
 	nodes, taken := slices.Collect(maps.Keys(recipients)), make([]bool, len(recipients))
 	allnodes.Each(nodes, func(i int, node wire.NodeID) {
-		taken[i] = o.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{d.ID, m.Payload, m.Timeout}, &nothing{}) == nil
+		taken[i] = s.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{d.ID, m.Payload, m.Timeout}, &nothing{}) == nil
 	})
 	for i, node := range nodes {
 		if taken[i] {
@@ -116,21 +116,21 @@ func (o *Ops) deposit(ctx context.Context, m Message, owners []wire.NodeID) *wir
 }
 
 // dropDeposit frees a deposit on all nodes, once no lane has a message that names it.
-func (o *Ops) dropDeposit(ctx context.Context, d *wire.Deposit) {
+func (s *Service) dropDeposit(ctx context.Context, d *wire.Deposit) {
 	allnodes.Each(d.Nodes, func(_ int, node wire.NodeID) {
-		o.awaitLanes(ctx, node)
-		_ = o.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{ID: d.ID}, &nothing{}) // otherwise it expires
+		s.awaitLanes(ctx, node)
+		_ = s.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{ID: d.ID}, &nothing{}) // otherwise it expires
 	})
-	o.Router.DropDeposit(d.ID)
+	s.Router.DropDeposit(d.ID)
 }
 
 // awaitLanes returns when a node has taken or refused what is in the lanes to it, or when ctx ends.
-func (o *Ops) awaitLanes(ctx context.Context, node wire.NodeID) {
+func (s *Service) awaitLanes(ctx context.Context, node wire.NodeID) {
 	var lanes []*lane.Session
-	for k := range o.Mesh.Lanes() {
-		if l := o.Mesh.Lane(node, k); l != nil {
+	for k := range s.Mesh.Lanes() {
+		if l := s.Mesh.Lane(node, k); l != nil {
 			lanes = append(lanes, l)
 		}
 	}
-	_ = o.Router.AwaitSent(ctx, lanes) // the messages report their own time-outs
+	_ = s.Router.AwaitSent(ctx, lanes) // the messages report their own time-outs
 }

@@ -11,17 +11,17 @@ import (
 	"imroute/node/internal/store"
 )
 
-func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
+	if err := s.caughtUp(); err != nil {
 		return admin.StoreStatus{}, err
 	}
-	out := o.Member.Survey(ctx).StoreStatus()
-	out.Database = o.Coordinator.InDatabase()
+	out := s.Member.Survey(ctx).StoreStatus()
+	out.Database = s.Coordinator.InDatabase()
 	return out, nil
 }
 
-func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
-	copies, err := o.Coordinator.Verify(ctx)
+func (s *Service) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
+	copies, err := s.Coordinator.Verify(ctx)
 	out := admin.StoreCheck{Agree: err == nil, Nodes: []admin.StoreCheckNode{}}
 	for _, c := range copies {
 		if c.Err == nil && !c.Copy {
@@ -39,8 +39,8 @@ func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
 	return out, err
 }
 
-func (o *Ops) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
-	r, err := o.read(ctx, store.RulesQuery{})
+func (s *Service) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
+	r, err := s.read(ctx, store.RulesQuery{})
 	out := []admin.StoreRule{}
 	for _, c := range r.Changes {
 		var rule store.Rules
@@ -54,23 +54,25 @@ func (o *Ops) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
 	return out, err
 }
 
-func (o *Ops) SetStoreRule(ctx context.Context, r admin.StoreRule) error {
+func (s *Service) SetStoreRule(ctx context.Context, r admin.StoreRule) error {
 	rules, err := wire.Marshal(store.Rules{Age: time.Duration(r.AgeSeconds) * time.Second, Count: uint64(r.Count), Bytes: uint64(r.Bytes)})
 	if err != nil {
 		return err
 	}
-	return o.setRules(ctx, r.Tenant, r.Group, rules)
+	return s.setRules(ctx, r.Tenant, r.Group, rules)
 }
 
-func (o *Ops) RemoveStoreRule(ctx context.Context, tenant, group string) error {
-	return o.setRules(ctx, tenant, group, nil)
+func (s *Service) RemoveStoreRule(ctx context.Context, tenant, group string) error {
+	return s.setRules(ctx, tenant, group, nil)
 }
 
 // setRules may have to wait until the nodes have made the store.
-func (o *Ops) setRules(ctx context.Context, tenant, group string, rules []byte) error {
-	_, err := o.Coordinator.DoAll(ctx, 3*storeWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
+func (s *Service) setRules(ctx context.Context, tenant, group string, rules []byte) error {
+	_, err := s.Coordinator.DoAll(ctx, 3*storeWait, store.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
 	return err
 }
 
 // AcknowledgeLoss ends the report that the store has lost messages.
-func (o *Ops) AcknowledgeLoss(ctx context.Context) error { return o.Coordinator.AcknowledgeLoss(ctx) }
+func (s *Service) AcknowledgeLoss(ctx context.Context) error {
+	return s.Coordinator.AcknowledgeLoss(ctx)
+}

@@ -21,21 +21,21 @@ const storeWait = 5 * time.Second
 const deletionWait = 20 * time.Second
 
 // read returns a reply that reflects every change which was answered before.
-func (o *Ops) read(ctx context.Context, q store.Query) (store.Reply, error) {
-	return o.Coordinator.Read(ctx, store.QuestionOf(q))
+func (s *Service) read(ctx context.Context, q store.Query) (store.Reply, error) {
+	return s.Coordinator.Read(ctx, store.QuestionOf(q))
 }
 
 // asking returns read in the form that the helpers of package store take.
-func (o *Ops) asking(ctx context.Context) store.Asking {
-	return func(q store.Query) (store.Reply, error) { return o.read(ctx, q) }
+func (s *Service) asking(ctx context.Context) store.Asking {
+	return func(q store.Query) (store.Reply, error) { return s.read(ctx, q) }
 }
 
 // doOnce carries out an op, unless the call of ctx or a later one of its caller has taken effect. It fails if
 // the store is full, and leaves other refusals to its caller.
-func (o *Ops) doOnce(ctx context.Context, op store.Op) (store.Answer, error) {
+func (s *Service) doOnce(ctx context.Context, op store.Op) (store.Answer, error) {
 	call := idempotency.Of(ctx)
 	op.Stamp = call.Stamp()
-	answers, err := o.Coordinator.DoAll(ctx, storeWait, op)
+	answers, err := s.Coordinator.DoAll(ctx, storeWait, op)
 	if err != nil {
 		return store.Answer{}, err
 	}
@@ -45,13 +45,13 @@ func (o *Ops) doOnce(ctx context.Context, op store.Op) (store.Answer, error) {
 }
 
 // doAll carries out ops and waits for all of them. It returns the first error.
-func (o *Ops) doAll(ctx context.Context, all ...store.Op) error {
+func (s *Service) doAll(ctx context.Context, all ...store.Op) error {
 	for some := range slices.Chunk(all, store.MaxPage) { // clients share the connection to the writer
 		wait := storeWait
 		if slices.ContainsFunc(some, func(op store.Op) bool { return store.TraitsOf(op.Kind).Bulk }) {
 			wait = deletionWait
 		}
-		answers, err := o.Coordinator.DoAll(ctx, wait, some...)
+		answers, err := s.Coordinator.DoAll(ctx, wait, some...)
 		for _, a := range answers {
 			err = cmp.Or(err, refusalOf(a))
 		}

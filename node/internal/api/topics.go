@@ -17,13 +17,13 @@ import (
 
 // topicPage reads one page of the topics of a kind. It calls row for each topic, with the nodes
 // that have members and with the sums of their counts.
-func (o *Ops) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.TopicKind,
+func (s *Service) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.TopicKind,
 	row func(t wire.Topic, nodes []string, members, open uint32),
 ) (next string, failed []admin.NodeError, err error) {
-	if err := o.fresh(ctx, "which "+kind.String()+"s there are"); err != nil {
+	if err := s.fresh(ctx, "which "+kind.String()+"s there are"); err != nil {
 		return "", nil, err
 	}
-	table := o.Table.Grab()
+	table := s.Table.Grab()
 	topics := table.Topics(q.Tenant, kind, q.Cursor, q.Limit+1)
 	if kind == wire.TopicFilter { // the name of a share begins with that of its filter
 		topics = append(topics, table.Topics(q.Tenant, wire.TopicShare, q.Cursor, q.Limit+1)...)
@@ -39,11 +39,11 @@ func (o *Ops) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.Topic
 		call.Topics = append(call.Topics, t.Topic)
 		holders = append(holders, t.Holders...)
 	}
-	nodes := o.nodesOf(holders)
-	replies, errs := askAll[countReply](ctx, o, nodes, wire.CallTopicCounts, call)
+	nodes := s.nodesOf(holders)
+	replies, errs := askAll[countReply](ctx, s, nodes, wire.CallTopicCounts, call)
 	for i, t := range topics {
 		var names []string
-		for _, node := range o.nodesOf(t.Holders) {
+		for _, node := range s.nodesOf(t.Holders) {
 			names = append(names, node.Name)
 		}
 		members, open := uint32(0), uint32(0)
@@ -58,9 +58,9 @@ func (o *Ops) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.Topic
 }
 
 // nodesOf are the nodes among holders, each once, by name.
-func (o *Ops) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
+func (s *Service) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
 	for _, h := range holders {
-		node, ok := o.Table.Node(h.Node)
+		node, ok := s.Table.Node(h.Node)
 		if !ok {
 			node = raftfsm.Node{ID: h.Node, Name: h.Node.String()}
 		}
@@ -71,17 +71,17 @@ func (o *Ops) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
 }
 
 // members are the members that a group or service has here.
-func (o *Ops) members(t wire.Topic) []*routing.Member {
-	if here := o.Host.Topics(); here != nil {
+func (s *Service) members(t wire.Topic) []*routing.Member {
+	if here := s.Host.Topics(); here != nil {
 		return slices.DeleteFunc(slices.Clone(here.Members(t)), (*routing.Member).Absent)
 	}
 	return nil
 }
 
-func (o *Ops) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*countReply, error) {
+func (s *Service) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*countReply, error) {
 	out := &countReply{}
 	for _, t := range q.Topics {
-		members, open := o.members(t), 0
+		members, open := s.members(t), 0
 		for _, m := range members {
 			if instance := m.Instance(t); instance != nil {
 				open += instance.Open()
@@ -92,15 +92,15 @@ func (o *Ops) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*coun
 	return out, nil
 }
 
-func (o *Ops) Groups(ctx context.Context, q admin.GroupQuery) (page admin.GroupPage, err error) {
-	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicGroup, func(t wire.Topic, nodes []string, members, _ uint32) {
+func (s *Service) Groups(ctx context.Context, q admin.GroupQuery) (page admin.GroupPage, err error) {
+	page.Next, page.Errors, err = s.topicPage(ctx, q, wire.TopicGroup, func(t wire.Topic, nodes []string, members, _ uint32) {
 		page.Groups = append(page.Groups, admin.GroupRow{Group: t.Name, Tenant: t.Tenant, Nodes: nodes, Members: members})
 	})
 	return page, err
 }
 
-func (o *Ops) Services(ctx context.Context, q admin.GroupQuery) (page admin.ServicePage, err error) {
-	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicService, func(t wire.Topic, nodes []string, members, open uint32) {
+func (s *Service) Services(ctx context.Context, q admin.GroupQuery) (page admin.ServicePage, err error) {
+	page.Next, page.Errors, err = s.topicPage(ctx, q, wire.TopicService, func(t wire.Topic, nodes []string, members, open uint32) {
 		page.Services = append(page.Services, admin.ServiceRow{
 			Service: t.Name, Tenant: t.Tenant, Nodes: nodes, Instances: members, Open: open,
 		})
@@ -110,24 +110,24 @@ func (o *Ops) Services(ctx context.Context, q admin.GroupQuery) (page admin.Serv
 
 // holdersOf returns the nodes with members of a group. It includes every join that was acknowledged
 // before the call.
-func (o *Ops) holdersOf(ctx context.Context, t wire.Topic) ([]raftfsm.Node, error) {
-	if err := o.fresh(ctx, "who is in "+t.Name); err != nil {
+func (s *Service) holdersOf(ctx context.Context, t wire.Topic) ([]raftfsm.Node, error) {
+	if err := s.fresh(ctx, "who is in "+t.Name); err != nil {
 		return nil, err
 	}
-	return o.nodesOf(o.Table.Holders(t, nil)), nil
+	return s.nodesOf(s.Table.Holders(t, nil)), nil
 }
 
-func (o *Ops) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
+func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
 	if q.Lasting {
-		return o.persistentMembers(ctx, t, q)
+		return s.persistentMembers(ctx, t, q)
 	}
 	out := admin.GroupMembers{Group: t.Name, Tenant: t.Tenant}
-	nodes, err := o.holdersOf(ctx, t)
+	nodes, err := s.holdersOf(ctx, t)
 	if err != nil {
 		return out, err
 	}
 	call := membersCall{Group: t, After: q.Cursor, Limit: q.Limit + 1}
-	replies, errs := askAll[membersReply](ctx, o, nodes, wire.CallGroupMembers, call)
+	replies, errs := askAll[membersReply](ctx, s, nodes, wire.CallGroupMembers, call)
 	out.Errors = failures(nodes, errs)
 	for i, r := range replies {
 		out.Count += r.Count
@@ -145,8 +145,8 @@ func (o *Ops) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery
 	return out, nil
 }
 
-func (o *Ops) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*membersReply, error) {
-	here := o.Host.Topics()
+func (s *Service) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*membersReply, error) {
+	here := s.Host.Topics()
 	if here == nil {
 		return &membersReply{}, nil
 	}
@@ -154,13 +154,13 @@ func (o *Ops) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*me
 	return &membersReply{Count: uint32(total), Clients: ids}, nil
 }
 
-func (o *Ops) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admin.GroupClosed, error) {
+func (s *Service) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admin.GroupClosed, error) {
 	out := admin.GroupClosed{Group: t.Name, Tenant: t.Tenant}
-	nodes, err := o.holdersOf(ctx, t)
+	nodes, err := s.holdersOf(ctx, t)
 	if err != nil {
 		return out, err
 	}
-	replies, errs := askAll[closeReply](ctx, o, nodes, wire.CallCloseGroup, closeCall{Group: t, Reason: reason})
+	replies, errs := askAll[closeReply](ctx, s, nodes, wire.CallCloseGroup, closeCall{Group: t, Reason: reason})
 	out.Errors = failures(nodes, errs)
 	for _, r := range replies {
 		out.Count += r.Count
@@ -168,8 +168,8 @@ func (o *Ops) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admi
 	return out, nil
 }
 
-func (o *Ops) closeHere(_ context.Context, _ wire.NodeID, q *closeCall) (*closeReply, error) {
-	here := o.Host.Topics()
+func (s *Service) closeHere(_ context.Context, _ wire.NodeID, q *closeCall) (*closeReply, error) {
+	here := s.Host.Topics()
 	if here == nil {
 		return &closeReply{}, nil
 	}

@@ -23,12 +23,12 @@ type traceCall struct {
 	By     quota.Holder           `cbor:"3,keyasint,omitzero"`
 }
 
-func (o *Ops) traceHere(_ context.Context, _ wire.NodeID, q *traceCall) (*trace.Reply, error) {
-	if err := o.traced.renew(q.Client, q.By); err != nil {
+func (s *Service) traceHere(_ context.Context, _ wire.NodeID, q *traceCall) (*trace.Reply, error) {
+	if err := s.traced.renew(q.Client, q.By); err != nil {
 		return nil, err
 	}
-	after, again := q.After[o.Self]
-	return o.Steps.Read(q.Client, after, !again)
+	after, again := q.After[s.Self]
+	return s.Steps.Read(q.Client, after, !again)
 }
 
 // placed is a step and the node where it happened. Its time is converted to this node's clock.
@@ -39,13 +39,13 @@ type placed struct {
 
 // Trace asks all nodes again and again. Only that keeps the client traced, so tracing ends a few
 // seconds after the last question.
-func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.TraceStep) error) error {
+func (s *Service) Trace(ctx context.Context, client wire.ClientID, emit func(admin.TraceStep) error) error {
 	after, behind := map[wire.NodeID]uint64{}, map[wire.NodeID]time.Duration{}
 	silent := map[wire.NodeID]bool{}
 	var waiting []placed
 	for began := false; ; began = true {
-		nodes, asked := o.upNodes(), clock.Now()
-		replies, errs := askAll[trace.Reply](ctx, o, nodes, wire.CallTrace, traceCall{client, after, quota.Of(ctx)})
+		nodes, asked := s.upNodes(), clock.Now()
+		replies, errs := askAll[trace.Reply](ctx, s, nodes, wire.CallTrace, traceCall{client, after, quota.Of(ctx)})
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -53,7 +53,7 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 		for i, node := range nodes {
 			r, err := &replies[i], errs[i]
 			switch {
-			case err != nil && !began && node.ID == o.Self:
+			case err != nil && !began && node.ID == s.Self:
 				return err
 			case err != nil && !silent[node.ID]:
 				// Unwrap removes the name of the node, which the line has already.
@@ -77,9 +77,9 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 				}
 			}
 			behind[node.ID] = ahead
-			for _, s := range r.Steps {
-				s.At += ahead
-				waiting = append(waiting, placed{s, node.ID})
+			for _, step := range r.Steps {
+				step.At += ahead
+				waiting = append(waiting, placed{step, node.ID})
 			}
 		}
 		if !began {
@@ -88,7 +88,7 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 		var ready []placed
 		ready, waiting = settled(waiting, asked)
 		for _, p := range withArrivals(inOrder(ready)) {
-			lines = append(lines, o.traceStep(&p))
+			lines = append(lines, s.traceStep(&p))
 		}
 		for _, line := range lines {
 			if err := emit(line); err != nil {
@@ -193,20 +193,20 @@ func causes(a, b *placed, first bool) bool {
 }
 
 // traceStep is a step as operators see it.
-func (o *Ops) traceStep(p *placed) admin.TraceStep {
-	at := o.now().Add(p.At - clock.Now()).UTC()
-	s := admin.TraceStep{
-		Event: p.Event, At: &at, Node: o.Table.NameOf(p.node), Tenant: p.Tenant, From: p.From, To: p.To, Client: p.Client, Size: int32(p.Size),
+func (s *Service) traceStep(p *placed) admin.TraceStep {
+	at := s.now().Add(p.At - clock.Now()).UTC()
+	out := admin.TraceStep{
+		Event: p.Event, At: &at, Node: s.Table.NameOf(p.node), Tenant: p.Tenant, From: p.From, To: p.To, Client: p.Client, Size: int32(p.Size),
 		Epoch: p.Epoch, Code: p.Code, Text: p.Text, Seq: p.Seq, Count: p.Count, Holder: holderOf(p.Holder),
 	}
 	if p.ID.Counter != 0 {
-		s.ID, s.Kind, s.Ack = p.ID.String(), p.Kind.String(), p.Ack.String()
+		out.ID, out.Kind, out.Ack = p.ID.String(), p.Kind.String(), p.Ack.String()
 	}
 	if p.Peer != 0 {
-		s.Peer = o.Table.NameOf(p.Peer)
+		out.Peer = s.Table.NameOf(p.Peer)
 	}
 	if p.Code != wire.None {
-		s.Reason = p.Code.String()
+		out.Reason = p.Code.String()
 	}
-	return s
+	return out
 }

@@ -15,11 +15,11 @@ import (
 )
 
 // levels compares the feature levels that the leader reported last.
-func (o *Ops) levels() leader.Levels {
-	loads := o.Member.Loads().ByNode
-	return leader.CompareLevels(o.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
-		if node.ID == o.Self {
-			return o.Build.FeatureLevel, true
+func (s *Service) levels() leader.Levels {
+	loads := s.Member.Loads().ByNode
+	return leader.CompareLevels(s.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
+		if node.ID == s.Self {
+			return s.Build.FeatureLevel, true
 		}
 		v, ok := loads[node.ID]
 		return v.Features, ok && v.Incarnation == node.Incarnation
@@ -28,12 +28,12 @@ func (o *Ops) levels() leader.Levels {
 
 // RaiseFeatureLevel agrees on the highest level that all nodes know, and returns when the stored
 // conversations have the format of that level. groups is the choice that prepareGroups needs, or empty.
-func (o *Ops) RaiseFeatureLevel(ctx context.Context, groups string) (admin.UpgradeResult, error) {
-	out, err := o.raise(ctx, groups)
+func (s *Service) RaiseFeatureLevel(ctx context.Context, groups string) (admin.UpgradeResult, error) {
+	out, err := s.raise(ctx, groups)
 	if err != nil {
 		return out, err
 	}
-	err = o.Coordinator.AwaitUpgrade(ctx)
+	err = s.Coordinator.AwaitUpgrade(ctx)
 	switch {
 	case err == nil:
 		return out, nil
@@ -49,23 +49,23 @@ func (o *Ops) RaiseFeatureLevel(ctx context.Context, groups string) (admin.Upgra
 const raiseWait = 25 * time.Second
 
 // raise cannot be undone, so it first checks that the store can follow.
-func (o *Ops) raise(ctx context.Context, groups string) (admin.UpgradeResult, error) {
+func (s *Service) raise(ctx context.Context, groups string) (admin.UpgradeResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, raiseWait)
 	defer cancel()
-	if err := o.Quorum.Refresh(ctx); err != nil {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return admin.UpgradeResult{}, err
 	}
-	levels := o.levels()
+	levels := s.levels()
 	for len(levels.Silent) > 0 { // a new leader hears from every node within a renewal
 		if !clock.Sleep(ctx, poll) {
 			return admin.UpgradeResult{}, admin.Errorf(admin.StatusUnavailable,
 				"the feature level of %s is not known", strings.Join(levels.Silent, ", ")).
 				WithHint("`imctl node list` shows whether it is up")
 		}
-		levels = o.levels()
+		levels = s.levels()
 	}
 	const hint = "upgrade these nodes, then repeat this"
-	now := o.Table.FeatureLevel()
+	now := s.Table.FeatureLevel()
 	out := admin.UpgradeResult{From: now, Level: max(now, levels.Possible), HeldBackBy: levels.HeldBack}
 	if levels.Possible <= now {
 		if len(levels.HeldBack) > 0 {
@@ -74,21 +74,21 @@ func (o *Ops) raise(ctx context.Context, groups string) (admin.UpgradeResult, er
 		}
 		return out, nil
 	}
-	if err := o.Coordinator.CheckUpgrade(ctx); err != nil {
+	if err := s.Coordinator.CheckUpgrade(ctx); err != nil {
 		out.Level = now
 		return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d, because the stored conversations cannot be migrated: %v", now, err).
 			WithHint("nothing was changed: remove the cause, then repeat this")
 	}
-	if err := o.prepareGroups(ctx, levels.Possible, groups); err != nil {
+	if err := s.prepareGroups(ctx, levels.Possible, groups); err != nil {
 		out.Level = now
 		return out, err
 	}
-	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: levels.Possible})
+	_, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: levels.Possible})
 	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
 		return out, admin.Errorf(admin.StatusConflict, "%s", e.Text).WithHint(hint)
 	}
 	if err != nil {
 		return out, err
 	}
-	return out, o.fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants})
+	return out, s.fence(ctx, &access.Scope{Tenant: raftfsm.AllTenants})
 }

@@ -19,17 +19,17 @@ const maxClosing = 50
 
 // prepareGroups precedes the step to a feature level. If that closes groups which are in use, the operator must
 // choose between admin.GroupsPrivate and admin.GroupsOpen.
-func (o *Ops) prepareGroups(ctx context.Context, level uint32, choice string) error {
-	rules := o.Access.Rules()
-	hasDefault := o.Table.GroupRules().Flags(raftfsm.AllTenants, "", "") != 0
+func (s *Service) prepareGroups(ctx context.Context, level uint32, choice string) error {
+	rules := s.Access.Rules()
+	hasDefault := s.Table.GroupRules().Flags(raftfsm.AllTenants, "", "") != 0
 	switch {
 	case rules.PrivateByDefault(), rules.UnsetAt(level) == access.Open, hasDefault, choice == admin.GroupsPrivate:
 		return nil
 	case choice == admin.GroupsOpen:
-		return o.proposeGroupRules(ctx, raftfsm.GroupRule{Tenant: raftfsm.AllTenants, Flags: raftfsm.GroupOpen})
+		return s.proposeGroupRules(ctx, raftfsm.GroupRule{Tenant: raftfsm.AllTenants, Flags: raftfsm.GroupOpen})
 	}
-	closing := closingGroups{rules: o.Table.GroupRules(), names: map[string]bool{}}
-	if err := o.findGroupsInUse(ctx, &closing); err != nil {
+	closing := closingGroups{rules: s.Table.GroupRules(), names: map[string]bool{}}
+	if err := s.findGroupsInUse(ctx, &closing); err != nil {
 		return err
 	}
 	if len(closing.names) == 0 {
@@ -73,9 +73,9 @@ func (c *closingGroups) String() string {
 }
 
 // findGroupsInUse adds the groups that have sessions or persistent members, and what MQTT clients use.
-func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
+func (s *Service) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 	tenants := map[string]bool{"": true} // the store lists only those with messages
-	for t := range o.Table.Grab().LiveTopics {
+	for t := range s.Table.Grab().LiveTopics {
 		tenants[t.Tenant] = true
 		switch t.Kind {
 		case wire.TopicGroup:
@@ -85,7 +85,7 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 		default:
 		}
 	}
-	usage, err := o.read(ctx, store.UsageQuery{})
+	usage, err := s.read(ctx, store.UsageQuery{})
 	if err != nil {
 		return err
 	}
@@ -93,21 +93,21 @@ func (o *Ops) findGroupsInUse(ctx context.Context, c *closingGroups) error {
 		tenants[u.Tenant] = true
 	}
 	for tenant := range tenants {
-		if err := o.findRooms(ctx, tenant, c); err != nil {
+		if err := s.findRooms(ctx, tenant, c); err != nil {
 			return err
 		}
 	}
-	stats, err := o.Stored.Stats(ctx)
+	stats, err := s.Stored.Stats(ctx)
 	if stats.Sessions > 0 || stats.Retained > 0 {
 		c.names["the topics of stored MQTT sessions and retained messages"] = true
 	}
 	return err
 }
 
-func (o *Ops) findRooms(ctx context.Context, tenant string, c *closingGroups) error {
+func (s *Service) findRooms(ctx context.Context, tenant string, c *closingGroups) error {
 	q := store.RoomsQuery{Tenant: tenant, Limit: store.MaxPage}
 	for !c.more && tenant != store.EveryTenant && c.rules.Flags(tenant, "", "") == 0 {
-		page, err := o.read(ctx, q)
+		page, err := s.read(ctx, q)
 		if err != nil || len(page.Rooms) == 0 {
 			return err
 		}

@@ -13,45 +13,45 @@ import (
 // ForgetUser recalls the user's messages in groups, deletes the user's direct conversations, and
 // ends the lasting memberships, the user's blocks and stored sessions. It takes the user's name from
 // lists and marks, and the user's messages from all queues. A repeated call finds what is left.
-func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
+func (s *Service) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	r, err := o.read(ctx, store.WrittenQuery{Tenant: user.Tenant, User: user.ID})
+	r, err := s.read(ctx, store.WrittenQuery{Tenant: user.Tenant, User: user.ID})
 	if err != nil {
 		return out, err
 	}
 	if r.At == 0 { // nothing was ever stored, and an op would found the store
-		return o.forgetUser(ctx, user, r.Members)
+		return s.forgetUser(ctx, user, r.Members)
 	}
-	err = o.deleteInOrder(ctx, store.DeletionOfUser(user), func() (err error) {
-		out, err = o.forgetUser(ctx, user, r.Members)
+	err = s.deleteInOrder(ctx, store.DeletionOfUser(user), func() (err error) {
+		out, err = s.forgetUser(ctx, user, r.Members)
 		return err
 	})
 	return out, err
 }
 
 // forgetUser has the steps of ForgetUser. written are the groups that have messages of the user.
-func (o *Ops) forgetUser(ctx context.Context, user wire.ClientID, written []string) (admin.UserForgotten, error) {
+func (s *Service) forgetUser(ctx context.Context, user wire.ClientID, written []string) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	if err := o.forgetBlocks(ctx, user); err != nil {
+	if err := s.forgetBlocks(ctx, user); err != nil {
 		return out, unfinished(err)
 	}
-	if err := o.Stored.Discard(ctx, user); err != nil {
+	if err := s.Stored.Discard(ctx, user); err != nil {
 		return out, unfinished(err)
 	}
 	var err error
-	if out.Recalled, err = o.recallAll(ctx, user, written); err != nil {
+	if out.Recalled, err = s.recallAll(ctx, user, written); err != nil {
 		return out, unfinished(err)
 	}
-	if err := o.endConversations(ctx, user, &out); err != nil {
+	if err := s.endConversations(ctx, user, &out); err != nil {
 		return out, unfinished(err)
 	}
-	if err := o.eraseInGroups(ctx, user, written); err != nil {
+	if err := s.eraseInGroups(ctx, user, written); err != nil {
 		return out, unfinished(err)
 	}
-	if err := o.withdrawUser(ctx, user); err != nil {
+	if err := s.withdrawUser(ctx, user); err != nil {
 		return out, unfinished(err)
 	}
-	return out, unfinished(o.forgetLastSeen(ctx, user))
+	return out, unfinished(s.forgetLastSeen(ctx, user))
 }
 
 func unfinished(err error) error {
@@ -66,14 +66,14 @@ func unfinished(err error) error {
 
 // recallAll recalls all messages that a user has sent to some groups. Each round reads one page of every group
 // that has some left.
-func (o *Ops) recallAll(ctx context.Context, user wire.ClientID, groups []string) (n uint32, err error) {
+func (s *Service) recallAll(ctx context.Context, user wire.ClientID, groups []string) (n uint32, err error) {
 	var open []store.PageStart
 	for _, group := range groups {
 		open = append(open, store.PageStart{With: store.AddressOf(wire.ToGroup, group)})
 	}
 	var recalls []store.Op
 	flush := func() error {
-		err := o.doAll(ctx, recalls...)
+		err := s.doAll(ctx, recalls...)
 		if err == nil {
 			n += uint32(len(recalls))
 		}
@@ -83,7 +83,7 @@ func (o *Ops) recallAll(ctx context.Context, user wire.ClientID, groups []string
 	for len(open) > 0 && err == nil {
 		q := store.PagesQuery{Tenant: user.Tenant, User: user.ID, Of: store.OwnMessages, Limit: store.MaxPage, Starts: open}
 		open = nil
-		err = q.EachPage(o.asking(ctx), o.batches(), func(i int, page []store.Change, more bool) error {
+		err = q.EachPage(s.asking(ctx), s.batches(), func(i int, page []store.Change, more bool) error {
 			with := q.Starts[i].With
 			for _, c := range page {
 				recalls = append(recalls, store.Op{Kind: store.Recall, Tenant: user.Tenant, From: user.ID, To: with, Seq: c.Seq})
@@ -104,8 +104,8 @@ func (o *Ops) recallAll(ctx context.Context, user wire.ClientID, groups []string
 }
 
 // endConversations deletes the direct conversations of a user and ends the memberships. It counts both in out.
-func (o *Ops) endConversations(ctx context.Context, user wire.ClientID, out *admin.UserForgotten) error {
-	r, err := o.read(ctx, store.TopsQuery{Tenant: user.Tenant, User: user.ID})
+func (s *Service) endConversations(ctx context.Context, user wire.ClientID, out *admin.UserForgotten) error {
+	r, err := s.read(ctx, store.TopsQuery{Tenant: user.Tenant, User: user.ID})
 	if err != nil {
 		return err
 	}
@@ -124,26 +124,26 @@ func (o *Ops) endConversations(ctx context.Context, user wire.ClientID, out *adm
 		}
 		ends = append(ends, op)
 	}
-	err = direct.EachPage(o.asking(ctx), o.batches(), func(_ int, page []store.Change, _ bool) error {
+	err = direct.EachPage(s.asking(ctx), s.batches(), func(_ int, page []store.Change, _ bool) error {
 		out.Direct += uint32(len(page)) // 0: an earlier call has deleted all messages
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return o.doAll(ctx, ends...)
+	return s.doAll(ctx, ends...)
 }
 
 // eraseInGroups deletes the reactions and the name of a user in the groups that the user has left or written to.
-func (o *Ops) eraseInGroups(ctx context.Context, user wire.ClientID, written []string) error {
-	spans, err := o.spans(ctx, user.Tenant, user.ID)
+func (s *Service) eraseInGroups(ctx context.Context, user wire.ClientID, written []string) error {
+	spans, err := s.spans(ctx, user.Tenant, user.ID)
 	if err != nil {
 		return err
 	}
 	groups := slices.Clone(written)
-	for _, s := range spans {
-		if s.Left != 0 { // otherwise an earlier call has erased it
-			groups = append(groups, s.Group)
+	for _, span := range spans {
+		if span.Left != 0 { // otherwise an earlier call has erased it
+			groups = append(groups, span.Group)
 		}
 	}
 	slices.Sort(groups)
@@ -153,51 +153,51 @@ func (o *Ops) eraseInGroups(ctx context.Context, user wire.ClientID, written []s
 		erases[i] = memberOp(store.Erase, wire.Topic{Tenant: user.Tenant, Name: group}, user.ID)
 		namespaces[i] = store.NamespaceOf(&erases[i])
 	}
-	err = store.Retractions(o.asking(ctx), namespaces, func(ops ...store.Op) error { return o.doAll(ctx, ops...) })
+	err = store.Retractions(s.asking(ctx), namespaces, func(ops ...store.Op) error { return s.doAll(ctx, ops...) })
 	if err != nil {
 		return err
 	}
 	// Before the erases, which make the spans useless to a repeated call.
-	if err := o.forgetInGroups(ctx, user, groups); err != nil {
+	if err := s.forgetInGroups(ctx, user, groups); err != nil {
 		return err
 	}
-	return o.doAll(ctx, erases...)
+	return s.doAll(ctx, erases...)
 }
 
 // forgetInGroups removes the user's name from the rules, and fences the groups that the user has left.
-func (o *Ops) forgetInGroups(ctx context.Context, user wire.ClientID, groups []string) error {
-	if err := o.Quorum.Refresh(ctx); err != nil {
+func (s *Service) forgetInGroups(ctx context.Context, user wire.ClientID, groups []string) error {
+	if err := s.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
 	var named []raftfsm.GroupRule
-	for r := range o.Table.GroupRules().All() {
+	for r := range s.Table.GroupRules().All() {
 		if r.Tenant == user.Tenant && r.User == user.ID {
 			r.Flags, r.Clear = 0, r.Flags
 			named = append(named, r)
 		}
 	}
-	if err := o.proposeGroupRules(ctx, named...); err != nil {
+	if err := s.proposeGroupRules(ctx, named...); err != nil {
 		return err
 	}
-	return o.Access.FenceUser(ctx, user, groups)
+	return s.Access.FenceUser(ctx, user, groups)
 }
 
 // forgetBlocks deletes the list of a user. The lists of others keep the name, or deleting an
 // account would be a way out of them.
-func (o *Ops) forgetBlocks(ctx context.Context, user wire.ClientID) error {
-	list, err := o.Blocked(ctx, user)
+func (s *Service) forgetBlocks(ctx context.Context, user wire.ClientID) error {
+	list, err := s.Blocked(ctx, user)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	return o.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
+	return s.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
 }
 
 // forgetLastSeen deletes when a user was last seen. It asks first, because the op would found a store
 // or raise its format.
-func (o *Ops) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
-	times, err := store.LastSeen(o.asking(ctx), user)
+func (s *Service) forgetLastSeen(ctx context.Context, user wire.ClientID) error {
+	times, err := store.LastSeen(s.asking(ctx), user)
 	if err != nil || times[0] == 0 {
 		return err
 	}
-	return o.doAll(ctx, store.DeleteLastSeenOf(user))
+	return s.doAll(ctx, store.DeleteLastSeenOf(user))
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // SetPreferences changes a user's preferences for a conversation.
-func (o *Ops) SetPreferences(ctx context.Context, of admin.ConversationRef, change admin.PreferenceChange) error {
-	answer, err := o.doOnce(ctx, store.Preference(change).Op(of.Tenant, of.User, store.AddressOf(of.Kind, of.With)))
+func (s *Service) SetPreferences(ctx context.Context, of admin.ConversationRef, change admin.PreferenceChange) error {
+	answer, err := s.doOnce(ctx, store.Preference(change).Op(of.Tenant, of.User, store.AddressOf(of.Kind, of.With)))
 	switch {
 	case err != nil || answer.Code == wire.OK:
 		return err
@@ -22,20 +22,20 @@ func (o *Ops) SetPreferences(ctx context.Context, of admin.ConversationRef, chan
 }
 
 // Unread returns a user's total of unread messages.
-func (o *Ops) Unread(ctx context.Context, user wire.ClientID) (admin.UnreadCount, error) {
-	r, err := o.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
+func (s *Service) Unread(ctx context.Context, user wire.ClientID) (admin.UnreadCount, error) {
+	r, err := s.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
 	return admin.UnreadCount{User: user.ID, Tenant: user.Tenant, Unread: uint32(store.Badge(r.Heads))}, err
 }
 
 // AddLastSeen completes the users who are offline.
-func (o *Ops) AddLastSeen(ctx context.Context, all []admin.Presence) {
+func (s *Service) AddLastSeen(ctx context.Context, all []admin.Presence) {
 	var offline []wire.ClientID
 	for _, p := range all {
 		if !p.Online {
 			offline = append(offline, wire.ClientID{Tenant: p.Tenant, ID: p.Client})
 		}
 	}
-	seen := o.Seen.LastSeen(ctx, offline)
+	seen := s.Seen.LastSeen(ctx, offline)
 	for i, p := range all {
 		if ms := seen[wire.ClientID{Tenant: p.Tenant, ID: p.Client}]; ms != 0 {
 			all[i].LastSeen = time.UnixMilli(ms).UTC()

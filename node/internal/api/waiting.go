@@ -10,10 +10,10 @@ import (
 )
 
 // waitingMessages counts the stored messages that a client's user has not read. It returns nil if there are none.
-func (o *Ops) waitingMessages(ctx context.Context, c wire.ClientID) *admin.WaitingMessages {
+func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.WaitingMessages {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the route matters more
 	defer cancel()
-	reply, err := o.Coordinator.Read(ctx, store.QuestionOf(store.SyncQuery{Tenant: c.Tenant, User: c.User(), Most: store.BadgeHeads}))
+	reply, err := s.Coordinator.Read(ctx, store.QuestionOf(store.SyncQuery{Tenant: c.Tenant, User: c.User(), Most: store.BadgeHeads}))
 	if err != nil {
 		return &admin.WaitingMessages{Error: err.Error()}
 	}

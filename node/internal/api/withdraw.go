@@ -11,11 +11,11 @@ import (
 
 // withdrawUser deletes what a user has published with MQTT. It returns once no node has a message of
 // the user waiting for a client.
-func (o *Ops) withdrawUser(ctx context.Context, user wire.ClientID) error {
-	if err := o.Stored.Purge(ctx, user); err != nil {
+func (s *Service) withdrawUser(ctx context.Context, user wire.ClientID) error {
+	if err := s.Stored.Purge(ctx, user); err != nil {
 		return err
 	}
-	if silent := o.withdraw(ctx, purge.Notice{Tenant: user.Tenant, User: user.ID}); len(silent) > 0 {
+	if silent := s.withdraw(ctx, purge.Notice{Tenant: user.Tenant, User: user.ID}); len(silent) > 0 {
 		return unconfirmed(silent[0].Node.Name)
 	}
 	return nil
@@ -25,14 +25,14 @@ func (o *Ops) withdrawUser(ctx context.Context, user wire.ClientID) error {
 // of it from the writer.
 const recallWait = 500 * time.Millisecond
 
-func (o *Ops) withdrawRecalled(ctx context.Context, n purge.Notice) {
+func (s *Service) withdrawRecalled(ctx context.Context, n purge.Notice) {
 	ctx, cancel := context.WithTimeout(ctx, recallWait)
 	defer cancel()
-	o.withdraw(ctx, n)
+	s.withdraw(ctx, n)
 }
 
-func (o *Ops) withdraw(ctx context.Context, n purge.Notice) []allnodes.Silent {
-	return allnodes.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
-		return o.ask(ctx, node, wire.CallRemoved, n, &nothing{})
+func (s *Service) withdraw(ctx context.Context, n purge.Notice) []allnodes.Silent {
+	return allnodes.Await(ctx, s.Table, func(ctx context.Context, node wire.NodeID) error {
+		return s.ask(ctx, node, wire.CallRemoved, n, &nothing{})
 	})
 }

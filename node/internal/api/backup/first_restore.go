@@ -80,7 +80,7 @@ type RestoreNode interface {
 	ExpectedBy() (cluster uint64, from string)
 	// Admit lets clients in, or keeps them out.
 	Admit(bool)
-	// Restore is api.Ops.RestoreAfter.
+	// Restore is api.Service.RestoreAfter.
 	Restore(ctx context.Context, backup io.Reader, replace bool, begin func() error) error
 }
 

@@ -19,7 +19,7 @@ import (
 
 // Parts are what is observed. Every field but Hooks is required.
 type Parts struct {
-	*api.Ops
+	*api.Service
 	Presence *presence.Presence
 	Backends *hooks.Backends
 	Hooks    *admission.Hooks // nil: the node has none

@@ -49,7 +49,7 @@ func (p *Parts) quorum(v *Values) {
 	Gauge(v, "imroute_quorum", "How many voters must agree.", voters/2+1)
 	Gauge(v, "imroute_voters_connected", "Voters that this node is connected to, itself included.", connected)
 
-	margins, known := p.Ops.Member.Margins()
+	margins, known := p.Member.Margins()
 	zone := 0
 	if margins.Zone {
 		zone = 1

@@ -9,11 +9,11 @@ import (
 )
 
 // settingsHints names the nodes whose flags differ. Those that do not answer are left out.
-func (o *Ops) settingsHints(ctx context.Context, nodes []raftfsm.Node) []string {
+func (s *Service) settingsHints(ctx context.Context, nodes []raftfsm.Node) []string {
 	if len(nodes) < 2 {
 		return nil
 	}
-	replies, errs := askAll[settings.Reply](ctx, o, nodes, wire.CallSettings, settings.NewRequest())
+	replies, errs := askAll[settings.Reply](ctx, s, nodes, wire.CallSettings, settings.NewRequest())
 	byName := map[string]settings.Reply{}
 	for i, node := range nodes {
 		if errs[i] == nil {

@@ -12,10 +12,10 @@ import (
 const presenceWait = 5 * time.Second
 
 // Presence returns which clients are online. One question to the leader covers all ids.
-func (o *Ops) Presence(ctx context.Context, clients []wire.ClientID) ([]admin.Presence, error) {
+func (s *Service) Presence(ctx context.Context, clients []wire.ClientID) ([]admin.Presence, error) {
 	ctx, cancel := context.WithTimeout(ctx, presenceWait)
 	defer cancel()
-	at, err := o.Quorum.LocateAll(ctx, clients)
+	at, err := s.Quorum.LocateAll(ctx, clients)
 	if err != nil {
 		return nil, noQuorum(err, "who is online")
 	}
@@ -23,13 +23,13 @@ func (o *Ops) Presence(ctx context.Context, clients []wire.ClientID) ([]admin.Pr
 	for i, client := range clients {
 		p := admin.Presence{Client: client.ID, Tenant: client.Tenant}
 		if at[i].Found {
-			p.Online, p.Node, p.Epoch = true, o.Table.NameOf(at[i].Route.Node), at[i].Route.Epoch
+			p.Online, p.Node, p.Epoch = true, s.Table.NameOf(at[i].Route.Node), at[i].Route.Epoch
 		}
 		if client.User() == client.ID {
-			if err := o.Table.WaitApplied(ctx, at[i].Index); err != nil {
+			if err := s.Table.WaitApplied(ctx, at[i].Index); err != nil {
 				return nil, err
 			}
-			for _, d := range o.devices(client) {
+			for _, d := range s.devices(client) {
 				p.Online = true
 				p.Devices = append(p.Devices, admin.PresenceDevice{Client: d.Client, Node: d.Node, Epoch: d.Epoch})
 			}
@@ -40,21 +40,21 @@ func (o *Ops) Presence(ctx context.Context, clients []wire.ClientID) ([]admin.Pr
 }
 
 // PresenceCount counts in this node's table, once the table has caught up.
-func (o *Ops) PresenceCount(ctx context.Context, tenant *string) (admin.PresenceCount, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) PresenceCount(ctx context.Context, tenant *string) (admin.PresenceCount, error) {
+	if err := s.caughtUp(); err != nil {
 		return admin.PresenceCount{}, err
 	}
 	fresh, cancel := context.WithTimeout(ctx, presenceWait)
 	defer cancel()
-	if err := o.fresh(fresh, "who is online"); err != nil {
+	if err := s.fresh(fresh, "who is online"); err != nil {
 		return admin.PresenceCount{}, err
 	}
-	c, err := o.online.Count(ctx, tenant)
+	c, err := s.online.Count(ctx, tenant)
 	if err != nil {
 		return admin.PresenceCount{}, err
 	}
 	out := admin.PresenceCount{Tenant: tenant, Index: c.Index, Clients: uint32(c.Clients), Users: uint32(c.Users)}
-	for _, node := range o.Table.Nodes() {
+	for _, node := range s.Table.Nodes() {
 		out.Nodes = append(out.Nodes, admin.PresenceNode{
 			Node: node.Name, Clients: uint32(c.ClientsAt[node.ID]), Users: uint32(c.UsersAt[node.ID]),
 		})

@@ -1,8 +1,8 @@
-// Package api answers operators and back ends. Its Ops implements server.Backend, and package server puts
+// Package api answers operators and back ends. Its Service implements server.Backend, and package server puts
 // that on HTTP.
 //
 // Any node answers any request. The service reads this node's table, asks the leader through the quorum
-// client, and asks other nodes by the calls in calls.go. Handlers for those calls are here as well.
+// client, and asks other nodes by the calls in peer_calls.go. Handlers for those calls are here as well.
 //
 // The context of a request carries its caller (package quota) and its place in that caller's order (package
 // idempotency). A change that keeps the order puts the stamp on its one decisive command or op. The other
@@ -44,7 +44,7 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// Config is what an Ops works with. Every field is required unless its comment says otherwise.
+// Config is what a Service works with. Every field is required unless its comment says otherwise.
 type Config struct {
 	Self  wire.NodeID
 	Name  string            // of this node
@@ -107,8 +107,8 @@ type LoginTokens struct {
 	Issued auth.Issued
 }
 
-// Ops answers for one node. Its methods are safe for concurrent use.
-type Ops struct {
+// Service answers for one node. Its methods are safe for concurrent use.
+type Service struct {
 	Config
 	born      time.Time
 	online    *presence.Counter
@@ -121,18 +121,18 @@ type Ops struct {
 	minimum   minimumLevel
 }
 
-// New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
-func New(cfg Config) *Ops {
-	o := &Ops{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
-	o.recent.source = hour.Source(wire.NewID())
-	return o
+// New returns a Service. Rebalance moves clients, and Recent gets figures, only while Run runs.
+func New(cfg Config) *Service {
+	s := &Service{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
+	s.recent.source = hour.Source(wire.NewID())
+	return s
 }
 
-func (o *Ops) now() time.Time { return o.Clock.Now() }
+func (s *Service) now() time.Time { return s.Clock.Now() }
 
 // gone fails if this node is no longer a member. Its table is out of date then.
-func (o *Ops) gone() error {
-	if !o.Member.IsOut() {
+func (s *Service) gone() error {
+	if !s.Member.IsOut() {
 		return nil
 	}
 	return &admin.Error{
@@ -142,21 +142,21 @@ func (o *Ops) gone() error {
 }
 
 // Superseded returns why the node has stopped serving, or "".
-func (o *Ops) Superseded() string { return o.Member.Superseded() }
+func (s *Service) Superseded() string { return s.Member.Superseded() }
 
 // Throttle waits while the node is overloaded.
-func (o *Ops) Throttle() { o.Gateway.Throttle(false) }
+func (s *Service) Throttle() { s.Gateway.Throttle(false) }
 
 // caughtUp fails while this node has applied nothing, because its table would show an empty
 // cluster.
-func (o *Ops) caughtUp() error {
-	if err := o.gone(); err != nil {
+func (s *Service) caughtUp() error {
+	if err := s.gone(); err != nil {
 		return err
 	}
-	if o.Table.ClusterID() != 0 {
+	if s.Table.ClusterID() != 0 {
 		return nil
 	}
-	if why := o.Member.LeftBehind(); why != "" {
+	if why := s.Member.LeftBehind(); why != "" {
 		return admin.Errorf(admin.StatusUnavailable, "this node has not caught up with the cluster since it started").WithHint("%s", why)
 	}
 	return admin.Errorf(admin.StatusUnavailable, "this node has not caught up with the cluster since it started: it hears of no leader").
@@ -164,20 +164,20 @@ func (o *Ops) caughtUp() error {
 }
 
 // batches reports whether all nodes understand the requests of raftfsm.BatchFeatureLevel.
-func (o *Ops) batches() bool { return o.Table.FeatureLevel() >= raftfsm.BatchFeatureLevel }
+func (s *Service) batches() bool { return s.Table.FeatureLevel() >= raftfsm.BatchFeatureLevel }
 
-func (o *Ops) leaseLeft() time.Duration { return o.Lease.Left(clock.Now()) }
+func (s *Service) leaseLeft() time.Duration { return s.Lease.Left(clock.Now()) }
 
 // find returns the member with that name or id.
-func (o *Ops) find(ref string) (raftfsm.Node, error) {
-	if err := o.caughtUp(); err != nil {
+func (s *Service) find(ref string) (raftfsm.Node, error) {
+	if err := s.caughtUp(); err != nil {
 		return raftfsm.Node{}, err
 	}
-	if node, ok := o.Table.NodeByName(ref); ok {
+	if node, ok := s.Table.NodeByName(ref); ok {
 		return node, nil
 	}
 	if id, err := wire.ParseNodeID(ref); err == nil {
-		if node, ok := o.Table.Node(id); ok {
+		if node, ok := s.Table.Node(id); ok {
 			return node, nil
 		}
 	}
@@ -190,8 +190,8 @@ func errNoNode(ref string) error {
 
 // propose agrees on a command and waits until this node's table has applied it. All commands of
 // operators are safe to repeat.
-func (o *Ops) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
-	r, err := o.proposeForCaller(ctx, cmd)
+func (s *Service) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
+	r, err := s.proposeForCaller(ctx, cmd)
 	if err != nil {
 		return r, err
 	}
@@ -204,27 +204,27 @@ func (o *Ops) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result
 	default:
 		return r, admin.Errorf(admin.StatusConflict, "%s", r.Text)
 	}
-	return r, o.Table.WaitApplied(ctx, r.Index)
+	return r, s.Table.WaitApplied(ctx, r.Index)
 }
 
 // proposeForCaller proposes a command in the name of the API's caller, and notes if a later call has superseded it.
-func (o *Ops) proposeForCaller(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
-	r, err := o.Quorum.Propose(ctx, withCaller(ctx, cmd))
+func (s *Service) proposeForCaller(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
+	r, err := s.Quorum.Propose(ctx, withCaller(ctx, cmd))
 	idempotency.Of(ctx).Found(r.Superseded)
 	return r, err
 }
 
 // ask makes one call to a node, which may be this one.
-func (o *Ops) ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, q, reply any) error {
-	if err := o.Quorum.Ask(ctx, to, kind, q, reply); err != nil {
-		return fmt.Errorf("node %s: %w", o.Table.NameOf(to), err)
+func (s *Service) ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, q, reply any) error {
+	if err := s.Quorum.Ask(ctx, to, kind, q, reply); err != nil {
+		return fmt.Errorf("node %s: %w", s.Table.NameOf(to), err)
 	}
 	return nil
 }
 
 // fresh brings this node's table up to date. what names the question for the error text.
-func (o *Ops) fresh(ctx context.Context, what string) error {
-	return noQuorum(o.Quorum.Refresh(ctx), what)
+func (s *Service) fresh(ctx context.Context, what string) error {
+	return noQuorum(s.Quorum.Refresh(ctx), what)
 }
 
 // noQuorum explains why a question was not answered. A question changes nothing, so its outcome is

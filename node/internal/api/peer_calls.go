@@ -79,34 +79,34 @@ type closeReply struct {
 }
 
 // Register makes this node answer the calls that other nodes make for operators.
-func (o *Ops) Register() {
-	o.Mesh.Handle(wire.CallDetail, wire.Answer(o.detail))
-	o.Mesh.Handle(wire.CallLeave, wire.Answer(o.leaveHere))
-	o.Mesh.Handle(wire.CallRestart, wire.Answer(o.restartHere))
-	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probeAll))
-	o.Mesh.Handle(wire.CallTransfer, wire.Answer(o.transfer))
-	o.Mesh.Handle(wire.CallHash, wire.Answer(o.hash))
-	o.Mesh.Handle(wire.CallView, wire.Answer(o.view))
-	o.Mesh.Handle(wire.CallCheck, wire.Answer(o.checkHere))
-	o.Mesh.Handle(wire.CallKeyRevoked, wire.Answer(o.keyRevoked))
-	o.Mesh.Handle(wire.CallRebalance, wire.Answer(o.rebalanceHere))
-	o.Mesh.Handle(wire.CallTopicCounts, wire.Answer(o.topicCounts))
-	o.Mesh.Handle(wire.CallGroupMembers, wire.Answer(o.membersHere))
-	o.Mesh.Handle(wire.CallCloseGroup, wire.Answer(o.closeHere))
-	o.Mesh.Handle(wire.CallTrace, wire.Answer(o.traceHere))
-	o.Mesh.Handle(wire.CallApplied, wire.Answer(o.applied))
-	o.Mesh.Handle(wire.CallRecent, wire.Answer(o.recentHere))
-	o.Mesh.Handle(wire.CallDeposit, wire.Answer(o.depositHere))
+func (s *Service) Register() {
+	s.Mesh.Handle(wire.CallDetail, wire.Answer(s.detail))
+	s.Mesh.Handle(wire.CallLeave, wire.Answer(s.leaveHere))
+	s.Mesh.Handle(wire.CallRestart, wire.Answer(s.restartHere))
+	s.Mesh.Handle(wire.CallProbe, wire.Answer(s.probeAll))
+	s.Mesh.Handle(wire.CallTransfer, wire.Answer(s.transfer))
+	s.Mesh.Handle(wire.CallHash, wire.Answer(s.hash))
+	s.Mesh.Handle(wire.CallView, wire.Answer(s.view))
+	s.Mesh.Handle(wire.CallCheck, wire.Answer(s.checkHere))
+	s.Mesh.Handle(wire.CallKeyRevoked, wire.Answer(s.keyRevoked))
+	s.Mesh.Handle(wire.CallRebalance, wire.Answer(s.rebalanceHere))
+	s.Mesh.Handle(wire.CallTopicCounts, wire.Answer(s.topicCounts))
+	s.Mesh.Handle(wire.CallGroupMembers, wire.Answer(s.membersHere))
+	s.Mesh.Handle(wire.CallCloseGroup, wire.Answer(s.closeHere))
+	s.Mesh.Handle(wire.CallTrace, wire.Answer(s.traceHere))
+	s.Mesh.Handle(wire.CallApplied, wire.Answer(s.applied))
+	s.Mesh.Handle(wire.CallRecent, wire.Answer(s.recentHere))
+	s.Mesh.Handle(wire.CallDeposit, wire.Answer(s.depositHere))
 }
 
 // answerWait is the time limit for answers of other nodes.
 const answerWait = 2 * time.Second
 
 // askAll is allnodes.Call for questions that a node answers at once.
-func askAll[R any](ctx context.Context, o *Ops, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
+func askAll[R any](ctx context.Context, s *Service, nodes []raftfsm.Node, kind wire.CallKind, q any) (replies []R, errs []error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	return allnodes.Call[R](ctx, o.ask, nodes, kind, q)
+	return allnodes.Call[R](ctx, s.ask, nodes, kind, q)
 }
 
 // failures lists the nodes that did not answer.
