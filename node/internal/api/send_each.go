@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/allnodes"
@@ -55,7 +54,7 @@ func (s *Service) SendToEach(ctx context.Context, m Message, to []wire.ClientID)
 				continue
 			}
 			if queued[node] += len(m.Payload); queued[node] > paceBytes {
-				s.awaitLanes(sending, node)
+				_ = s.Router.AwaitSent(sending, node) // the messages report their own time-outs
 				queued[node] = len(m.Payload)
 			}
 		}
@@ -118,19 +117,9 @@ func (s *Service) deposit(ctx context.Context, m Message, owners []wire.NodeID) 
 // dropDeposit frees a deposit on all nodes, once no lane has a message that names it.
 func (s *Service) dropDeposit(ctx context.Context, d *wire.Deposit) {
 	allnodes.Each(d.Nodes, func(_ int, node wire.NodeID) {
-		s.awaitLanes(ctx, node)
-		_ = s.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{ID: d.ID}, &nothing{}) // otherwise it expires
+		if s.Router.AwaitSent(ctx, node) == nil {
+			_ = s.Quorum.Ask(ctx, node, wire.CallDeposit, depositCall{ID: d.ID}, &nothing{}) // otherwise it expires
+		}
 	})
 	s.Router.DropDeposit(d.ID)
-}
-
-// awaitLanes returns when a node has taken or refused what is in the lanes to it, or when ctx ends.
-func (s *Service) awaitLanes(ctx context.Context, node wire.NodeID) {
-	var lanes []*lane.Session
-	for k := range s.Mesh.Lanes() {
-		if l := s.Mesh.Lane(node, k); l != nil {
-			lanes = append(lanes, l)
-		}
-	}
-	_ = s.Router.AwaitSent(ctx, lanes) // the messages report their own time-outs
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"imroute/node/admin"
 )
 
@@ -47,5 +49,24 @@ func TestPayloadIsAnyJSON(t *testing.T) {
 		if err := decodeBody([]byte("\uFEFF"+`{"payload": `+value+`,"to":"bob"}`), &q); err != nil || *q.Payload != value || q.To != "bob" {
 			t.Errorf("%.20s: %+v, %v", value, q, err)
 		}
+	}
+}
+
+// Each pass over this payload allocates once for each of its names, so the allocations count the passes.
+func TestPayloadIsParsedOnce(t *testing.T) {
+	var names []string
+	for i := range 5000 { // a decoder remembers each name, to refuse a duplicate
+		names = append(names, fmt.Sprintf(`"key%d":0`, i))
+	}
+	payload := `{"key":"",` + strings.Join(names, ",") + "}"
+	body := []byte(`{"to":"bob","payload":` + payload + "}")
+	once := testing.AllocsPerRun(3, func() { jsontext.Value(payload).IsValid() })
+	all := testing.AllocsPerRun(3, func() {
+		if err := decodeBody(body, new(admin.SendRequest)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if all > 1.5*once {
+		t.Errorf("decoding takes %.0f allocations, and one pass over the payload %.0f", all, once)
 	}
 }

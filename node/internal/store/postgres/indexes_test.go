@@ -3,10 +3,12 @@
 package postgres
 
 import (
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/storetest"
 	"imroute/testdata/kit/pgrig"
@@ -56,12 +58,22 @@ func TestIndexes(t *testing.T) {
 	server.Exec("update pg_index set indisvalid = false where indexrelid = 'imroute.change_unread'::regclass")
 	must(s.BuildIndexes(t.Context())) // as after an interruption
 	costs("writing a list", 30*later.Conversations, later.Receive)
+	var joins []store.Op
+	for i := range 3000 {
+		joins = append(joins, store.Op{Kind: store.Join, From: fmt.Sprint("u", i), To: store.AddressOf(wire.ToGroup, "hall")})
+	}
+	later.Apply(joins...)
 	for range 2 {
 		costs("the first pages after an upgrade", 800, upgraded.FirstPages)
 		costs("the first pages", 800, later.FirstPages)
 		costs("a push after an import", 100, func() {
 			if unread := importer.Unread(); unread != 3 {
 				t.Errorf("%d unread messages", unread)
+			}
+		})
+		costs("a page of members", 250, func() {
+			if r, err := opened.Ask(t.Context(), store.RosterQuery{Group: "hall", After: "u5", Limit: 100}, 0); err != nil || len(r.Roster) != 100 {
+				t.Errorf("%d members, %v", len(r.Roster), err)
 			}
 		})
 		server.Exec("analyze")
