@@ -1,10 +1,9 @@
 package store
 
-import "slices"
-
 // PagesQuery asks for one page of each of several conversations of a user. The pages follow each other in Changes,
 // and PageSizes divides them. A store answers the first one, and further ones while the reply has capacity. Each page
-// is the same as if it were asked alone. The query needs raftfsm.BatchFeatureLevel, and is not for clients.
+// is the same as if it were asked alone. More says that the only page has ended because the reply is full.
+// The query needs raftfsm.BatchFeatureLevel, and is not for clients.
 type PagesQuery struct {
 	Tenant string      `cbor:"1,keyasint,omitempty"`
 	User   string      `cbor:"2,keyasint"`
@@ -30,7 +29,9 @@ type PageStart struct {
 
 func (q PagesQuery) askOf(a Answerer) (Reply, error) {
 	q.Limit = bounded(q.Limit)
-	return a.Pages(q)
+	r, err := a.Pages(q)
+	r.More = weightOf(r.Changes) >= MaxReply
+	return r, err
 }
 
 // Page returns the fields of one page's own query.
@@ -54,7 +55,7 @@ func (r *Reply) AddPages(n int, page func(i int) ([]Change, error)) error {
 	size := 0
 	for i := 0; i < n && size < MaxReply && len(r.Changes) < MaxPage; i++ {
 		changes, err := page(i)
-		if size += weightOf(changes); err != nil || i > 0 && size > MaxReply {
+		if size += weightOf(changes); err != nil || i > 0 && size >= MaxReply {
 			return err
 		}
 		r.Changes, r.PageSizes = append(r.Changes, changes...), append(r.PageSizes, len(changes))
@@ -75,20 +76,18 @@ func (q PagesQuery) EachPage(ask Asking, batch bool, visit func(i int, page []Ch
 	all := q.Starts
 	for i, n := 0, MaxPage; i < len(all); {
 		query := q.alone(all[i])
-		if q.Starts = all[i:min(i+n, len(all))]; batch && len(q.Starts) > 1 {
+		if q.Starts = all[i:min(i+n, len(all))]; batch {
 			query = q
 		}
 		r, err := ask(query)
 		if err != nil {
 			return err
 		}
-		if len(r.PageSizes) == 0 {
-			r.PageSizes = []int{len(r.Changes)}
+		if len(r.PageSizes) == 0 { // only an empty page shows the end then
+			r.PageSizes, r.More = []int{len(r.Changes)}, len(r.Changes) > 0
 		}
 		for _, size := range r.PageSizes {
-			page := r.Changes[:size]
-			more := size > 0 && (size == bounded(q.Limit) || mayBeCut(page))
-			if err := visit(i, page, more); err != nil {
+			if err := visit(i, r.Changes[:size], r.More || size == bounded(q.Limit)); err != nil {
 				return err
 			}
 			i, r.Changes = i+1, r.Changes[size:]
@@ -96,10 +95,4 @@ func (q PagesQuery) EachPage(ask Asking, batch bool, visit func(i int, page []Ch
 		n = 2 * len(r.PageSizes) // a store may read the pages that do not fit, too
 	}
 	return nil
-}
-
-// mayBeCut reports whether a store may have ended a page at MaxReply. A text that was revised or recalled may have
-// been longer when the store weighed it.
-func mayBeCut(page []Change) bool {
-	return weightOf(page) >= MaxReply || slices.ContainsFunc(page, func(c Change) bool { return c.State != nil || c.Gone })
 }

@@ -44,7 +44,10 @@ func TestPagesInBatches(t *testing.T) {
 				}
 				q := store.PagesQuery{Tenant: "t", User: "ann", Of: of, Limit: 4, Starts: starts}
 				_ = q.EachPage(ask, batch, func(i int, page []store.Change, more bool) error { // neither function fails
-					text := fmt.Sprint(i, more)
+					if batch && more != (i == 40 || len(page) == q.Limit) {
+						t.Errorf("selection %d: page %d has %d messages, and more is %v", of, i, len(page), more)
+					}
+					text := fmt.Sprint(i)
 					for _, c := range page {
 						text += fmt.Sprint(" ", c.To.Name, "/", c.Seq)
 					}
@@ -55,7 +58,7 @@ func TestPagesInBatches(t *testing.T) {
 			}
 			want, _ := read(false)
 			got, queries := read(true)
-			if len(want) != rooms || !strings.HasPrefix(want[40], "40 true") || !slices.Equal(got, want) || queries > 10 {
+			if len(want) != rooms || !slices.Equal(got, want) || queries > 10 {
 				t.Errorf("selection %d in %d queries:\n%q\nwant:\n%q", of, queries, got, want)
 			}
 		}
