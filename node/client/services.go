@@ -288,7 +288,7 @@ func (c *Client) reply(to string, id wire.MessageID, payload []byte, err error) 
 
 // Reply answers a message that was sent with Client.Request. It does not wait.
 func (m Message) Reply(payload []byte) {
-	if m.via != nil {
+	if m.via != nil && m.At == 0 { // nobody waits for the answer to a stored message
 		m.via.reply(m.From, m.ID, payload, nil)
 	}
 }
