@@ -361,10 +361,8 @@ final class HolderTest {
       Await.result(begun);
       peer.write(request(slot, 2, 3_600_000));
       peer.write(new Frame("goaway").putInt("slot", slot).putInt("handover", 8)); // no time is left
-      flush(peer);
-      flush(peer); // timers run between two batches of frames
+      assertEquals("2: 90", answerOf(peer)); // although the listener is stuck
       stuck.countDown();
-      assertEquals("2: 90", answerOf(peer));
       peer.read(frame -> frame.getInt("handover") == 7);
       assertTrue(saved.isDone());
       peer.cut();
