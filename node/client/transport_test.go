@@ -189,7 +189,7 @@ func TestTransports(t *testing.T) {
 			big := make([]byte, 300<<10)
 			rand.Read(big)
 			for _, payload := range [][]byte{nil, []byte("hello, wörld"), {0xff, 0}, big} {
-				r, err := c.Send(ctx, "alice", payload, WithTimeout(patience))
+				r, err := c.Send(ctx, "alice", payload, WithTimeout(wire.MaxTimeout))
 				if err != nil || r.Owner != "n1" || r.RTT <= 0 {
 					t.Fatalf("%+v, %v", r, err)
 				}
@@ -201,7 +201,7 @@ func TestTransports(t *testing.T) {
 			const burst = 2000
 			results := make(chan Result, burst)
 			for i := range burst {
-				if _, err := c.SendAsync("alice", fmt.Append(nil, i), wire.AckOwner, patience, func(r Result) { results <- r }); err != nil {
+				if _, err := c.SendAsync("alice", fmt.Append(nil, i), wire.AckOwner, wire.MaxTimeout, func(r Result) { results <- r }); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -37,7 +37,7 @@ func TestProxiesThatKnowOnlyJSON(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close(ctx)
-			if _, err := c.Send(ctx, "alice", nil, WithTimeout(patience)); err != nil {
+			if _, err := c.Send(ctx, "alice", nil, WithTimeout(wire.MaxTimeout)); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -78,7 +78,7 @@ func TestFormsOverWebSocket(t *testing.T) {
 			}
 			defer c.Close(ctx)
 			for _, payload := range [][]byte{nil, {0xff, 0}, bytes.Repeat([]byte{1, 2, 0xff}, 100_000)} {
-				if _, err := c.Send(ctx, "alice", payload, WithTimeout(patience)); err != nil {
+				if _, err := c.Send(ctx, "alice", payload, WithTimeout(wire.MaxTimeout)); err != nil {
 					t.Fatal(err)
 				}
 				if m, err := c.Receive(ctx); err != nil || !bytes.Equal(m.Payload, payload) {

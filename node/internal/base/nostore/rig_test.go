@@ -139,7 +139,7 @@ func dial(t *testing.T, at wire.Addrs, id string) *client.Client {
 
 // keep sends a stored message to bob.
 func keep(t *testing.T, from *client.Client, text string) error {
-	r, err := from.Send(patient(t), "bob", []byte(text), client.Keep(), client.WithTimeout(wait.Patience))
+	r, err := from.Send(patient(t), "bob", []byte(text), client.Keep(), client.WithTimeout(wire.MaxTimeout))
 	if err == nil && r.Code != wire.Stored {
 		return fmt.Errorf("%v: %w", r.Code, r.Err())
 	}

@@ -36,11 +36,11 @@ func TestBlockedSenderSeesSomebodyAway(t *testing.T) {
 		}
 		results := func(user string) (all []string) {
 			for _, to := range []client.Address{client.ToClient(user), client.ToClient(user + "/web"), client.ToUser(user), client.ToPrefix(user)} {
-				r, _ := bob.SendTo(c.Ctx, to, []byte("blocked"), client.WithAck(wire.AckClient), client.WithTimeout(patience))
+				r, _ := bob.SendTo(c.Ctx, to, []byte("blocked"), client.WithAck(wire.AckClient), client.WithTimeout(wire.MaxTimeout))
 				r.ID, r.RTT = wire.MessageID{}, 0
 				all = append(all, fmt.Sprintf("%+v", r))
 			}
-			_, err := bob.Request(c.Ctx, client.ToClient(user), nil, client.WithTimeout(patience))
+			_, err := bob.Request(c.Ctx, client.ToClient(user), nil, client.WithTimeout(wire.MaxTimeout))
 			return append(all, wire.ErrorOf(err, wire.Internal).Code.String())
 		}
 		if blocked, away := results("ann"), results("nobody"); !slices.Equal(blocked, away) || away[4] != "offline" {

@@ -60,7 +60,7 @@ func TestHookDecidesOnMessages(t *testing.T) {
 		}
 		for _, to := range []client.Address{client.ToClient("bob"), client.ToUser("bob"), client.ToGroup("lobby")} {
 			for _, opts := range [][]client.SendOption{nil, {client.Keep()}, {client.KeepOnce(fmt.Sprint(to))}} {
-				opts = append(opts, client.WithTimeout(patience))
+				opts = append(opts, client.WithTimeout(wire.MaxTimeout))
 				_, err := alice.SendTo(c.Ctx, to, []byte("spam"), opts...)
 				wantRefusal(t, err, wire.Forbidden, "no spam, please")
 				<-seen
@@ -73,7 +73,7 @@ func TestHookDecidesOnMessages(t *testing.T) {
 				}
 			}
 		}
-		if _, err := alice.SendTo(c.Ctx, client.ToPrefix("bob"), []byte("spam"), client.WithTimeout(patience)); err != nil {
+		if _, err := alice.SendTo(c.Ctx, client.ToPrefix("bob"), []byte("spam"), client.WithTimeout(wire.MaxTimeout)); err != nil {
 			t.Fatalf("a kind that was not chosen: %v", err)
 		}
 		bob.Hears("spam")
@@ -99,7 +99,7 @@ func TestHookKeepsOrder(t *testing.T) {
 		results := make(chan client.Result, count)
 		for i := range count {
 			to := []client.Address{client.ToGroup("lobby"), client.ToClient("bob")}[i%2]
-			_, err := alice.SendToAsync(to, fmt.Append(nil, i), wire.AckOwner, patience, func(r client.Result) { results <- r }, client.Keep())
+			_, err := alice.SendToAsync(to, fmt.Append(nil, i), wire.AckOwner, wire.MaxTimeout, func(r client.Result) { results <- r }, client.Keep())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -125,7 +125,7 @@ func TestHookAndRepeats(t *testing.T) {
 			if again := alice.Stores(bob, "one", client.KeepOnce("a")); again.Seq != first.Seq {
 				t.Errorf("the repeat has number %d, and the message %d", again.Seq, first.Seq)
 			}
-			_, err := alice.SendTo(c.Ctx, bob, []byte("two"), client.KeepOnce("b"), client.WithTimeout(patience))
+			_, err := alice.SendTo(c.Ctx, bob, []byte("two"), client.KeepOnce("b"), client.WithTimeout(wire.MaxTimeout))
 			wantRefusal(t, err, code, "")
 		}
 		verdict.Store(new(error))
@@ -155,7 +155,7 @@ func TestSlowHook(t *testing.T) {
 		alice.Want(wire.TypePong)
 
 		result := make(chan client.Result, 1)
-		if _, err := bob.SendAsync("alice", []byte("hi"), wire.AckClient, patience, func(r client.Result) { result <- r }); err != nil {
+		if _, err := bob.SendAsync("alice", []byte("hi"), wire.AckClient, wire.MaxTimeout, func(r client.Result) { result <- r }); err != nil {
 			t.Fatal(err)
 		}
 		m := alice.Want(wire.TypeDeliver)
@@ -230,7 +230,7 @@ func TestHookDecidesOnJoins(t *testing.T) {
 			t.Errorf("%+v", left)
 		}
 		for _, group := range []string{"staff", "lobby"} {
-			_, _ = alice.SendTo(c.Ctx, client.ToGroup(group), []byte(group), client.WithTimeout(patience))
+			_, _ = alice.SendTo(c.Ctx, client.ToGroup(group), []byte(group), client.WithTimeout(wire.MaxTimeout))
 		}
 		if m := bob.Want(wire.TypeDeliver); m.To != "lobby" {
 			t.Errorf("bob got a message of %s", m.To)

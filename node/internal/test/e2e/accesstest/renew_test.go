@@ -64,7 +64,7 @@ func TestSessionOutlastsItsToken(t *testing.T) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(ttl + time.Second); time.Now().Before(end); <-tick.C {
-		if _, err := ivo.SendTo(c.Ctx, client.ToGroup("ticker"), []byte("tick"), client.WithTimeout(patience)); err != nil {
+		if _, err := ivo.SendTo(c.Ctx, client.ToGroup("ticker"), []byte("tick"), client.WithTimeout(wire.MaxTimeout)); err != nil {
 			t.Fatal(err)
 		}
 		if m := mara.Hears("tick"); m.Epoch != first {

@@ -149,7 +149,7 @@ func TestTenantLimitsOfCluster(t *testing.T) {
 			for _, u := range users {
 				for range each {
 					wg.Add(1)
-					_, err := u.SendToAsync(client.ToClient("sink"), payload, wire.AckOwner, patience, func(r client.Result) {
+					_, err := u.SendToAsync(client.ToClient("sink"), payload, wire.AckOwner, wire.MaxTimeout, func(r client.Result) {
 						defer wg.Done()
 						mu.Lock()
 						defer mu.Unlock()

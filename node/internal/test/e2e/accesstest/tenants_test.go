@@ -308,7 +308,7 @@ func TestPermissions(t *testing.T) {
 		const many = 200
 		results := make(chan client.Result, many)
 		for range many {
-			if _, err := bob.SendAsync("carol", []byte("much"), wire.AckOwner, patience, func(r client.Result) { results <- r }); err != nil {
+			if _, err := bob.SendAsync("carol", []byte("much"), wire.AckOwner, wire.MaxTimeout, func(r client.Result) { results <- r }); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/testdata/kit/wait"
 )
 
 // Only the token names the tenant, so the client must learn it from the welcome.
@@ -22,7 +22,7 @@ func TestASenderRecognizesItsKey(t *testing.T) {
 		w.check(err)
 		c, err := client.Dial(w.ctx(), client.Config{
 			Addrs: []string{w.Nodes[0].Addrs().ClientTCP}, Client: user + "/" + device, Token: token.Token,
-			Timeout: wait.Patience, Sync: &client.Sync{},
+			Timeout: wire.MaxTimeout, Sync: &client.Sync{},
 		})
 		w.check(err)
 		t.Cleanup(func() { _ = c.Close(context.Background()) })

@@ -67,7 +67,7 @@ func (w *world) dial(name string, follow *client.Sync) *client.Client {
 	w.next++
 	c, err := client.Dial(w.ctx(), client.Config{
 		Addrs: []string{w.Nodes[w.next%len(w.Nodes)].Addrs().ClientTCP}, Tenant: w.tenant, Client: name,
-		Timeout: wait.Patience, Sync: follow, OnMessage: func(client.Message) {},
+		Timeout: wire.MaxTimeout, Sync: follow, OnMessage: func(client.Message) {},
 	})
 	w.check(err)
 	w.t.Cleanup(func() { _ = c.Close(context.Background()) })
@@ -201,7 +201,7 @@ func totalOfANarrowToken(w *world) {
 	token, err := w.Admin.ClientToken(w.ctx(), w.id("bob"), time.Hour, auth.Lists{Join: &[]string{"group:room"}})
 	w.check(err)
 	bob, err := client.Dial(w.ctx(), client.Config{
-		Addrs: []string{w.Nodes[0].Addrs().ClientTCP}, Tenant: w.tenant, Client: "bob", Token: token.Token, Timeout: wait.Patience,
+		Addrs: []string{w.Nodes[0].Addrs().ClientTCP}, Tenant: w.tenant, Client: "bob", Token: token.Token, Timeout: wire.MaxTimeout,
 	})
 	w.check(err)
 	defer bob.Close(w.ctx())

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/testdata/kit/wait"
 )
@@ -34,7 +35,7 @@ func (w *world) counter(name string, recount bool) *counter {
 	c := &counter{}
 	var err error
 	c.Client, err = client.Dial(w.ctx(), client.Config{
-		Addrs: []string{w.Nodes[1].Addrs().ClientTCP}, Tenant: w.tenant, Client: name, Timeout: wait.Patience,
+		Addrs: []string{w.Nodes[1].Addrs().ClientTCP}, Tenant: w.tenant, Client: name, Timeout: wire.MaxTimeout,
 		Sync: &client.Sync{Recount: recount, OnChange: c.changed}, OnMessage: c.got,
 	})
 	w.check(err)

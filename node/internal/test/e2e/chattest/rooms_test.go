@@ -113,7 +113,7 @@ func (w *world) listen(name string, since uint64) *news {
 	w.next++
 	c, err := client.Dial(w.ctx(), client.Config{
 		Addrs: []string{w.Nodes[w.next%len(w.Nodes)].Addrs().ClientTCP}, Tenant: w.tenant, Client: name,
-		Timeout: wait.Patience, Sync: follow, OnMessage: func(m client.Message) { n.lines <- "message " + string(m.Payload) },
+		Timeout: wire.MaxTimeout, Sync: follow, OnMessage: func(m client.Message) { n.lines <- "message " + string(m.Payload) },
 	})
 	w.check(err)
 	w.t.Cleanup(func() { _ = c.Close(context.Background()) })

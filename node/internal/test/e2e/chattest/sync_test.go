@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/testdata/kit/wait"
 )
@@ -38,7 +39,7 @@ func oneHeadForEachConversation(w *world) {
 	}
 	phone, err := client.Dial(w.ctx(), client.Config{
 		Addrs: []string{w.Nodes[0].Addrs().ClientTCP}, Tenant: w.tenant, Client: "ann/phone",
-		Timeout: wait.Patience, Sync: &client.Sync{Limit: limit, OnChange: onChange}, OnMessage: onMessage,
+		Timeout: wire.MaxTimeout, Sync: &client.Sync{Limit: limit, OnChange: onChange}, OnMessage: onMessage,
 	})
 	w.check(err)
 	w.t.Cleanup(func() { _ = phone.Close(context.Background()) })

@@ -192,7 +192,7 @@ func (d *device) connect() *device {
 	}
 	c, err := client.Dial(w.ctx(), client.Config{
 		Addrs: []string{addr}, Tenant: w.tenant, Client: d.name,
-		Timeout: wait.Patience, Sync: follow, OnMessage: d.got,
+		Timeout: wire.MaxTimeout, Sync: follow, OnMessage: d.got,
 	})
 	w.check(err)
 	w.t.Cleanup(func() { _ = c.Close(context.Background()) })

@@ -11,10 +11,10 @@ import (
 	"runtime"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/testdata/kit/wait"
 )
 
 // BenchmarkLevelOff prints where a node's logs and memory stop growing. As under light load, each login and each
@@ -28,7 +28,7 @@ func BenchmarkLevelOff(b *testing.B) {
 		for range loginsPerRound {
 			logins++
 			id := fmt.Sprintf("user%d/%d", logins%users, logins)
-			device, err := client.Dial(ctx, client.Config{Addrs: []string{c.Nodes[0].Addrs().ClientTCP}, Client: id, Timeout: wait.Patience})
+			device, err := client.Dial(ctx, client.Config{Addrs: []string{c.Nodes[0].Addrs().ClientTCP}, Client: id, Timeout: wire.MaxTimeout})
 			c.Must(err)
 			_, _ = noise.Read(payload) // it cannot fail
 			_, err = device.Send(ctx, "archive", payload, client.Keep())

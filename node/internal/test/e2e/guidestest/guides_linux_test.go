@@ -15,7 +15,7 @@ const (
 	asOperator = "export IMCTL_CONTEXT=/var/lib/imroute/context.json\n"
 	health     = asOperator + "imctl cluster health"
 	journal    = "cat /run/lab/hosts/$HOSTNAME/journal"
-	store      = "imctl client send --as alice --to bob --keep precious --timeout 2m"
+	store      = "imctl client send --as alice --to bob --keep precious --timeout 1m"
 	read       = "imctl history bob --with alice"
 	rootsFiles = "echo found $(find /var/lib/imroute -user root)"
 )

@@ -77,7 +77,7 @@ func TestTenThousandMembers(t *testing.T) {
 		results := make(chan client.Result, messages)
 		for i := range messages {
 			copy(payload, fmt.Sprintf("%04d", i))
-			if _, err := alice.SendToAsync(client.ToGroup(topic.Name), payload, wire.AckOwner, patience, func(r client.Result) { results <- r }); err != nil {
+			if _, err := alice.SendToAsync(client.ToGroup(topic.Name), payload, wire.AckOwner, wire.MaxTimeout, func(r client.Result) { results <- r }); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -139,7 +139,7 @@ func BenchmarkGroup100000(b *testing.B) {
 	for b.Loop() {
 		sent++
 		copy(payload, fmt.Sprintf("%08d", sent))
-		r, err := alice.SendTo(c.Ctx, client.ToGroup(topic.Name), payload, client.WithAck(wire.AckOwner), client.WithTimeout(patience))
+		r, err := alice.SendTo(c.Ctx, client.ToGroup(topic.Name), payload, client.WithAck(wire.AckOwner), client.WithTimeout(wire.MaxTimeout))
 		if err != nil || r.Code != wire.Delivered || r.Count != members {
 			b.Fatalf("%v %v, %d reached, want %d", r.Code, err, r.Count, members)
 		}
@@ -179,7 +179,7 @@ func BenchmarkPrivateGroup(b *testing.B) {
 			alice, payload := c.Dial("alice", nodes[0]), make([]byte, 128)
 			defer alice.HangUp()
 			for b.Loop() {
-				r, err := alice.SendTo(c.Ctx, client.ToGroup(group.Name), payload, client.WithAck(wire.AckOwner), client.WithTimeout(patience))
+				r, err := alice.SendTo(c.Ctx, client.ToGroup(group.Name), payload, client.WithAck(wire.AckOwner), client.WithTimeout(wire.MaxTimeout))
 				if err != nil || r.Count != members {
 					b.Fatalf("%v %v, %d reached", r.Code, err, r.Count)
 				}

@@ -49,7 +49,7 @@ func TestGroups(t *testing.T) {
 
 		t.Log("acknowledgement by the clients themselves")
 		done := make(chan client.Result, 1)
-		if _, err := alice.SendToAsync(client.ToGroup("lobby"), []byte("ack me"), wire.AckClient, patience, func(r client.Result) { done <- r }); err != nil {
+		if _, err := alice.SendToAsync(client.ToGroup("lobby"), []byte("ack me"), wire.AckClient, wire.MaxTimeout, func(r client.Result) { done <- r }); err != nil {
 			t.Fatal(err)
 		}
 		for _, u := range []*testcluster.User{alice, bob, carol, dave} {
@@ -289,7 +289,7 @@ func TestGroupOrderWhileMembersMove(t *testing.T) {
 					ack = wire.AckNone
 				}
 				if r, err := u.SendTo(c.Ctx, client.ToGroup("g"), fmt.Appendf(nil, "%d.%d", i, k), client.WithAck(ack),
-					client.WithTimeout(patience)); err != nil && r.Code != wire.Offline && r.Code != wire.Timeout && r.Code != wire.Unknown {
+					client.WithTimeout(wire.MaxTimeout)); err != nil && r.Code != wire.Offline && r.Code != wire.Timeout && r.Code != wire.Unknown {
 					t.Errorf("sender %d: %v", i, err)
 				}
 				sent[i] = k

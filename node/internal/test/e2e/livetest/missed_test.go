@@ -76,7 +76,7 @@ func TestMissed(t *testing.T) {
 
 		t.Log("when all recipients have answered or left, the outcome comes at once")
 		outcome := make(chan client.Result, 1)
-		go func() { outcome <- missed(alice, client.ToGroup("lobby"), "good bye", patience) }()
+		go func() { outcome <- missed(alice, client.ToGroup("lobby"), "good bye", wire.MaxTimeout) }()
 		for _, m := range mute {
 			for string(m.Want(wire.TypeDeliver).Payload) != "good bye" {
 			}

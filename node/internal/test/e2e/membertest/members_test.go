@@ -37,7 +37,7 @@ func TestClusterRoutes(t *testing.T) {
 			if ack == wire.AckClient { // acknowledged when it is received
 				done := make(chan client.Result, 2)
 				for _, to := range []string{"carol", "bob"} {
-					if _, err := alice.SendAsync(to, []byte(text), ack, patience, func(r client.Result) { done <- r }); err != nil {
+					if _, err := alice.SendAsync(to, []byte(text), ack, wire.MaxTimeout, func(r client.Result) { done <- r }); err != nil {
 						t.Fatal(err)
 					}
 				}

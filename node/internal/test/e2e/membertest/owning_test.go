@@ -208,7 +208,7 @@ func TestFightingDevices(t *testing.T) {
 		})
 		served, between := 0, 0
 		for c.Ctx.Err() == nil && (time.Since(began) < 4*time.Second || refused() == 0) { // a busy machine needs longer until devices fight
-			r, err := alice.Send(c.Ctx, "bob", []byte("who is it?"), client.WithAck(wire.AckOwner), client.WithTimeout(patience))
+			r, err := alice.Send(c.Ctx, "bob", []byte("who is it?"), client.WithAck(wire.AckOwner), client.WithTimeout(wire.MaxTimeout))
 			switch r.Code {
 			case wire.Delivered:
 				served++

@@ -113,7 +113,7 @@ func (c *cluster) connect(id string, since uint64) *device {
 	onReset := func() { c.t.Errorf("the position of %s is void", id) }
 	wait.For(c.t, id+" logs in", func() (err error) {
 		d.Client, err = client.Dial(c.t.Context(), client.Config{
-			Addrs: []string{c.last().Addrs().ClientTCP}, Client: id, Timeout: wait.Patience,
+			Addrs: []string{c.last().Addrs().ClientTCP}, Client: id, Timeout: wire.MaxTimeout,
 			Sync: &client.Sync{Since: since, OnReset: onReset}, OnMessage: func(m client.Message) { d.got <- m },
 		})
 		return err

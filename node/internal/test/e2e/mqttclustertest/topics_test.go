@@ -147,7 +147,7 @@ func (c *cluster) meetingTheSDK(t *testing.T) {
 		c.device(t, 0, "meet-exact", "meet/a"), c.device(t, 1, "meet-filter", "meet/+"), c.device(t, 2, "meet-share", "$share/s/meet/#"),
 	}
 	sdk := c.sdk(t, 1, "meet-sdk")
-	r, err := sdk.SendTo(t.Context(), client.ToGroup("meet/a"), []byte("from the SDK"), client.WithAck(wire.AckOwner), client.WithTimeout(patience))
+	r, err := sdk.SendTo(t.Context(), client.ToGroup("meet/a"), []byte("from the SDK"), client.WithAck(wire.AckOwner), client.WithTimeout(wire.MaxTimeout))
 	if err != nil || r.Count != len(devices) {
 		t.Errorf("%+v, %v", r, err)
 	}

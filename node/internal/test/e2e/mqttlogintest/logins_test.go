@@ -104,7 +104,7 @@ func (s *scene) token(id string) string {
 
 func (s *scene) sdk(id string) (*client.Client, error) {
 	cfg := client.Config{
-		Addrs: []string{s.Nodes[0].Addrs().ClientTCP}, Client: id, Token: s.token(id), DisableReconnect: true, Timeout: wait.Patience,
+		Addrs: []string{s.Nodes[0].Addrs().ClientTCP}, Client: id, Token: s.token(id), DisableReconnect: true, Timeout: wire.MaxTimeout,
 	}
 	c, err := client.Dial(s.t.Context(), cfg)
 	if err == nil {

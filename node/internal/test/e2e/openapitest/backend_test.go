@@ -90,7 +90,7 @@ func askHooks(t *testing.T, cluster *testcluster.Cluster) {
 	}
 
 	bob := client.ToUser("bob")
-	sent, err := ann.SendTo(ctx, bob, []byte("hello"), client.Keep(), client.WithTimeout(wait.Patience))
+	sent, err := ann.SendTo(ctx, bob, []byte("hello"), client.Keep(), client.WithTimeout(wire.MaxTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,7 +80,7 @@ func (c *cluster) reads(user wire.ClientID, room string) (read bool) {
 	ctx := c.t.Context()
 	wait.For(c.t, "an answer about "+room, func() error {
 		device, err := client.Dial(ctx, client.Config{
-			Addrs: []string{c.Nodes[0].Addrs().ClientTCP}, Tenant: user.Tenant, Client: user.ID, Timeout: wait.Patience,
+			Addrs: []string{c.Nodes[0].Addrs().ClientTCP}, Tenant: user.Tenant, Client: user.ID, Timeout: wire.MaxTimeout,
 		})
 		if err != nil {
 			return err

@@ -116,7 +116,7 @@ func TestGoProgramTakesOverARoomThatAHolderHasStarted(t *testing.T) {
 	defer cancel()
 	errs := make(chan error, 2)
 	go func() {
-		_, err := nodes[1].Send(ctx, "room-7", []byte("hello"), client.WithTimeout(wait.Patience))
+		_, err := nodes[1].Send(ctx, "room-7", []byte("hello"), client.WithTimeout(wire.MaxTimeout))
 		errs <- err
 	}()
 	room := login(1, h.expect(0, wire.TypeStart, wire.None).To)

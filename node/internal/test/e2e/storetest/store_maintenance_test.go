@@ -282,7 +282,7 @@ func TestFullStore(t *testing.T) {
 	alice, text := c.Dial("alice", n1), make([]byte, 1<<20)
 	send := func() wire.Code {
 		_, _ = rand.Read(text) // never fails
-		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), text, client.Keep(), client.WithTimeout(patience))
+		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), text, client.Keep(), client.WithTimeout(wire.MaxTimeout))
 		if r.Code != wire.Stored && r.Code != wire.Full {
 			t.Fatalf("%+v, %v", r, err)
 		}

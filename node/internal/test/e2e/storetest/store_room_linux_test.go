@@ -29,7 +29,7 @@ func TestSmallDisk(t *testing.T) {
 	alice, random, text := c.Dial("alice", n), rand.NewChaCha8([32]byte{}), make([]byte, 512<<10)
 	send := func() error {
 		_, _ = random.Read(text) // never fails
-		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), text, client.Keep(), client.WithTimeout(patience))
+		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), text, client.Keep(), client.WithTimeout(wire.MaxTimeout))
 		if r.Code == wire.Full {
 			return errors.New("full")
 		} else if err != nil {

@@ -21,7 +21,7 @@ func TestWriterRetiresSenders(t *testing.T) {
 	n := c.Found("n1", func(cfg *node.Config) { cfg.Store = url })
 	alice := c.Dial("alice", n)
 	for i := range 5 {
-		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), []byte("hi"), client.KeepOnce(fmt.Sprint("order-", i)), client.WithTimeout(patience))
+		r, err := alice.SendTo(c.Ctx, client.ToClient("bob"), []byte("hi"), client.KeepOnce(fmt.Sprint("order-", i)), client.WithTimeout(wire.MaxTimeout))
 		if r.Code != wire.Stored {
 			t.Fatalf("%+v, %v", r, err)
 		}

@@ -24,7 +24,7 @@ func TestRepeatInFullStore(t *testing.T) {
 	first := alice.Stores(bob, "one", client.KeepOnce("order-1"))
 	for code := wire.Stored; code != wire.Full; {
 		_, _ = rand.Read(text) // never fails
-		r, err := alice.SendTo(c.Ctx, bob, text, client.Keep(), client.WithTimeout(patience))
+		r, err := alice.SendTo(c.Ctx, bob, text, client.Keep(), client.WithTimeout(wire.MaxTimeout))
 		if code = r.Code; code != wire.Stored && code != wire.Full {
 			t.Fatal(err)
 		}

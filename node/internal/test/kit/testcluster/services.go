@@ -25,7 +25,7 @@ func (u *User) Serves(name string, h client.Handler, opts ...client.ServeOption)
 func (u *User) TryRequest(to client.Address, text string, timeout time.Duration) (client.Reply, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*wait.Patience)
 	defer cancel()
-	return u.Request(ctx, to, []byte(text), client.WithTimeout(timeout))
+	return u.Request(ctx, to, []byte(text), client.WithTimeout(min(timeout, wire.MaxTimeout)))
 }
 
 func (u *User) MustRequest(to client.Address, text, want string) client.Reply {

@@ -85,7 +85,7 @@ func (u *User) Sends(to, text string, ack wire.AckMode, want wire.Code, timeout 
 	u.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
-	r, err := u.Send(ctx, to, []byte(text), client.WithAck(ack), client.WithTimeout(timeout))
+	r, err := u.Send(ctx, to, []byte(text), client.WithAck(ack), client.WithTimeout(min(timeout, wire.MaxTimeout)))
 	if r.Code != want {
 		u.T.Fatalf("%s to %s with ack %d: %v %s (%v), want %v", text, to, ack, r.Code, r.Text, err, want)
 	}
@@ -97,7 +97,7 @@ func (u *User) SendsTo(to client.Address, text string, ack wire.AckMode, want wi
 	u.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
-	r, err := u.SendTo(ctx, to, []byte(text), client.WithAck(ack), client.WithTimeout(wait.Patience))
+	r, err := u.SendTo(ctx, to, []byte(text), client.WithAck(ack), client.WithTimeout(wire.MaxTimeout))
 	if r.Code != want || r.Count != count {
 		u.T.Fatalf("%s to %s: %v %s, %d reached (%v), want %v, %d", text, to, r.Code, r.Text, r.Count, err, want, count)
 	}
@@ -109,7 +109,7 @@ func (u *User) Stores(to client.Address, text string, opts ...client.SendOption)
 	u.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
-	r, err := u.SendTo(ctx, to, []byte(text), append(opts, client.Keep(), client.WithTimeout(wait.Patience))...)
+	r, err := u.SendTo(ctx, to, []byte(text), append(opts, client.Keep(), client.WithTimeout(wire.MaxTimeout))...)
 	if err != nil || r.Code != wire.Stored || r.Seq == 0 || r.At == 0 {
 		u.T.Fatalf("%s: %+v, %v", text, r, err)
 	}
