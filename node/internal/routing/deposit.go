@@ -40,7 +40,7 @@ func (r *Router) Deposit(id string, payload []byte, ttl time.Duration) bool {
 	if ds.byID == nil {
 		ds.byID = map[string]deposit{}
 	}
-	ds.byID[id] = deposit{payload, time.AfterFunc(min(ttl, MaxTimeout), func() { r.DropDeposit(id) })}
+	ds.byID[id] = deposit{payload, time.AfterFunc(min(ttl, wire.MaxTimeout), func() { r.DropDeposit(id) })}
 	return true
 }
 
