@@ -90,7 +90,7 @@ type attributeCache[K comparable] struct {
 // HeldAttribute is an attribute in a Txn.
 type HeldAttribute[K comparable] struct {
 	Attribute
-	Namespace K
+	Namespace K `json:"Shelf"` // as the frozen samples name it
 	Tenant    string
 	dirty     bool
 }
