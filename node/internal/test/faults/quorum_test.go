@@ -56,7 +56,7 @@ func TestQuorum(t *testing.T) {
 			return nil
 		})
 	}
-	if code, _ := sendNow(alice, "nobody", startWait); code != wire.Offline {
+	if code, _ := sendNow(alice, "nobody", wire.MaxTimeout); code != wire.Offline {
 		t.Errorf("with a quorum, to an unknown client: %v, want offline", code)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), startWait)
