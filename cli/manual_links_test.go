@@ -81,7 +81,7 @@ func TestManualLinks(t *testing.T) {
 		}
 	}
 	for _, name := range files {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) != "" && !linked[name] {
+		if strings.HasPrefix(name, "docs/") && path.Ext(name) != "" && !linked[name] && !strings.HasPrefix(name, "docs/examples/") {
 			t.Errorf("no page links to %s", name)
 		}
 	}

@@ -9,47 +9,53 @@ type metric[S any] struct {
 	value func(S) float64
 }
 
-func handlerMetric(kind prometheus.ValueType, name, help string, value func(HandlerStats) float64) metric[HandlerStats] {
-	return metric[HandlerStats]{prometheus.NewDesc(name, help, nil, nil), kind, value}
+func gauge[S any](name, help string, value func(S) float64) metric[S] {
+	return metric[S]{prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value}
 }
 
-func kindMetric(kind prometheus.ValueType, name, help string, value func(KindStats) float64) metric[KindStats] {
-	return metric[KindStats]{prometheus.NewDesc(name, help, []string{"kind"}, nil), kind, value}
+func counter[S any](name, help string, value func(S) float64) metric[S] {
+	return metric[S]{prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, value}
 }
 
-const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+func gaugeBy[S any](name, help, label string, value func(S) float64) metric[S] {
+	return metric[S]{prometheus.NewDesc(name, help, []string{label}, nil), prometheus.GaugeValue, value}
+}
+
+func counterBy[S any](name, help, label string, value func(S) float64) metric[S] {
+	return metric[S]{prometheus.NewDesc(name, help, []string{label}, nil), prometheus.CounterValue, value}
+}
 
 var handlerMetrics = []metric[HandlerStats]{
-	handlerMetric(gauge, "imroute_handler_ids", "Ids that this program holds.",
+	gauge("imroute_handler_ids", "Ids that this program holds.",
 		func(s HandlerStats) float64 { return float64(s.IDs) }),
-	handlerMetric(gauge, "imroute_handler_waiting_messages", "Messages that this program's ids have taken and not begun.",
+	gauge("imroute_handler_waiting_messages", "Messages that this program's ids have taken and not begun.",
 		func(s HandlerStats) float64 { return float64(s.Waiting) }),
-	handlerMetric(counter, "imroute_handler_messages_total", "Messages whose handler in this program has ended.",
+	counter("imroute_handler_messages_total", "Messages whose handler in this program has ended.",
 		func(s HandlerStats) float64 { return float64(s.Handled) }),
-	handlerMetric(counter, "imroute_handler_refused_total", "Messages that a handler of this program has refused.",
+	counter("imroute_handler_refused_total", "Messages that a handler of this program has refused.",
 		func(s HandlerStats) float64 { return float64(s.Refused) }),
-	handlerMetric(counter, "imroute_handler_skipped_total", "Messages that this program has dropped before their handler began.",
+	counter("imroute_handler_skipped_total", "Messages that this program has dropped before their handler began.",
 		func(s HandlerStats) float64 { return float64(s.Skipped) }),
-	handlerMetric(counter, "imroute_handler_panics_total", "Panics in the handlers of this program.",
+	counter("imroute_handler_panics_total", "Panics in the handlers of this program.",
 		func(s HandlerStats) float64 { return float64(s.Panics) }),
-	handlerMetric(counter, "imroute_handler_seconds_total", "Time in this program's handlers of messages.",
+	counter("imroute_handler_seconds_total", "Time in this program's handlers of messages.",
 		func(s HandlerStats) float64 { return s.HandlerTime.Seconds() }),
 }
 
 var kindMetrics = []metric[KindStats]{
-	kindMetric(gauge, "imroute_kind_ids", "Ids of a kind that this node's program holds.",
+	gaugeBy("imroute_kind_ids", "Ids of a kind that this node's program holds.", "kind",
 		func(s KindStats) float64 { return float64(s.IDs) }),
-	kindMetric(gauge, "imroute_kind_waiting_messages", "Messages that those ids have taken and not begun.",
+	gaugeBy("imroute_kind_waiting_messages", "Messages that those ids have taken and not begun.", "kind",
 		func(s KindStats) float64 { return float64(s.Waiting) }),
-	kindMetric(counter, "imroute_kind_starts_total", "Ids of a kind that this node's program has opened.",
+	counterBy("imroute_kind_starts_total", "Ids of a kind that this node's program has opened.", "kind",
 		func(s KindStats) float64 { return float64(s.Starts) }),
-	kindMetric(counter, "imroute_kind_failed_starts_total", "Ids of a kind that this node's program has failed to open.",
+	counterBy("imroute_kind_failed_starts_total", "Ids of a kind that this node's program has failed to open.", "kind",
 		func(s KindStats) float64 { return float64(s.FailedStarts) }),
-	kindMetric(counter, "imroute_kind_panics_total", "Panics in the opening and the handlers of a kind.",
+	counterBy("imroute_kind_panics_total", "Panics in the opening and the handlers of a kind.", "kind",
 		func(s KindStats) float64 { return float64(s.Panics) }),
-	kindMetric(counter, "imroute_kind_messages_total", "Messages whose handler has ended, by kind.",
+	counterBy("imroute_kind_messages_total", "Messages whose handler has ended, by kind.", "kind",
 		func(s KindStats) float64 { return float64(s.Handled) }),
-	kindMetric(counter, "imroute_kind_handler_seconds_total", "Time in those handlers.",
+	counterBy("imroute_kind_handler_seconds_total", "Time in those handlers.", "kind",
 		func(s KindStats) float64 { return s.HandlerTime.Seconds() }),
 }
 

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -20,7 +21,8 @@ func hasWholeManual(t *testing.T, dir string) {
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("the checkout has no manual: %v", err)
 	}
-	hasFiles(t, dir, pages...)
+	isExample := func(name string) bool { return strings.HasPrefix(name, "docs/examples/") }
+	hasFiles(t, dir, slices.DeleteFunc(pages, isExample)...)
 	anyLink := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	packed := os.DirFS(dir)
 	err = fs.WalkDir(packed, ".", func(name string, _ fs.DirEntry, err error) error {

@@ -17,18 +17,18 @@ var imroute = offer{
 		"./node/local":   nil,
 		"./node/passwd":  nil,
 		"./node/webhook": nil,
-		"./node/member":  {"ErrDisk"},
+		"./node/member":  {"ErrDisk", "ErrGivenUp", "ErrRemoved", "ErrRestart", "ErrStartOver"},
 	},
 	plumbing: map[string][]string{
 		"./node": {
-			"Node.Parts", "Node.BindProblems", "Host", "Config.Host", "Config.FeatureLevel", "Config.CertValidity", "Config.Journal",
+			"Parts", "Node.Parts", "Node.BindProblems", "Host", "Config.Host", "Config.FeatureLevel", "Config.CertValidity", "Config.Journal",
 			"Config.StoreLog", "Config.BindProblems", "Config.BackupHints", "Config.RestoreHints",
 		},
 		"./node/internal/cluster":         {"Discover.Listen", "Discover.Choose", "Discover.Seeks", "Discover.Validate", "Timings.OrDefaults", "Timings.Validate"},
-		"./node/internal/gateway":         {"Limiting.Nodes", "Limiting.Validate", "Limits.Validate"},
+		"./node/internal/gateway":         {"Limiting.Validate", "Limits.Validate"},
 		"./node/internal/telemetry/trace": {"Export.CertificateFiles"},
 		"./node/client":                   {"Config.Holder", "TimeoutOf"},
-		"./node/guest":                    {"Admit", "Host", "Visitor"},
+		"./node/guest":                    {"Admit", "Host", "GuestConn"},
 		"./node/hold":                     {"Config", "New", "Opening", "Program"},
 	},
 }
