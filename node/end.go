@@ -12,7 +12,9 @@ import (
 //
 // `imctl cluster restart` refuses a node whose program has called neither Done nor Wait.
 func (n *Node) Done() <-chan struct{} {
-	n.watched.Store(true)
+	if n.member != nil { // nil: Open has failed
+		n.member.AllowRestart()
+	}
 	return n.ctx.Done()
 }
 

@@ -77,6 +77,6 @@ func (n *Node) loadClock(lastRun time.Time) {
 func (n *Node) Parts() Parts {
 	return Parts{
 		Service: n.api, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
-		Backends: n.backends, Files: n.files, Routed: n.routed(),
+		Backends: n.backends, Files: n.files, Routed: n.routed(), End: n.end,
 	}
 }

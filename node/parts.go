@@ -15,6 +15,8 @@ import (
 type Parts struct {
 	*api.Service // answers the HTTP API. Its Config has most parts, such as Table and Mesh
 
+	End func(why error) // ends the node as a failure would, so that Close finishes no ids
+
 	Dir      *datadir.Dir
 	Lead     *leader.Leader
 	Lineage  *cluster.Lineage

@@ -7,9 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/access"
-	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/gateway/handler"
-	"imroute/node/internal/hooks"
 	"imroute/raftfsm"
 )
 
@@ -33,15 +31,6 @@ func (n *Node) tableRules() access.TableRules { return access.TableRules{Table: 
 func (n *Node) runGuard(context.Context) {
 	n.policy.Guard.Run(n.fsm.Subscribe(1024, raftfsm.GroupAccessChanged))
 }
-
-// Types for Config.Hooks.
-type (
-	Hooks          = hooks.Hooks
-	PendingMessage = hooks.PendingMessage
-	MQTTDetails    = mqttmsg.Details
-	PendingJoin    = hooks.PendingJoin
-	Refusal        = hooks.Refusal
-)
 
 // clientAuth checks login tokens with the operator's keys or, without any, with the cluster's own.
 // Development mode knows only the cluster's own.

@@ -21,14 +21,17 @@ func newNodeDrainCmd(a *kit.App) *cobra.Command {
 		Use: "drain NODE", Short: "Move all clients away from a node, or cancel that",
 		Long: `A draining node refuses new clients and sends its own to other nodes. The node stays a member of
 the cluster, and stays drained over restarts until --cancel. Draining goes on without this
-command; run it again with --wait to watch.`,
+command; run it again with --wait to watch.
+
+The ids of Go programs are released at a steady pace over --timeout, but no slower than 20 per
+second. The default is the node's --drain-timeout, or else a minute.`,
 		Args: kit.Args(1, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if wait {
 				defaultTimeout(cmd, a, emptyTimeout)
 			}
 			return whileAdvancing(cmd, a, func(ctx context.Context, c *admin.Client) error {
-				n, err := c.Drain(ctx, args[0], cancel)
+				n, err := beginDrain(ctx, c, args[0], cancel)
 				if err == nil && wait {
 					n, err = waitEmpty(ctx, a, c, n)
 				}
@@ -47,6 +50,16 @@ command; run it again with --wait to watch.`,
 	c.Flags().BoolVar(&cancel, "cancel", false, "let the node accept clients again")
 	c.MarkFlagsMutuallyExclusive("wait", "cancel")
 	return c
+}
+
+// beginDrain gives the node the time that ctx has left, which only an explicit --timeout limits.
+func beginDrain(ctx context.Context, c *admin.Client, ref string, cancel bool) (admin.Node, error) {
+	if deadline, limited := ctx.Deadline(); limited && !cancel {
+		if n, err := c.DrainWithin(ctx, ref, time.Until(deadline)); !admin.IsBadRequest(err) { // as from a node of 0.8.0
+			return n, err
+		}
+	}
+	return c.Drain(ctx, ref, cancel)
 }
 
 // warnLast warns if no node accepts clients any more.

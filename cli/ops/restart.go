@@ -30,7 +30,8 @@ install it before this command, and run "cluster upgrade" after it.
 
 With NODE, only these nodes restart. --timeout limits the wait for each node. Without it, the command
 waits while clients move or the store is copied, and fails after two minutes without such progress.
-No node restarts if the cluster needs one of them, or if one may not start again.
+No node restarts if the cluster needs one of them, or if one may not start again. A node inside a Go
+program refuses, even with --force, unless that program waits for its end with Node.Done or Wait.
 
 On Kubernetes, "kubectl rollout restart" does the same.`,
 		Args: cobra.ArbitraryArgs, ValidArgsFunction: a.CompleteNodes(100),
@@ -128,7 +129,6 @@ func (r *restart) choose(nodes []admin.NodeDetail, refs []string) ([]admin.NodeD
 func (r *restart) one(ctx context.Context, n admin.NodeDetail, rest []admin.NodeDetail) error {
 	ctx, cancel := boundedOnRequest(ctx, r.cmd, r.App)
 	defer cancel()
-	r.Note("%s: its clients move to other nodes", n.Name)
 	begin := r.c.Restart
 	if r.force {
 		begin = r.c.ForceRestart
@@ -136,6 +136,7 @@ func (r *restart) one(ctx context.Context, n admin.NodeDetail, rest []admin.Node
 	if _, err := begin(ctx, n.ID.String()); err != nil {
 		return err
 	}
+	r.Note("%s: its clients move to other nodes", n.Name)
 	w, waits := newWaiter(r.App, n.Clients), "its process has not ended"
 	for {
 		try, cancel := context.WithTimeout(ctx, 5*time.Second)

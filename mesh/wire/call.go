@@ -60,6 +60,8 @@ const (
 
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?
 
+	CallDrainTime CallKind = 70 // node → node: your drain may take so long
+
 	CallSettings CallKind = 80 // node → node: which rules do your flags give you?
 
 	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -50,6 +51,12 @@ func (c *Client) Node(ctx context.Context, ref string) (NodeDetail, error) {
 // progress.
 func (c *Client) Drain(ctx context.Context, ref string, cancel bool) (Node, error) {
 	return post[Node](ctx, c, nodePath(ref, "/drain"), DrainRequest{Cancel: cancel})
+}
+
+// DrainWithin is Drain with the time that the drain may take. The node spreads the ids of Go programs over it. A node
+// of 0.8.0 refuses this call as a bad request.
+func (c *Client) DrainWithin(ctx context.Context, ref string, d time.Duration) (Node, error) {
+	return post[Node](ctx, c, nodePath(ref, "/drain"), DrainRequest{WithinMS: uint32(min(max(d.Milliseconds(), 1), math.MaxUint32))})
 }
 
 // Leave makes a node leave the cluster and end. It returns once that has begun. The node is gone

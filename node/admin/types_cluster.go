@@ -133,6 +133,8 @@ type Overview struct {
 // DrainRequest asks a node to move its clients away, or to stop doing so.
 type DrainRequest struct {
 	Cancel bool `json:"cancel"`
+	// the time over which the node releases the ids of Go programs; default: its drain-timeout, or else a minute
+	WithinMS uint32 `json:"within_ms,omitempty"`
 }
 
 // ClusterStatus is the state of the cluster as the asked node knows it. The node answers without a

@@ -121,6 +121,9 @@ func (c *Client) handleStored(m *Message) {
 	}
 	obsolete := w.recalled || u.maxAge > 0 && m.Age() > u.maxAge
 	done := !c.cfg.Holder.Leaves() && (obsolete || c.handleHeld(m) && !m.refused())
+	if obsolete && done {
+		c.noteHandler(m, handover.Skipped)
+	}
 	if !done {
 		u.halt()
 	} else if !u.marks.add(w.with, w.seq) {

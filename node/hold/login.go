@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -20,6 +21,10 @@ type login struct {
 }
 
 var errEnded = wire.Errorf(wire.Unavailable, "this program's node or guest has ended")
+
+// errDrained is also Unavailable, because a caller may try again elsewhere, or after the drain.
+var errDrained = fmt.Errorf("%w: %w", client.ErrUnavailable,
+	wire.Errorf(wire.Draining, "this instance is drained or is stepping down, so it takes no ids and makes no calls: use another one"))
 
 // holdForUser is hold for Hold and HoldIfFree. While the program shuts down, it delays its error until the other
 // ids have finished, because a loop that holds a lost id again may exit the process over it.
@@ -57,7 +62,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		OnMessage: h.onMessage, OnState: a.onState, DialContext: a.connect, Holder: &h.link, Logger: p.cfg.Log,
 	})
 	if err != nil {
-		if cause := context.Cause(ctx); isFull(cause) {
+		if cause := context.Cause(ctx); isFull(cause) || cause == errDrained {
 			err = cause
 		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
@@ -113,10 +118,15 @@ func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	return conn, err
 }
 
-// onState gives up a start on demand at the first refusal, because another instance can do it.
+// onState gives up a start on demand at the first refusal, because another instance can do it. A drain
+// ends the logins for which the application waits, except at a guest, which finds another node.
 func (a *attempt) onState(s client.State) {
-	if s.Retrying && a.held.link.Login == handover.Paused {
+	switch h := a.held; {
+	case !s.Retrying:
+	case h.link.Login == handover.Paused:
 		a.cancel(wire.Errorf(wire.NotReady, "%v", s))
+	case s.Code == wire.Draining && !h.program.isGuest() && !ondemand.IsInstance(wire.ClientID{ID: h.name}):
+		a.cancel(errDrained)
 	}
 }
 

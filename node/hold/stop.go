@@ -94,23 +94,28 @@ func (p *Program) Shutdown(ctx context.Context) {
 	awaitLost(ctx, p.letGoOf(stopTimeout, code, func(*Held) bool { return true }))
 }
 
-// Move is for a guest whose node is about to stop, once Config.Connect leads there no more. It begins to give
-// up everything at that node in good order, and does not wait.
-func (p *Program) Move() {
+// Move is for a guest whose node is about to stop, once Config.Connect leads there no more. It does not wait.
+// The ids stay at that node until it seals them, or until the guest calls release, which gives them all up in good order.
+func (p *Program) Move() (release func()) {
 	p.moves.Add(1)
-	moving := p.letGoOf(stopTimeout, wire.Draining, func(h *Held) bool { return h.link.Login != 0 })
+	moving := p.heldIf(func(h *Held) bool { return h.link.Login != 0 })
 	p.mu.Lock()
 	for _, k := range p.kinds {
 		work.Wake(k.moved)
 	}
 	p.mu.Unlock()
 	p.goTask(func() {
-		awaitLost(p.ctx, moving) // their handlers can still call, even if no other node is up
+		awaitLost(p.ctx, slices.Clone(moving)) // their handlers can still call, even if no other node is up
 		if p.self.lock(p.ctx) {
 			defer p.self.unlock()
 			p.self.retireLocked()
 		}
 	})
+	return func() {
+		for _, h := range moving {
+			h.letGo(handover.Move, wire.Draining)
+		}
+	}
 }
 
 func (p *Program) isGuest() bool { return p.cfg.Self == 0 }

@@ -1,4 +1,5 @@
-// Package local starts a real node inside a test, for Go programs that hold ids.
+// Package local starts real nodes inside a test, for Go programs that hold ids: one with [Start], or three that can
+// fail with [StartCluster].
 package local
 
 import (
@@ -21,13 +22,13 @@ type TB interface {
 const (
 	cluster = "test"
 	secret  = "only for this test's own node"
-	patient = time.Minute // tests may run on a busy machine
+	timeout = time.Minute // tests may run on a busy machine
 )
 
 // Start starts a cluster of one node on loopback. The node ends with the test.
 func Start(t TB) *node.Node {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patient)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	n, err := node.Start(ctx, node.Config{
 		Name: "local", Data: t.TempDir(), MinFreeDisk: 1, Bootstrap: true, Mesh: node.Bind{Bind: "127.0.0.1:0"},
@@ -39,7 +40,7 @@ func Start(t TB) *node.Node {
 		t.Fatalf("starting a node for the test: %v", err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patient)
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Errorf("closing the test's node: %v", err)
@@ -51,7 +52,7 @@ func Start(t TB) *node.Node {
 // Join returns a guest of the node, which stands for another instance of the program.
 func Join(t TB, n *node.Node) *guest.Guest {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patient)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	g, err := guest.Start(ctx, guest.Config{Join: []string{n.Addrs().Mesh}, Cluster: cluster, Secret: secret}, nil)
 	if err != nil {

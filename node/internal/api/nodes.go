@@ -149,13 +149,25 @@ func (s *Service) again(node raftfsm.Node) admin.Node {
 	return s.describe(node, slices.Contains(s.voters(), node.ID), leader)
 }
 
-func (s *Service) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error) {
+func (s *Service) DrainNode(ctx context.Context, ref string, q admin.DrainRequest) (admin.Node, error) {
 	node, err := s.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
-	_, err = s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: cancel})
+	if q.WithinMS > 0 && !q.Cancel { // a node that misses this call, or is too old for it, drains at its own pace
+		_ = s.ask(ctx, node.ID, wire.CallDrainTime, drainTimeCall{q.WithinMS}, &nothing{})
+	}
+	_, err = s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: q.Cancel})
 	return s.again(node), err
+}
+
+type drainTimeCall struct {
+	WithinMS uint32 `cbor:"1,keyasint"`
+}
+
+func (s *Service) drainTimeHere(_ context.Context, _ wire.NodeID, q *drainTimeCall) (*nothing, error) {
+	s.Member.SetDrainTime(time.Duration(q.WithinMS) * time.Millisecond)
+	return &nothing{}, nil
 }
 
 func (s *Service) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
@@ -217,8 +229,7 @@ func (s *Service) restartHere(ctx context.Context, from wire.NodeID, q *stopCall
 			return nil, wire.Errorf(wire.Refused, "it may not start again: %v", err)
 		}
 	}
-	s.Member.Restart(from)
-	return &nothing{}, nil
+	return &nothing{}, s.Member.Restart(from)
 }
 
 func (s *Service) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {

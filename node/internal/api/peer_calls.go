@@ -82,6 +82,7 @@ type closeReply struct {
 func (s *Service) Register() {
 	s.Mesh.Handle(wire.CallDetail, wire.Answer(s.detail))
 	s.Mesh.Handle(wire.CallLeave, wire.Answer(s.leaveHere))
+	s.Mesh.Handle(wire.CallDrainTime, wire.Answer(s.drainTimeHere))
 	s.Mesh.Handle(wire.CallRestart, wire.Answer(s.restartHere))
 	s.Mesh.Handle(wire.CallProbe, wire.Answer(s.probeAll))
 	s.Mesh.Handle(wire.CallTransfer, wire.Answer(s.transfer))

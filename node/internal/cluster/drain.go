@@ -41,6 +41,8 @@ type Clients interface {
 // Client is a session that can be asked to go.
 type Client interface {
 	Client() wire.ClientID
+	// Program reports whether the session belongs to a Go program: that of this node, or a guest.
+	Program() (owner any, ok bool)
 	// HandsOver reports whether the session finishes its work before its id moves.
 	HandsOver() bool
 	// Goaway asks the client to connect elsewhere, and closes the session with code after the given
@@ -102,9 +104,11 @@ func (m *Member) followDrain(ctx context.Context) {
 		case drains:
 			if !was {
 				m.log.Info("draining: clients are told where else to go")
+				m.beginDrain()
 			}
-			m.moveClients(ctx)
+			m.moveClients(ctx, func() bool { return m.drains() && !m.ending.Load() })
 		case was:
+			m.pace.reset()
 			m.log.Info("drain cancelled")
 		}
 		for {
@@ -119,19 +123,27 @@ func (m *Member) followDrain(ctx context.Context) {
 	}
 }
 
-// moveClients asks every client to go, some at a time.
-func (m *Member) moveClients(ctx context.Context) {
-	all := m.Clients.All()
-	const steps = 50
-	pause := min(drainSpread, time.Duration(len(all))*time.Millisecond) / steps
-	for i := range steps {
-		if !m.drains() {
-			return // cancelled
+// moveClients asks every session to go, for as long as wanted holds. Clients go some at a time, and the ids of
+// programs at their own pace: see pace.go.
+func (m *Member) moveClients(ctx context.Context, wanted func() bool) {
+	var clients, ids []Client
+	for _, s := range m.Clients.All() {
+		if isHeld(s) {
+			ids = append(ids, s)
+		} else if !isSender(s) {
+			clients = append(clients, s)
 		}
-		for _, s := range all[len(all)*i/steps : len(all)*(i+1)/steps] {
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	asking.Go(func() { m.releaseIDs(ctx, ids, wanted) })
+	const steps = 50
+	pause := min(drainSpread, time.Duration(len(clients))*time.Millisecond) / steps
+	for i := 0; i < steps && wanted(); i++ {
+		for _, s := range clients[len(clients)*i/steps : len(clients)*(i+1)/steps] {
 			s.Goaway(wire.Draining, DrainGrace)
 		}
-		if len(all) == 0 || !clock.Sleep(ctx, pause) {
+		if len(clients) == 0 || !clock.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -140,12 +152,22 @@ func (m *Member) moveClients(ctx context.Context) {
 // ErrRestart ends a node whose supervisor is to start it again.
 var ErrRestart = errors.New("an operator asked this node to restart")
 
-// Restart makes this node step down and end. It returns at once, and may be repeated.
-func (m *Member) Restart(by wire.NodeID) {
+var errNotRestartable = wire.Errorf(wire.Refused, "its program does not wait for the end of its node, so it would go on running without one: "+
+	"restart that process yourself, or make the program exit when Node.Done is closed")
+
+// AllowRestart notes that the process will notice the end of this node.
+func (m *Member) AllowRestart() { m.restartable.Store(true) }
+
+// Restart makes this node step down and end. It returns at once, and may be repeated. It fails before AllowRestart.
+func (m *Member) Restart(by wire.NodeID) error {
+	if !m.restartable.Load() {
+		return errNotRestartable
+	}
 	select {
 	case m.restart <- by:
 	default: // the node restarts already
 	}
+	return nil
 }
 
 func (m *Member) restartWhenAsked(ctx context.Context) {
@@ -171,6 +193,8 @@ func (m *Member) StepDown(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.stepDownTime(ctx))
 	defer cancel()
 	usualEnd := clock.Now() + usualStepDown
+	end, _ := ctx.Deadline()
+	m.SetDrainTime(time.Until(end))
 	m.ending.Store(true)
 	m.admitClients(func(a *admission) { a.draining = true })
 	// Clients that log in elsewhere need a leader. An election would keep them waiting.
@@ -178,7 +202,8 @@ func (m *Member) StepDown(ctx context.Context) {
 		m.log.Info("leadership was not handed over, so the others elect a leader", "err", err)
 	}
 	leaving := m.clientIDs()
-	m.moveClients(ctx)
+	m.moveClients(ctx, m.drains)
+	usualEnd = max(usualEnd, clock.Now()+DrainGrace)
 	for m.Clients.Count() > 0 && m.Clients.CanMove() && (clock.Now() < usualEnd || m.Clients.Moving()) && clock.Sleep(ctx, 50*time.Millisecond) {
 	}
 	m.awaitRoutes(ctx, leaving)

@@ -158,6 +158,9 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	}
 	leaving := m.clientIDs()
 	for end := clock.Now() + drainSpread + DrainGrace + 5*time.Second; m.awaitsClients(end) && m.drains(); {
+		if !m.pace.over.Load() {
+			end = max(end, clock.Now()+DrainGrace+5*time.Second)
+		}
 		if !clock.Sleep(ctx, 50*time.Millisecond) {
 			return context.Cause(ctx)
 		}

@@ -73,16 +73,18 @@ type Member struct {
 	self *Self
 	log  *slog.Logger
 
-	adminCert adminCert
-	admission admission
-	leave     leave
-	refusals  *guard.Log       // for Audit
-	restart   chan wire.NodeID // capacity 1: the node that passed on an operator's wish
-	ending    atomic.Bool      // this process is about to end; see StepDown
-	refused   chan struct{}    // capacity 1: a peer says that this node is no member
-	out       atomic.Bool      // this node is no longer a member, and about to end
-	cleanedUp chan struct{}    // closed when endMembership has done its work
-	caFile    sync.Mutex       // held while the file with the CA keys changes
+	adminCert   adminCert
+	admission   admission
+	pace        pace
+	leave       leave
+	refusals    *guard.Log       // for Audit
+	restart     chan wire.NodeID // capacity 1: the node that passed on an operator's wish
+	restartable atomic.Bool      // see AllowRestart
+	ending      atomic.Bool      // this process is about to end; see StepDown
+	refused     chan struct{}    // capacity 1: a peer says that this node is no member
+	out         atomic.Bool      // this node is no longer a member, and about to end
+	cleanedUp   chan struct{}    // closed when endMembership has done its work
+	caFile      sync.Mutex       // held while the file with the CA keys changes
 	// Since when the newest CA's key is missing, or 0. Owned by keepSecrets.
 	orphaned time.Duration
 	keyless  atomic.Int64 // by clock.Now: since when this voter finds no CA key; 0: it has one

@@ -58,7 +58,7 @@ type Backend interface {
 	Node(ctx context.Context, ref string) (admin.NodeDetail, error)
 	// DrainNode returns once the cluster has agreed. The clients move afterwards. The call may be
 	// repeated.
-	DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error)
+	DrainNode(ctx context.Context, ref string, q admin.DrainRequest) (admin.Node, error)
 	// LeaveNode returns once the node has begun to leave. The call may be repeated until the node
 	// is gone. The last node cannot leave.
 	LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error)

@@ -152,8 +152,8 @@ func (f *fake) Node(ctx context.Context, ref string) (admin.NodeDetail, error) {
 	return f.node, f.called(ctx, "Node", ref)
 }
 
-func (f *fake) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Node, error) {
-	return f.node.Node, f.called(ctx, "DrainNode", ref, cancel)
+func (f *fake) DrainNode(ctx context.Context, ref string, q admin.DrainRequest) (admin.Node, error) {
+	return f.node.Node, f.called(ctx, "DrainNode", ref, q)
 }
 
 func (f *fake) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {

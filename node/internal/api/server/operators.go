@@ -53,7 +53,7 @@ type done struct {
 
 func drainNode(r *request, q *admin.DrainRequest) (any, error) {
 	r.note("cancel", q.Cancel)
-	return r.s.backend.DrainNode(r.ctx, r.params["node"], q.Cancel)
+	return r.s.backend.DrainNode(r.ctx, r.params["node"], *q)
 }
 
 // forcible returns the handler of a command that takes the parameter force.

@@ -105,8 +105,8 @@ func TestEveryCall(t *testing.T) {
 	}{
 		{"Nodes", func() (any, error) { return c.Nodes(ctx) }, b.nodes, nil},
 		{"Node", func() (any, error) { return c.Node(ctx, "n1/..") }, b.node, []any{"n1/.."}},
-		{"DrainNode", func() (any, error) { return c.Drain(ctx, "n1", true) }, b.node.Node, []any{"n1", true}},
-		{"DrainNode", func() (any, error) { return c.Drain(ctx, "n1", false) }, b.node.Node, []any{"n1", false}},
+		{"DrainNode", func() (any, error) { return c.Drain(ctx, "n1", true) }, b.node.Node, []any{"n1", admin.DrainRequest{Cancel: true}}},
+		{"DrainNode", func() (any, error) { return c.DrainWithin(ctx, "n1", time.Minute) }, b.node.Node, []any{"n1", admin.DrainRequest{WithinMS: 60_000}}},
 		{"LeaveNode", func() (any, error) { return c.Leave(ctx, "n1") }, b.node.Node, []any{"n1", false}},
 		{"RestartNode", func() (any, error) { return c.Restart(ctx, "n1") }, b.node.Node, []any{"n1", false}},
 		{"PromoteNode", func() (any, error) { return c.Promote(ctx, "n1") }, b.node.Node, []any{"n1"}},

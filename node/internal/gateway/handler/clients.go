@@ -10,6 +10,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/cluster"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/hooks"
 	"imroute/node/internal/hooks/admission"
@@ -64,6 +65,7 @@ type Config struct {
 type Member interface {
 	Draining() bool
 	Leaving() bool
+	AskToGo(cluster.Client)
 }
 
 // Clients serves the sessions of one node. Its methods are safe for concurrent use.

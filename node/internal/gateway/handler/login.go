@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/cluster"
 	"imroute/node/internal/gateway"
 )
 
@@ -66,8 +65,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		c.Seen.Count(s.Client(), 1)
 	}
 	if err == nil && c.Member.Draining() {
-		// the session was admitted before the drain began, so it gets the same notice as the others
-		s.Goaway(wire.Draining, cluster.DrainGrace)
+		c.Member.AskToGo(s)
 	}
 	return epoch, err
 }

@@ -134,6 +134,7 @@ func TestNodeWithoutAWorkingCopyLeaves(t *testing.T) {
 func TestNodeThatMayNotStartAgainIsNotRestarted(t *testing.T) {
 	long(t)
 	m := found(t, 1)[0]
+	m.node.Done() // as imctl does
 	m.ruin("node.json")
 	m.awaitRefusal(m.api.Restart, "n1", "may not start again", "node.json")
 	_, _ = m.api.ForceRestart(t.Context(), "n1") // the node may stop before it answers

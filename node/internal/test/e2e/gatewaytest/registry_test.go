@@ -13,6 +13,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/testdata/kit/tier"
 )
 
 // instances returns a node and a guest of another node.
@@ -161,6 +162,7 @@ func TestWatchFollowsHoldsTakeoversAndFailures(t *testing.T) {
 }
 
 func TestWatchThatFallsBehindCatchesUp(t *testing.T) {
+	tier.CI(t, "it holds thousands of ids")
 	withSite(t, func(t *testing.T, s *site) {
 		stays, goes := s.hold(s.nodes[1], "tracker-stays", node.Handler{}), s.hold(s.nodes[1], "tracker-goes", node.Handler{})
 		events := make(chan node.Event) // unread, it holds the watch up

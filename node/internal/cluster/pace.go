@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing/ondemand"
+	"imroute/raftfsm"
+)
+
+// A client that is asked to go logs in elsewhere before it leaves. An id of a program is simply lost, and its device
+// must reconnect or its state be loaded again. So a drain spreads those ids evenly over the time that it has. An id
+// works as usual until its turn.
+
+const (
+	// defaultDrainTime is for a drain that was given no time, on a node without Parts.DrainTimeout.
+	defaultDrainTime = time.Minute
+	// maxPause between two ids keeps the drain of a few ids short.
+	maxPause = 50 * time.Millisecond
+	// minPause is the shortest one that is worth a timer. Shorter ones add up.
+	minPause = 5 * time.Millisecond
+)
+
+// pace is the state of that part of a drain.
+type pace struct {
+	ends atomic.Int64 // by clock.Now: when the last id should be asked to go
+	over atomic.Bool  // all ids have been asked
+}
+
+// SetDrainTime says how long from now the running or the next drain may take. The last id gets its grace within
+// that time, if there is enough of it.
+func (m *Member) SetDrainTime(d time.Duration) {
+	m.pace.ends.Store(int64(clock.Now() + max(d-DrainGrace-time.Second, d/4)))
+}
+
+// beginDrain gives the drain of an operator its default time, unless the operator has just named another.
+func (m *Member) beginDrain() {
+	if time.Duration(m.pace.ends.Load()) < clock.Now() {
+		m.SetDrainTime(cmp.Or(m.DrainTimeout, defaultDrainTime))
+	}
+}
+
+func (p *pace) reset() {
+	p.ends.Store(0)
+	p.over.Store(false)
+}
+
+// releaseIDs asks the ids of programs to go, for as long as wanted holds. The ids in whose names the programs send
+// come last, because handlers and callers need them until then.
+func (m *Member) releaseIDs(ctx context.Context, ids []Client, wanted func() bool) {
+	next := clock.Now()
+	for i, s := range ids {
+		if pause := next - clock.Now(); pause >= minPause && m.hasSuccessor() && !clock.Sleep(ctx, pause) || !wanted() {
+			return
+		}
+		s.Goaway(wire.Draining, DrainGrace)
+		left := max(time.Duration(m.pace.ends.Load())-next, 0)
+		next += min(left/time.Duration(len(ids)-i), maxPause)
+	}
+	m.pace.over.Store(true) // before the list is made, so that AskToGo misses no login
+	for _, s := range m.Clients.All() {
+		if isSender(s) {
+			s.Goaway(wire.Draining, DrainGrace)
+		}
+	}
+}
+
+// hasSuccessor reports whether another node could take an id. Otherwise a pause would help nobody.
+func (m *Member) hasSuccessor() bool {
+	return slices.ContainsFunc(m.Table.Nodes(), func(n raftfsm.Node) bool { return n.ID != m.self.ID && n.State == raftfsm.Up })
+}
+
+// AskToGo is for a session whose login has ended during a drain. It gets the same notice as the others.
+func (m *Member) AskToGo(s Client) {
+	if !isSender(s) || m.pace.over.Load() {
+		s.Goaway(wire.Draining, DrainGrace)
+	}
+}
+
+// isHeld reports whether a program holds the id for its application.
+func isHeld(s Client) bool {
+	_, program := s.Program()
+	return program && !ondemand.IsInternal(s.Client().ID)
+}
+
+// isSender reports whether a program sends in the name of the id.
+func isSender(s Client) bool {
+	_, program := s.Program()
+	return program && !isHeld(s) && !ondemand.IsInstance(s.Client())
+}
