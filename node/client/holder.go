@@ -30,13 +30,23 @@ func (c *Client) handlerContext() context.Context {
 func (c *Client) attachHolder() {
 	c.in.transient, c.inFlight.byRecipient = true, map[string]int{}
 	c.in.forgetAfter = &c.cfg.Holder.ForgetAfter
-	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
-	c.cfg.Holder.Sync = c.syncUnread
-	c.cfg.Holder.Return, c.cfg.Holder.Owed, c.cfg.Holder.Abort = c.returnWaiting, c.in.owed, c.abort
-	c.cfg.Holder.Waiting = func() int { return int(c.in.waiting.Load()) }
+	c.cfg.Holder.Session = heldSession{c}
 }
 
-func (c *Client) abort(code wire.Code) { c.post(func() { c.stop(&ending{code: code}) }) }
+// heldSession implements handover.Session. Users must not see its methods on a Client.
+type heldSession struct{ c *Client }
+
+func (h heldSession) Flush(ctx context.Context)         { h.c.flush(ctx) }
+func (h heldSession) Waiting() int                      { return int(h.c.in.waiting.Load()) }
+func (h heldSession) Sync(maxAge time.Duration) error   { return h.c.syncUnread(maxAge) }
+func (h heldSession) Owed() (waiting int, begun uint64) { return h.c.in.owed() }
+func (h heldSession) Return() (told <-chan struct{})    { return h.c.returnWaiting() }
+
+func (h heldSession) Tell(step uint32, code wire.Code, timeout time.Duration) bool {
+	return h.c.tellStep(step, code, timeout)
+}
+
+func (h heldSession) Abort(code wire.Code) { h.c.post(func() { h.c.stop(&ending{code: code}) }) }
 
 func (c *Client) mayBegin() bool { return c.cfg.Holder == nil || c.cfg.Holder.MayBegin() }
 

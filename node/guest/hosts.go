@@ -6,10 +6,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"time"
 
 	"imroute/node/dial"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/cluster/discover"
 )
 
@@ -91,35 +89,4 @@ func (g *Guest) first(ctx context.Context, addrs []string, connect func(context.
 		v.end(nil)
 		v.conn.Close()
 	})
-}
-
-// leaseLeft returns the shortest lease at any host.
-func (g *Guest) leaseLeft() time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(g.visits) == 0 {
-		return 0
-	}
-	left, now := Lease, clock.Now()
-	for _, v := range g.visits {
-		left = min(left, v.lease.Left(now))
-	}
-	return left
-}
-
-// leaseMayReturn is false while the guest changes its node, because leaseLeft does not say which lease has ended.
-func (g *Guest) leaseMayReturn() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return len(g.visits) == 1 && g.visits[0].waitsForLease()
-}
-
-func (g *Guest) endExpired() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, v := range g.visits {
-		if !v.lease.Holds(clock.Now()) {
-			v.end(errSilent)
-		}
-	}
 }

@@ -51,7 +51,7 @@ func (v *GuestConn) sendUpdates(c net.Conn, prefix string) {
 		_, _ = io.Copy(io.Discard, c)
 	}()
 	updates := cbor.NewEncoder(c)
-	_ = v.host.Program.Registry().Follow(ctx, prefix, func(u registry.Update) error { return updates.Encode(u) }) // the guest asks again
+	_ = v.host.Program().Registry().Follow(ctx, prefix, func(u registry.Update) error { return updates.Encode(u) }) // the guest asks again
 	netconn.Abort(c)
 	<-ctx.Done()
 }

@@ -22,7 +22,7 @@ func (p *Program) Announce(ctx context.Context, in ondemand.Instance) error {
 	if err != nil {
 		return err
 	}
-	p.cfg.Declared(ctx, in.Prefix, in.Rebalance)
+	p.cfg.Host.Declared(ctx, in.Prefix, in.Rebalance)
 	in.Known()
 	select {
 	case <-ctx.Done():

@@ -88,11 +88,11 @@ func (p *Program) HoldsConns() bool { return p.conns.Load() > 0 }
 // endWithLease gives up the ids that cannot wait for a lease which has been missing since then. It returns their
 // number.
 func (p *Program) endWithLease(since time.Duration) int {
-	waits := p.HoldsConns() && clock.Now()-since < maxOutage && p.cfg.LeaseMayReturn()
+	waits := p.HoldsConns() && clock.Now()-since < maxOutage && p.cfg.Host.LeaseMayReturn()
 	lost := p.heldIf(func(h *Held) bool { return h.ctx.Err() == nil && !(waits && h.hasConn.Load()) })
 	if !waits {
 		if len(lost) > 0 {
-			p.cfg.CloseAll()
+			p.cfg.Host.CloseAll()
 		}
 		return len(lost)
 	}

@@ -87,9 +87,7 @@ func (p *Program) Declare(ctx context.Context, declared Kind) error {
 		return fmt.Errorf("declaring %q: %w", k.Pattern, err)
 	}
 	p.goTask(func() { k.stayAnnounced(instance) })
-	if p.cfg.Declared != nil {
-		p.cfg.Declared(ctx, k.prefix, k.Rebalance)
-	}
+	p.cfg.Host.Declared(ctx, k.prefix, k.Rebalance)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -90,15 +91,26 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 		program: p, name: id, handler: handler, sender: how.sender, opening: how.step == handover.Paused, busy: 1,
 	}}
 	h.link = handover.Link{
-		Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil, Leaves: h.leavesStored,
+		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
 		Description: handler.Description, Outcomes: &p.counts.outcomes,
-		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
-		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn, Contested: h.onContested,
-		Panicked: func(value any) { h.onPanic("Message", value) },
 	}
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
 	return h
 }
+
+// holder implements handover.Holder. Users must not see its methods on a Held.
+type holder struct{ held *Held }
+
+func (h holder) Context() context.Context     { return h.held.handlerContext() }
+func (h holder) Go(handlers func())           { h.held.goHandlers(handlers) }
+func (h holder) MayBegin() bool               { return h.held.mayBegin() }
+func (h holder) Leaves() bool                 { return h.held.leavesStored() }
+func (h holder) Panicked(value any)           { h.held.onPanic("Message", value) }
+func (h holder) Sealed(left time.Duration)    { h.held.onSealed(left) }
+func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
+func (h holder) Wanted(left time.Duration)    { h.held.onWanted(left) }
+func (h holder) Withdrawn()                   { h.held.onWithdrawn() }
+func (h holder) Contested()                   { h.held.onContested() }
 
 // attempt follows the logins for one id.
 type attempt struct {
@@ -111,7 +123,7 @@ func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	p := a.held.program
 	lost, lose := context.WithCancelCause(context.Background())
 	a.held.ctx, a.held.lose, a.moves = lost, lose, p.moves.Load()
-	conn, err := p.cfg.Connect(ctx, func(why wire.Code) { lose(a.held.causeOf(why)) })
+	conn, err := p.cfg.Host.Connect(ctx, func(why wire.Code) { lose(a.held.causeOf(why)) })
 	if isFull(err) {
 		a.cancel(err) // another login would meet the same limit
 	}

@@ -94,7 +94,7 @@ func (p *Program) Shutdown(ctx context.Context) {
 	awaitLost(ctx, p.letGoOf(stopTimeout, code, func(*Held) bool { return true }))
 }
 
-// Move is for a guest whose node is about to stop, once Config.Connect leads there no more. It does not wait.
+// Move is for a guest whose node is about to stop, once Host.Connect leads there no more. It does not wait.
 // The ids stay at that node until it seals them, or until the guest calls release, which gives them all up in good order.
 func (p *Program) Move() (release func()) {
 	p.moves.Add(1)

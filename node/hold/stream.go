@@ -29,7 +29,7 @@ func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
 	}
 	client := wire.ClientID{ID: id}
 	for {
-		at, err := p.cfg.Locate(ctx, client)
+		at, err := p.cfg.Host.Locate(ctx, client)
 		if err != nil {
 			return nil, fmt.Errorf("dial %q: %w", id, err)
 		}
@@ -55,10 +55,7 @@ func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
 
 // startForDial returns nil if an id that nobody held is worth another look.
 func (p *Program) startForDial(ctx context.Context, id string) error {
-	if p.cfg.Start == nil {
-		return wire.Errorf(wire.Offline, "nobody holds this id")
-	}
-	err := p.cfg.Start(ctx, id)
+	err := p.cfg.Host.Start(ctx, id)
 	if err != nil && wire.ErrorOf(err, wire.NotReady).Code == wire.NotReady {
 		clock.Sleep(ctx, dialRetry)
 		return context.Cause(ctx)
@@ -69,7 +66,7 @@ func (p *Program) startForDial(ctx context.Context, id string) error {
 // DialAt opens a stream to an id that is held through a node. req is an encoded Opening.
 func (p *Program) DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error) {
 	if at != p.cfg.Self {
-		return p.cfg.OpenStream(ctx, at, req)
+		return p.cfg.Host.OpenStream(ctx, at, req)
 	}
 	serve, err := p.Take(req)
 	if err != nil {
@@ -90,7 +87,7 @@ func (p *Program) Take(req []byte) (serve func(net.Conn), err error) {
 	h := p.held[q.To]
 	p.mu.Unlock()
 	if h == nil || h.epoch != q.Epoch || h.ctx.Err() != nil {
-		serve, err := p.cfg.Other(q)
+		serve, err := p.cfg.Host.Other(q)
 		if err != nil {
 			return nil, err
 		}

@@ -29,6 +29,6 @@ var imroute = offer{
 		"./node/internal/telemetry/trace": {"Export.CertificateFiles"},
 		"./node/client":                   {"Config.Holder", "TimeoutOf"},
 		"./node/guest":                    {"Admit", "Host", "GuestConn"},
-		"./node/hold":                     {"Config", "New", "Opening", "Program"},
+		"./node/hold":                     {"Config", "Host", "New", "Opening", "Program"},
 	},
 }

@@ -3,11 +3,8 @@
 package handover
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
-
-	"imroute/mesh/wire"
 )
 
 // The values of wire.Frame.Handover. Numbers are append-only.
@@ -76,46 +73,3 @@ const Lease = 3 * time.Second
 
 // Outcomes counts the messages of all ids of a program that were not handled as usual.
 type Outcomes struct{ Refused, Skipped atomic.Uint64 }
-
-// Link connects a held id with its client.
-type Link struct {
-	ForgetAfter atomic.Int64 // see hold.Handler. An id on demand gets it after its login
-
-	Reason atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
-
-	// Set by package hold.
-	Login     uint32 // Offer, Paused or 0
-	Timeout   time.Duration
-	Syncs     bool                   // Sync will follow the login
-	Leaves    func() bool            // precedes each message of that sync; true: the next holder gets it and all later ones
-	Context   func() context.Context // ends with the id
-	Go        func(handlers func())  // runs handlers on a new goroutine
-	MayBegin  func() bool            // precedes each handler, and may wait
-	Sealed    func(left time.Duration)
-	TakenOver func(left time.Duration) // in place of Sealed, if a takeover has sealed the session
-	Wanted    func(left time.Duration)
-	Withdrawn func()
-	Contested func()
-	Panicked  func(value any) // is called by a deferred function of the handler of messages
-
-	Description string // goes with the login, or with Ready
-	Outcomes    *Outcomes
-
-	// Set by client.Dial, before it connects.
-
-	// Tell sends a step. It returns false if the session has ended, or has not agreed on a handover.
-	Tell func(step uint32, code wire.Code, timeout time.Duration) bool
-	// Flush waits for the results of the messages sent so far, for the answers to requests, and for the read marks.
-	Flush func(context.Context)
-	// Waiting counts the live messages that have arrived and not begun.
-	Waiting func() int
-	// Sync asks for the unread stored messages: see hold.Sync. It may be called once.
-	Sync func(maxAge time.Duration) error
-	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
-	Owed func() (waiting int, begun uint64)
-	// Return gives back the waiting messages whose senders wait for the handler, and lets no such message begin any
-	// more. told is closed when the senders' nodes know.
-	Return func() (told <-chan struct{})
-	// Abort ends the session without waiting for the node.
-	Abort func(wire.Code)
-}

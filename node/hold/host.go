@@ -1,0 +1,49 @@
+package hold
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/quorum"
+)
+
+// Config is what a Program works with. It is not for users.
+type Config struct {
+	Name     string      // the program's own id: the sender for IDs.Send and IDs.Request
+	Self     wire.NodeID // of the node around which the program runs; 0: none
+	Log      *slog.Logger
+	Host     Host
+	Registry Registry
+}
+
+// Host is the node or the guest around a Program. It is not for users.
+type Host interface {
+	// Connect opens a login of this program at a node. ended is called before the cluster can give
+	// the id to somebody else.
+	Connect(ctx context.Context, ended func(why wire.Code)) (net.Conn, error)
+	// CloseAll closes the logins that Connect opened, because the lease has ended.
+	CloseAll()
+	// LeaseLeft is the time for which the program may still hold its ids. It is not positive
+	// without a lease.
+	LeaseLeft() time.Duration
+	// LeaseMayReturn reports whether the logins can wait for a lease that has ended. If the lease returns, each of them
+	// that the cluster has given away must have ended before.
+	LeaseMayReturn() bool
+
+	// Locate finds the holder of an id.
+	Locate(context.Context, wire.ClientID) (quorum.Location, error)
+	// OpenStream opens a stream to another node: see mesh.Mesh.
+	OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error)
+	// Other decides about a stream to an id that another program or a client holds through this
+	// node.
+	Other(Opening) (serve func(net.Conn), err error)
+
+	// Start opens an id of a declared kind, in any instance. Its error holds Offline for other ids, and
+	// NotReady if the caller should look again.
+	Start(ctx context.Context, id string) error
+	// Declared waits until the nodes know a new instance of a kind: see Kind.Rebalance.
+	Declared(ctx context.Context, prefix string, rebalance bool)
+}

@@ -1,0 +1,64 @@
+package handover
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Link connects a held id with its client.
+type Link struct {
+	Holder  // set by package hold, like the other fields
+	Session // set by client.Dial, before it connects
+
+	Login       uint32 // Offer, Paused or 0
+	Timeout     time.Duration
+	Syncs       bool   // Sync will follow the login
+	Description string // goes with the login, or with Ready
+	Outcomes    *Outcomes
+
+	ForgetAfter atomic.Int64           // see hold.Handler. An id on demand gets it after its login
+	Reason      atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
+}
+
+// Holder is what a client needs of its held id.
+type Holder interface {
+	// Context is that of the handlers, and ends with the id.
+	Context() context.Context
+	// Go runs handlers on a goroutine of their own.
+	Go(handlers func())
+	// MayBegin precedes each handler, and may wait.
+	MayBegin() bool
+	// Leaves precedes each message of a sync. After true, the next holder gets that message and all later ones.
+	Leaves() bool
+	// Panicked is called by a deferred function of the handler of messages.
+	Panicked(value any)
+
+	// These report the node's steps. TakenOver stands for Sealed if a takeover has sealed the session.
+	Sealed(left time.Duration)
+	TakenOver(left time.Duration)
+	Wanted(left time.Duration)
+	Withdrawn()
+	Contested()
+}
+
+// Session is what a held id needs of its client, beside the methods for users.
+type Session interface {
+	// Tell sends a step. It returns false if the session has ended, or has not agreed on a handover.
+	Tell(step uint32, code wire.Code, timeout time.Duration) bool
+	// Flush waits for the results of the messages sent so far, for the answers to requests, and for the read marks.
+	Flush(context.Context)
+	// Waiting counts the live messages that have arrived and not begun.
+	Waiting() int
+	// Sync asks for the unread stored messages: see hold.Sync. It may be called once.
+	Sync(maxAge time.Duration) error
+	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
+	Owed() (waiting int, begun uint64)
+	// Return gives back the waiting messages whose senders wait for the handler, and lets no such message begin any
+	// more. told is closed when the senders' nodes know.
+	Return() (told <-chan struct{})
+	// Abort ends the session without waiting for the node.
+	Abort(wire.Code)
+}

@@ -1,0 +1,87 @@
+package node
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/guest"
+	"imroute/node/hold"
+	"imroute/node/internal/routing/quorum"
+)
+
+// programHost implements hold.Host for the program around the node, and guest.Host for the others. Users must not see
+// its methods on a Node.
+type programHost struct{ *Node }
+
+func (n programHost) Program() *hold.Program   { return n.program }
+func (n programHost) CloseAll()                { n.gateway.ClosePrograms() }
+func (n programHost) LeaseLeft() time.Duration { return n.sessions.LeaseLeft() }
+func (n programHost) NoteGuests() error        { return n.own.NoteGuests() }
+func (n programHost) Paced() bool              { return n.member.Draining() && !n.moves.Closing() }
+
+func (n programHost) Leaving() bool {
+	return n.member.Draining() || n.member.Leaving() || n.moves.Closing()
+}
+
+// LeaseMayReturn is true because the end of an incarnation closes its sessions.
+func (programHost) LeaseMayReturn() bool { return true }
+
+func (n programHost) Connect(ctx context.Context, ended func(wire.Code)) (net.Conn, error) {
+	return n.gateway.ConnectSlot(ctx, ended)
+}
+
+func (n programHost) TakeSlots(conn net.Conn, owner *guest.GuestConn, lost func(uint32, wire.Code)) {
+	n.gateway.TakeSlots(conn, owner, lost)
+}
+
+func (n programHost) Locate(ctx context.Context, id wire.ClientID) (quorum.Location, error) {
+	return n.quorum.Locate(ctx, id)
+}
+
+func (n programHost) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error) {
+	return n.mesh.OpenStream(ctx, to, req)
+}
+
+// Other finds who holds an id here, if the program does not.
+func (n programHost) Other(q hold.Opening) (func(net.Conn), error) {
+	if q.To.ID == "" {
+		return n.tellMembers(q)
+	}
+	if l := n.own.Current(); l != nil {
+		if s := l.Find(q.To, q.Epoch); s != nil {
+			owner, program := s.Program()
+			if owner != nil {
+				return owner.(*guest.GuestConn).Open(q)
+			}
+			if !program { // otherwise the program is just getting or losing the id
+				return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients take no streams")
+			}
+		}
+	}
+	return nil, wire.Errorf(wire.NotOwner, "the id is held by somebody else")
+}
+
+func (n programHost) Start(ctx context.Context, id string) error {
+	if _, why := n.starter.Start(ctx, wire.ClientID{ID: id}, nil); why != nil {
+		return why
+	}
+	return nil
+}
+
+// declareWait limits each step of Declared. A node that misses it learns of the kind with its table.
+const declareWait = 3 * time.Second
+
+func (n programHost) Declared(ctx context.Context, prefix string, rebalance bool) {
+	spreading, cancel := context.WithTimeout(ctx, declareWait)
+	defer cancel()
+	if n.quorum.Refresh(spreading) == nil {
+		_ = n.api.Everywhere(spreading, n.fsm.Applied())
+	}
+	if rebalance {
+		ctx, cancel := context.WithTimeout(ctx, declareWait)
+		defer cancel()
+		n.starter.Rebalance(ctx, prefix)
+	}
+}
