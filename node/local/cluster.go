@@ -14,6 +14,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/api"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/cluster"
 )
 
 // ErrCrashed is the Err of a node after Cluster.Crash.
@@ -33,6 +34,7 @@ type Cluster struct {
 
 	t        TB
 	machines []*machine // in the same order
+	closing  sync.WaitGroup
 }
 
 // machine is what outlasts the crash of a node.
@@ -42,7 +44,7 @@ type machine struct {
 }
 
 // StartCluster starts three nodes, and returns when all have a vote. Each change is applied to the configuration of
-// each node. The nodes end with the test, as in a crash.
+// each node. The nodes end with the test, and call no Handler.Finish then.
 func StartCluster(t TB, changes ...func(*node.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Nodes: make([]*node.Node, 3)}
@@ -62,7 +64,7 @@ func newMachine(name, data string, changes []func(*node.Config)) *machine {
 	m := &machine{}
 	m.cfg = node.Config{
 		Name: name, Data: data, MinFreeDisk: 1, Mesh: node.Bind{Bind: "127.0.0.1:0"}, Timings: timings,
-		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: cluster, Secret: secret}, Host: &node.Host{ListenPacket: m.listen},
+		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: clusterName, Secret: secret}, Host: &node.Host{ListenPacket: m.listen},
 	}
 	for _, change := range changes {
 		change(&m.cfg)
@@ -125,6 +127,17 @@ func (c *Cluster) Crash(n *node.Node) {
 	c.t.Helper()
 	c.CutOff(n)
 	n.Parts().End(ErrCrashed)
+	c.closing.Go(func() { c.close(n) }) // it waits in vain to report its end
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	for n.Handlers().IDs > 0 {
+		if !clock.Sleep(ctx, time.Millisecond) {
+			c.t.Fatalf("the crashed node %s still holds ids", n.Name())
+		}
+	}
+}
+
+func (c *Cluster) close(n *node.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
@@ -132,10 +145,11 @@ func (c *Cluster) Crash(n *node.Node) {
 	}
 }
 
-// Restart starts a node that was crashed or closed again, with its data folder and its address. It returns the new
-// node when that can hold ids.
+// Restart closes a node unless it has crashed, and starts it again with its data folder and its address. It returns
+// the new node when that can hold ids.
 func (c *Cluster) Restart(n *node.Node) *node.Node {
 	c.t.Helper()
+	c.close(n)
 	c.Heal(n)
 	i := c.index(n)
 	cfg := c.machines[i].cfg
@@ -160,13 +174,13 @@ func (c *Cluster) index(n *node.Node) int {
 }
 
 func (c *Cluster) stop() {
-	var stopping sync.WaitGroup
 	for _, n := range c.Nodes {
 		if n != nil { // nil: its start has failed
-			stopping.Go(func() { c.Crash(n) })
+			n.Parts().End(cluster.ErrLeft) // such a node needs no quorum to close
+			c.closing.Go(func() { c.close(n) })
 		}
 	}
-	stopping.Wait()
+	c.closing.Wait()
 }
 
 func (m *machine) listen(bind string) (net.PacketConn, error) {

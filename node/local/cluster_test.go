@@ -27,6 +27,7 @@ func TestClusterSurvivesACrashAndACut(t *testing.T) {
 		t.Logf("%s: %v", what, time.Since(began).Round(time.Millisecond))
 		began = time.Now()
 	}
+	t.Cleanup(func() { lap("cleanup") })
 	c := StartCluster(t)
 	lap("start")
 
@@ -55,4 +56,5 @@ func TestClusterSurvivesACrashAndACut(t *testing.T) {
 	if _, err := Join(t, c.Nodes[2]).Send(t.Context(), "room", nil); err != nil {
 		t.Error(err)
 	}
+	lap("guest")
 }

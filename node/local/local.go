@@ -20,9 +20,9 @@ type TB interface {
 }
 
 const (
-	cluster = "test"
-	secret  = "only for this test's own node"
-	timeout = time.Minute // tests may run on a busy machine
+	clusterName = "test"
+	secret      = "only for this test's own node"
+	timeout     = time.Minute // tests may run on a busy machine
 )
 
 // Start starts a cluster of one node on loopback. The node ends with the test.
@@ -32,7 +32,7 @@ func Start(t TB) *node.Node {
 	defer cancel()
 	n, err := node.Start(ctx, node.Config{
 		Name: "local", Data: t.TempDir(), MinFreeDisk: 1, Bootstrap: true, Mesh: node.Bind{Bind: "127.0.0.1:0"},
-		Discover: node.Discover{Cluster: cluster, Secret: secret},
+		Discover: node.Discover{Cluster: clusterName, Secret: secret},
 		// The node leads after one to two heartbeats.
 		Timings: node.Timings{Heartbeat: 10 * time.Millisecond, Election: 10 * time.Millisecond, Renew: 50 * time.Millisecond},
 	}, nil)
@@ -54,7 +54,7 @@ func Join(t TB, n *node.Node) *guest.Guest {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	g, err := guest.Start(ctx, guest.Config{Join: []string{n.Addrs().Mesh}, Cluster: cluster, Secret: secret}, nil)
+	g, err := guest.Start(ctx, guest.Config{Join: []string{n.Addrs().Mesh}, Cluster: clusterName, Secret: secret}, nil)
 	if err != nil {
 		t.Fatalf("starting a guest for the test: %v", err)
 	}
