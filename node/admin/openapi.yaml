@@ -1097,6 +1097,11 @@ components:
       properties:
         cancel:
           type: boolean
+        within_ms:
+          description: 'the time over which the node releases the ids of Go programs; default: its drain-timeout, or else a minute'
+          format: int64
+          minimum: 0
+          type: integer
       type: object
     DuplicateLogin:
       description: What a second login with the same id does.
@@ -3235,6 +3240,9 @@ components:
           x-extensible-enum:
             - linearizable
             - local
+        description:
+          description: what the program that holds a confirmed id says about it
+          type: string
         devices:
           description: of the user with this id
           items:
@@ -4248,6 +4256,8 @@ components:
         - arrived
         - queued
         - written
+        - handling
+        - handled
         - acknowledged
         - dropped
         - kept
@@ -4301,6 +4311,8 @@ components:
             - arrived
             - queued
             - written
+            - handling
+            - handled
             - acknowledged
             - dropped
             - kept
