@@ -38,7 +38,7 @@ func TestNoMethodIsLookedUp(t *testing.T) {
 			asserted[name] = true
 		}
 	})
-	if !asserted["route.Restricted"] || !interfaces["route.Restricted"] {
+	if !asserted["routing.Restricted"] || !interfaces["routing.Restricted"] {
 		t.Fatal("a known assertion was not found")
 	}
 	for name := range asserted {
