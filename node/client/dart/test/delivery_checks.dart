@@ -18,6 +18,7 @@ final deliveryChecks = <String, Future<void> Function()>{
   'a device that has found an empty store is not new': emptyStore,
   'resume follows a sync that waits for the views': resumeAfterViews,
   'a source of tokens can report a logout': logout,
+  'a time-out above the limit is refused': longTimeout,
 };
 
 Json direct(int id, {String ack = 'owner', String payload = ''}) => {
@@ -187,4 +188,16 @@ Future<void> logout() async {
   final errors = [const ImrouteException(Code.offline, 'the back end'), signedOut];
   final client = Imroute(urls: [url], id: 'leaver', token: () => throw errors.removeAt(0));
   expect(await client.done, signedOut);
+}
+
+Future<void> longTimeout() async {
+  final node = await FakeNode.start();
+  final client = Imroute(urls: [node.url], id: 'bob');
+  clients.add(client);
+  const tooLong = Duration(seconds: 61);
+  final error = await errorOf(client.request(Recipient.user('ann'), 'unlock', timeout: tooLong));
+  expect(error.code, Code.badRequest);
+  expect('$error'.contains('60 s'), true);
+  await client.close();
+  await node.close();
 }
