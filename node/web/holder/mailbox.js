@@ -76,7 +76,7 @@ export class Mailbox {
       return;
     }
     const cancelled = (this.#cancelled ??= new Set()).add(keyOf(request));
-    if (cancelled.size > MAX_CANCELLED) cancelled.delete(cancelled.values().next().value);
+    if (cancelled.size > MAX_CANCELLED) cancelled.delete(cancelled.values().next().value ?? "");
   }
 
   /**
