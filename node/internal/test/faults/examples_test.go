@@ -28,15 +28,22 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
-// instances builds a program of docs/examples and starts n instances that find each other. args
-// returns the flags of one instance.
-func instances(t *testing.T, program string, n int, args func(i int) []string) (all []instance) {
+// buildExample builds a program of docs/examples, and returns its path.
+func buildExample(t *testing.T, program string) string {
 	t.Helper()
 	tier.Long(t, "real processes take seconds")
 	path := filepath.Join(t.TempDir(), program)
 	if out, err := exec.Command("go", "build", "-o", path, "imroute/docs/examples/"+program).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return path
+}
+
+// instances builds a program of docs/examples and starts n instances that find each other. args
+// returns the flags of one instance.
+func instances(t *testing.T, program string, n int, args func(i int) []string) (all []instance) {
+	t.Helper()
+	path := buildExample(t, program)
 	var meshes []string
 	for range n {
 		meshes = append(meshes, ports.Free(t))
@@ -149,11 +156,7 @@ func TestExampleTunnel(t *testing.T) {
 	defer web.Close()
 	agents, public := []string{ports.Free(t), ports.Free(t)}, []string{ports.Free(t), ports.Free(t)}
 	instances(t, "tunnel", 2, func(i int) []string { return []string{"-agents", agents[i], "-public", public[i]} })
-	path := filepath.Join(t.TempDir(), "tunnel")
-	if out, err := exec.Command("go", "build", "-o", path, "imroute/docs/examples/tunnel").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	agent := exec.Command(path, "-agent", "shop", "-to", strings.TrimPrefix(web.URL, "http://"), "-dial", agents[0])
+	agent := exec.Command(buildExample(t, "tunnel"), "-agent", "shop", "-to", strings.TrimPrefix(web.URL, "http://"), "-dial", agents[0])
 	agent.SysProcAttr = child.Attr()
 	if err := agent.Start(); err != nil {
 		t.Fatal(err)
