@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"math/rand/v2"
@@ -51,7 +50,7 @@ type gatewayConnection struct {
 }
 
 func (c *gatewayConnection) send(frame []byte) {
-	_, _ = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(frame))), frame...)) // the reader notices a failure
+	_, _ = c.Write(append([]byte{byte(len(frame) >> 8), byte(len(frame))}, frame...)) // the reader notices a failure
 }
 
 // fill reads what the kernel has, without waiting. It reports whether the connection has ended.
@@ -75,7 +74,7 @@ func (c *gatewayConnection) nextFrame() (frame []byte) {
 	if len(c.unread) < 2 {
 		return nil
 	}
-	if end := 2 + int(binary.BigEndian.Uint16(c.unread)); end <= len(c.unread) {
+	if end := 2 + int(c.unread[0])<<8 + int(c.unread[1]); end <= len(c.unread) {
 		frame, c.unread = c.unread[2:end], c.unread[end:]
 	}
 	return frame
