@@ -49,7 +49,7 @@ func (s *Service) ReachMinimumLevel(ctx context.Context) error {
 	m, from := &s.minimum, s.Table.FeatureLevel()
 	if m.began == 0 {
 		m.began = clock.Now()
-		s.Log.Info("the data is from an earlier release; raising the feature level", "from", from, "to", raftfsm.MinFeatureLevel)
+		s.Log.Info("raising the feature level to the minimum of this release", "from", from, "to", raftfsm.MinFeatureLevel)
 	}
 	obstacle := s.raiseToMinimum(ctx)
 	if obstacle == nil {
