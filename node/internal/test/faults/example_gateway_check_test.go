@@ -16,19 +16,19 @@ type gatewayHistory struct {
 }
 
 type gatewayCommand struct {
-	text   string // unique
-	stored bool
-	sent   time.Time
-	status int // of HTTP; 0 if the instance has not answered
-	answer string
+	text           string // unique
+	stored         bool
+	sent, returned time.Time
+	status         int // of HTTP; 0 if the instance has not answered
+	answer         string
 }
 
 type gatewayArrival struct {
 	text, id   string
 	connection int // numbered in the order in which the device has opened them
 	instance   int
-	at         time.Time
-	ignored    bool // the connection played dead, so the device has neither run nor answered the command
+	opened, at time.Time // of the connection, and of the arrival
+	ignored    bool      // the connection played dead, so the device has neither run nor answered the command
 }
 
 // gatewayPauses has the time at which each paused instance had stopped.
@@ -45,7 +45,7 @@ func gatewayAnswer(command string) string { return "done: " + command }
 
 // check returns the promises that were broken.
 func (h gatewayHistory) check(pauses gatewayPauses) []string {
-	return slices.Concat(h.checkOutcomes(), h.checkIDs(), h.checkOneSession(pauses))
+	return slices.Concat(h.checkOutcomes(), h.checkOrder(), h.checkIDs(), h.checkOneSession(pauses))
 }
 
 // ranAt returns the index of the arrival at which the device first ran a command, or -1.
@@ -53,9 +53,8 @@ func (h gatewayHistory) ranAt(text string) int {
 	return slices.IndexFunc(h.arrivals, func(a gatewayArrival) bool { return a.text == text && !a.ignored })
 }
 
-// checkOutcomes compares what the callers were told with what has arrived. Stored commands and requests share one order.
+// checkOutcomes compares what the callers were told with what has arrived.
 func (h gatewayHistory) checkOutcomes() (broken []string) {
-	latest := -1
 	for _, c := range h.commands {
 		if c.notBegun() && slices.ContainsFunc(h.arrivals, func(a gatewayArrival) bool { return a.text == c.text }) {
 			broken = append(broken, fmt.Sprintf("arrived after all: %s had status %d", c.text, c.status))
@@ -66,13 +65,26 @@ func (h gatewayHistory) checkOutcomes() (broken []string) {
 		if !c.stored && c.answer != gatewayAnswer(c.text) {
 			broken = append(broken, fmt.Sprintf("wrong answer: %s got %q", c.text, c.answer))
 		}
-		switch at := h.ranAt(c.text); {
-		case at < 0:
+		if h.ranAt(c.text) < 0 {
 			broken = append(broken, "lost: "+c.text)
-		case at < latest:
-			broken = append(broken, fmt.Sprintf("reordered: %s came before %s", c.text, h.arrivals[latest].text))
-		default:
-			latest = at
+		}
+	}
+	return broken
+}
+
+// checkOrder checks that the device has first run the acknowledged commands in the order in which they were sent.
+// A request may only pass a stored command that was not yet waiting when the request's connection was opened.
+func (h gatewayHistory) checkOrder() (broken []string) {
+	ranAt := make([]int, len(h.commands))
+	for i, c := range h.commands {
+		if ranAt[i] = h.ranAt(c.text); ranAt[i] < 0 || !c.acknowledged() {
+			continue
+		}
+		for j, earlier := range h.commands[:i] {
+			mayPass := earlier.stored && !c.stored && earlier.returned.After(h.arrivals[ranAt[i]].opened)
+			if earlier.acknowledged() && ranAt[j] > ranAt[i] && !mayPass {
+				broken = append(broken, fmt.Sprintf("reordered: %s came before %s", c.text, earlier.text))
+			}
 		}
 	}
 	return broken
@@ -144,12 +156,12 @@ func (h gatewayHistory) String() string {
 func TestCheckGateway(t *testing.T) {
 	paused := time.Unix(100, 0)
 	commands := []gatewayCommand{
-		{text: "a", stored: true, status: http.StatusOK, sent: paused.Add(-time.Second)},
+		{text: "a", stored: true, status: http.StatusOK, sent: paused.Add(-time.Second), returned: paused},
 		{text: "b", status: http.StatusOK, answer: gatewayAnswer("b"), sent: paused.Add(time.Second)},
 		{text: "c", status: http.StatusNotFound},
 	}
 	on := func(connection int, text string) gatewayArrival {
-		return gatewayArrival{text: text, id: text, connection: connection, instance: connection, at: paused.Add(time.Minute)}
+		return gatewayArrival{text: text, id: text, connection: connection, instance: connection, opened: paused, at: paused.Add(time.Minute)}
 	}
 	for _, c := range []struct {
 		want     string
@@ -162,6 +174,7 @@ func TestCheckGateway(t *testing.T) {
 		{"two sessions", []gatewayArrival{on(2, "a"), on(2, "b"), on(0, "a")}},
 		{"lost", []gatewayArrival{{text: "a", ignored: true}, on(0, "b")}},
 		{"reordered", []gatewayArrival{on(0, "b"), on(0, "a")}},
+		{"", []gatewayArrival{{text: "b", id: "b", opened: paused.Add(-time.Minute)}, on(0, "a")}},
 		{"arrived after all", []gatewayArrival{on(0, "a"), on(0, "b"), on(0, "c")}},
 		{"wrong id", []gatewayArrival{on(0, "a"), {text: "a", id: "other"}, on(0, "b")}},
 		{"wrong id", []gatewayArrival{on(0, "a"), {text: "b", id: "a"}}},

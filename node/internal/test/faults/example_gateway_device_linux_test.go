@@ -44,6 +44,7 @@ type gatewayConnection struct {
 	*net.TCPConn
 	raw              syscall.RawConn
 	number, instance int
+	opened           time.Time
 	unread           []byte
 	commanded        bool
 	dead             bool // it stays open, and answers nothing
@@ -111,7 +112,7 @@ func (d *gatewayDevice) move(oldIsDead bool) {
 
 func (d *gatewayDevice) connectLocked() {
 	d.opened++
-	c := &gatewayConnection{number: d.opened, instance: d.random.IntN(len(d.addrs))}
+	c := &gatewayConnection{number: d.opened, instance: d.random.IntN(len(d.addrs)), opened: time.Now()}
 	conn, err := net.DialTimeout("tcp", d.addrs[c.instance], time.Second)
 	if err != nil {
 		d.redialLocked(c.number)
@@ -177,7 +178,8 @@ func (d *gatewayDevice) answerLocked(c *gatewayConnection) {
 		id, text := frame[:gatewayIDBytes], string(frame[gatewayIDBytes:])
 		c.commanded = true
 		d.history.arrivals = append(d.history.arrivals, gatewayArrival{
-			text: text, id: hex.EncodeToString(id), connection: c.number, instance: c.instance, at: time.Now(), ignored: c.dead,
+			text: text, id: hex.EncodeToString(id), connection: c.number, instance: c.instance,
+			opened: c.opened, at: time.Now(), ignored: c.dead,
 		})
 		if !c.dead {
 			c.send(slices.Concat(id, []byte(gatewayAnswer(text))))
@@ -195,7 +197,9 @@ func (d *gatewayDevice) localAddrs() (addrs []string) {
 	return addrs
 }
 
+// record adds a command whose caller has just returned.
 func (d *gatewayDevice) record(c gatewayCommand) {
+	c.returned = time.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.history.commands = append(d.history.commands, c)

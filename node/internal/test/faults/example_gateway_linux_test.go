@@ -92,6 +92,7 @@ type gatewayInstance struct {
 	*child.Process // the latest run
 	url, log       string
 	flags          []string
+	paused         atomic.Bool
 }
 
 func startGateway(t *testing.T, devices int) *gatewayRun {
@@ -183,6 +184,8 @@ func (g *gatewayRun) pause(i int) {
 		g.t.Fatal(err)
 	}
 	g.pauses[i] = time.Now()
+	g.instances[i].paused.Store(true)
+	defer g.instances[i].paused.Store(false)
 	g.awaitFailover(i)
 	if err := resumeProcess(process); err != nil {
 		g.t.Fatal(err)
@@ -318,7 +321,7 @@ func (g *gatewayRun) visit(ctx context.Context, d *gatewayDevice, random *rand.R
 func (g *gatewayRun) send(ctx context.Context, d *gatewayDevice, random *rand.Rand) gatewayCommand {
 	c := gatewayCommand{text: fmt.Sprint(d.name, ".", len(d.snapshot().commands)), stored: random.IntN(2) == 0, sent: time.Now()}
 	post := func(query string) (int, string) {
-		return g.call(http.MethodPost, g.instances[random.IntN(len(g.instances))].url+d.name+query, c.text)
+		return g.call(http.MethodPost, g.pick(random).url+d.name+query, c.text)
 	}
 	if !c.stored {
 		if c.status, c.answer = post(""); c.acknowledged() {
@@ -342,6 +345,15 @@ func (g *gatewayRun) send(ctx context.Context, d *gatewayDevice, random *rand.Ra
 		post(key)
 	}
 	return c
+}
+
+// pick seldom chooses a paused instance, or soon all callers would be waiting for it.
+func (g *gatewayRun) pick(random *rand.Rand) *gatewayInstance {
+	for {
+		if in := g.instances[random.IntN(len(g.instances))]; !in.paused.Load() || random.IntN(16) == 0 {
+			return in
+		}
+	}
 }
 
 func (g *gatewayRun) allArrived() error {
