@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/internal/api"
 	"imroute/node/internal/test/kit/testcluster"
 )
@@ -132,7 +133,7 @@ func testHash(t *testing.T, c *testcluster.Cluster, nodes [3]*node.Node) {
 	if got := comes(c, "user7", nodes[2]); got != homes["user7"] {
 		t.Errorf("the client went to %s, not to %s", got, homes["user7"])
 	}
-	if _, err := nodes[0].Parts().DrainNode(c.Ctx, nodes[1].Name(), false); err != nil {
+	if _, err := nodes[0].Parts().DrainNode(c.Ctx, nodes[1].Name(), admin.DrainRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	c.Until("the node is no longer named", func() error {

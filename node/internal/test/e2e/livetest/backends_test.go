@@ -88,7 +88,7 @@ func TestBackEnds(t *testing.T) {
 		u.HangUp()
 
 		t.Log("a node that drains is not named")
-		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", false); err != nil {
+		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", admin.DrainRequest{}); err != nil {
 			t.Fatal(err)
 		}
 		for range 5 {
@@ -96,7 +96,7 @@ func TestBackEnds(t *testing.T) {
 				t.Errorf("%d %s", status, raw)
 			}
 		}
-		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", true); err != nil {
+		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", admin.DrainRequest{Cancel: true}); err != nil {
 			t.Fatal(err)
 		}
 		c.Until("n2 is back", func() error {

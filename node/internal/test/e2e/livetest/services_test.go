@@ -274,7 +274,7 @@ func TestServiceFailures(t *testing.T) {
 		}
 		moving.Serves("moves", testcluster.Echo("m"))
 		alice.MustRequest(client.ToService("moves"), "x", "m:alice:x")
-		if _, err := n3.Parts().DrainNode(c.Ctx, "n1", false); err != nil {
+		if _, err := n3.Parts().DrainNode(c.Ctx, "n1", admin.DrainRequest{}); err != nil {
 			t.Fatal(err)
 		}
 		c.Until("the instance serves on n3", func() error {

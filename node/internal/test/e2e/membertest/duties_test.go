@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/node/datadir"
@@ -37,7 +38,7 @@ func TestDrain(t *testing.T) {
 		n1, n2, _ := c.Three()
 		alice := c.Dial("alice", n2)
 		bob := c.Dial("bob", n1, n2)
-		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", false); err != nil {
+		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", admin.DrainRequest{}); err != nil {
 			t.Fatal(err)
 		}
 		bob.Sees("another node", testcluster.ConnectedElsewhere(n1))
@@ -64,7 +65,7 @@ func TestDrain(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.AwaitState(n2, n1.ID(), raftfsm.Draining)
-		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", true); err != nil {
+		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", admin.DrainRequest{Cancel: true}); err != nil {
 			t.Fatal(err)
 		}
 		c.AwaitState(n1, n1.ID(), raftfsm.Up)
@@ -373,7 +374,7 @@ func TestLeaveCancelledAtTheEnd(t *testing.T) {
 		cancelled := make(chan struct{})
 		cancel := sync.OnceFunc(func() {
 			defer close(cancelled)
-			if _, err := n3.Parts().DrainNode(c.Ctx, "n3", true); err != nil {
+			if _, err := n3.Parts().DrainNode(c.Ctx, "n3", admin.DrainRequest{Cancel: true}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -402,7 +403,7 @@ func TestLeaveGoesOn(t *testing.T) {
 		n1, n2, n3 := c.Three()
 		asked := func(n *node.Node) {
 			t.Helper()
-			if _, err := n1.Parts().DrainNode(c.Ctx, n.Name(), false); err != nil {
+			if _, err := n1.Parts().DrainNode(c.Ctx, n.Name(), admin.DrainRequest{}); err != nil {
 				t.Fatal(err)
 			}
 			c.AwaitState(n, n.ID(), raftfsm.Draining)
@@ -412,7 +413,7 @@ func TestLeaveGoesOn(t *testing.T) {
 			c.Stop(n)
 		}
 		asked(n2)
-		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", true); err != nil {
+		if _, err := n1.Parts().DrainNode(c.Ctx, "n2", admin.DrainRequest{Cancel: true}); err != nil {
 			t.Fatal(err)
 		}
 		n2 = c.StartNode(c.Config("n2"))

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/raftfsm"
 )
@@ -39,7 +40,7 @@ func TestLeaveCancelledBeforeARestart(t *testing.T) {
 				c.Must(err)
 				awaitRole(c, n1, n3.ID(), raftfsm.RoleNonVoter)
 				c.Stop(n3)
-				_, err = n1.Parts().DrainNode(c.Ctx, "n3", true)
+				_, err = n1.Parts().DrainNode(c.Ctx, "n3", admin.DrainRequest{Cancel: true})
 				c.Must(err)
 
 				n3 = c.StartNode(c.Config("n3"))
@@ -76,7 +77,7 @@ func TestCancelledLeaveOfANonVoter(t *testing.T) {
 				}
 				c.Must(n3.Parts().Member.Leave(n1.ID()))
 				<-asked
-				_, err = n1.Parts().DrainNode(c.Ctx, "n3", true)
+				_, err = n1.Parts().DrainNode(c.Ctx, "n3", admin.DrainRequest{Cancel: true})
 				c.Must(err)
 
 				c.Until("n3 forgets the leave", func() error {

@@ -247,7 +247,7 @@ func TestDrainUnderLoad(t *testing.T) {
 		return nil
 	})
 	for range 2 { // twice is once
-		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", false); err != nil {
+		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", admin.DrainRequest{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -368,7 +368,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 		if !n1.Parts().Member.MustStay() {
 			t.Error("n1 may leave with the only copy")
 		}
-		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", true); err != nil {
+		if _, err := n2.Parts().DrainNode(c.Ctx, "n1", admin.DrainRequest{Cancel: true}); err != nil {
 			t.Fatal(err)
 		}
 		c.Until("n1 stays, and may vote again", func() error {
