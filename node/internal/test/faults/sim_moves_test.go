@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"imroute/node/admin"
+	"imroute/node/internal/api"
+
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/hold"
@@ -201,7 +204,7 @@ func TestFinishAfterLongBacklog(t *testing.T) {
 func TestRouteNamesTheGuest(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		r.hold(r.guest(1), "room", hold.Handler{})
-		route, err := r.node(0).Where(r.ctx, "room")
+		route, err := r.node(0).Parts().Route(r.ctx, api.RouteQuery{Client: wire.ClientID{ID: "room"}, Consistency: admin.Linearizable})
 		machine, _ := os.Hostname()
 		if !strings.Contains(route.Addr, fmt.Sprintf("host %s, process %d", machine, os.Getpid())) {
 			t.Errorf("%q, %v", route.Addr, err)
