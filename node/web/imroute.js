@@ -228,6 +228,7 @@ const MAX_WATCHES = 1000;
 const WATCH_IDS = 64; // in one frame
 const WATCH_BYTES = 3 << 10;
 const WATCH_ASKS = 8; // watch and unwatch frames without a result; further ones wait
+const CHANGES_AT_ONCE = 64; // changes of stored conversations without a result; a node queues as many blocks
 const MAX_STORED_PAGE = 1000;
 const MAX_LIST_PAGE = 100;
 const MAX_USER_PAGE = 100;
@@ -3288,6 +3289,213 @@ function refusalOf(welcome, askedToResume) {
   return ending(codes.refused, `node ${text(welcome.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: isOld });
 }
 
+// ---- calls.js ----
+// When the calls about stored conversations are sent, and their repeats in the next session.
+//
+// A node runs one query at a time, so queries form a queue. Changes are sent together, because the
+// node takes a session's frames to the store in their order. A call waits for an earlier one only
+// where it could otherwise overtake it:
+//
+// - A query waits for changes, so that its answer includes them. The views' queries that precede a
+//   sync do not.
+// - A change waits for a sync, whose backlog would otherwise follow the news of that change.
+// - Some changes take further steps at the node before they reach the store. One of a membership or
+//   a block is never under way together with another change of its conversation. A recall, a stop
+//   or new data is never under way together with another change of its message.
+
+/** The order in which waiting queries are sent. */
+const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
+
+const ALONE_IN_CONVERSATION = new Set(["join", "leave", "block", "unblock"]);
+const ALONE_AT_MESSAGE = new Set(["recall", "stop", "data"]);
+
+/**
+ * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
+ *
+ * @typedef {object} Call
+ * @property {Frame} frame
+ * @property {number} order the same in each attempt, so that a change takes effect once
+ * @property {number} priority
+ * @property {number} size of the payload
+ * @property {Frame[]} parts
+ * @property {(answer: Answer) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {boolean} [underWay] the current session owes its result
+ * @property {boolean} [repeated] a session ended after it had sent the frame
+ * @property {boolean} [aborted]
+ *
+ * @typedef {object} CallOwner
+ * @property {() => Frame} syncFrame with the position of that moment
+ * @property {(call: Call, result: Frame) => void} answered must resolve or reject the call
+ */
+
+class Calls {
+  #link;
+  #maxCalls;
+  #owner;
+  /** @type {Call[]} without a result; only the first one can be under way */
+  #queries = [];
+  /** @type {Call[]} without a result, in their order */
+  #changes = [];
+  #order = 0; // of the last call
+
+  /**
+   * @param {Link} link
+   * @param {number} maxCalls
+   * @param {CallOwner} owner
+   */
+  constructor(link, maxCalls, owner) {
+    this.#link = link;
+    this.#maxCalls = maxCalls;
+    this.#owner = owner;
+  }
+
+  get delaysSync() {
+    return this.#queries[0]?.priority === PRIORITY.beforeSync;
+  }
+
+  /**
+   * @param {Frame} frame
+   * @param {{signal?: AbortSignal, priority?: number, size?: number}} [options]
+   * @returns {Promise<Answer>}
+   */
+  add(frame, { signal, priority = PRIORITY.normal, size = 0 } = {}) {
+    return new Promise((resolve, reject) => {
+      checkSignal(signal);
+      this.#link.checkAlive();
+      if (this.#isFull()) throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
+      const abort = () => this.#abort(call, signal?.reason);
+      /** @type {Call} */
+      const call = {
+        frame,
+        order: ++this.#order,
+        priority,
+        size,
+        parts: [],
+        resolve(answer) {
+          signal?.removeEventListener("abort", abort);
+          resolve(answer);
+        },
+        reject(error) {
+          signal?.removeEventListener("abort", abort);
+          reject(error);
+        },
+      };
+      signal?.addEventListener("abort", abort);
+      if (isQuery(call)) this.#enqueue(call);
+      else this.#changes.push(call);
+      this.sendWaiting();
+    });
+  }
+
+  /** @param {Call} query */
+  #enqueue(query) {
+    const first = this.#queries[0]?.underWay ? 1 : 0;
+    let place = this.#queries.length;
+    while (place > first && this.#queries[place - 1].priority > query.priority) place--;
+    this.#queries.splice(place, 0, query);
+  }
+
+  /** Queries in the background do not count, so that they never cause the refusal of another call. */
+  #isFull() {
+    const left = this.#maxCalls - this.#changes.length;
+    return left <= 0 || (this.#queries.length >= left && this.#queries[left - 1].priority !== PRIORITY.background);
+  }
+
+  /**
+   * Drops the calls that concerned only the former session.
+   * @param {boolean} syncs whether the new one begins with a sync
+   */
+  restart(syncs) {
+    const isOver = (/** @type {Call} */ c) => c.frame.type === "sync" || c.aborted || c.priority === PRIORITY.beforeSync;
+    for (const call of [...this.#queries, ...this.#changes].filter(isOver)) {
+      this.#remove(call);
+      call.reject(new ImrouteError(codes.connection_lost));
+    }
+    if (syncs) this.#queries.unshift({ frame: { type: "sync" }, order: 0, priority: PRIORITY.normal, size: 0, parts: [], resolve() {}, reject() {} });
+  }
+
+  sendWaiting() {
+    if (!this.#link.session()) return;
+    this.#sendQuery();
+    this.#sendChanges();
+  }
+
+  #sendQuery() {
+    const call = this.#queries[0];
+    if (!call || (!this.delaysSync && this.#changes[0]?.order < call.order)) return;
+    this.#send(call);
+  }
+
+  #sendChanges() {
+    const sync = this.#queries.find((c) => c.frame.type === "sync");
+    let bytes = 0;
+    for (const [i, call] of this.#changes.slice(0, CHANGES_AT_ONCE).entries()) {
+      if ((sync && sync.order < call.order) || bytes >= HIGH_WATER) return;
+      if (!call.underWay && !this.#changes.slice(0, i).some((earlier) => conflict(earlier.frame, call.frame))) this.#send(call);
+      bytes += call.size;
+    }
+  }
+
+  /** @param {Call} call */
+  #send(call) {
+    if (call.underWay || !this.#link.session()) return;
+    const isSync = call.frame.type === "sync";
+    const frame = isSync ? this.#owner.syncFrame() : call.frame;
+    call.underWay = true;
+    call.parts = [];
+    this.#link.ask(isQuery(call) ? frame : { ...frame, order: String(call.order) }, (result) => {
+      call.underWay = false;
+      if (!result) return void (call.repeated = true); // the next session sends it again
+      this.#remove(call);
+      this.sendWaiting(); // first, because the news may make the application call again
+      this.#owner.answered(call, result);
+    });
+    if (isSync) this.#link.syncWritten();
+  }
+
+  /**
+   * @param {Call} call
+   * @param {unknown} cause
+   */
+  #abort(call, cause) {
+    call.aborted = true;
+    call.reject(new ImrouteError(call.underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
+    if (call.underWay) return;
+    this.#remove(call);
+    this.sendWaiting();
+  }
+
+  /** @param {Call} call */
+  #remove(call) {
+    const calls = isQuery(call) ? this.#queries : this.#changes;
+    const place = calls.indexOf(call);
+    if (place >= 0) calls.splice(place, 1);
+  }
+
+  /** @param {Frame} f a part of the answer to the query that is under way */
+  part(f) {
+    this.#queries[0]?.parts.push(f);
+  }
+
+  /** @param {ImrouteError} error why the client has ended */
+  end(error) {
+    for (const call of [...this.#queries.splice(0), ...this.#changes.splice(0)]) call.reject(error);
+  }
+}
+
+/** @type {(a: Frame, b: Frame) => boolean} whether the node might carry out two changes in the wrong order */
+function conflict(a, b) {
+  const eitherIs = (/** @type {Set<string>} */ types) => types.has(a.type) || types.has(b.type);
+  const sameConversation = a.to === b.to && keyOf(conversationOf(a)) === keyOf(conversationOf(b));
+  return sameConversation && (eitherIs(ALONE_IN_CONVERSATION) || (a.seq === b.seq && eitherIs(ALONE_AT_MESSAGE)));
+}
+
+/** @param {Call} call */
+function isQuery({ frame }) {
+  return frame.type === "sync" || READS.has(frame.type);
+}
+
 // ---- news.js ----
 // Reads the frames that describe stored conversations.
 
@@ -3355,43 +3563,26 @@ function jsonValueOf(json) {
 // ---- stored.js ----
 // Calls and news about stored conversations, and the client's position among their changes.
 
-/** The order in which waiting calls are sent. */
-const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
-
 const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
 const NEW_DEVICE_LIMIT = 100; // messages of each conversation that a node gives a client without a position
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
  * @typedef {{signal?: AbortSignal}} CallOptions
- * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
  * @typedef {{recalls: {with: Conversation, seq: string, all?: boolean}[], revisions: Revision[]}} Meanwhile
- *
- * @typedef {object} Call
- * @property {Frame} frame
- * @property {number} priority
- * @property {Frame[]} parts
- * @property {(answer: Answer) => void} resolve
- * @property {(error: unknown) => void} reject
- * @property {number} [order] the same in each attempt, so that a change takes effect once
- * @property {boolean} [repeated] a session ended after it had sent the frame
- * @property {boolean} [aborted]
  */
 
 class Stored {
   #link;
   /** @type {Sync | undefined} */
   #sync;
-  #maxCalls;
+  #calls;
   #at; // of the last change that #advance has let through
   #lastHeadAt = 0n; // of a head that is no answer, such as that of a new membership
   #void = 0n; // #at at the last reset that kept it
   #synced = false; // a catch-up has ended
   /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
   #reads;
-  /** @type {Call[]} without a result; the first one is on its way */
-  #calls = [];
-  #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
   /** @type {(() => void) | undefined} */
@@ -3406,7 +3597,7 @@ class Stored {
   constructor(link, sync, maxCalls) {
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
-    this.#maxCalls = maxCalls;
+    this.#calls = new Calls(link, maxCalls, { syncFrame: () => this.#syncFrame(), answered: (call, result) => this.#answered(call, result) });
     this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
   }
 
@@ -3420,7 +3611,7 @@ class Stored {
   }
 
   get delaysSync() {
-    return this.#calls[0]?.priority === PRIORITY.beforeSync;
+    return this.#calls.delaysSync;
   }
 
   /**
@@ -3439,7 +3630,7 @@ class Stored {
 
   /** Tells the node of the present session that the client needs more than before. */
   syncAgain() {
-    if (this.#sync && this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+    if (this.#sync && this.#link.session()) this.#calls.add({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
   }
 
   /**
@@ -3493,7 +3684,7 @@ class Stored {
     const meanwhile = { recalls: [], revisions: [] };
     (this.#reads ??= new Set()).add(meanwhile);
     try {
-      return decode(await this.#call(frame, signal, priority), (f, of) => {
+      return decode(await this.#calls.add(frame, { signal, priority }), (f, of) => {
         const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
         const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
         return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
@@ -3511,7 +3702,7 @@ class Stored {
    * @param {CallOptions} [options]
    */
   async changeMessage(type, conversation, seq, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq) }, signal);
+    await this.#calls.add({ type, ...checkMessage(conversation, seq) }, { signal });
   }
 
   /**
@@ -3525,7 +3716,7 @@ class Stored {
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
-    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
+    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, { signal, size });
   }
 
   /**
@@ -3536,7 +3727,7 @@ class Stored {
    * @param {string} [author] of an exclusive stream
    */
   async setData(conversation, seq, data, { signal } = {}, author = undefined) {
-    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
+    await this.#calls.add({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, { signal });
   }
 
   /**
@@ -3545,7 +3736,7 @@ class Stored {
    * @param {{signal?: AbortSignal}} [options]
    */
   async stop(conversation, seq, { signal } = {}) {
-    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
+    await this.#calls.add({ type: "stop", ...checkMessage(conversation, seq) }, { signal });
   }
 
   /**
@@ -3556,7 +3747,7 @@ class Stored {
    * @param {CallOptions} [options]
    */
   async changeReaction(type, conversation, seq, key, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, signal);
+    await this.#calls.add({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, { signal });
   }
 
   /**
@@ -3588,7 +3779,7 @@ class Stored {
    */
   async #readUsers(frame, { after, limit, signal }) {
     const client = after ? checkTo("user", after) : undefined;
-    const { parts } = await this.#call({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, signal);
+    const { parts } = await this.#calls.add({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, { signal });
     return parts;
   }
 
@@ -3599,7 +3790,7 @@ class Stored {
    */
   async setMuted(conversation, muted, { signal } = {}) {
     if (typeof muted !== "boolean") throw new ImrouteError(codes.bad_request, "muted: want true or false");
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, signal);
+    await this.#calls.add({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, { signal });
   }
 
   /**
@@ -3608,7 +3799,7 @@ class Stored {
    * @param {CallOptions} [options]
    */
   async setOwnData(conversation, data, { signal } = {}) {
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, signal);
+    await this.#calls.add({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, { signal });
   }
 
   /**
@@ -3616,7 +3807,7 @@ class Stored {
    * @returns {Promise<number>}
    */
   async unread({ signal } = {}) {
-    const { result } = await this.#call({ type: "unread" }, signal);
+    const { result } = await this.#calls.add({ type: "unread" }, { signal });
     return number(result.count);
   }
 
@@ -3627,7 +3818,7 @@ class Stored {
    * @param {CallOptions} [options]
    */
   async changeMembership(type, group, { signal } = {}) {
-    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
+    await this.#calls.add({ type, kind: "group", to: checkTo("group", group), keep: true }, { signal });
   }
 
   /**
@@ -3637,7 +3828,7 @@ class Stored {
    * @param {CallOptions} [options]
    */
   async changeBlock(type, user, { signal } = {}) {
-    await this.#call({ type, to: checkTo("user", user) }, signal);
+    await this.#calls.add({ type, to: checkTo("user", user) }, { signal });
   }
 
   /**
@@ -3645,72 +3836,8 @@ class Stored {
    * @returns {Promise<string[]>}
    */
   async blocked({ signal } = {}) {
-    const { parts } = await this.#call({ type: "blocked" }, signal);
+    const { parts } = await this.#calls.add({ type: "blocked" }, { signal });
     return parts.flatMap((f) => texts(f.ids));
-  }
-
-  /**
-   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
-   * ends is sent again.
-   * @param {Frame} frame
-   * @param {AbortSignal} [signal]
-   * @param {number} [priority]
-   * @returns {Promise<Answer>}
-   */
-  #call(frame, signal, priority = PRIORITY.normal) {
-    return new Promise((resolve, reject) => {
-      checkSignal(signal);
-      this.#link.checkAlive();
-      if (this.#calls.length >= this.#maxCalls && this.#calls[this.#maxCalls - 1].priority !== PRIORITY.background) {
-        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
-      }
-      const abort = () => this.#abort(call, signal?.reason);
-      /** @type {Call} */
-      const call = {
-        frame,
-        priority,
-        order: ++this.#order,
-        parts: [],
-        resolve(answer) {
-          signal?.removeEventListener("abort", abort);
-          resolve(answer);
-        },
-        reject(error) {
-          signal?.removeEventListener("abort", abort);
-          reject(error);
-        },
-      };
-      signal?.addEventListener("abort", abort);
-      const underWay = this.#link.session() && priority !== PRIORITY.beforeSync ? 1 : 0;
-      let place = this.#calls.length;
-      while (place > underWay && this.#calls[place - 1].priority > priority) place--;
-      this.#calls.splice(place, 0, call);
-      if (this.#calls.length === 1) this.#callNext();
-    });
-  }
-
-  /**
-   * @param {Call} call
-   * @param {unknown} cause
-   */
-  #abort(call, cause) {
-    const underWay = call === this.#calls[0] && this.#link.session() !== null;
-    call.aborted = true;
-    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
-    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
-  }
-
-  #callNext() {
-    const call = this.#calls[0];
-    if (!call || !this.#link.session()) return;
-    call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call), (result) => {
-      if (!result) return void (call.repeated = true); // the next session sends it again
-      this.#calls.shift();
-      this.#callNext(); // first, because the news may make the application call again
-      this.#answered(call, result);
-    });
-    if (call.frame.type === "sync") this.#link.syncWritten();
   }
 
   /**
@@ -3728,6 +3855,7 @@ class Stored {
     if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
     const kind = CHANGE_KINDS[frame.type];
     const of = conversationOf(frame);
+    if (kind === "recalled" && done) for (const { recalls } of this.#reads ?? []) recalls.push({ with: of, seq: frame.seq });
     const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
     if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
     else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
@@ -3761,15 +3889,12 @@ class Stored {
    * @param {{mayDelaySync: boolean}} login
    */
   welcomed({ mayDelaySync }) {
-    const isOver = (/** @type {Call} */ c) => c.frame.type === "sync" || c.aborted || c.priority === PRIORITY.beforeSync;
-    for (const call of this.#calls.filter(isOver)) call.reject(new ImrouteError(codes.connection_lost));
-    this.#calls = this.#calls.filter((c) => !isOver(c));
+    this.#calls.restart(this.syncs);
     if (this.#sync) {
-      this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
       if (!this.#link.wantsBacklog) [this.#at, this.#synced] = [0n, false];
       if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
     }
-    this.#callNext();
+    this.#calls.sendWaiting();
     this.readAgain();
   }
 
@@ -3789,7 +3914,7 @@ class Stored {
 
   /** @param {ImrouteError} error why the client has ended */
   end(error) {
-    for (const call of this.#calls.splice(0)) call.reject(error);
+    this.#calls.end(error);
   }
 
   /**
@@ -3802,9 +3927,9 @@ class Stored {
     this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
   }
 
-  /** @param {Frame} f a part of the answer to the call on its way */
+  /** @param {Frame} f a part of the answer to the query that is under way */
   part(f) {
-    this.#calls[0]?.parts.push(f);
+    this.#calls.part(f);
   }
 
   /**
@@ -3885,15 +4010,6 @@ class Stored {
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
-}
-
-/**
- * Adds the number of its call to a frame that changes something.
- * @param {Call} call
- * @returns {Frame}
- */
-function withOrder({ frame, order }) {
-  return READS.has(frame.type) ? frame : { ...frame, order: String(order) };
 }
 
 /**

@@ -6,6 +6,7 @@
 /** @import { Core } from "./core.js" */
 /** @import { ThreadCopy, Unsent, Views } from "./records.js" */
 /** @import { News } from "./types.js" */
+import { PRIORITY } from "./calls.js";
 import { checkConversation } from "./checks.js";
 import { isAfter, isNext, keyOf, userOf } from "./frames.js";
 import { isUnread, recalledCopy, sameMessage } from "./message.js";
@@ -13,7 +14,6 @@ import { preferenceFields, roomFields } from "./news.js";
 import { EMPTY, lastPageOf } from "./ranges.js";
 import { Reader } from "./reader.js";
 import { Snapshots, sameMembers, stableList } from "./snapshots.js";
-import { PRIORITY } from "./stored.js";
 import { ThreadView } from "./thread.js";
 import { UnreadTotal } from "./total.js";
 

@@ -55,6 +55,7 @@ export const MAX_WATCHES = 1000;
 export const WATCH_IDS = 64; // in one frame
 export const WATCH_BYTES = 3 << 10;
 export const WATCH_ASKS = 8; // watch and unwatch frames without a result; further ones wait
+export const CHANGES_AT_ONCE = 64; // changes of stored conversations without a result; a node queues as many blocks
 export const MAX_STORED_PAGE = 1000;
 export const MAX_LIST_PAGE = 100;
 export const MAX_USER_PAGE = 100;

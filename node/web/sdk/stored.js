@@ -2,9 +2,11 @@
 // Calls and news about stored conversations, and the client's position among their changes.
 
 /** @import { Conversation, ConversationList, ListPage, Member, Message, Page, Payload, Revision, Sync, UserPage } from "../imroute.js" */
+/** @import { Answer, Call } from "./calls.js" */
 /** @import { Frame, Link, News } from "./types.js" */
-import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkSignal, checkTo } from "./checks.js";
-import { READS, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
+import { Calls } from "./calls.js";
+import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkTo } from "./checks.js";
+import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
 import { ImrouteError, tell } from "./errors.js";
 import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64, userOf } from "./frames.js";
@@ -12,43 +14,26 @@ import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
 import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
 
-/** The order in which waiting calls are sent. */
-export const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
-
 const SYNC_REVISION = 3; // asks for all kinds of revisions, and for the data of messages
 const NEW_DEVICE_LIMIT = 100; // messages of each conversation that a node gives a client without a position
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
  * @typedef {{signal?: AbortSignal}} CallOptions
- * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
  * @typedef {{recalls: {with: Conversation, seq: string, all?: boolean}[], revisions: Revision[]}} Meanwhile
- *
- * @typedef {object} Call
- * @property {Frame} frame
- * @property {number} priority
- * @property {Frame[]} parts
- * @property {(answer: Answer) => void} resolve
- * @property {(error: unknown) => void} reject
- * @property {number} [order] the same in each attempt, so that a change takes effect once
- * @property {boolean} [repeated] a session ended after it had sent the frame
- * @property {boolean} [aborted]
  */
 
 export class Stored {
   #link;
   /** @type {Sync | undefined} */
   #sync;
-  #maxCalls;
+  #calls;
   #at; // of the last change that #advance has let through
   #lastHeadAt = 0n; // of a head that is no answer, such as that of a new membership
   #void = 0n; // #at at the last reset that kept it
   #synced = false; // a catch-up has ended
   /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
   #reads;
-  /** @type {Call[]} without a result; the first one is on its way */
-  #calls = [];
-  #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
   /** @type {(() => void) | undefined} */
@@ -63,7 +48,7 @@ export class Stored {
   constructor(link, sync, maxCalls) {
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
-    this.#maxCalls = maxCalls;
+    this.#calls = new Calls(link, maxCalls, { syncFrame: () => this.#syncFrame(), answered: (call, result) => this.#answered(call, result) });
     this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
   }
 
@@ -77,7 +62,7 @@ export class Stored {
   }
 
   get delaysSync() {
-    return this.#calls[0]?.priority === PRIORITY.beforeSync;
+    return this.#calls.delaysSync;
   }
 
   /**
@@ -96,7 +81,7 @@ export class Stored {
 
   /** Tells the node of the present session that the client needs more than before. */
   syncAgain() {
-    if (this.#sync && this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+    if (this.#sync && this.#link.session()) this.#calls.add({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
   }
 
   /**
@@ -150,7 +135,7 @@ export class Stored {
     const meanwhile = { recalls: [], revisions: [] };
     (this.#reads ??= new Set()).add(meanwhile);
     try {
-      return decode(await this.#call(frame, signal, priority), (f, of) => {
+      return decode(await this.#calls.add(frame, { signal, priority }), (f, of) => {
         const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
         const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
         return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
@@ -168,7 +153,7 @@ export class Stored {
    * @param {CallOptions} [options]
    */
   async changeMessage(type, conversation, seq, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq) }, signal);
+    await this.#calls.add({ type, ...checkMessage(conversation, seq) }, { signal });
   }
 
   /**
@@ -182,7 +167,7 @@ export class Stored {
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
-    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
+    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, { signal, size });
   }
 
   /**
@@ -193,7 +178,7 @@ export class Stored {
    * @param {string} [author] of an exclusive stream
    */
   async setData(conversation, seq, data, { signal } = {}, author = undefined) {
-    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
+    await this.#calls.add({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, { signal });
   }
 
   /**
@@ -202,7 +187,7 @@ export class Stored {
    * @param {{signal?: AbortSignal}} [options]
    */
   async stop(conversation, seq, { signal } = {}) {
-    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
+    await this.#calls.add({ type: "stop", ...checkMessage(conversation, seq) }, { signal });
   }
 
   /**
@@ -213,7 +198,7 @@ export class Stored {
    * @param {CallOptions} [options]
    */
   async changeReaction(type, conversation, seq, key, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, signal);
+    await this.#calls.add({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, { signal });
   }
 
   /**
@@ -245,7 +230,7 @@ export class Stored {
    */
   async #readUsers(frame, { after, limit, signal }) {
     const client = after ? checkTo("user", after) : undefined;
-    const { parts } = await this.#call({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, signal);
+    const { parts } = await this.#calls.add({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, { signal });
     return parts;
   }
 
@@ -256,7 +241,7 @@ export class Stored {
    */
   async setMuted(conversation, muted, { signal } = {}) {
     if (typeof muted !== "boolean") throw new ImrouteError(codes.bad_request, "muted: want true or false");
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, signal);
+    await this.#calls.add({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, { signal });
   }
 
   /**
@@ -265,7 +250,7 @@ export class Stored {
    * @param {CallOptions} [options]
    */
   async setOwnData(conversation, data, { signal } = {}) {
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, signal);
+    await this.#calls.add({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, { signal });
   }
 
   /**
@@ -273,7 +258,7 @@ export class Stored {
    * @returns {Promise<number>}
    */
   async unread({ signal } = {}) {
-    const { result } = await this.#call({ type: "unread" }, signal);
+    const { result } = await this.#calls.add({ type: "unread" }, { signal });
     return number(result.count);
   }
 
@@ -284,7 +269,7 @@ export class Stored {
    * @param {CallOptions} [options]
    */
   async changeMembership(type, group, { signal } = {}) {
-    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
+    await this.#calls.add({ type, kind: "group", to: checkTo("group", group), keep: true }, { signal });
   }
 
   /**
@@ -294,7 +279,7 @@ export class Stored {
    * @param {CallOptions} [options]
    */
   async changeBlock(type, user, { signal } = {}) {
-    await this.#call({ type, to: checkTo("user", user) }, signal);
+    await this.#calls.add({ type, to: checkTo("user", user) }, { signal });
   }
 
   /**
@@ -302,72 +287,8 @@ export class Stored {
    * @returns {Promise<string[]>}
    */
   async blocked({ signal } = {}) {
-    const { parts } = await this.#call({ type: "blocked" }, signal);
+    const { parts } = await this.#calls.add({ type: "blocked" }, { signal });
     return parts.flatMap((f) => texts(f.ids));
-  }
-
-  /**
-   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
-   * ends is sent again.
-   * @param {Frame} frame
-   * @param {AbortSignal} [signal]
-   * @param {number} [priority]
-   * @returns {Promise<Answer>}
-   */
-  #call(frame, signal, priority = PRIORITY.normal) {
-    return new Promise((resolve, reject) => {
-      checkSignal(signal);
-      this.#link.checkAlive();
-      if (this.#calls.length >= this.#maxCalls && this.#calls[this.#maxCalls - 1].priority !== PRIORITY.background) {
-        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
-      }
-      const abort = () => this.#abort(call, signal?.reason);
-      /** @type {Call} */
-      const call = {
-        frame,
-        priority,
-        order: ++this.#order,
-        parts: [],
-        resolve(answer) {
-          signal?.removeEventListener("abort", abort);
-          resolve(answer);
-        },
-        reject(error) {
-          signal?.removeEventListener("abort", abort);
-          reject(error);
-        },
-      };
-      signal?.addEventListener("abort", abort);
-      const underWay = this.#link.session() && priority !== PRIORITY.beforeSync ? 1 : 0;
-      let place = this.#calls.length;
-      while (place > underWay && this.#calls[place - 1].priority > priority) place--;
-      this.#calls.splice(place, 0, call);
-      if (this.#calls.length === 1) this.#callNext();
-    });
-  }
-
-  /**
-   * @param {Call} call
-   * @param {unknown} cause
-   */
-  #abort(call, cause) {
-    const underWay = call === this.#calls[0] && this.#link.session() !== null;
-    call.aborted = true;
-    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
-    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
-  }
-
-  #callNext() {
-    const call = this.#calls[0];
-    if (!call || !this.#link.session()) return;
-    call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call), (result) => {
-      if (!result) return void (call.repeated = true); // the next session sends it again
-      this.#calls.shift();
-      this.#callNext(); // first, because the news may make the application call again
-      this.#answered(call, result);
-    });
-    if (call.frame.type === "sync") this.#link.syncWritten();
   }
 
   /**
@@ -385,6 +306,7 @@ export class Stored {
     if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
     const kind = CHANGE_KINDS[frame.type];
     const of = conversationOf(frame);
+    if (kind === "recalled" && done) for (const { recalls } of this.#reads ?? []) recalls.push({ with: of, seq: frame.seq });
     const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
     if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
     else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
@@ -418,15 +340,12 @@ export class Stored {
    * @param {{mayDelaySync: boolean}} login
    */
   welcomed({ mayDelaySync }) {
-    const isOver = (/** @type {Call} */ c) => c.frame.type === "sync" || c.aborted || c.priority === PRIORITY.beforeSync;
-    for (const call of this.#calls.filter(isOver)) call.reject(new ImrouteError(codes.connection_lost));
-    this.#calls = this.#calls.filter((c) => !isOver(c));
+    this.#calls.restart(this.syncs);
     if (this.#sync) {
-      this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
       if (!this.#link.wantsBacklog) [this.#at, this.#synced] = [0n, false];
       if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
     }
-    this.#callNext();
+    this.#calls.sendWaiting();
     this.readAgain();
   }
 
@@ -446,7 +365,7 @@ export class Stored {
 
   /** @param {ImrouteError} error why the client has ended */
   end(error) {
-    for (const call of this.#calls.splice(0)) call.reject(error);
+    this.#calls.end(error);
   }
 
   /**
@@ -459,9 +378,9 @@ export class Stored {
     this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
   }
 
-  /** @param {Frame} f a part of the answer to the call on its way */
+  /** @param {Frame} f a part of the answer to the query that is under way */
   part(f) {
-    this.#calls[0]?.parts.push(f);
+    this.#calls.part(f);
   }
 
   /**
@@ -542,15 +461,6 @@ export class Stored {
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
-}
-
-/**
- * Adds the number of its call to a frame that changes something.
- * @param {Call} call
- * @returns {Frame}
- */
-function withOrder({ frame, order }) {
-  return READS.has(frame.type) ? frame : { ...frame, order: String(order) };
 }
 
 /**

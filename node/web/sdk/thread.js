@@ -10,6 +10,7 @@
 /** @import { FetchPage, Range } from "./ranges.js" */
 /** @import { Unsent } from "./records.js" */
 /** @import { News } from "./types.js" */
+import { PRIORITY } from "./calls.js";
 import { checkNumber } from "./checks.js";
 import { isAfter, isNext } from "./frames.js";
 import { ReadMark } from "./marks.js";
@@ -20,7 +21,6 @@ import {
 } from "./ranges.js";
 import { Reader } from "./reader.js";
 import { Snapshots, stableList } from "./snapshots.js";
-import { PRIORITY } from "./stored.js";
 
 /**
  * @typedef {object} ListEntry the conversation in the inbox

@@ -41,7 +41,7 @@ func TestHolderModule(t *testing.T) {
 	needsNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	for _, file := range []string{"holder_test.mjs", "holder_scale_test.mjs", "resume_test.mjs", "signer_test.mjs"} {
+	for _, file := range []string{"holder_test.mjs", "holder_scale_test.mjs", "calls_test.mjs", "resume_test.mjs", "signer_test.mjs"} {
 		if out, err := exec.CommandContext(ctx, "node", "--no-warnings", "--expose-gc", "testdata/"+file).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", file, err, out)
 		}
