@@ -22,7 +22,7 @@ Name: imroute
 Version: %s
 Summary: The imroute client for back ends: tokens, messages, rooms, streams and the feed
 Requires-Python: >=3.11
-Requires-Dist: httpx>=0.27,<1
+Requires-Dist: aiohttp>=3.12,<4
 Description-Content-Type: text/markdown
 
 %s`

@@ -10,7 +10,7 @@ import (
 
 const hasLibraries = `
 from importlib.util import find_spec
-assert all(map(find_spec, "httpx pytest yaml jsonschema openai fastapi uvicorn flit_core django gunicorn gevent".split()))`
+assert all(map(find_spec, "aiohttp httpx pytest yaml jsonschema openai fastapi uvicorn flit_core django gunicorn gevent".split()))`
 
 // Interpreter returns a Python that has node/admin/python/tests/requirements.txt, or skips the test.
 func Interpreter(t testing.TB) string {

@@ -3,13 +3,13 @@
 import functools
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Literal, ParamSpec, Self, TypeVar
 
 from ._background import wait_for
 from ._client import AsyncClient
 from ._errors import Error
 from ._stream import AsyncStream
-from ._types import Conversation
+from ._types import Change, Conversation, Member, Message
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -25,19 +25,14 @@ def _blocking(
     return call
 
 
-def _iterating(
-    method: Callable[Concatenate[Any, P], AsyncIterator[T]],
-) -> Callable[Concatenate[Any, P], Iterator[T]]:
-    async def take(items: AsyncIterator[T]) -> T | None:
-        return await anext(items, None)
+def _items(pages: AsyncIterator[list[T]]) -> Iterator[T]:
+    """Takes whole pages, because a switch to the loop's thread costs more than many items."""
 
-    @functools.wraps(method)
-    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
-        items = method(self._inner, *args, **kwargs)
-        while (item := wait_for(take(items))) is not None:
-            yield item
+    async def take() -> list[T] | None:
+        return await anext(pages, None)
 
-    return call
+    while (page := wait_for(take())) is not None:
+        yield from page
 
 
 class Stream:
@@ -101,6 +96,29 @@ class Client:
         opening = self._inner.stream(conversation, key=key, data=data, stoppable_by=stoppable_by)
         return Stream(wait_for(opening))
 
+    def history(
+        self,
+        conversation: Conversation,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        limit: int | None = None,
+    ) -> Iterator[Message]:
+        """Yields messages: see AsyncClient.history."""
+        return _items(self._inner._history_pages(conversation, before, after, limit))
+
+    def members(self, room: str) -> Iterator[Member]:
+        """Yields the persistent members of a room."""
+        return _items(self._inner._member_pages(room))
+
+    def rooms(self) -> Iterator[str]:
+        """Yields the names of all rooms: see AsyncClient.rooms."""
+        return _items(self._inner._room_pages())
+
+    def changes(self, since: int | Literal["now"] = 0, *, follow: bool = False) -> Iterator[Change]:
+        """Yields the feed after a position: see AsyncClient.changes."""
+        return _items(self._inner._change_pages(since, follow))
+
     close = _blocking(AsyncClient.close)
     request = _blocking(AsyncClient.request)
     token = _blocking(AsyncClient.token)
@@ -113,16 +131,12 @@ class Client:
     react = _blocking(AsyncClient.react)
     unreact = _blocking(AsyncClient.unreact)
     mark_read = _blocking(AsyncClient.mark_read)
-    history = _iterating(AsyncClient.history)
     conversations = _blocking(AsyncClient.conversations)
     room = _blocking(AsyncClient.room)
     set_room = _blocking(AsyncClient.set_room)
     delete_room = _blocking(AsyncClient.delete_room)
     add_member = _blocking(AsyncClient.add_member)
     remove_member = _blocking(AsyncClient.remove_member)
-    members = _iterating(AsyncClient.members)
-    rooms = _iterating(AsyncClient.rooms)
-    changes = _iterating(AsyncClient.changes)
     changes_page = _blocking(AsyncClient.changes_page)
     cursor = _blocking(AsyncClient.cursor)
     set_cursor = _blocking(AsyncClient.set_cursor)

@@ -4,7 +4,7 @@ import functools
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
-from typing import Any, Literal, Self
+from typing import Any, Literal, Self, TypeVar
 
 from ._background import PerProcess
 from ._errors import Error, NotAuthorError, UnavailableError, error_for
@@ -25,6 +25,8 @@ from ._types import (
     payload_fields,
     segment,
 )
+
+T = TypeVar("T")
 
 _PAGE = 1000
 _FEED_WAIT = 5
@@ -54,6 +56,12 @@ def _check_sent_again(result: Fields) -> None:
 def _check_room(settings: Fields) -> None:
     if "history" not in settings:
         raise UnavailableError("unavailable", "the store did not answer")
+
+
+async def _items(pages: AsyncIterator[list[T]]) -> AsyncIterator[T]:
+    async for page in pages:
+        for item in page:
+            yield item
 
 
 class AsyncClient:
@@ -197,7 +205,7 @@ class AsyncClient:
         """Marks everything up to a message as read."""
         await self._change("PUT", conversation.path(seq, "read"))
 
-    async def history(
+    def history(
         self,
         conversation: Conversation,
         *,
@@ -206,19 +214,7 @@ class AsyncClient:
         limit: int | None = None,
     ) -> AsyncIterator[Message]:
         """Yields messages, the newest first; with `after`, which may be 0, the oldest first."""
-        position = given(before=before, after=after)
-        while limit is None or limit > 0:
-            page = await self._get(conversation.path(), limit=min(limit or 200, _PAGE), **position)
-            messages = [Message.parse(raw) for raw in page["messages"]]
-            if after is None:
-                messages.reverse()
-            for message in messages:
-                yield message
-            # A short page may have been cut for its size.
-            if not messages or (after is None and messages[-1].seq == 1):
-                return
-            position = {"before" if after is None else "after": messages[-1].seq}
-            limit = None if limit is None else limit - len(messages)
+        return _items(self._history_pages(conversation, before, after, limit))
 
     async def conversations(self, user: str) -> list[Summary]:
         """Lists a user's direct conversations and rooms."""
@@ -260,28 +256,19 @@ class AsyncClient:
         path = f"/v1/groups/{segment(room)}/members/{segment(user)}"
         await self._change("DELETE", path, wait=_LEASE_WAIT)
 
-    async def members(self, room: str) -> AsyncIterator[Member]:
+    def members(self, room: str) -> AsyncIterator[Member]:
         """Yields the persistent members of a room."""
-        async for raw in self._rows(f"/v1/groups/{segment(room)}/members", "members", lasting=True):
-            yield Member(user=raw["client"], read=int(raw.get("read", 0)))
+        return _items(self._member_pages(room))
 
-    async def rooms(self) -> AsyncIterator[str]:
+    def rooms(self) -> AsyncIterator[str]:
         """Yields the names of all rooms. That is too costly for each request of a user."""
-        async for raw in self._rows("/v1/groups", "groups", all=True):
-            yield raw["group"]
+        return _items(self._room_pages())
 
-    async def changes(
+    def changes(
         self, since: int | Literal["now"] = 0, *, follow: bool = False
     ) -> AsyncIterator[Change]:
         """Yields the feed after a position. With `follow`, it then waits for further changes."""
-        wait = 0  # a retry of a request that waits with "now" would skip changes
-        while True:
-            page = await self.changes_page(since, limit=_PAGE, wait=wait)
-            for change in page.changes:
-                yield change
-            if not (page.more or follow):
-                return
-            since, wait = page.next, _FEED_WAIT if follow else 0
+        return _items(self._change_pages(since, follow))
 
     async def changes_page(
         self, since: int | Literal["now"], *, limit: int = _PAGE, wait: float = 0
@@ -308,11 +295,46 @@ class AsyncClient:
     async def _get(self, path: str, **query: Any) -> Any:
         return await self._nodes.do(Call("GET", path, self._tenant | query))
 
-    async def _rows(self, path: str, field: str, **query: Any) -> AsyncIterator[Fields]:
+    async def _history_pages(
+        self, conversation: Conversation, before: int | None, after: int | None, limit: int | None
+    ) -> AsyncIterator[list[Message]]:
+        position = given(before=before, after=after)
+        while limit is None or limit > 0:
+            page = await self._get(conversation.path(), limit=min(limit or 200, _PAGE), **position)
+            messages = [Message.parse(raw) for raw in page["messages"]]
+            if after is None:
+                messages.reverse()
+            yield messages
+            # A short page may have been cut for its size.
+            if not messages or (after is None and messages[-1].seq == 1):
+                return
+            position = {"before" if after is None else "after": messages[-1].seq}
+            limit = None if limit is None else limit - len(messages)
+
+    async def _member_pages(self, room: str) -> AsyncIterator[list[Member]]:
+        path = f"/v1/groups/{segment(room)}/members"
+        async for rows in self._pages(path, "members", lasting=True):
+            yield [Member(user=raw["client"], read=int(raw.get("read", 0))) for raw in rows]
+
+    async def _room_pages(self) -> AsyncIterator[list[str]]:
+        async for rows in self._pages("/v1/groups", "groups", all=True):
+            yield [raw["group"] for raw in rows]
+
+    async def _change_pages(
+        self, since: int | Literal["now"], follow: bool
+    ) -> AsyncIterator[list[Change]]:
+        wait = 0  # a retry of a request that waits with "now" would skip changes
+        while True:
+            page = await self.changes_page(since, limit=_PAGE, wait=wait)
+            yield page.changes
+            if not (page.more or follow):
+                return
+            since, wait = page.next, _FEED_WAIT if follow else 0
+
+    async def _pages(self, path: str, field: str, **query: Any) -> AsyncIterator[list[Fields]]:
         while True:
             page = await self._get(path, limit=_PAGE, **query)
-            for row in page[field]:
-                yield row
+            yield page[field]
             if not page["next"]:
                 return
             query["cursor"] = page["next"]

@@ -2,8 +2,8 @@
 
 import asyncio
 import functools
-import ipaddress
 import itertools
+import json
 import os
 import random
 import secrets
@@ -12,19 +12,17 @@ from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-import httpx
-
 from ._background import PerProcess, in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._files import as_text, trusting
+from ._http import Connections, Response, base_url, environment_proxy
 from ._text import to_json, well_formed_data
 from ._types import Fields
 
 # A stream's author must get past a frozen node before it counts as silent, which takes 7 s.
 _ATTEMPT_TIMEOUT = 2.5
 _MAX_PAUSE = 0.5
-# The work of httpx's pool grows with the square of its requests, so further ones wait outside.
-_MAX_REQUESTS = 16
+_MAX_REQUESTS = 64  # each needs a connection, so further ones wait
 _ORDERED_ROUNDS = 4
 _MAX_BODY = 128 << 20  # a node closes the connection instead of refusing a larger one
 
@@ -47,30 +45,6 @@ class Call:
     check_repeat: Callable[[Fields], None] | None = None  # likewise, if an attempt may have counted
 
 
-def _base_url(address: str) -> str:
-    """A node speaks plain HTTP only on loopback, so that decides a missing scheme."""
-    problem = f"address {address!r}: want a node's admin port, such as https://n1.example.com:7903"
-    try:
-        url = httpx.URL(address if "://" in address else f"https://{address}")
-    except httpx.InvalidURL as error:
-        raise ValueError(problem) from error
-    if url.scheme not in ("http", "https") or not url.host or url.query:
-        raise ValueError(problem)
-    if "://" not in address and url.host in ("localhost", "127.0.0.1", "::1"):
-        url = url.copy_with(scheme="http")
-    return str(url).rstrip("/")
-
-
-def _is_local(url: str) -> bool:
-    host = httpx.URL(url).host.removesuffix(".")
-    try:
-        address = ipaddress.ip_address(host)
-    except ValueError:
-        return host == "localhost" or host.endswith(".localhost")
-    address = getattr(address, "ipv4_mapped", None) or address
-    return address.is_loopback or address.is_unspecified
-
-
 def _encode(body: Fields) -> bytes:
     """Repairs broken characters in content. A repaired name or key could be somebody else's."""
     try:
@@ -83,46 +57,21 @@ def _encode(body: Fields) -> bytes:
     return encoded
 
 
-def _parse(response: httpx.Response) -> Any:
-    status = response.status_code
-    superseded = "Imroute-Superseded-By" in response.headers
-    if status == 409 and superseded and response.request.method == "DELETE":
+def _parse(call: Call, response: Response) -> Any:
+    status = response.status
+    if status == 409 and call.method == "DELETE" and "Imroute-Superseded-By" in response.headers:
         raise _OvertakenError
     try:
-        body = response.json()
-        if response.is_success:
+        body = json.loads(response.body)
+        if 200 <= status < 300:
             return body
         raise parse_error(body["error"], status)
     except (ValueError, KeyError, TypeError, AttributeError):
-        what = f"{response.url.netloc.decode()} answered {status} {response.text[:200]!r}"
+        text = response.body[:200].decode(errors="replace")
+        what = f"{response.url.host_port_subcomponent} answered {status} {text!r}"
     if status >= 500 or status in (408, 429):
         raise UnavailableError("unavailable", what, status)
     raise Error("bad_response", f"{what}: is that a node's admin port?", status)
-
-
-class _Connections:
-    """A proxy cannot reach this machine's loopback, and must not see the key of a call to it."""
-
-    def __init__(
-        self,
-        urls: list[str],
-        headers: dict[str, str],
-        ca: str | os.PathLike[str] | None,
-        trust_env: bool,
-    ) -> None:
-        tls = trusting(ca)
-        limits = httpx.Limits(max_connections=None, max_keepalive_connections=2 * _MAX_REQUESTS)
-        may_proxy = {url: trust_env and not _is_local(url) for url in urls}
-        clients = {
-            each: httpx.AsyncClient(headers=headers, verify=tls, limits=limits, trust_env=each)
-            for each in set(may_proxy.values())
-        }
-        self.by_url = {url: clients[may_proxy[url]] for url in urls}
-        self.slots = asyncio.Semaphore(_MAX_REQUESTS)
-
-    async def close(self) -> None:
-        for client in self.by_url.values():
-            await client.aclose()
 
 
 class Nodes:
@@ -138,21 +87,21 @@ class Nodes:
     ) -> None:
         if isinstance(addresses, str):
             addresses = addresses.replace(",", " ").split()
-        self._urls = [_base_url(address.strip()) for address in addresses]
+        self._urls = [base_url(address.strip()) for address in addresses]
         if not self._urls:
             raise ValueError("name at least one node, such as 127.0.0.1:7903")
-        headers = {"Content-Type": "application/json"}
+        self._headers = {"Content-Type": "application/json"}
         if key := as_text(key or "", "the API key").strip():
             if not (key.isascii() and key.isprintable()):
                 raise ValueError("the API key has a line break or another character that none has")
-            headers["Authorization"] = f"Bearer {key}"
+            self._headers["Authorization"] = f"Bearer {key}"
         self._current = 0
         # A forked child needs a name of its own. Its pid is none, because a later child may get it.
         self._order = PerProcess(lambda: (secrets.token_hex(16), itertools.count(1)))
         self._timeout = timeout
-        connect = functools.partial(_Connections, self._urls, headers, ca, trust_env)
-        self._connections = PerProcess(connect)
-        self._connections.get()  # reports a bad `ca` at once
+        proxies = {url: environment_proxy(url) for url in self._urls} if trust_env else {}
+        self._connections = PerProcess(functools.partial(Connections, trusting(ca), proxies))
+        self._slots = PerProcess(functools.partial(asyncio.Semaphore, _MAX_REQUESTS))
 
     async def close(self) -> None:
         await in_background(self._connections.get().close())
@@ -188,7 +137,7 @@ class Nodes:
         while True:
             rounds = len(failures) // len(self._urls)
             try:
-                async with self._connections.get().slots if call.queued else nullcontext():
+                async with self._slots.get() if call.queued else nullcontext():
                     result = await self._attempt(call, self._attempt_timeout(call, failures))
                 break
             except UnavailableError as error:
@@ -210,7 +159,7 @@ class Nodes:
     async def _attempt(self, call: Call, seconds: float) -> Any:
         node = self._current
         try:
-            result = _parse(await self._send(self._urls[node], call, seconds))
+            result = _parse(call, await self._send(self._urls[node], call, seconds))
             if call.check:
                 call.check(result)
             return result
@@ -219,20 +168,13 @@ class Nodes:
                 self._current = (node + 1) % len(self._urls)
             raise
 
-    async def _send(self, url: str, call: Call, seconds: float) -> httpx.Response:
-        content = None if call.body is None else _encode(call.body)
-        http = self._connections.get().by_url[url]
-        try:
-            return await http.request(
-                call.method,
-                httpx.URL(url + call.path).copy_merge_params(call.query),
-                headers=call.headers,
-                content=content,
-                timeout=httpx.Timeout(seconds, connect=_ATTEMPT_TIMEOUT),
-            )
-        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError) as error:
-            raise UnavailableError("unreachable", f"{url}: {error!r}") from error
-        except httpx.TimeoutException as error:
-            raise UnavailableError("timeout", f"{url} did not answer") from error
-        except httpx.RequestError as error:
-            raise UnavailableError("unknown", f"{url}: {error!r}") from error
+    async def _send(self, url: str, call: Call, seconds: float) -> Response:
+        return await self._connections.get().request(
+            call.method,
+            url,
+            call.path,
+            query=call.query,
+            headers=self._headers | call.headers,
+            body=None if call.body is None else _encode(call.body),
+            seconds=seconds,
+        )

@@ -1,10 +1,9 @@
 """Whether a handler's error is a model's refusal of its prompt."""
 
+import sys
 from typing import Any
 
-import httpx
-
-from ._errors import Error
+from ._errors import Error, UnavailableError
 
 _REFUSING = (400, 413, 422)
 _MAX_CAUSES = 20  # they can form a cycle
@@ -16,11 +15,13 @@ def is_refusal(error: BaseException) -> bool | None:
     None means unknown: a model in this process raises the same types as a faulty program.
     """
     for cause in _causes(error):
-        if isinstance(cause, Error) and not cause.__cause__:
+        if isinstance(cause, UnavailableError) or (
+            isinstance(cause, Error) and not cause.__cause__
+        ):
             return False
         if status := _status_of(cause):
             return status in _REFUSING
-        if isinstance(cause, OSError | httpx.TransportError):
+        if _is_network_error(cause):
             return False
     return None
 
@@ -28,6 +29,13 @@ def is_refusal(error: BaseException) -> bool | None:
 def has_status_code(error: BaseException) -> bool:
     """Most models' SDKs set `status_code`. The HTTP clients that a handler's tools use do not."""
     return any(getattr(cause, "status_code", None) in _REFUSING for cause in _causes(error))
+
+
+def _is_network_error(error: BaseException) -> bool:
+    """Many models' SDKs use httpx, whose errors are no OSError. This package does not need it."""
+    return isinstance(
+        error, (OSError, getattr(sys.modules.get("httpx"), "TransportError", OSError))
+    )
 
 
 def _causes(error: BaseException) -> list[BaseException]:

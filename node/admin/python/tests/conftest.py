@@ -10,7 +10,7 @@ import pytest
 from support import Proxy, check_exchange
 
 import imroute
-from imroute._nodes import Nodes
+from imroute._nodes import Nodes, _encode
 
 KEY = os.environ.get("IMROUTE_KEY")
 
@@ -58,14 +58,15 @@ def proxied(proxy, nodes, tenant):
 @pytest.fixture(autouse=True)
 def follows_openapi(monkeypatch):
     """Checks every successful exchange of every test against openapi.yaml."""
-    responses, send = [], Nodes._send
+    exchanges, send = [], Nodes._send
 
-    async def record(*args):
-        responses.append(response := await send(*args))
+    async def record(self, url, call, seconds):
+        response = await send(self, url, call, seconds)
+        exchanges.append((call.method, call.body and _encode(call.body), response))
         return response
 
     monkeypatch.setattr(Nodes, "_send", record)
     yield
-    for response in responses:
-        if response.is_success:
-            check_exchange(response)
+    for method, body, response in exchanges:
+        if response.status < 300:
+            check_exchange(method.lower(), body, response)

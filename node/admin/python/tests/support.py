@@ -20,18 +20,17 @@ def check_body(body, described):
     jsonschema.Draft202012Validator(schema | {"components": API["components"]}).validate(body)
 
 
-def check_exchange(response):
-    request, method = response.request, response.request.method.lower()
-    path = request.url.raw_path.decode().partition("?")[0]
+def check_exchange(method, body, response):
+    path = response.url.raw_path
     operation = next(
         operations[method]
         for template, operations in API["paths"].items()
         if method in operations and re.fullmatch(re.sub(r"{\w+}", "[^/]+", template), path)
     )
-    assert set(request.url.params) <= {each["name"] for each in operation.get("parameters", [])}
-    if request.content:
-        check_body(json.loads(request.content), operation["requestBody"])
-    check_body(response.json(), operation["responses"][str(response.status_code)])
+    assert set(response.url.query) <= {each["name"] for each in operation.get("parameters", [])}
+    if body:
+        check_body(json.loads(body), operation["requestBody"])
+    check_body(json.loads(response.body), operation["responses"][str(response.status)])
 
 
 async def until(condition):

@@ -11,7 +11,8 @@ from conftest import KEY
 
 import imroute
 from imroute import direct, in_room
-from imroute._nodes import Nodes, _is_local
+from imroute._http import _is_local
+from imroute._nodes import Nodes
 
 SHOP, BOB = direct("shop", "bob"), direct("bob", "shop")
 
@@ -129,6 +130,24 @@ def test_pages(client, monkeypatch):
     assert [member.user for member in client.members("a")] == names
     assert list(client.rooms()) == names
     assert [c.text for c in client.changes() if c.type == "message"] == names
+
+
+def test_blocking_iterators_switch_threads_once_for_each_page(client, monkeypatch):
+    for name in "abcdefgh":
+        client.send(SHOP, name)
+        client.add_member("a", name)
+        client.add_member(name, "a")
+    switches, wait_for = [], imroute._blocking.wait_for
+
+    def count(call):
+        switches.append(call)
+        return wait_for(call)
+
+    monkeypatch.setattr("imroute._blocking.wait_for", count)
+    for items in client.history(BOB), client.members("a"), client.rooms(), client.changes():
+        switches.clear()
+        assert len(list(items)) >= 8
+        assert len(switches) <= 3  # the page, perhaps an empty one, and the end
 
 
 def test_feed_continues_at_a_cursor(client):
@@ -256,7 +275,7 @@ def test_forms_of_loopback():
 
 
 def test_proxy_for_other_hosts(nodes, forward_proxy, monkeypatch):
-    monkeypatch.setattr("imroute._nodes._is_local", lambda url: False)
+    monkeypatch.setattr("imroute._http._is_local", lambda url: False)
     with imroute.Client(nodes, KEY, timeout=120, trust_env=False) as client:
         assert client.cursor("none") is None
     assert forward_proxy == []

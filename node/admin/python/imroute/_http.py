@@ -1,0 +1,201 @@
+"""One HTTP request to one node. Only this module knows aiohttp."""
+
+import asyncio
+import ipaddress
+import os
+import ssl
+import urllib.request
+import weakref
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+import aiohttp
+from aiohttp.abc import AbstractStreamWriter
+from yarl import URL
+
+from ._background import call_in
+from ._errors import UnavailableError
+from ._types import Fields
+
+_CONNECT_TIMEOUT = 2.5
+_IDLE_TIMEOUT = 5  # shorter than that of nodes and balancers, which would close under a request
+_WRITE_BUFFER = 64 << 10  # aiohttp writes this much without waiting
+_URL_CHARACTERS = "%/?&=:@!$'()*+,;"
+
+
+@dataclass
+class Response:
+    url: URL
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+
+def base_url(address: str) -> str:
+    """A node speaks plain HTTP only on loopback, so that decides a missing scheme."""
+    problem = f"address {address!r}: want a node's admin port, such as https://n1.example.com:7903"
+    try:
+        url = URL(address if "://" in address else f"https://{address}")
+    except ValueError as error:
+        raise ValueError(problem) from error
+    if url.scheme not in ("http", "https") or not url.host or url.query:
+        raise ValueError(problem)
+    if "://" not in address and url.host in ("localhost", "127.0.0.1", "::1"):
+        url = url.with_scheme("http")
+    return str(url).rstrip("/")
+
+
+def _is_local(url: str) -> bool:
+    host = (URL(url).host or "").removesuffix(".")
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost" or host.endswith(".localhost")
+    address = getattr(address, "ipv4_mapped", None) or address
+    return address.is_loopback or address.is_unspecified
+
+
+def environment_proxy(base: str) -> URL | None:
+    """A proxy cannot reach this machine's loopback, and must not see the key of a call to it.
+
+    aiohttp's `trust_env` ignores ALL_PROXY, and reads the environment in a thread for each request.
+    """
+    url, proxies = URL(base), urllib.request.getproxies()
+    address = proxies.get(url.scheme) or proxies.get("all")
+    hosts = (url.raw_host or "", f"{url.host_subcomponent}:{url.port}")
+    if not address or _is_local(base) or any(map(urllib.request.proxy_bypass, hosts)):
+        return None
+    proxy = URL(address if "://" in address else f"http://{address}")
+    if proxy.scheme not in ("http", "https"):
+        raise ValueError(
+            f"the environment has a {proxy.scheme} proxy for {url.host}: "
+            "name an HTTP proxy, add the host to NO_PROXY, or pass trust_env=False"
+        )
+    return proxy
+
+
+def _url(base: str, path: str, query: Fields) -> URL:
+    """Keeps the path's escapes, because a name may be ".." or contain a slash."""
+    url = URL(base + quote(path, safe=_URL_CHARACTERS), encoded=True)
+    return url.update_query({k: _parameter(v) for k, v in query.items()}) if query else url
+
+
+def _parameter(value: Any) -> Any:
+    if isinstance(value, list | tuple):
+        return [_parameter(each) for each in value]
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    return "" if value is None else str(value)
+
+
+class _Upload(aiohttp.Payload):
+    """A body with a timeout. aiohttp has none for writing to a node that has stopped reading."""
+
+    def __init__(self, content: bytes, seconds: float) -> None:
+        super().__init__(content)
+        self._content = content
+        self._seconds = seconds
+
+    @property
+    def size(self) -> int:
+        return len(self._content)
+
+    def decode(self, encoding: str = "utf-8", errors: str = "strict") -> str:
+        return self._content.decode(encoding, errors)
+
+    async def write(self, writer: AbstractStreamWriter) -> None:
+        async with asyncio.timeout(self._seconds):
+            await writer.write(self._content)
+
+
+async def _without_repeat(
+    request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+) -> aiohttp.ClientResponse:
+    """Hides the errors after which aiohttp repeats a PUT or DELETE. The caller decides that."""
+    try:
+        return await send(request)
+    except aiohttp.ClientConnectorError:
+        raise
+    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
+        raise aiohttp.ClientConnectionError(str(error)) from error
+
+
+class _Connector(aiohttp.TCPConnector):
+    def __del__(self, *unused: object) -> None:
+        """Leaves the sockets to _release. This may run in any thread, and in a forked child."""
+
+
+def _release(session: aiohttp.ClientSession, loop: asyncio.AbstractEventLoop, pid: int) -> None:
+    """Cleans up after a client that was never closed, which aiohttp would log as an error."""
+    connector = session.connector
+    session.detach()
+    if connector and pid == os.getpid():
+        call_in(loop, lambda: asyncio.ensure_future(connector.close(), loop=loop))
+
+
+class Connections:
+    """The connections of one client in one process. Its methods run in the background loop."""
+
+    def __init__(self, tls: ssl.SSLContext, proxies: Mapping[str, URL | None]) -> None:
+        self._tls = tls
+        self._proxies = proxies
+        self._opened: aiohttp.ClientSession | None = None
+
+    def _session(self) -> aiohttp.ClientSession:
+        self._opened = self._opened or self._open()
+        return self._opened
+
+    def _open(self) -> aiohttp.ClientSession:
+        """The session has no default headers, because aiohttp would show them to a proxy."""
+        connector = _Connector(
+            ssl=self._tls,
+            limit=0,
+            keepalive_timeout=_IDLE_TIMEOUT,
+            resolver=aiohttp.ThreadedResolver(),
+            use_dns_cache=False,  # a node that was replaced may have a new address
+        )
+        session = aiohttp.ClientSession(connector=connector, middlewares=[_without_repeat])
+        weakref.finalize(self, _release, session, asyncio.get_running_loop(), os.getpid())
+        return session
+
+    async def close(self) -> None:
+        await self._session().close()
+
+    async def request(
+        self,
+        method: str,
+        base: str,
+        path: str,
+        *,
+        query: Fields,
+        headers: Mapping[str, str],
+        body: bytes | None,
+        seconds: float,
+    ) -> Response:
+        """Gives the node `seconds` to take the body, and as long for each part of its response.
+
+        The reason of an UnavailableError is "unreachable" only if nothing was sent.
+        """
+        url = _url(base, path, query)
+        try:
+            async with self._session().request(
+                method,
+                url,
+                headers=headers,
+                data=_Upload(body, seconds) if body and len(body) > _WRITE_BUFFER else body,
+                proxy=self._proxies.get(base),
+                allow_redirects=False,
+                timeout=aiohttp.ClientTimeout(connect=_CONNECT_TIMEOUT, sock_read=seconds),
+            ) as response:
+                return Response(url, response.status, response.headers, await response.read())
+        except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
+            raise UnavailableError("unreachable", f"{base}: {error}") from error
+        except aiohttp.ClientHttpProxyError as error:  # its text has the proxy's password
+            refusal = f"{base}: the proxy answered {error.status} {error.message}"
+            raise UnavailableError("unreachable", refusal) from None
+        except TimeoutError as error:
+            raise UnavailableError("timeout", f"{base} did not answer") from error
+        except aiohttp.ClientError as error:  # its repr may have the API key
+            raise UnavailableError("unknown", f"{base}: {error}") from error
