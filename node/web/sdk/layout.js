@@ -14,8 +14,8 @@ export const FRAME_TYPES = {
 /** @type {Record<string, number>} */
 export const TEXT_KEYS = {
   ticket: 132, client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19,
-  groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, key: 73, data: 79,
-  own_data: 88, stoppable_by: 103, claim: 104,
+  groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, description: 140, key: 73,
+  data: 79, own_data: 88, stoppable_by: 103, claim: 104,
 };
 
 /** @type {Record<string, number>} */
