@@ -15,7 +15,6 @@ import (
 const (
 	gatewayIDBytes   = 16
 	gatewayHeartbeat = 30 * time.Second
-	gatewayRedial    = time.Second // at most
 )
 
 // gatewayDevice speaks the protocol of docs/examples/gateway, and connects to random instances.
@@ -31,12 +30,13 @@ type gatewayDevice struct {
 
 	visited sync.Mutex // held by the one caller that sends to the device
 
-	mu      sync.Mutex
-	random  *rand.Rand
-	away    bool
-	opened  int
-	open    []*gatewayConnection // oldest first
-	history gatewayHistory
+	mu       sync.Mutex
+	random   *rand.Rand
+	away     bool
+	opened   int
+	failures int                  // connections in a row that were lost early
+	open     []*gatewayConnection // oldest first
+	history  gatewayHistory
 }
 
 // gatewayConnection is guarded by its device's mutex.
@@ -115,7 +115,7 @@ func (d *gatewayDevice) connectLocked() {
 	c := &gatewayConnection{number: d.opened, instance: d.random.IntN(len(d.addrs)), opened: time.Now()}
 	conn, err := net.DialTimeout("tcp", d.addrs[c.instance], time.Second)
 	if err != nil {
-		d.redialLocked(c.number)
+		d.redialLocked(c)
 		return
 	}
 	c.TCPConn = conn.(*net.TCPConn)
@@ -125,12 +125,18 @@ func (d *gatewayDevice) connectLocked() {
 	d.readers.Go(func() { d.read(c) })
 }
 
-// redialLocked replaces a lost connection after a random delay, unless the device has left or has a newer one by then.
-func (d *gatewayDevice) redialLocked(lost int) {
-	time.AfterFunc(time.Duration(d.random.Int64N(int64(gatewayRedial))), func() {
+// redialLocked replaces a lost connection, unless the device has left or has a newer one by then. The random delay
+// is below a second at first, and grows to eight.
+func (d *gatewayDevice) redialLocked(lost *gatewayConnection) {
+	if lost.commanded || time.Since(lost.opened) > gatewayHeartbeat {
+		d.failures = 0
+	}
+	limit := time.Second << min(d.failures, 3)
+	d.failures++
+	time.AfterFunc(time.Duration(d.random.Int64N(int64(limit))), func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if !d.away && d.opened == lost {
+		if !d.away && d.opened == lost.number {
 			d.connectLocked()
 		}
 	})
@@ -168,7 +174,7 @@ func (d *gatewayDevice) receive(c *gatewayConnection) (ended bool) {
 	if ended {
 		_ = c.Close()
 		d.open = slices.DeleteFunc(d.open, func(other *gatewayConnection) bool { return other == c })
-		d.redialLocked(c.number)
+		d.redialLocked(c)
 	}
 	return ended
 }

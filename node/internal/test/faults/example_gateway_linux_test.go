@@ -64,6 +64,7 @@ func TestExampleGateway(t *testing.T) {
 		do   func(instance int)
 	}{{"restart", g.restart}, {"kill -9", g.kill}, {"pause", g.pause}} {
 		for i := range g.instances {
+			g.awaitMostDevices()
 			g.awaitAnswers()
 			began := time.Now()
 			fault.do(i)
@@ -84,6 +85,7 @@ type gatewayRun struct {
 	devices   []*gatewayDevice
 	random    *rand.Rand // owned by the load once that runs
 	http      *http.Client
+	listing   *time.Ticker // paces the polls of the list, which is costly with many devices
 	answered  atomic.Int64
 	pauses    gatewayPauses
 }
@@ -98,7 +100,8 @@ type gatewayInstance struct {
 func startGateway(t *testing.T, devices int) *gatewayRun {
 	g := &gatewayRun{
 		t: t, program: buildExample(t, "gateway"), random: rand.New(rand.NewPCG(seed.Of(t), 0)), pauses: gatewayPauses{},
-		http: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
+		listing: time.NewTicker(time.Second),
+		http:    &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
 	}
 	t.Cleanup(g.http.CloseIdleConnections)
 	meshes := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
@@ -218,6 +221,17 @@ func (g *gatewayRun) awaitAnswers() {
 	wait.Until(g.t, "requests are answered", func() bool { return g.answered.Load() >= want })
 }
 
+// awaitMostDevices waits until the devices have returned, apart from those that the load keeps away.
+func (g *gatewayRun) awaitMostDevices() {
+	wait.For(g.t, "most devices are listed", func() error {
+		listed, err := g.list(0)
+		if err == nil && len(listed) < len(g.devices)*4/5 {
+			err = fmt.Errorf("the list has %d", len(listed))
+		}
+		return err
+	})
+}
+
 // awaitDevices waits until each device has one connection, and the list shows that one.
 func (g *gatewayRun) awaitDevices() {
 	wait.For(g.t, "all devices are listed", func() error {
@@ -238,6 +252,7 @@ type gatewayEntry struct{ instance, addr string }
 
 // list returns who is online, by name.
 func (g *gatewayRun) list(at int) (map[string]gatewayEntry, error) {
+	<-g.listing.C
 	status, body := g.call(http.MethodGet, g.instances[at].url, "")
 	if status != http.StatusOK {
 		return nil, fmt.Errorf("status %d: %s", status, body)
