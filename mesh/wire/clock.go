@@ -30,13 +30,16 @@ func Deadline(left uint32, now int64) uint32 {
 	return dated | (uint32(now)+left)&^dated
 }
 
+// IsDeadline reports whether a field has a deadline, and not the time left.
+func IsDeadline(field uint32) bool { return field&dated != 0 }
+
 // ClockField is a clock in milliseconds as a field of a frame. Its readers count modulo dated.
 func ClockField(now int64) uint32 { return uint32(now) &^ dated }
 
 // TimeLeft returns the time left in a field, if the clock of its deadline says now. It returns
 // false if the deadline has passed. A field without deadline is the time left.
 func TimeLeft(field uint32, now int64) (left uint32, in bool) {
-	if field&dated == 0 {
+	if !IsDeadline(field) {
 		return field, true
 	}
 	ms := int32((field-uint32(now))<<1) >> 1

@@ -14,10 +14,10 @@ func TestTimeoutAboveTheLimitIsRefused(t *testing.T) {
 		now := int64(clockField())
 		valid := []wire.Frame{
 			{TimeoutMS: 60_000},
-			{TimeoutMS: wire.Deadline(60_000, now)},
+			{TimeoutMS: wire.Deadline(600_000, now)}, // as from an older SDK with a long default
 			{TimeoutMS: 600_000, Payload: make([]byte, wire.SlowUpload+1)},
 		}
-		invalid := []wire.Frame{{TimeoutMS: 60_001}, {TimeoutMS: wire.Deadline(600_000, now)}, {TimeoutMS: 60_001, Keep: 1}}
+		invalid := []wire.Frame{{TimeoutMS: 60_001}, {TimeoutMS: 60_001, Keep: 1}}
 		for i, f := range append(valid, invalid...) {
 			f.Type, f.To, f.ID = wire.TypeSend, "bob", uint64(i+1)
 			c.send(&f)
