@@ -63,6 +63,9 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 	if why := wire.CheckTimeout(o.timeout, len(payload)); why != nil {
 		return Reply{}, why
 	}
+	if ctx.Err() != nil { // a cancellation would come too late for an idle handler
+		return Reply{}, fmt.Errorf("%w: %w", &wire.Error{Code: codeOfEnd(ctx), Text: "the request was not sent"}, context.Cause(ctx))
+	}
 	if deadline, ok := ctx.Deadline(); ok && to.kind == wire.ToClient {
 		// The recipient learns of that deadline, and ctx still ends before the node gives up.
 		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace+contextLead)
@@ -79,16 +82,20 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 	select {
 	case <-a.done:
 	case <-ctx.Done():
-		code := wire.Timeout
-		if errors.Is(ctx.Err(), context.Canceled) {
-			code = wire.Unknown
-		}
 		c.cancelRequest(to, a.reply.ID, sinceNanos(c.now(), start+int64(o.timeout)))
-		c.abandon(a, code, context.Cause(ctx))
+		c.abandon(a, codeOfEnd(ctx), context.Cause(ctx))
 		<-a.done
 	}
 	a.reply.RTT = sinceNanos(start, c.now())
 	return a.reply, a.err
+}
+
+// codeOfEnd returns the code of a request whose context has ended.
+func codeOfEnd(ctx context.Context) wire.Code {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return wire.Unknown
+	}
+	return wire.Timeout
 }
 
 // contextLead is by how much a request's context ends before the node's deadline, whose clock is coarser.

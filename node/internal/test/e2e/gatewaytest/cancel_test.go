@@ -37,6 +37,24 @@ func TestCancelledRequestIsNotBegun(t *testing.T) {
 	})
 }
 
+func TestRequestWithAnEndedContextIsNotSent(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		cancelled, cancel := context.WithCancel(s.Ctx)
+		cancel()
+		expired, cancel := context.WithTimeout(s.Ctx, 0)
+		defer cancel()
+		s.placements(func(id string, holder hold.IDs) {
+			c := newHalfOpen()
+			s.hold(holder, id, c.handler())
+			s.expect(id+": an earlier request", s.beginRequest(s.Ctx, id, "before")(), wire.OK)
+			s.expect(id+": a cancelled request", s.beginRequest(cancelled, id, "cancelled")(), wire.Unknown)
+			s.expect(id+": an expired request", s.beginRequest(expired, id, "expired")(), wire.Timeout)
+			s.expect(id+": a later request", s.beginRequest(s.Ctx, id, "after")(), wire.OK)
+			s.expectWritten(id, c, "before", "after")
+		})
+	})
+}
+
 func TestCancelledRequestLeavesItsRetryQueue(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.placements(func(id string, holder hold.IDs) {
