@@ -401,3 +401,15 @@ func TestInstancesShareOneSender(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeNamedAllLeavesTheStoredSenderAlone(t *testing.T) {
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		s := &site{c, []*node.Node{c.Found("all")}}
+		answers := s.hold(s.nodes[0], hold.StoredSender, node.Handler{})
+		s.hold(s.nodes[0], "tracker", newHalfOpen().handler())
+		s.expect("a request", s.beginRequest(s.Ctx, "tracker", "live")(), wire.OK)
+		if cause := context.Cause(answers.Context()); cause != nil {
+			t.Errorf("the id is lost: %v", cause)
+		}
+	})
+}
