@@ -16,7 +16,7 @@ var errNotBegun = &Fault{wire.FaultDropped, "the id has moved or failed before i
 func (m *Message) awaitsHandler() bool { return m.deadline != 0 || m.c != nil }
 func (m *Message) isOwed() bool        { return m.At == 0 && !m.awaitsHandler() }
 
-// returnWaiting implements handover.Link.Return.
+// returnWaiting implements handover.Session.Return.
 func (c *Client) returnWaiting() <-chan struct{} {
 	c.in.returning.Store(true)
 	if slot := c.in.slot.Load(); slot != nil {
@@ -47,7 +47,7 @@ func faultFrame(to string, request wire.MessageID, fault *Fault) wire.Frame {
 	}
 }
 
-// owed implements handover.Link.Owed.
+// owed implements handover.Session.Owed.
 func (q *inbox) owed() (waiting int, begun uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

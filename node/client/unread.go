@@ -31,7 +31,7 @@ type waitingMessage struct {
 	recalled bool
 }
 
-// syncUnread implements handover.Link.Sync.
+// syncUnread implements handover.Session.Sync.
 func (c *Client) syncUnread(maxAge time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,10 +21,10 @@ type move struct {
 	began  time.Time
 
 	handledBefore uint64 // Held.handled when it began
-	owedBefore    uint64 // likewise, the messages that Link.Owed counts as begun
+	owedBefore    uint64 // likewise, the messages that Session.Owed counts as begun
 
 	takeover bool            // a taker has begun it, and not a stop
-	returned <-chan struct{} // see Link.Return; nil: the id has not yielded
+	returned <-chan struct{} // see Session.Return; nil: the id has not yielded
 
 	deadline time.Time
 	cutoff   time.Time // no handler but Finish begins after it
@@ -150,7 +150,7 @@ func (h *Held) finish(m *move) {
 const returnWait = 200 * time.Millisecond
 
 // returnWaiting precedes the end of the session, after which senders would get an unknown outcome. earlier is the
-// result of an earlier Link.Return, or nil.
+// result of an earlier Session.Return, or nil.
 func (h *Held) returnWaiting(earlier <-chan struct{}) {
 	ctx, cancel := context.WithTimeout(h.ctx, returnWait)
 	defer cancel()

@@ -29,8 +29,8 @@ func (h *Held) onWanted(left time.Duration) {
 	})
 }
 
-// shortenLocked has cutShortLocked end the move in time for its taker. A holder with Finish keeps its whole time, because it would
-// lose its state otherwise. So does an id that is opening, which may get a Finish.
+// shortenLocked schedules cutShortLocked in time for the taker. A holder with Finish keeps its whole time, because it
+// would lose its state otherwise. So does an id that is opening, which may get a Finish.
 func (h *Held) shortenLocked() {
 	m := h.move
 	if m == nil || h.handler.Finish != nil || h.opening || h.wanted.IsZero() || !h.wanted.Before(m.deadline) {
