@@ -70,7 +70,7 @@ OPENAPI = testdata/openapi/node_modules
 $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
 	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
 
-tools-react: $(REACT) ## install React, two versions of the AI SDK, React Native and Hermes's compiler for the tests of node/web
+tools-react: $(REACT) ## install React, two versions of the AI SDK, React Native and Hermes's compiler for the tests of the JavaScript SDK
 
 OPENAPI_JAVA = testdata/openapi/java/target
 tools-openapi: $(OPENAPI) $(OPENAPI_JAVA) ## install the generators of the TypeScript and Java clients; the test builds the one for Go
@@ -272,7 +272,7 @@ release-check: tools-gradle ## what only a release needs beside the three tiers:
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
 		"CGO_ENABLED=0 -tags long -timeout 60m -run $(RELEASE_TESTS) ./node/internal/test/e2e/upgradetest" \
-		"CGO_ENABLED=0 -tags long -timeout 60m -run ^Test(Outside|ThreeInstances|Released) ./node/client/jvm/... ./node/client/dart/... ./node/web"
+		"CGO_ENABLED=0 -tags long -timeout 60m -run ^Test(Outside|ThreeInstances|Released) ./node/client/jvm/... ./node/client/dart/... ./node/internal/test/e2e/webtest"
 	@$(MAKE) --no-print-directory release-rename
 	@$(MAKE) --no-print-directory release-race
 

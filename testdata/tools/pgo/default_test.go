@@ -29,9 +29,9 @@ func TestDefaultProfile(t *testing.T) {
 		t.Error("the profile has file names, labels or comments, which may be paths of a machine")
 	}
 	for work, part := range map[string]string{
-		"the binary form": "/mesh/wire.(*FrameReader)", "WebSocket": "/front/wsconn.", "JSON": "/front/jsonframe.",
+		"the binary form": "/mesh/wire.(*FrameReader)", "WebSocket": "/transport/wsconn.", "JSON": "/transport/jsonframe.",
 		"TLS": "crypto/tls.(*Conn)", "logins": "/node/internal/routing/ownership.", "groups": "/mesh/wire.(*Shared)", "MQTT": "/internal/mqtt.",
-		"the store": "/history/embedded.", "QUIC": "/quic-go.",
+		"the store": "/store/embedded.", "QUIC": "/quic-go.",
 	} {
 		if !slices.ContainsFunc(p.Function, func(f *profile.Function) bool { return strings.Contains(f.Name, part) }) {
 			t.Errorf("the profile lacks %s, since no function has %q in its name: run make pgo", work, part)

@@ -114,7 +114,7 @@ func TestScan(t *testing.T) {
 func TestSuitesByName(t *testing.T) {
 	packages := mustScan(t, root)
 	runs, err := plan(packages, []string{"web", "processes"})
-	if err != nil || len(runs) != 1 || !strings.HasSuffix(runs[0], "-tags long ./node/internal/test/faults ./node/internal/test/fixedorder ./node/web ./node/web/internal/bundle") {
+	if err != nil || len(runs) != 1 || !strings.HasSuffix(runs[0], "-tags long ./node/internal/test/faults ./node/internal/test/fixedorder ./node/internal/test/e2e/webtest ./node/web ./node/web/internal/bundle") {
 		t.Errorf("%q, %v", runs, err)
 	}
 	if _, err := plan(packages, []string{"web", "wbe"}); err == nil || !strings.Contains(err.Error(), `no suite "wbe"; choose from: packages cli `) {

@@ -52,7 +52,7 @@ var elsewhere = map[string]string{
 	"pieces of a streamed message":                                  "node/internal/store TestLimitOfPieces",
 	"pieces in one call of `/v1/pieces`":                            "node/internal/test/e2e/pythontest TestPytest",
 	"members that a watcher of a group sees":                        "node/internal/routing/presence TestVeryLargeGroup",
-	"conversations in a page of the list":                           "node/web TestListLimit",
+	"conversations in a page of the list":                           "node/internal/test/e2e/webtest TestListLimit",
 	"removals of members in progress at a node":                     "node/internal/test/e2e/accesstest TestLeavesOfAnOutsiderStopNoRemoval",
 	"sessions of a node":                                            "node/internal/gateway TestMaxSessions",
 	"users that a user blocks":                                      "node/internal/test/e2e/accesstest TestFullBlockListSurvivesRestartAndRestore",
