@@ -15,7 +15,7 @@ import (
 
 // This file changes a file that belongs to the operator, and that running programs read.
 
-// Edit replaces a file by what change makes of its content, in one step. The file keeps its owner and
+// EditFile replaces a file by what change makes of its content, in one step. The file keeps its owner and
 // permissions, and a link to it stays a link. A missing file counts as empty, and is created for its owner only.
 //
 // The new content is written to FILE.lock, which only one editor can create. Another waits for at most patience.

@@ -21,7 +21,7 @@ const (
 	staleAfter  = time.Minute // a node that still waits has renewed its note by then
 )
 
-// Publish names the data folder beside the context file until ctx ends. Failures only cost the
+// PublishWaiting names the data folder beside the context file until ctx ends. Failures only cost the
 // user a --data flag, and are ignored.
 func PublishWaiting(ctx context.Context, contextFile, data string) {
 	if contextFile == "" || Pause(ctx, usualStart) != nil {
@@ -36,7 +36,7 @@ func PublishWaiting(ctx context.Context, contextFile, data string) {
 	_ = os.Remove(path)
 }
 
-// Find returns the data folder of a node that waits, and its reason. It tries data first. Both
+// FindWaiting returns the data folder of a node that waits, and its reason. It tries data first. Both
 // results are empty if no node waits.
 func FindWaiting(contextFile, data string) (folder, why string) {
 	folders := []string{data}

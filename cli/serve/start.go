@@ -39,7 +39,7 @@ type startOptions struct {
 	given       [4]bool // the listeners whose addresses the operator chose
 }
 
-// closeTimeout bounds the orderly stop of a node.
+// CloseTimeout bounds the orderly stop of a node.
 const CloseTimeout = 15 * time.Second
 
 // supervisorTime is what the files of "imctl deploy" give a node between SIGTERM and SIGKILL.

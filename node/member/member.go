@@ -1,4 +1,4 @@
-// Package cluster has the errors with which a node ends, and the work on the data folder of a stopped node. Only the
+// Package member has the errors with which a node ends, and the work on the data folder of a stopped node. Only the
 // errors are for users; imctl needs the rest.
 package member
 

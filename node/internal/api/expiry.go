@@ -10,20 +10,20 @@ import (
 
 // This file finds the certificates that expire soon.
 
-// notice is how long before its end a certificate is announced, unless a fifth of its life is less.
+// expiryNotice is how long before its end a certificate is announced, unless a fifth of its life is less.
 const expiryNotice = 14 * 24 * time.Hour
 
-// maxNamed limits the hints about one source, which may be a large bundle of authorities.
+// maxExpiringNamed limits the hints about one source, which may be a large bundle of authorities.
 const maxExpiringNamed = 5
 
-// Source describes the certificates of one flag or purpose.
+// CertificateSource describes the certificates of one flag or purpose.
 type CertificateSource struct {
 	Name   string
 	Ends   time.Time           // the earliest end
 	Ending []*x509.Certificate // those that expire soon or have expired, the latest end first
 }
 
-// Survey judges certificates by their source. The result is sorted by name.
+// SurveyCertificates judges certificates by their source. The result is sorted by name.
 func SurveyCertificates(certificates map[string][]*x509.Certificate, now time.Time) (sources []CertificateSource) {
 	for _, name := range slices.Sorted(maps.Keys(certificates)) {
 		s := CertificateSource{Name: name}

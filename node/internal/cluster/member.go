@@ -1,5 +1,4 @@
-// Package cluster is not for users. It makes a data folder a member of a cluster, keeps it one, and
-// lets it leave.
+// Package cluster makes a data folder a member of a cluster, keeps it one, and lets it leave.
 //
 // [Enter] founds a cluster, joins one, or loads what an earlier start left. The result, [Self], is
 // what the rest of the node is built with. [Member] then works until the node ends: it admits

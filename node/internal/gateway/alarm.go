@@ -84,7 +84,7 @@ func (c *alarmClock) fire() {
 	}
 }
 
-// queue implements heap.Interface, with the earliest timer first.
+// alarmQueue implements heap.Interface, with the earliest timer first.
 type alarmQueue []*alarm
 
 func (q alarmQueue) Len() int           { return len(q) }

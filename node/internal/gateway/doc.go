@@ -1,6 +1,6 @@
-// Package gateway is not for users. It holds the connections of clients: the TCP and WebSocket
-// listeners, the login, and one Session for each connection with its queues, its memory of message
-// ids and its fence. DESIGN.md explains the design.
+// Package gateway holds the connections of clients: the TCP and WebSocket listeners, the login, and one
+// Session for each connection with its queues, its memory of message ids and its fence. DESIGN.md explains
+// the design.
 //
 // Promised:
 //   - Every queue has a bound. What does not fit is refused with a code and counted. A client that

@@ -24,7 +24,7 @@ const (
 	maxTrials = 64                     // see Free
 )
 
-// Stream names an open message as its pieces do.
+// StreamedMessage names an open message as its pieces do.
 type StreamedMessage struct {
 	Kind   wire.Kind
 	To     string
@@ -32,13 +32,13 @@ type StreamedMessage struct {
 	Author uint64
 }
 
-// progress counts the pieces and the pauses of a connection.
+// streamProgress counts the pieces and the pauses of a connection.
 type streamProgress struct {
 	pieces int
 	paused time.Duration
 }
 
-// entry is what is known of a stream.
+// heartbeatEntry is what is known of a stream.
 type heartbeatEntry struct {
 	streamProgress // at the last sign of life
 
@@ -62,7 +62,7 @@ type heartbeats struct {
 	trials  int                      // that the store has not accepted
 }
 
-// NewStreams returns an empty set.
+// newHeartbeats returns an empty set.
 func newHeartbeats() *heartbeats {
 	return &heartbeats{opening: map[uint64]StreamedMessage{}, open: map[StreamedMessage]heartbeatEntry{}, free: map[uint64]freeHeartbeat{}}
 }

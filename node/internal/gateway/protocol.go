@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/transport/overload"
 )
 
-// spoken is the protocol and the output of a session whose front has a transport.Protocol in place of a codec. It writes
+// packetConn is the protocol and the output of a session whose front has a transport.Protocol in place of a codec. It writes
 // like a socket, but its messages wait as outbound messages: see outbound.go.
 type packetConn struct {
 	*socket

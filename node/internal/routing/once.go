@@ -7,13 +7,13 @@ import (
 
 // This file recognises stored messages that come a second time, by their positions in the store.
 
-// Key names a message, or its copy for one of several recipients.
+// StoredKey names a message, or its copy for one of several recipients.
 type StoredKey struct {
 	At   uint64 // rises with time
 	Part uint64
 }
 
-// Source stands for messages that come in the order of their positions, and must not pass twice.
+// StoredSource stands for messages that come in the order of their positions, and must not pass twice.
 type StoredSource uint64
 
 // AnySource is that of a message which had better pass twice than never.
@@ -26,10 +26,10 @@ func SourceOf(from, to string, part uint64) StoredSource {
 	return StoredSource((maphash.Comparable(sourceSeed, [2]string{from, to}) ^ part) | 1)
 }
 
-// Limit is how many keys a Set remembers, and how many sources at least. They take some megabytes.
+// MaxSeenStored is how many keys a Set remembers, and how many sources at least. They take some megabytes.
 const MaxSeenStored = 1 << 17
 
-// Set has the latest keys. Of older ones it has the highest position for each source, so that a busy node
+// SeenStored has the latest keys. Of older ones it has the highest position for each source, so that a busy node
 // still lets a message pass whose first attempt never came. The zero value is empty. It is safe for
 // concurrent use.
 type SeenStored struct {

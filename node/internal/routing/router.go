@@ -1,5 +1,5 @@
-// Package routing is not for users. It brings messages from their senders to their recipients: to one
-// client, to the devices of a user, to all members of a group, or to one instance of a service.
+// Package routing brings messages from their senders to their recipients: to one client, to the devices of
+// a user, to all members of a group, or to one instance of a service.
 //
 // The fast path is one look-up in this node's table and one hop to the recipient's node. Only a
 // message that fails on the fast path pays for a linearizable read. DESIGN.md traces one message

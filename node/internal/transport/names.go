@@ -27,10 +27,10 @@ const (
 // MQTTPath is the path of MQTTWebSocket.
 const MQTTPath = "/mqtt"
 
-// All has the transports of clients that come over the network.
+// Names has the transports of clients that come over the network.
 var Names = [...]string{TCP, WS, MQTT, MQTTWebSocket}
 
-// Addr returns where a node takes clients by a transport, or "".
+// AddrOf returns where a node takes clients by a transport, or "".
 func AddrOf(node wire.Addrs, transport string) string {
 	switch transport {
 	case WS:

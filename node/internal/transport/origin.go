@@ -11,7 +11,7 @@ import (
 
 // This file decides from which web pages browsers may connect.
 
-// List has the patterns of the allowed origins.
+// Origins has the patterns of the allowed origins.
 type Origins []origin
 
 // origin is an origin or a pattern, in lower case.
@@ -21,7 +21,7 @@ type origin struct {
 	port   string // empty: the scheme's default; in a pattern, * stands for any
 }
 
-// syntax is [scheme://]host[:port][/].
+// originSyntax is [scheme://]host[:port][/].
 var originSyntax = regexp.MustCompile(`^(?:([a-z][a-z0-9+.-]*)://)?([a-z0-9*._-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}|\*))?/?$`)
 
 // hostless is an origin such as file://, which Electron and web views send for local pages.
@@ -41,10 +41,10 @@ func parseOrigin(s string) (o origin, ok bool) {
 	return origin{scheme: parts[1], host: strings.Trim(parts[2], "[]"), port: parts[3]}, true
 }
 
-// everything is the pattern "*".
+// everyOrigin is the pattern "*".
 var everyOrigin = origin{host: "*"}
 
-// Parse reads patterns such as https://app.example.com, https://*.example.com, localhost:*, file:// and *.
+// ParseOrigins reads patterns such as https://app.example.com, https://*.example.com, localhost:*, file:// and *.
 func ParseOrigins(patterns []string) (Origins, error) {
 	var l Origins
 	for _, pattern := range patterns {
@@ -76,7 +76,7 @@ func (l Origins) Allows(header string) bool {
 	return ok && page.scheme != "" && slices.ContainsFunc(l, page.fits)
 }
 
-// opaque is the origin of local files and sandboxed frames.
+// opaqueOrigin is the origin of local files and sandboxed frames.
 const opaqueOrigin = "null"
 
 func (page origin) fits(pattern origin) bool {
@@ -98,7 +98,7 @@ func (page origin) portOf(o origin) string {
 	return o.port
 }
 
-// Same reports whether the value of an Origin header names the host that a request was sent to.
+// SameOrigin reports whether the value of an Origin header names the host that a request was sent to.
 func SameOrigin(header, host string) bool {
 	page, ok := parseOrigin(header)
 	if !ok || page.scheme == "" || page.host == "" {

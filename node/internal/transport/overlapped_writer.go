@@ -14,7 +14,7 @@ import (
 // from that count would send bytes twice. So a Writer keeps deadlines from the socket, and cancels a write only
 // to give up the connection. The file builds on every system, so that its tests run there too.
 
-// ErrAbandoned is the error of a write that was cancelled, and of all later ones.
+// errAbandoned is the error of a write that was cancelled, and of all later ones.
 var errAbandoned = fmt.Errorf("a write was cancelled: %w", os.ErrDeadlineExceeded)
 
 // Writer has the write deadline of one connection. The zero value is ready, and several goroutines may use it.

@@ -1,4 +1,4 @@
-// Package assign is not for users. It chooses a node for a client that is about to connect.
+// Package assign chooses a node for a client that is about to connect.
 //
 // The package knows neither the network nor the table. The caller passes the nodes that take
 // clients, with their last known load.

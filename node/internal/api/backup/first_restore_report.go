@@ -16,7 +16,7 @@ const (
 	recordLasts = 7 * 24 * time.Hour
 )
 
-// record describes the last restore that this node has carried out.
+// restoreRecord describes the last restore that this node has carried out.
 type restoreRecord struct {
 	At      time.Time `json:"at"`
 	Cluster string    `json:"cluster"`
@@ -24,7 +24,7 @@ type restoreRecord struct {
 	Hints   []string  `json:"hints,omitempty"` // see Config.SourceHints
 }
 
-// loadRecord returns the zero record for a missing or damaged file.
+// loadRestoreRecord returns the zero record for a missing or damaged file.
 func loadRestoreRecord(dir *datadir.Dir) (r restoreRecord) {
 	if saved, err := dir.Secret(restoreRecordFile); err != nil || json.Unmarshal(saved, &r) != nil {
 		return restoreRecord{}

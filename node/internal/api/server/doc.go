@@ -1,5 +1,4 @@
-// Package server is not for users. It answers operators and back ends through the HTTP/JSON API of a
-// node.
+// Package server answers operators and back ends through the HTTP/JSON API of a node.
 //
 // The server does not know the node. It declares the Backend that it needs, and turns each request
 // into one call of a method. The server itself adds:

@@ -73,7 +73,7 @@ func profileIndex(w http.ResponseWriter) {
 	fmt.Fprintln(w, "</ul>")
 }
 
-// symbols names the functions at addresses, which are joined by "+".
+// serveSymbols names the functions at addresses, which are joined by "+".
 func serveSymbols(w io.Writer, r *http.Request) error {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<20))
 	if err != nil {
@@ -118,7 +118,7 @@ func namedProfile(w http.ResponseWriter, r *http.Request, name string, length ti
 	return nil
 }
 
-// growth writes by how much a profile changes in some time.
+// profileGrowth writes by how much a profile changes in some time.
 func profileGrowth(ctx context.Context, w io.Writer, p *pprof.Profile, length time.Duration) error {
 	before, err := profileSnapshot(p)
 	if err != nil {

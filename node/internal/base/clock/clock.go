@@ -1,6 +1,5 @@
-// Package clock is not for users. It measures leases. Its time goes on while the machine sleeps, and
-// nobody can set it. Only differences between two readings mean anything. All functions are safe for
-// concurrent use.
+// Package clock measures leases. Its time goes on while the machine sleeps, and nobody can set it. Only
+// differences between two readings mean anything. All functions are safe for concurrent use.
 package clock
 
 import (

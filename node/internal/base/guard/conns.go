@@ -1,5 +1,4 @@
-// Package guard is not for users. It limits what strangers can cause at a listener: open connections
-// and log lines.
+// Package guard limits what strangers can cause at a listener: open connections and log lines.
 package guard
 
 import (

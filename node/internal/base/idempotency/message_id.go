@@ -24,7 +24,7 @@ const (
 	omitted = 12
 )
 
-// New returns the id for a request that has none.
+// NewMessageID returns the id for a request that has none.
 func NewMessageID() wire.MessageID {
 	instance := wire.NewID()
 	return wire.MessageID{Instance: instance, Counter: marker | instance>>omitted}

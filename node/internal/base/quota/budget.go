@@ -24,7 +24,7 @@ type Budget struct {
 	most int // of one share
 }
 
-// New returns a budget of size bytes. A call that needs more than three quarters of them counts as
+// NewBudget returns a budget of size bytes. A call that needs more than three quarters of them counts as
 // that much: it runs without a second one of its size, and need not wait until all others have ended.
 func NewBudget(size int) *Budget {
 	return &Budget{free: NewPool(size), most: size / 4 * 3}

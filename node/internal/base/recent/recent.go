@@ -1,4 +1,4 @@
-// Package recent is not for users. It has a bounded map that forgets what was not used for long.
+// Package recent has a bounded map that forgets what was not used for long.
 package recent
 
 // Map keeps its entries in two generations. An entry that is used moves to the young one. When the

@@ -1,5 +1,5 @@
-// Package reload is not for users. It reads the files and addresses that a node's flags name, and
-// reads them anew when they change.
+// Package reload reads the files and addresses that a node's flags name, and reads them anew when they
+// change.
 package reload
 
 import (

@@ -19,7 +19,7 @@ const (
 // ReadFunc returns the content of a file.
 type ReadFunc func(path string) ([]byte, error)
 
-// Loader returns a function that puts a file in force, unless it is faulty or in force already.
+// SettledLoader returns a function that puts a file in force, unless it is faulty or in force already.
 func SettledLoader[Content any](path string, read ReadFunc, parse func([]byte) (Content, error), set func(Content)) func() error {
 	var inForce [sha256.Size]byte
 	return func() error {

@@ -1,5 +1,4 @@
-// Package work is not for users. It runs goroutines that their owner waits for, and queues that need
-// one only at times.
+// Package work runs goroutines that their owner waits for, and queues that need one only at times.
 package work
 
 import (

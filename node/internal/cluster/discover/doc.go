@@ -1,5 +1,5 @@
-// Package discover is not for users. It lets nodes on one LAN find each other by a cluster name and
-// a shared secret. They also agree on the node that founds the cluster.
+// Package discover lets nodes on one LAN find each other by a cluster name and a shared secret. They also
+// agree on the node that founds the cluster.
 //
 // Every node announces its state a few times a second by UDP multicast: seeking, founding, or
 // member. Each announcement has an HMAC. Its key is derived from secret and name by Argon2id, which

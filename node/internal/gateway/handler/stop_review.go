@@ -11,12 +11,12 @@ import (
 var errUnreadable = wire.Errorf(wire.Unavailable,
 	"the back end must allow the whole text, which cannot be read now: try again")
 
-// Screens implements coordinator.Reviewer.
+// Screens implements coordinator.Clients.
 func (c *Clients) Screens(s coordinator.Session, kind wire.Kind) bool {
 	return c.Policy.ScreensMessages(s, kind) && c.Hooks.WantsWholeStreams()
 }
 
-// ReviewStop implements coordinator.Reviewer. A replacement is left to the regular review at the author's node,
+// ReviewStop implements coordinator.Clients. A replacement is left to the regular review at the author's node,
 // which reads the text that the stop has left.
 func (c *Clients) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
 	select {

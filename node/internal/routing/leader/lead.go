@@ -1,6 +1,6 @@
-// Package leader is not for users. It has the duties of the leader. It grants leases, ends the
-// incarnations of dead nodes, answers linearizable reads, and writes commands into the log. It also
-// keeps the set of voters in step with the table.
+// Package leader has the duties of the leader. It grants leases, ends the incarnations of dead nodes,
+// answers linearizable reads, and writes commands into the log. It also keeps the set of voters in step
+// with the table.
 //
 // A leader serves no request of a term until an entry of its own, the barrier, is applied here.
 // Until then its table may lack changes that an earlier leader acknowledged.

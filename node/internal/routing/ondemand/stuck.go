@@ -21,7 +21,7 @@ const (
 	named      = 10
 )
 
-// IDs is safe for concurrent use. Its zero value is ready.
+// StuckIDs is safe for concurrent use. Its zero value is ready.
 type StuckIDs struct {
 	mu    sync.Mutex
 	until map[wire.ClientID]time.Duration

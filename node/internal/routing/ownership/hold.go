@@ -104,7 +104,7 @@ var errAbandoned = wire.Errorf(wire.ConnectionLost, "the connection ended during
 // a holder: that may be the same program after a restart.
 func abandoned(h Holder) bool { return h.Abandoned() }
 
-// forgetful reports whether h looks like another program after each reconnect. Its takeovers are
+// lacksInstanceID reports whether h looks like another program after each reconnect. Its takeovers are
 // free, as those of one program are.
 func lacksInstanceID(h Holder) bool { return h.LacksInstanceID() }
 

@@ -1,6 +1,6 @@
-// Package ownership is not for users. It decides which ids this node may deliver to, from a login to the
-// end of delivery. It enforces two rules: an id has one owner in the cluster, and the next owner
-// begins only after the former one is fenced. DESIGN.md gives the rules and the reason for each.
+// Package ownership decides which ids this node may deliver to, from a login to the end of delivery. It
+// enforces two rules: an id has one owner in the cluster, and the next owner begins only after the former
+// one is fenced. DESIGN.md gives the rules and the reason for each.
 //
 // A holder owns an id: a client's connection, or a handler inside a Go program. Incarnation.Hold is the
 // only way to register a holder. The package does not know the kinds of connections.

@@ -11,7 +11,7 @@ import (
 	"imroute/node/internal/base/recent"
 )
 
-// fights limits how often one id changes hands at this node. Otherwise two devices with the same id
+// takeoverLimiter limits how often one id changes hands at this node. Otherwise two devices with the same id
 // would close each other for ever, and every round costs a Raft entry and a fence.
 //
 // A login beyond the allowance is refused, so the present holder stays. Logins of the same client

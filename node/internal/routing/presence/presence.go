@@ -1,5 +1,4 @@
-// Package presence is not for users. It tells holders which clients are online, and who is in a
-// group.
+// Package presence tells holders which clients are online, and who is in a group.
 //
 // A holder watches ids, or the list of its friends. The holder first gets the state of each id, and
 // then every change, on whichever node the id is. All states come from this node's copy of the

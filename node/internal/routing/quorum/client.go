@@ -1,6 +1,5 @@
-// Package quorum is not for users. It sends requests to the cluster's leader, on whichever node it
-// runs: proposals, lease renewals and linearizable reads. It also proves that a leader still leads
-// (Confirmer).
+// Package quorum sends requests to the cluster's leader, on whichever node it runs: proposals, lease
+// renewals and linearizable reads. It also proves that a leader still leads (Confirmer).
 //
 // Callers with the same question at the same time share one answer. A question never joins a
 // running round, because that round may report a state from before the question.

@@ -112,7 +112,7 @@ type Reporter struct {
 	peers   map[raftfsm.Holder]*censusPeer
 }
 
-// peer is an incarnation of another node.
+// censusPeer is an incarnation of another node.
 type censusPeer struct {
 	has  uint64 // the version
 	busy bool   // a call is on its way

@@ -1,4 +1,4 @@
-// Package topic is not for users. It keeps which groups and services have members on this node.
+// Package topic keeps which groups and services have members on this node.
 //
 // A topic is a group or a service. The cluster agrees only on which nodes have a member of a topic,
 // not on the members themselves. So the first member that joins here costs one agreed operation,

@@ -1,4 +1,4 @@
-// Package audit is not for users. It writes who changed what, apart from the ordinary log.
+// Package audit writes who changed what, apart from the ordinary log.
 //
 // Each entry is a line of JSON. It always has time, node, action, result and remote. It may have
 // key, key_name, err, times and took_ms. Everything else stands under "about".

@@ -1,5 +1,4 @@
-// Package trace is not for users. It records what becomes of the messages of single clients, for
-// operators.
+// Package trace records what becomes of the messages of single clients, for operators.
 //
 // The parts of a node report steps here. While nobody is traced, a message costs one atomic load on
 // each node. The steps of all nodes together tell the story of a message: see package api.

@@ -35,7 +35,7 @@ type post struct {
 
 type reaction struct{ User, Key string }
 
-// membershipOf returns where a user reads the post. With is empty if the user cannot.
+// seatOf returns where a user reads the post. With is empty if the user cannot.
 func (p *post) seatOf(user string) seat {
 	switch {
 	case p.To == chatGroup, user == p.Author:

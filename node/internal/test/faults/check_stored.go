@@ -96,11 +96,11 @@ func checkStored(e *StoredEvidence) (out []string) {
 	return out
 }
 
-// newIncarnation is less than the jump of the numbers at the first life of a store, and more than a test
+// newLife is less than the jump of the numbers at the first life of a store, and more than a test
 // stores.
 const newLife = 1 << 32
 
-// nextTimeline is less than the jump to a later life, which is the time between two lives in
+// nextLife is less than the jump to a later life, which is the time between two lives in
 // microseconds. In a database, a life begins whenever a node that has just started writes.
 const nextLife = 500_000
 

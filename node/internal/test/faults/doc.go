@@ -1,5 +1,4 @@
-// Package faults is not for users. It runs a cluster of real imctl processes under load, causes
-// faults and checks the results.
+// Package faults runs a cluster of real imctl processes under load, causes faults and checks the results.
 //
 //	c := faults.Start(t, faults.Options{})
 //	w := c.Load(t, faults.LoadOptions{})
