@@ -8,7 +8,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/api/assign"
 	"imroute/node/internal/base/clock"
-	transports "imroute/node/internal/transport"
+	"imroute/node/internal/transport"
 	"imroute/raftfsm"
 )
 
@@ -17,11 +17,11 @@ import (
 //
 // A node has a lease if the leader received its renewal less than a lease ago. A node without a
 // leader names only itself, and no node after its own lease.
-func (s *Service) Takers(transport string) (nodes []assign.Node) {
+func (s *Service) Takers(via string) (nodes []assign.Node) {
 	at := clock.Now()
 	heard := s.Member.Loads()
 	for _, node := range s.Table.Nodes() {
-		addr := transports.AddrOf(node.Addrs, transport)
+		addr := transport.AddrOf(node.Addrs, via)
 		if node.State != raftfsm.Up || addr == "" {
 			continue
 		}
@@ -76,9 +76,9 @@ func (s *Service) Assign(_ context.Context, q AssignQuery) (admin.Assignment, er
 
 func (s *Service) ownClientURLs() (urls []string) {
 	self, _ := s.Table.Node(s.Self)
-	for _, transport := range []string{transports.WS, transports.TCP, transports.MQTT} {
-		if addr := transports.AddrOf(self.Addrs, transport); addr != "" {
-			urls = append(urls, s.clientURL(transport, addr))
+	for _, via := range []string{transport.WS, transport.TCP, transport.MQTT} {
+		if addr := transport.AddrOf(self.Addrs, via); addr != "" {
+			urls = append(urls, s.clientURL(via, addr))
 		}
 	}
 	return urls
@@ -86,6 +86,6 @@ func (s *Service) ownClientURLs() (urls []string) {
 
 // clientURL returns how a client reaches a node that advertises addr. Nodes do not publish whether
 // their ports use TLS, so this node assumes that all are set up as it is.
-func (s *Service) clientURL(transport, addr string) string {
-	return transports.URL(transport, addr, s.ClientTLS || slices.Contains(s.ProxyTLS, transport))
+func (s *Service) clientURL(via, addr string) string {
+	return transport.URL(via, addr, s.ClientTLS || slices.Contains(s.ProxyTLS, via))
 }

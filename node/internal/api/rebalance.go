@@ -15,7 +15,7 @@ import (
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/gateway"
-	transports "imroute/node/internal/transport"
+	"imroute/node/internal/transport"
 	"imroute/raftfsm"
 )
 
@@ -80,8 +80,8 @@ func (s *Service) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, 
 
 // anyTakers returns the Takers of all transports, each once and ordered by id.
 func (s *Service) anyTakers() (nodes []assign.Node) {
-	for _, transport := range transports.Names {
-		nodes = append(nodes, s.Takers(transport)...)
+	for _, via := range transport.Names {
+		nodes = append(nodes, s.Takers(via)...)
 	}
 	slices.SortFunc(nodes, func(a, b assign.Node) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.CompactFunc(nodes, func(a, b assign.Node) bool { return a.ID == b.ID })
@@ -214,10 +214,10 @@ func (m *mover) ask(some int) (told int) {
 		extra[v.node]++
 	}
 	places := map[string][]assign.Node{}
-	for _, transport := range transports.Names {
-		nodes := m.service.Takers(transport)
+	for _, via := range transport.Names {
+		nodes := m.service.Takers(via)
 		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.service.Self }); len(nodes) > 0 {
-			places[transport] = nodes
+			places[via] = nodes
 		}
 	}
 	// A node's figure includes a client two renewals after the login. The login itself takes some

@@ -96,7 +96,7 @@ type tuning struct {
 	dedupePeers  int           // sender instances remembered in a session; at most twice as many
 	dedupeAge    time.Duration // a sender instance is forgotten after such a silence
 
-	clock clock
+	clock timeSource
 }
 
 var defaultTuning = tuning{
@@ -105,8 +105,8 @@ var defaultTuning = tuning{
 	dedupeWindow: 64, dedupePeers: 512, dedupeAge: 2 * time.Minute,
 }
 
-// clock is the gateway's source of time.
-type clock interface {
+// timeSource is the gateway's source of time.
+type timeSource interface {
 	Now() time.Time
 	// AfterFunc calls f on another goroutine once d is over.
 	AfterFunc(d time.Duration, f func()) timer
@@ -134,7 +134,7 @@ func (c *Config) validate() error {
 	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
 	c.MaxConnections = cmp.Or(c.MaxConnections, c.MaxSessions)
 	c.tuning = cmp.Or(c.tuning, defaultTuning)
-	c.clock = cmp.Or[clock](c.clock, new(systemClock))
+	c.clock = cmp.Or[timeSource](c.clock, new(systemClock))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Listen == nil {
 		// The idle time-out does what TCP keep-alive does, and spares four system calls a

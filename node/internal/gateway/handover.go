@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	nodeclock "imroute/node/internal/base/clock"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
 )
@@ -58,7 +58,7 @@ type handoverTerms struct {
 
 var (
 	programHandover = &handoverTerms{endsItself: true, deadlineField: func(left time.Duration) uint32 {
-		return wire.Deadline(uint32(left.Milliseconds()), nodeclock.Now().Milliseconds())
+		return wire.Deadline(uint32(left.Milliseconds()), clock.Now().Milliseconds())
 	}}
 	// A fenced slot gets the time itself, so that its holder need not follow the node's clock.
 	fencedHandover = &handoverTerms{deadlineField: func(left time.Duration) uint32 { return uint32(max(left.Milliseconds(), 1)) }}

@@ -15,7 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
-	front "imroute/node/internal/transport"
+	"imroute/node/internal/transport"
 )
 
 // These tests put a client behind a slow line, in virtual time and with the default settings.
@@ -83,15 +83,15 @@ type slowClient struct {
 
 func onEachSlowLine(t *testing.T, test func(*testing.T, *slowClient)) {
 	cert := selfSigned(t)
-	for _, transport := range []string{"tcp", "tls", "ws", "wss", "ws-binary"} {
-		t.Run(transport, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, newSlowClient(t, transport, cert)) })
+	for _, via := range []string{"tcp", "tls", "ws", "wss", "ws-binary"} {
+		t.Run(via, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t, newSlowClient(t, via, cert)) })
 		})
 	}
 }
 
-func newSlowClient(t *testing.T, transport string, cert tls.Certificate) *slowClient {
-	web, secure := strings.HasPrefix(transport, "ws"), transport == "tls" || transport == "wss"
+func newSlowClient(t *testing.T, via string, cert tls.Certificate) *slowClient {
+	web, secure := strings.HasPrefix(via, "ws"), via == "tls" || via == "wss"
 	listener := newPipeListener()
 	r := newRig(t, func(c *Config, n *fakeNode) {
 		c.Listen = func(context.Context, string, string) (net.Listener, error) { return listener, nil }
@@ -119,8 +119,8 @@ func newSlowClient(t *testing.T, transport string, cert tls.Certificate) *slowCl
 		nc = encrypted
 	}
 	c.client = &tcpClient{t, nc}
-	if transport == "ws-binary" {
-		c.client = binaryClientOf(t, openWebSocketOver(t, nc, front.BinarySubprotocol).ws)
+	if via == "ws-binary" {
+		c.client = binaryClientOf(t, openWebSocketOver(t, nc, transport.BinarySubprotocol).ws)
 	} else if web {
 		c.client = openWebSocketOver(t, nc, Subprotocol)
 	}
@@ -132,7 +132,7 @@ func newSlowClient(t *testing.T, transport string, cert tls.Certificate) *slowCl
 func openWebSocketOver(t *testing.T, nc net.Conn, subprotocol string) *wsClient {
 	over := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nc, nil }}
 	options := &websocket.DialOptions{Subprotocols: []string{subprotocol}, HTTPClient: &http.Client{Transport: over}}
-	ws, _, err := websocket.Dial(t.Context(), "ws://127.0.0.1:1"+front.PathWS, options)
+	ws, _, err := websocket.Dial(t.Context(), "ws://127.0.0.1:1"+transport.PathWS, options)
 	if err != nil {
 		t.Fatal(err)
 	}

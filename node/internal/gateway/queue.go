@@ -49,7 +49,7 @@ type waiter struct {
 	ref uint64
 }
 
-// receipt is a receipt to be given when no lock is held.
+// receipt is an outcome that is reported once no lock is held.
 type receipt struct {
 	waiter
 	code wire.Code

@@ -11,7 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/access"
-	nodeclock "imroute/node/internal/base/clock"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/recent"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/transport/overload"
@@ -234,7 +234,7 @@ func (s *Session) openWith(epoch wire.Epoch, welcomeLocked func()) {
 
 // clockField is the clock of the deadlines that clients may name. It goes on while the machine
 // sleeps.
-func clockField() uint32 { return wire.ClockField(int64(nodeclock.Now() / time.Millisecond)) }
+func clockField() uint32 { return wire.ClockField(int64(clock.Now() / time.Millisecond)) }
 
 // ackWait is how long a client may still acknowledge messages after it has moved as it was asked to, or send receipts
 // after another login has replaced it. Their senders would otherwise get Unknown. The session writes no further messages

@@ -26,7 +26,7 @@ func SourceOf(from, to string, part uint64) StoredSource {
 	return StoredSource((maphash.Comparable(sourceSeed, [2]string{from, to}) ^ part) | 1)
 }
 
-// MaxSeenStored is how many keys a Set remembers, and how many sources at least. They take some megabytes.
+// MaxSeenStored is how many keys a SeenStored remembers, and how many sources at least. They take some megabytes.
 const MaxSeenStored = 1 << 17
 
 // SeenStored has the latest keys. Of older ones it has the highest position for each source, so that a busy node

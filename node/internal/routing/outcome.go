@@ -122,8 +122,8 @@ func (d *Durations) Read() map[wire.Code]raftgroup.Histogram {
 	return out
 }
 
-// refusal returns the outcome of a message whose task start refused with code.
-func refusal(code wire.Code) wire.Outcome {
+// refusedWith returns the outcome of a message whose task start refused with code.
+func refusedWith(code wire.Code) wire.Outcome {
 	if code == wire.Unknown {
 		return wire.Outcome{Code: code, Text: textStopping}
 	}

@@ -73,7 +73,7 @@ func (qs *retryQueues) add(r *Router, f *inFlight, index uint64, behind *path) {
 		var code wire.Code
 		if q, code = qs.openLocked(r, pairOf(&f.m)); q == nil {
 			qs.mu.Unlock()
-			r.finish(f.ref, 0, refusal(code))
+			r.finish(f.ref, 0, refusedWith(code))
 			return
 		}
 	}

@@ -182,7 +182,7 @@ func (r *Router) close() {
 		case <-time.After(time.Millisecond):
 		}
 		for _, f := range r.inFlight.all() {
-			r.finish(f.ref, 0, refusal(wire.Unknown))
+			r.finish(f.ref, 0, refusedWith(wire.Unknown))
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (r *Router) endUnsent(f *inFlight) {
 		o.Text = textSenderGone
 	}
 	if r.ctx.Err() != nil {
-		o = refusal(wire.Unknown)
+		o = refusedWith(wire.Unknown)
 	}
 	r.ended(f, 0, o)
 }

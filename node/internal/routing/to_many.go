@@ -74,7 +74,7 @@ func (r *Router) sendToMany(s Sender, m *wire.Forward, timeout time.Duration) {
 	}
 	qs.mu.Unlock()
 	if code != wire.None {
-		r.tell(s, m.Counter, refusal(code))
+		r.tell(s, m.Counter, refusedWith(code))
 	}
 }
 
@@ -138,7 +138,7 @@ func (r *Router) leaveQueue(g *groupMessage) {
 		o.Text = textSenderGone
 	}
 	if r.ctx.Err() != nil {
-		o = refusal(wire.Unknown)
+		o = refusedWith(wire.Unknown)
 	}
 	r.tell(g.sender, g.m.Counter, o)
 }

@@ -71,7 +71,7 @@ func (q *request) attempt() {
 		h, ok := q.next()
 		if !ok {
 			if code := r.start(&r.services.tasks, q.wait); code != wire.None {
-				q.end(0, refusal(code))
+				q.end(0, refusedWith(code))
 			}
 			return
 		}
@@ -184,7 +184,7 @@ func (q *request) wait() {
 		cancel()
 	}
 	if r.ctx.Err() != nil {
-		q.end(0, refusal(wire.Unknown))
+		q.end(0, refusedWith(wire.Unknown))
 		return
 	}
 	q.tried = q.tried[:0]

@@ -200,7 +200,7 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Dur
 	})
 	if code != wire.None {
 		r.inFlight.releaseFor(&copied)
-		u.partEnded(counter, refusal(code))
+		u.partEnded(counter, refusedWith(code))
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/clock"
-	refusals "imroute/node/internal/telemetry/refusal"
+	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/telemetry/trace"
 )
 
@@ -68,7 +68,7 @@ func (f *followed) Ended(counter uint64, o wire.Outcome) {
 	if q, ok := f.Sender.(Queuer); ok && o.Code == wire.Offline && q.Queued() {
 		s.Code, s.Text = wire.Stored, "for persistent sessions"
 	}
-	if refusals.Is(o.Code) && f.hidesRefusal() {
+	if refusal.Is(o.Code) && f.hidesRefusal() {
 		s.Event = admin.TraceRefused
 	}
 	f.log.Add(s)

@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/quorum"
-	transports "imroute/node/internal/transport"
+	"imroute/node/internal/transport"
 	"imroute/raftfsm"
 )
 
@@ -20,12 +20,12 @@ func (c *Clients) NodeName() string { return c.Name }
 
 // Alternatives returns the other nodes that take clients. The order is random, so that these nodes
 // share the load.
-func (c *Clients) Alternatives(transport string) (addrs []string) {
+func (c *Clients) Alternatives(via string) (addrs []string) {
 	for _, node := range c.Table.Nodes() {
 		if node.ID == c.Self || node.State != raftfsm.Up {
 			continue
 		}
-		if addr := transports.AddrOf(node.Addrs, transport); addr != "" {
+		if addr := transport.AddrOf(node.Addrs, via); addr != "" {
 			addrs = append(addrs, addr)
 		}
 	}
@@ -34,11 +34,11 @@ func (c *Clients) Alternatives(transport string) (addrs []string) {
 }
 
 // Advertised returns this node's own address for the welcome of a client.
-func (c *Clients) Advertised(transport string) string {
-	switch transport {
-	case transports.TCP:
+func (c *Clients) Advertised(via string) string {
+	switch via {
+	case transport.TCP:
 		return c.Addrs().ClientTCP
-	case transports.WS:
+	case transport.WS:
 		return c.Addrs().ClientWS
 	}
 	return ""

@@ -15,7 +15,7 @@ import (
 
 func setRoom(s store.RoomSetting) store.Op { return s.Op("t", "room") }
 
-// member is a membership as the model has it.
+// member is a user's membership in the model.
 type member struct{ joined, read int }
 
 // roomModel is one group in which only the host speaks. It makes random ops.

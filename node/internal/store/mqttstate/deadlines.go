@@ -69,7 +69,7 @@ func (l *State) settled(s *session, grown bool) {
 	}
 }
 
-// deadlines of deadlines is a heap of the absent sessions, by the time at which an Expire has something to do.
+// deadlines is a heap of the absent sessions, by the time at which an Expire has something to do.
 type deadlines []*session
 
 func (a deadlines) Len() int           { return len(a) }

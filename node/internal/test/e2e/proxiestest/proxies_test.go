@@ -10,7 +10,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/api"
 	"imroute/node/internal/test/kit/testcluster"
-	gateway "imroute/node/internal/transport"
+	"imroute/node/internal/transport"
 )
 
 // TestAssignBehindProxy: a node's own ports are plain, and only the proxy's address is encrypted.
@@ -24,15 +24,15 @@ func TestAssignBehindProxy(t *testing.T) {
 			n := c.Found(fmt.Sprint("n", len(c.Running())), func(cfg *node.Config) {
 				cfg.Dev, cfg.ClientTLS.ByProxy, cfg.ClientWS.Advertise = false, true, advertise
 			})
-			for transport, want := range map[string]string{gateway.WS: want, gateway.TCP: "tcp://" + n.Bound().ClientTCP} {
+			for via, want := range map[string]string{transport.WS: want, transport.TCP: "tcp://" + n.Bound().ClientTCP} {
 				var url string
 				c.Until("an assignment", func() error {
-					a, err := n.Parts().Assign(c.Ctx, api.AssignQuery{Client: wire.ClientID{ID: "ann"}, Transport: transport})
+					a, err := n.Parts().Assign(c.Ctx, api.AssignQuery{Client: wire.ClientID{ID: "ann"}, Transport: via})
 					url = a.URL
 					return err
 				})
 				if url != want {
-					t.Errorf("%s: %s, want %s", transport, url, want)
+					t.Errorf("%s: %s, want %s", via, url, want)
 				}
 			}
 		}
