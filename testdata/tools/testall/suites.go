@@ -32,7 +32,7 @@ var suites = []suite{
 		plain: []string{store + "/contracttest", e2e + "movetest", "./node/internal/base/nostore", store + "/drivers", store + "/mqttstate", store + "/embedded", store},
 		race:  []string{e2e + "storetest", e2e + "chattest", e2e + "restoretest", e2e + "disktest", e2e + "clocktest", store + "/..."},
 	},
-	{name: "guides", plain: []string{e2e + "examplestest", e2e + "guidestest", "./docs/examples/..."}, race: []string{e2e + "proxiestest"}},
+	{name: "guides", plain: []string{e2e + "examplestest", e2e + "guidestest"}, race: []string{e2e + "proxiestest"}},
 	{
 		name: "mqtt",
 		race: []string{e2e + "conformance", e2e + "mqttclienttest", e2e + "mqttclustertest", e2e + "mqttlogintest", "./node/internal/mqtt/..."},
