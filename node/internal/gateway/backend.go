@@ -32,6 +32,9 @@ type Backend interface {
 	// for the lease.
 	Send(s *Session, f *wire.Frame)
 
+	// ScreensMessages reports whether a hook must see the texts that s sends to other clients.
+	ScreensMessages(s *Session) bool
+
 	// Join makes s a member of a group, and Leave ends that. When the cluster knows, they report it
 	// through s.Result with id. Both run on the read goroutine and must not block.
 	Join(s *Session, group string, id uint64)

@@ -201,6 +201,8 @@ func (n *fakeNode) LeaseLeft() time.Duration {
 	return time.Hour
 }
 
+func (*fakeNode) ScreensMessages(*Session) bool { return false }
+
 func (n *fakeNode) Alternatives(transport string) []string {
 	if n.alone.Load() {
 		return nil

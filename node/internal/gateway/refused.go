@@ -26,6 +26,9 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
 	s.mu.Unlock()
 	text := clipTo(string(f.Payload), wire.MaxStatusText)
+	if s.g.cfg.Backend.ScreensMessages(s) { // no hook sees a refusal
+		text = ""
+	}
 	for _, r := range due {
 		if to, ok := r.to.(ownership.RefusalReceipt); ok {
 			to.Refusal(r.ref, text)

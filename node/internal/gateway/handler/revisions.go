@@ -30,8 +30,8 @@ func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Er
 // speak carries out such a frame in its turn, if the message hook allows it. It keeps f.
 func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 	refuse := func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) }
-	signOfIncarnation := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
-	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfIncarnation
+	signOfLife := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
+	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfLife
 	reviewed := screened && f.Type == wire.TypeAppend && h.Hooks.WantsWholeStreams()
 	var why *wire.Error
 	var edit *store.Op // gives a streamed message the text that the hook wants

@@ -30,6 +30,10 @@ func (c *Clients) Send(s *gateway.Session, f *wire.Frame) {
 	*a.m = wire.Forward{} // frees the memory that it shared with f
 }
 
+func (c *Clients) ScreensMessages(s *gateway.Session) bool {
+	return c.Policy.ScreensMessages(s, wire.ToClient)
+}
+
 // send sends a.m, which is the message in f.
 func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 	now := clock.Now()

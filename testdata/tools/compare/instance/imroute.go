@@ -3,10 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
-
 	"imroute/node"
 	"imroute/node/client"
+	"strings"
 )
 
 type onImroute struct{ node *node.Node }

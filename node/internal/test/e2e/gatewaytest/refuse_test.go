@@ -1,6 +1,7 @@
 package gatewaytest
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -64,6 +65,21 @@ func TestSenderLearnsOfARefusal(t *testing.T) {
 		r, _ := sender.SendTo(s.Ctx, client.ToGroup("fleet"), []byte("no"), client.WithAck(wire.AckClient))
 		if r.Count != 0 || r.Missed != 3 {
 			t.Errorf("to a group: %+v", r)
+		}
+	})
+}
+
+func TestRefusalCarriesNoTextPastTheHook(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Found("n1", func(cfg *node.Config) {
+			cfg.Hooks.BeforeMessage = func(context.Context, *node.PendingMessage) error { return nil }
+		})
+		cfg, user := testcluster.DialConfig("screened", n)
+		cfg.OnMessage = refuseAsTold
+		c.Must(c.TryDial(cfg, user))
+		r, _ := c.Dial("ann", n).Send(c.Ctx, "screened", []byte("spam"), client.WithAck(wire.AckClient))
+		if r.Code != wire.Refused || strings.Contains(r.Text, "spam") {
+			t.Errorf("got %+v, want a refusal without the client's text", r)
 		}
 	})
 }
