@@ -130,10 +130,13 @@ func (c *devCluster) shellExamples(t *testing.T) {
 	needPrograms(t, "curl")
 	for range 2 {
 		bob := c.connectBob(t)
-		for _, name := range []string{"build/backends.md", "mqtt/backends.md", "operate/store.md"} {
+		for _, name := range []string{"build/backends.md", "operate/store.md"} {
 			for _, script := range blocks(t, name, "sh") {
 				c.run(t, script)
 			}
+		}
+		for _, script := range blocks(t, "mqtt/overview.md", "sh")[mqttTutorialSteps:] {
+			c.run(t, script)
 		}
 		bob.await(t, regexp.MustCompile(`tidy up`))
 		bob.end(t)

@@ -11,11 +11,15 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
+// mqttTutorialSteps is the number of shell blocks in the tutorial of docs/mqtt/overview.md. The later ones
+// are for "imctl dev".
+const mqttTutorialSteps = 4
+
 // TestMQTTTutorial does what docs/mqtt/overview.md says, with a free port.
 func TestMQTTTutorial(t *testing.T) {
 	tier.Long(t, "starts a node")
 	needPrograms(t, "openssl", "mosquitto_pub", "mosquitto_sub")
-	steps := blocks(t, "mqtt/overview.md", "sh")
+	steps := blocks(t, "mqtt/overview.md", "sh")[:mqttTutorialSteps]
 	c := &devCluster{dir: t.TempDir(), addrs: strings.NewReplacer()}
 	c.run(t, steps[0])
 	node := open(context.WithoutCancel(t.Context()), t, c.dir, strings.Replace(steps[1], ":8883", ":0", 1))

@@ -32,7 +32,7 @@ func TestLongTokenOfASlotPassesASmallPayloadLimit(t *testing.T) {
 }
 
 func TestSlotsPageHasValidFrames(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/slots.md")
+	page, err := os.ReadFile("../../node/hold/PROTOCOL.md")
 	frames := regexp.MustCompile(`(?m)^([<>]) (\{.*\})`).FindAllSubmatch(page, -1)
 	if len(frames) == 0 {
 		t.Fatalf("the page has no frames: %v", err)

@@ -2,5 +2,5 @@
 //
 // Each check names the statements that it shows, and runs with clients on two nodes.
 // TestEveryStatementIsCovered fails for a statement that has neither a check nor a line in
-// docs/mqtt/conformance.md.
+// README.md.
 package conformance

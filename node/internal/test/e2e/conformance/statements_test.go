@@ -46,7 +46,7 @@ func allStatements(t *testing.T, v packet.Version) (all []string) {
 	return slices.DeleteFunc(all, func(s string) bool { return v == packet.V5 && s == gapInV5 })
 }
 
-const manual = "../../../../../docs/mqtt/conformance.md"
+const manual = "README.md"
 
 // explained returns the statements in the manual's rows "| version | statements | why |".
 func explained(t *testing.T, v packet.Version) (all []string) {

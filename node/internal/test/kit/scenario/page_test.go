@@ -12,7 +12,11 @@ func TestTheProtocolPageNamesOnlyScenariosThatExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions := regexp.MustCompile(`\*Scenarios? [^*]+\*`).FindAllString(string(page), -1)
+	views, err := os.ReadFile(root + "testdata/scenarios/inbox/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mentions := regexp.MustCompile(`\*Scenarios? [^*]+\*`).FindAllString(string(page)+string(views), -1)
 	if len(mentions) == 0 {
 		t.Fatal("the page names no scenario")
 	}
