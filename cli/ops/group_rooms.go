@@ -2,8 +2,8 @@ package ops
 
 import (
 	"context"
+	"encoding/json/jsontext"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"

@@ -1,11 +1,10 @@
 package ops
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/cli/clitest"
 	"imroute/node/admin"

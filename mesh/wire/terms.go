@@ -1,11 +1,10 @@
 package wire
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Terms are what a stored message may have from StreamRevision on. All but Data are for open messages.

@@ -127,10 +127,10 @@ func (w *webKey) public() (any, error) {
 		return certifiedKey(der)
 	}
 	bare := jwkset.JWKMarshal{
-		KTY: jwkset.KTY(w.Type), CRV: jwkset.CRV(w.Curve),
+		KTY: jwkset.Kty(w.Type), CRV: jwkset.Crv(w.Curve),
 		N: rawURL(w.N), E: rawURL(w.E), X: rawURL(w.X), Y: rawURL(w.Y),
 	}
-	jwk, err := jwkset.NewJWKFromMarshal(bare, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
+	jwk, err := jwkset.NewJWKFromMarshal(bare, jwkset.JWKReadOptions{Validate: jwkset.JWKValidateOptions{SkipAll: true}})
 	if err != nil {
 		return nil, fmt.Errorf("it is no usable key of type %.16q: %w", w.Type, err)
 	}

@@ -19,11 +19,11 @@ import (
 // jwks returns a set with one key, as an issuer serves it.
 func jwks(t *testing.T, key any, about jwkset.JWKMetadataOptions) []byte {
 	t.Helper()
-	jwk, err := jwkset.NewJWKFromKey(key, jwkset.JWKOptions{Metadata: about, Marshal: jwkset.JWKMarshalOptions{Private: true}})
+	jwk, err := jwkset.NewJWKFromKey(key, jwkset.JWKOptions{Metadata: about})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := json.Marshal(jwkset.JWKSMarshal{Keys: []jwkset.JWKMarshal{jwk.Marshal()}})
+	b, err := json.Marshal(jwkset.JWKSMarshal{Keys: []jwkset.JWKMarshal{jwk.MarshalPrivate()}})
 	if err != nil {
 		t.Fatal(err)
 	}

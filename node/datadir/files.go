@@ -2,13 +2,12 @@ package datadir
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
-
-	jsonv2 "github.com/go-json-experiment/json"
 
 	"imroute/mesh/wire"
 )

@@ -90,7 +90,6 @@ install_debian() {
 	at_least 3.11 python3 --version
 	has systemd-analyze || from_debian systemd
 	has promtool || unpack prometheus ./usr/bin/prometheus ./usr/bin/promtool
-	has redis-server || { from_debian redis-tools && ln -s /usr/bin/redis-check-rdb /usr/local/bin/redis-server; } # one program with two names
 	has mosquitto || unpack mosquitto ./usr/sbin/mosquitto
 }
 

@@ -11,6 +11,11 @@ import (
 	"imroute/raftfsm"
 )
 
+var (
+	_ ownership.RefusalReceipt = (*Router)(nil)
+	_ ownership.RefusalReceipt = (*inbound)(nil)
+)
+
 // deliver gives m, from a sender here or on another node, to the session that holds the recipient's
 // id. It returns None if the session took m. The lease, the incarnation and the epoch must hold.
 func (r *Router) deliver(m *wire.Forward, to receipts, cork *ownership.Cork) wire.Code {

@@ -1,10 +1,9 @@
 package server
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/mesh/wire"
 )

@@ -1,12 +1,11 @@
 package server
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"runtime"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/node/admin"
 )

@@ -3,11 +3,10 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"

@@ -45,10 +45,11 @@ var edits = []edit{
 	// Random numbers come from the seed. A map from outside of the bubble may be used inside.
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if r := orderRandom(); r != nil { return r.next() }"},
 	{"runtime/rand.go", "func maps_rand() uint64 {", "$0 if orderEnv.seed != 0 && orderRandom() == nil { return orderEnv.seed }"},
-	{"runtime/rand.go", "mp.cheaprand = rand()", "mp.cheaprand = bootstrapRand()"},
+	{"runtime/rand.go", "mp.cheaprand = uint32(rand())", "mp.cheaprand = uint32(bootstrapRand())"},
+	{"runtime/rand.go", "mp.cheaprand64 = rand()", "mp.cheaprand64 = bootstrapRand()"},
 	{"runtime/select.go", "cheaprandn(", "randn("},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = rand32()"},
-	{"runtime/alg.go", "bootstrapRand()", "orderMix(uint64(i + 1))"},
+	{"internal/runtime/maps/runtime_alg.go", "bootstrapRand()", "uint64(i + 1) * 0x9e3779b97f4a7c15"},
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "\n//go:linkname orderFill\nfunc orderFill([]byte) bool\n$0 if orderFill(b) { return }"},
 
 	// Real time does not show.
@@ -68,8 +69,10 @@ var edits = []edit{
 	{"runtime/select.go", "func (c *hchan) sortkey() uintptr {", "$0 if orderEnv.seed != 0 { return c.serial }"},
 	{"internal/runtime/maps/runtime.go", "func rand() uint64\n", "$0\n//go:linkname hashKey\nfunc hashKey(*abi.MapType, unsafe.Pointer, uintptr) uintptr\n"},
 	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime_faststr.go", "typ.Hasher(", "hashKey(typ, "},
+	{
+		"internal/runtime/maps/runtime_fast64.go", "if memHashAESImplemented && UseAeshash {",
+		"if typ.Key.Pointers() { k := key; hash = hashKey(typ, abi.NoEscape(unsafe.Pointer(&k)), m.seed) } else $0",
+	},
 	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/sync/hashtriemap.go", "type hashFunc ", "//go:linkname hashKey\nfunc hashKey(*abi.MapType, unsafe.Pointer, uintptr) uintptr\n$0"},

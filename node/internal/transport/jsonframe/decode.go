@@ -2,11 +2,11 @@ package jsonframe
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"math"
 	"strings"
 	"unsafe"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/segmentio/asm/base64"
 
 	"imroute/mesh/wire"

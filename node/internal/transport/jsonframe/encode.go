@@ -6,11 +6,10 @@
 package jsonframe
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/mesh/wire"
 )
