@@ -80,6 +80,7 @@ type Clients struct {
 
 var (
 	// The router finds these on a sender.
+	_ routing.Session    = (*gateway.Session)(nil)
 	_ routing.Hider      = (*gateway.Session)(nil)
 	_ routing.Restricted = (*gateway.Session)(nil)
 )
