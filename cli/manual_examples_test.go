@@ -83,7 +83,7 @@ func TestManualExamples(t *testing.T) {
 var programAndOutput = regexp.MustCompile("(?s)```go\n(package main\n.*?)```\n\n```\n(.*?)```")
 
 func (c *devCluster) goExamples(t *testing.T) {
-	for _, name := range []string{"start/first-client.md", "start/first-go-program.md", "build/conversations.md"} {
+	for _, name := range []string{"start/first-cluster.md", "build/go-programs.md", "build/conversations.md"} {
 		m := programAndOutput.FindStringSubmatch(readText(t, "../docs/"+name))
 		if m == nil {
 			t.Fatalf("%s has no program that is followed by its output", name)
@@ -116,7 +116,7 @@ func (c *devCluster) javaScriptExample(t *testing.T) {
 	defer bob.end(t)
 	// Node.js imports no URL, so it gets a copy of what the node serves.
 	const url = "http://127.0.0.1:7902/v1/imroute.js"
-	script := strings.Replace(blocks(t, "start/first-client.md", "js")[0], url, "./imroute.mjs", 1) + "process.exit(0);\n"
+	script := strings.Replace(blocks(t, "start/first-cluster.md", "js")[0], url, "./imroute.mjs", 1) + "process.exit(0);\n"
 	if err := os.WriteFile(filepath.Join(c.dir, "page.mjs"), []byte(c.addrs.Replace(script)), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
 
 	"imroute/cli/internal/help"
 	"imroute/cli/kit"
@@ -33,7 +32,7 @@ const generatedMark = "<!-- `make docs` generates the rest of this page. -->\n"
 
 func TestManualReference(t *testing.T) {
 	pages := map[string]func(*testing.T, *manualPage){
-		"commands.md": commandsPage, "codes.md": codesPage, "metrics.md": metricsPage, "http-api.md": httpPage,
+		"commands.md": commandsPage, "codes.md": codesPage, "metrics.md": metricsPage,
 	}
 	for name, generate := range pages {
 		t.Run(name, func(t *testing.T) {
@@ -256,31 +255,5 @@ func metricsPage(t *testing.T, p *manualPage) {
 	p.table("metric", "type", "label", "meaning")
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		p.row(rows[name]...)
-	}
-}
-
-func httpPage(t *testing.T, p *manualPage) {
-	var api struct {
-		Paths map[string]map[string]struct {
-			Summary    string
-			Scope      string `yaml:"x-scope"`
-			Parameters []struct{ Name, In string }
-		}
-	}
-	if err := yaml.Unmarshal([]byte(readText(t, "../node/admin/openapi.yaml")), &api); err != nil {
-		t.Fatal(err)
-	}
-	p.table("call", "query", "scope", "what it does")
-	for _, path := range slices.Sorted(maps.Keys(api.Paths)) {
-		for _, method := range slices.Sorted(maps.Keys(api.Paths[path])) {
-			call := api.Paths[path][method]
-			var query []string
-			for _, param := range call.Parameters {
-				if param.In == "query" {
-					query = append(query, param.Name)
-				}
-			}
-			p.row("`"+strings.ToUpper(method)+" "+path+"`", strings.Join(query, ", "), call.Scope, call.Summary)
-		}
 	}
 }

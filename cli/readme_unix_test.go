@@ -200,10 +200,10 @@ func TestRenameModule(t *testing.T) {
 		t.Fatalf("%v\n%s", err, rename.said())
 	}
 	for file, want := range map[string]string{
-		"cli/imctl/main.go":          `"example.org/acme/imroute/cli"`,
-		"docs/start/first-client.md": "-require example.org/acme/imroute@",
-		"docs/build/use-chat.md":     `from "imroute/ai/react"`,
-		"cli/internal/dist/wheel.go": `"imroute/py.typed"`,
+		"cli/imctl/main.go":           `"example.org/acme/imroute/cli"`,
+		"docs/start/first-cluster.md": "-require example.org/acme/imroute@",
+		"docs/build/use-chat.md":      `from "imroute/ai/react"`,
+		"cli/internal/dist/wheel.go":  `"imroute/py.typed"`,
 	} {
 		if !strings.Contains(readText(t, filepath.Join(dir, file)), want) {
 			t.Errorf("%s lacks %s", file, want)

@@ -71,7 +71,7 @@ func workspace(t *testing.T, from string, patterns ...string) string {
 
 func inManual(t *testing.T, command string) {
 	t.Helper()
-	page, err := os.ReadFile("../../../../../docs/build/generated-clients.md")
+	page, err := os.ReadFile("../../../../../docs/build/backends.md")
 	if err != nil || !strings.Contains(string(page), command+"\n") {
 		t.Fatalf("the manual lacks the command %q: %v", command, err)
 	}
