@@ -202,7 +202,7 @@ func TestRenameModule(t *testing.T) {
 	for file, want := range map[string]string{
 		"cli/imctl/main.go":           `"example.org/acme/imroute/cli"`,
 		"docs/start/first-cluster.md": "-require example.org/acme/imroute@",
-		"docs/build/use-chat.md":      `from "imroute/ai/react"`,
+		"docs/start/ai-assistant.md":  `from "imroute/ai/react"`,
 		"cli/internal/dist/wheel.go":  `"imroute/py.typed"`,
 	} {
 		if !strings.Contains(readText(t, filepath.Join(dir, file)), want) {

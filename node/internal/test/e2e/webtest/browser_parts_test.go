@@ -31,7 +31,7 @@ func (c modelCall) readFile(url string) {
 	c.finish(`{"tool_calls":[{"index":0,"id":"c1","type":"function","function":`+function+`}]}`, "tool_calls")
 }
 
-// TestBrowserParts runs the guide's app with the worker of message-parts.md, and each version of the AI SDK.
+// TestBrowserParts runs the guide's app with the worker of streams.md, and each version of the AI SDK.
 func TestBrowserParts(t *testing.T) {
 	testpython.Interpreter(t)
 	browser, dir := startBrowser(t), t.TempDir()

@@ -31,7 +31,7 @@ func TestGuideHasTheAssistantExample(t *testing.T) {
 		example.Write(code)
 	}
 	block := regexp.MustCompile("(?s)```(?:python|jsx)\n(.*?)```")
-	for _, page := range []string{"start/ai-assistant.md", "build/message-parts.md"} {
+	for _, page := range []string{"start/ai-assistant.md", "build/streams.md"} {
 		guide, err := os.ReadFile("../../../../../docs/" + page)
 		must(t, err)
 		blocks := block.FindAllStringSubmatch(string(guide), -1)
