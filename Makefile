@@ -47,7 +47,7 @@ demo: ## build imctl without the profile, and start three nodes on this machine
 sdk: ## join node/web/sdk into node/web/imroute.js
 	$(GO) run ./node/web/internal/bundle
 
-docs: ## write the generated pages of the manual anew
+docs: ## write the generated tables anew: result codes, faults, mutations, and the flags that the Helm chart knows
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 	$(GO) test -count=1 -run '^TestPageOf' ./node/internal/test/faults -update-pages
 

@@ -42,6 +42,11 @@ func TestManPages(t *testing.T) {
 	if err != nil || !strings.Contains(string(start), `\-\-bootstrap`) || strings.Contains(string(start), `parent\-pipe`) {
 		t.Fatalf("%v\n%s", err, start)
 	}
+	for topic, want := range map[string]string{"exit-codes": "no quorum", "environment": "IMCTL_ADDR"} {
+		if page := readText(t, filepath.Join(dir, "imctl-"+topic+".1")); !strings.Contains(page, want) {
+			t.Errorf("the man page on %s lacks %q:\n%s", topic, want, page)
+		}
+	}
 	tier.Long(t, "has groff read the pages")
 	if _, err := exec.LookPath("groff"); err != nil {
 		t.Skip("groff is not installed")

@@ -28,7 +28,6 @@ var foreignSpans = []string{
 	"--force-conflicts",        // of Helm
 	"--values",                 // of Helm
 	"--reuse-values",           // of Helm
-	"imctl runs a node of an imroute cluster and operates the cluster.",
 }
 
 // TestManualNamesRealCommands checks the commands and flags in the prose and examples of every page.

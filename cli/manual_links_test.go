@@ -94,6 +94,8 @@ func TestNamedPathsExist(t *testing.T) {
 		anyPath  = regexp.MustCompile("`(?:\\./)?([\\w-][\\w.-]*/[\\w./-]*)`")
 		rootPath = regexp.MustCompile("[`\\s](?:\\./)?((?:cli|docs|mesh|node|raftfsm|testdata)/[\\w./-]*\\w)")
 		foreign  = []string{"dist/", "testing/synctest"}
+		// These pages are for contributors, like those in docs/develop.
+		besideCode = []string{"node/README.md", "cli/internal/dist/RELEASING.md", "testdata/formats/README.md", "testdata/scenarios/README.md"}
 	)
 	files := projectFiles(t)
 	checked := 0
@@ -102,7 +104,7 @@ func TestNamedPathsExist(t *testing.T) {
 			continue
 		}
 		patterns := []*regexp.Regexp{rootPath}
-		if strings.HasPrefix(name, "docs/develop/") || name == "node/README.md" {
+		if strings.HasPrefix(name, "docs/develop/") || slices.Contains(besideCode, name) {
 			patterns = append(patterns, anyPath)
 		}
 		text := readText(t, "../"+name)
@@ -126,12 +128,64 @@ func TestNamedPathsExist(t *testing.T) {
 	}
 }
 
+// manualPages returns the pages of the manual, as paths from docs.
+func manualPages(t *testing.T) (pages []string) {
+	t.Helper()
+	for _, name := range projectFiles(t) {
+		if page, inManual := strings.CutPrefix(name, "docs/"); inManual && path.Ext(page) == ".md" {
+			pages = append(pages, page)
+		}
+	}
+	return pages
+}
+
 func TestManualIndexHasEveryPage(t *testing.T) {
 	index := readText(t, "../docs/README.md")
-	for _, name := range projectFiles(t) {
-		page, inManual := strings.CutPrefix(name, "docs/")
-		if inManual && path.Ext(page) == ".md" && page != "README.md" && !strings.Contains(index, "]("+page+")") {
+	for _, page := range manualPages(t) {
+		if page != "README.md" && !strings.Contains(index, "]("+page+")") {
 			t.Errorf("docs/README.md lacks %s", page)
+		}
+	}
+}
+
+func TestManualStaysSmall(t *testing.T) {
+	const maxPages = 45
+	if n := len(manualPages(t)); n > maxPages {
+		t.Errorf("the manual has %d pages, want at most %d: add to the page of the topic instead", n, maxPages)
+	}
+}
+
+func TestHintsNameRealHeadings(t *testing.T) {
+	var headings []string
+	for _, page := range manualPages(t) {
+		for _, m := range heading.FindAllStringSubmatch(readText(t, "../docs/"+page), -1) {
+			headings = append(headings, m[1])
+		}
+	}
+	hint := regexp.MustCompile(`see '([^']+)' in the manual`)
+	checked := 0
+	for name, source := range sourceFiles(t) {
+		for _, m := range hint.FindAllStringSubmatch(source, -1) {
+			if !slices.Contains(headings, m[1]) {
+				t.Errorf("%s refers to %q, which is no heading in the manual", name, m[1])
+			}
+			checked++
+		}
+	}
+	if checked == 0 {
+		t.Error("no hint refers to the manual")
+	}
+}
+
+func TestMonitoringNamesRealMetrics(t *testing.T) {
+	facts := metricFacts(t, sourceFiles(t))
+	named := regexp.MustCompile("`(imroute_\\w+)`").FindAllStringSubmatch(readText(t, "../docs/operate/monitoring.md"), -1)
+	if len(named) == 0 {
+		t.Fatal("docs/operate/monitoring.md names no metric")
+	}
+	for _, m := range named {
+		if !slices.ContainsFunc(facts, func(fact string) bool { return strings.HasPrefix(fact, m[1]+" ") }) {
+			t.Errorf("docs/operate/monitoring.md names the metric %s, which does not exist", m[1])
 		}
 	}
 }

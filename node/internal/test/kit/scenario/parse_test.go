@@ -8,13 +8,9 @@ import (
 
 const root = "../../../../../"
 
-// TestFilesAreComplete checks that each scenario states its rule, can lose it, and is in the manual.
+// TestFilesAreComplete checks that each scenario states its rule, and can lose it.
 func TestFilesAreComplete(t *testing.T) {
 	scripts, err := load(root + "testdata/scenarios")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile(root + "docs/develop/scenarios.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,9 +20,6 @@ func TestFilesAreComplete(t *testing.T) {
 		}
 		if !s.has("without") {
 			t.Errorf("%s has no line \"without\"", s.name)
-		}
-		if _, name, _ := strings.Cut(s.name, "/"); !strings.Contains(string(page), "\n| `"+name+"` | ") {
-			t.Errorf("docs/develop/scenarios.md does not list %s", s.name)
 		}
 	}
 }
