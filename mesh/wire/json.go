@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -277,9 +278,10 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 		return errors.New("not valid UTF-8")
 	}
 	var m map[string]json.RawMessage
-	err := json.Unmarshal(b, &m)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("not a JSON object: %w", syntax)
+	// Only the fields that are read must be text: a program's own may have half of a surrogate pair.
+	err := jsonv2.Unmarshal(b, &m, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("not a JSON object: %w", syntax.Err)
 	} else if err != nil {
 		return errors.New("not a JSON object")
 	}
@@ -310,28 +312,37 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	var text, b64 string
-	if raw := m["payload"]; raw != nil && raw[0] != '"' {
-		text = string(raw)
-	} else if err := readJSON(raw, &text); err != nil {
-		return fmt.Errorf("payload: %w", err)
-	}
-	if err := readJSON(m["payload_b64"], &b64); err != nil {
-		return fmt.Errorf("payload_b64: %w", err)
-	}
-	if m["payload"] != nil && m["payload_b64"] != nil {
-		return errors.New("payload: give either payload or payload_b64")
-	}
-	if text != "" {
-		f.Payload = []byte(text)
-	} else if f.Payload, err = base64.StdEncoding.DecodeString(b64); err != nil {
-		return errors.New("payload_b64: not standard base64 with padding")
-	}
-	if len(f.Payload) == 0 {
-		f.Payload = nil
-	}
-	return nil
+	f.Payload, err = readPayloadJSON(m["payload"], m["payload_b64"])
+	return err
 }
+
+// readPayloadJSON returns nil for an empty payload. Both values are valid JSON or nil.
+func readPayloadJSON(text, encoded json.RawMessage) (payload []byte, err error) {
+	switch {
+	case text != nil && encoded != nil:
+		return nil, errors.New("payload: give either payload or payload_b64")
+	case text != nil && text[0] != '"':
+		return text, nil
+	case text != nil:
+		if payload, err = jsontext.AppendUnquote(nil, text); err != nil {
+			return nil, fmt.Errorf("payload: %w", errHalfPair)
+		}
+	case encoded != nil:
+		var b64 string
+		if err := readJSON(encoded, &b64); err != nil {
+			return nil, fmt.Errorf("payload_b64: %w", err)
+		}
+		if payload, err = base64.StdEncoding.DecodeString(b64); err != nil {
+			return nil, errors.New("payload_b64: not standard base64 with padding")
+		}
+	}
+	if len(payload) == 0 {
+		return nil, nil
+	}
+	return payload, nil
+}
+
+var errHalfPair = errors.New("half of a surrogate pair is no text")
 
 // readBundleJSON refuses only a value that is too long. Anything else but slot numbers may be a program's own field.
 func readBundleJSON(raw json.RawMessage, slots *[]uint32) error {
@@ -357,7 +368,7 @@ func readJSON(raw json.RawMessage, field any) (err error) {
 	switch field.(type) {
 	case *string, *[]string, *[]Ref, *[]Reaction: // encoding/json would put U+FFFD in its place
 		if bytes.Contains(raw, []byte(`\u`)) && !jsontext.Value(raw).IsValid(jsontext.AllowDuplicateNames(true)) {
-			return errors.New("half of a surrogate pair is no text")
+			return errHalfPair
 		}
 	}
 	switch v := field.(type) {
