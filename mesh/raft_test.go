@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -34,12 +35,7 @@ func (r *recorder) Apply(l *raft.Log) any {
 func (r *recorder) has(s string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, l := range r.log {
-		if l == s {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(r.log, s)
 }
 
 func (r *recorder) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.New("not needed here") }

@@ -22,7 +22,7 @@ type crowdOptions struct {
 }
 
 func newCrowdCmd(a *kit.App) *cobra.Command {
-	o := &crowdOptions{runOptions: runOptions{App: a}}
+	o := &crowdOptions{App: a}
 	c := &cobra.Command{
 		Use: "crowd", Short: "Run a chat service at full size, and kill a node",
 		Long: `Crowd spreads --clients connections over its own cluster. On average, each client sends an

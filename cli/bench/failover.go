@@ -37,7 +37,7 @@ type failoverOptions struct {
 }
 
 func newFailoverCmd(a *kit.App) *cobra.Command {
-	o := &failoverOptions{runOptions: runOptions{App: a}}
+	o := &failoverOptions{App: a}
 	c := &cobra.Command{
 		Use: "failover", Short: "Measure how long clients are offline after their node is killed",
 		Long: `Failover connects many clients to one node of its own cluster, kills that node, and measures how long

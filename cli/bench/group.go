@@ -30,7 +30,7 @@ const (
 )
 
 func newGroupCmd(a *kit.App) *cobra.Command {
-	o := &groupCommand{runOptions: runOptions{App: a}}
+	o := &groupCommand{App: a}
 	c := &cobra.Command{
 		Use: "group", Short: "Measure throughput and latency of messages to a large group",
 		Long: `Group spreads --members clients over all nodes, and lets one more client send to their group. Its

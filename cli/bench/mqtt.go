@@ -36,7 +36,7 @@ type mqttCommand struct {
 }
 
 func newMQTTCmd(a *kit.App) *cobra.Command {
-	o := &mqttCommand{runOptions: runOptions{App: a}}
+	o := &mqttCommand{App: a}
 	c := &cobra.Command{
 		Use: "mqtt", Short: "Measure any MQTT broker",
 		Long: `Mqtt loads its own cluster, or any MQTT 3.1.1 broker at --addr: HOST:PORT, tls://HOST:PORT, or with

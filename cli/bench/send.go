@@ -23,7 +23,7 @@ type sendCommand struct {
 }
 
 func newSendCmd(a *kit.App) *cobra.Command {
-	o := &sendCommand{runOptions: runOptions{App: a}}
+	o := &sendCommand{App: a}
 	c := &cobra.Command{
 		Use: "send", Short: "Measure throughput and latency of messages between many clients",
 		Long: `Send connects --pairs senders to one node and as many recipients to another. It measures messages per

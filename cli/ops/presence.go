@@ -27,7 +27,7 @@ type presenceWatchOptions struct {
 }
 
 func newPresenceWatchCmd(a *kit.App) *cobra.Command {
-	o := &presenceWatchOptions{LoginOptions: kit.LoginOptions{App: a}}
+	o := &presenceWatchOptions{App: a}
 	c := &cobra.Command{
 		Use: "watch CLIENT...", SuggestFor: []string{"online", "who"}, Short: "Print which of these clients are online, then every change, until Ctrl-C",
 		Long: `Watch prints the state of each client, then every change, one line each. A user id without "/"

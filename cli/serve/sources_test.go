@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,9 +26,7 @@ func startWith(t *testing.T, env map[string]string, config string, args ...strin
 		return nil, errors.New("the test needs no node")
 	})
 	w.Env = map[string]string{"IMROUTE_CONFIG": saved(t, config), "IMROUTE_DATA": filepath.Join(w.Dir, "d")}
-	for name, value := range env {
-		w.Env[name] = value
-	}
+	maps.Copy(w.Env, env)
 	_, _, report = w.Run(append([]string{"node", "start", "--name", "n1", "--bootstrap"}, args...)...)
 	return got, report
 }

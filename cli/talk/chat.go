@@ -25,7 +25,7 @@ type chatOptions struct {
 }
 
 func NewChatCmd(a *kit.App) *cobra.Command {
-	o := &chatOptions{LoginOptions: kit.LoginOptions{App: a}}
+	o := &chatOptions{App: a}
 	c := &cobra.Command{
 		Use: "chat --as NAME [--room ROOM]", Short: "Chat with everybody in a room",
 		Long: `Chat joins a room, shows who comes and goes, prints what others say, and sends each line that you

@@ -23,7 +23,7 @@ type connectOptions struct {
 }
 
 func newConnectCmd(a *kit.App) *cobra.Command {
-	o := &connectOptions{LoginOptions: kit.LoginOptions{App: a}}
+	o := &connectOptions{App: a}
 	c := &cobra.Command{
 		Use: "connect --as CLIENT", SuggestFor: []string{"login", "listen", "subscribe"}, Short: "Connect as a client and print messages until Ctrl-C",
 		Long: `Connect logs in and prints each message on one line; line ends in a message are shown as \n. It

@@ -20,7 +20,7 @@ type requestOptions struct {
 }
 
 func newRequestCmd(a *kit.App) *cobra.Command {
-	o := &requestOptions{sendOptions: sendOptions{LoginOptions: kit.LoginOptions{App: a}}}
+	o := &requestOptions{App: a}
 	c := &cobra.Command{
 		Use: "request SERVICE TEXT|-", Short: "Send a request to a service and print the answer",
 		Long: `Request sends one request to one instance of a service, or to a client with --client, and prints

@@ -61,7 +61,7 @@ func (o *sendOptions) address() (to client.Address, err error) {
 }
 
 func newSendCmd(a *kit.App) *cobra.Command {
-	o := &sendOptions{LoginOptions: kit.LoginOptions{App: a}}
+	o := &sendOptions{App: a}
 	c := &cobra.Command{
 		Use: "send --to CLIENT TEXT|-", SuggestFor: []string{"publish", "message"}, Short: "Send a message to one client or to many, and print the result",
 		Long: `Send prints the result of a message, the recipient's node and the round-trip time. TEXT may be "-"

@@ -23,7 +23,7 @@ type serveOptions struct {
 }
 
 func newServeCmd(a *kit.App) *cobra.Command {
-	o := &serveOptions{LoginOptions: kit.LoginOptions{App: a}}
+	o := &serveOptions{App: a}
 	c := &cobra.Command{
 		Use: "serve SERVICE [-- PROGRAM [ARG]...]", Short: "Run an instance of a service until Ctrl-C: echo requests, or run a program for each",
 		Long: `Serve answers requests to a service. The cluster spreads requests over all instances. Without a

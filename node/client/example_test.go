@@ -95,8 +95,7 @@ func Example() {
 	fmt.Printf("%s: %s, %v\n", msg.From, msg.Payload, err)
 
 	_, err = c.Send(ctx, "bob", []byte("hello"), client.WithTimeout(10*time.Second))
-	var refused *wire.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*wire.Error](err); ok {
 		fmt.Println("bob is", refused.Code)
 	}
 	// Output:

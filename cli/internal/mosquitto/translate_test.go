@@ -4,6 +4,7 @@ package mosquitto
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -174,9 +175,7 @@ func TestTranslate(t *testing.T) {
 	for _, c := range translations {
 		t.Run(c.name, func(t *testing.T) {
 			files := map[string]string{"mosquitto.conf": c.conf}
-			for name, text := range c.files {
-				files[name] = text
-			}
+			maps.Copy(files, c.files)
 			dir := folder(t, files)
 			r, err := Translate(filepath.Join(dir, "mosquitto.conf"))
 			if err != nil {

@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -62,9 +63,7 @@ func TestRouterKeepsToGrants(t *testing.T) {
 				}
 			}
 			catchUp := func() { // called with the rig locked
-				for id, r := range late {
-					g.routes[id] = r
-				}
+				maps.Copy(g.routes, late)
 			}
 			g.truth = func(id string) (quorum.Location, error) {
 				catchUp()

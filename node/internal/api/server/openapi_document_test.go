@@ -16,7 +16,7 @@ func (d *document) at(v any) map[string]any {
 	m, _ := v.(map[string]any)
 	for m != nil && m["$ref"] != nil {
 		at := any(d.root)
-		for _, part := range strings.Split(strings.TrimPrefix(m["$ref"].(string), "#/"), "/") {
+		for part := range strings.SplitSeq(strings.TrimPrefix(m["$ref"].(string), "#/"), "/") {
 			at = at.(map[string]any)[part]
 		}
 		m, _ = at.(map[string]any)
