@@ -104,7 +104,7 @@ test-long: ## the third tier, with the race detector and the programs of "make t
 race: ## all tests with the race detector
 	@$(TESTALL) "-race -tags long -timeout 60m ./..."
 
-scenarios: build ## run the scenarios for SDKs against the command DRIVER; see docs/develop/scenarios.md
+scenarios: build ## run the scenarios for SDKs against the command DRIVER; see testdata/scenarios/README.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./node/internal/test/kit/scenario/run -imctl ./imctl $(ARGS) $(DRIVER)
 
 fuzz: ## run each fuzz target for FUZZTIME

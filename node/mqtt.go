@@ -19,7 +19,7 @@ import (
 // MQTTOptions configure MQTT at a node.
 type MQTTOptions struct {
 	// Listeners are URLs of listeners beside Config.MQTT, or in its place: mqtt://:1883 is plain, mqtts://:8883 has
-	// TLS, and ws:// and wss:// are for WebSocket. docs/mqtt/listeners.md has their options.
+	// TLS, and ws:// and wss:// are for WebSocket. docs/mqtt/overview.md#listeners has their options.
 	Listeners []string
 
 	// ClientCA is a PEM file with the authorities of client certificates. A client with such a

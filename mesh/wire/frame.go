@@ -153,7 +153,7 @@ const (
 type Frame struct {
 	Type Type `cbor:"-"`
 
-	// These are about sessions that share a connection: see docs/reference/slots.md.
+	// These are about sessions that share a connection: see node/hold/PROTOCOL.md.
 	Slots     Flag   `cbor:"120,keyasint,omitempty"` // login, welcome: the connection carries slots
 	Fenced    Flag   `cbor:"121,keyasint,omitempty"` // likewise: they are held under a lease
 	Rebalance Flag   `cbor:"125,keyasint,omitempty"` // declare: other instances release their ids beyond the average

@@ -7,7 +7,7 @@ import (
 )
 
 // SlotPrefix stands in place of the type in a binary frame of a slot. The slot's number follows in four bytes,
-// and then the frame's type and fields. docs/reference/slots.md has the rules.
+// and then the frame's type and fields. node/hold/PROTOCOL.md has the rules.
 const SlotPrefix = 45
 
 const slotBytes = 1 + 4

@@ -1,5 +1,5 @@
 // Package client is the Go SDK of imroute. A Client connects one client id to a cluster, and
-// reconnects until it is closed or told to stop. docs/start/first-client.md is the guide for applications.
+// reconnects until it is closed or told to stop. docs/start/first-cluster.md#a-first-client is the guide for applications.
 //
 // Promised:
 //   - Every Send with an ack mode ends: with the result from the cluster, or with a typed error

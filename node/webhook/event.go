@@ -1,5 +1,5 @@
 // Package webhook is for a back end in Go that receives imroute's webhooks. [Verify] checks the signature of a
-// request, and [Event] is one of the events in its body. The guide is docs/build/webhooks.md.
+// request, and [Event] is one of the events in its body. The guide is docs/build/hooks.md#webhooks.
 package webhook
 
 import (

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// These are the parts of the binary form that a holder needs. docs/reference/protocol.md and slots.md have all.
+// These are the parts of the binary form that a holder needs. docs/reference/protocol.md and node/hold/PROTOCOL.md have all.
 const (
 	typeLogin, typeWelcome, typeSend, typeDeliver, typeAck, typeResult = 1, 2, 4, 5, 6, 7
 	typeWaiting, typeKick, typeBye, typeSlot                           = 3, 10, 12, 45

@@ -1,4 +1,4 @@
-"""Reads the parts of a stored message. docs/build/message-parts.md describes the format.
+"""Reads the parts of a stored message. docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
 
 Parts have the form that the AI SDK gives them. Other clients choose their data, so whatever is
 malformed is skipped.

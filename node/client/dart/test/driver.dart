@@ -1,4 +1,4 @@
-/// The driver of the scenarios, without its input and output: see docs/develop/scenarios.md.
+/// The driver of the scenarios, without its input and output: see testdata/scenarios/README.md.
 library;
 
 import 'dart:async';

@@ -2,7 +2,7 @@
 //
 // Such a connection has no login and no id, so it asks for bundles in its first ping.
 //
-// Its slots follow docs/reference/slots.md, with two differences. Credit
+// Its slots follow node/hold/PROTOCOL.md, with two differences. Credit
 // counts the bytes of all frames of a slot, so that an id buffers as much as a client does. And the node reports a
 // loss through the program's own lease, which ends in Mux.Lose. node/hold/DESIGN.md has the reasons.
 package slotmux

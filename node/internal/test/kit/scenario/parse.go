@@ -16,7 +16,7 @@ type script struct {
 	steps []step
 }
 
-// step is one line of a script. docs/develop/scenarios.md explains the verbs.
+// step is one line of a script. testdata/scenarios/README.md explains the verbs.
 type step struct {
 	line int
 	text string

@@ -1,6 +1,6 @@
 // Package scenario runs the scenarios in testdata/scenarios against the driver of an SDK. It starts
 // real nodes, and gives each client a proxy that reads its frames and injects faults.
-// docs/develop/scenarios.md describes drivers and the language of the files.
+// testdata/scenarios/README.md describes drivers and the language of the files.
 package scenario
 
 import (

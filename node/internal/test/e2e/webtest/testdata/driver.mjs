@@ -1,5 +1,5 @@
 // @ts-check
-// The driver of the JavaScript SDK for the scenarios: see docs/develop/scenarios.md. With --binary, all its
+// The driver of the JavaScript SDK for the scenarios: see testdata/scenarios/README.md. With --binary, all its
 // clients ask for the binary form.
 
 /** @import { Config, Conversation, Message, Outgoing, Store, Stream, Summary, Thread } from "../../../../../web/imroute.js" */

@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
-/** Lets the runner of docs/develop/scenarios.md control the SDK. It uses only the public API. */
+/** Lets the runner of testdata/scenarios/README.md control the SDK. It uses only the public API. */
 public final class Driver {
   static final long TIMEOUT_MILLIS = 60_000;
 
