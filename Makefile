@@ -257,7 +257,7 @@ wheel: ## write only the Python package to dist/
 maven: $(if $(filter tools,$(MAKECMDGOALS)),tools-jvm) ## write only the Maven repository to dist/maven
 	@rm -rf dist/maven; if command -v $(MAVEN) >/dev/null && $(JVM) $(if $(STRICT),checked-repository,repository); then \
 		mkdir -p dist && cp -R node/client/jvm/target/repository dist/maven && echo dist/maven; \
-		else $(call missing,the Maven repository was not built: it needs Maven and JDK 17); fi
+		else $(call missing,the Maven repository was not built: it needs JDK 25 and Maven 3.10); fi
 
 pgo: build ## renew the compiler's profile from a mix of work, on an idle machine; about two minutes
 	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/tools/pgo $(ARGS) ./imctl $(PROFILE)

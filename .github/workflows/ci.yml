@@ -38,10 +38,17 @@ jobs:
           fetch-depth: 0 # tests build the earlier releases
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v5 # Debian's is too old. The image has Go, and Debian has JDK 17 and Python 3.11
+      - uses: actions/setup-node@v5 # Debian's is too old. The image has Go, and Debian has Python 3.11
         with:
           node-version: "20.20"
           package-manager-cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -93,9 +93,14 @@ install_debian() {
 	has mosquitto || unpack mosquitto ./usr/sbin/mosquitto
 }
 
+# Neither Debian nor conda-forge has this version of Maven.
 install_jvm() {
-	if can_apt && ! has javac mvn; then from_debian default-jdk-headless maven; fi
-	at_least 17 javac --version
+	if ! has javac mvn; then
+		echo "install JDK 25 and Maven 3.10 to build the SDK for the JVM" >&2
+		[ -z "${STRICT:-}" ] || exit 1
+	fi
+	at_least 25 javac --version
+	at_least 3.10 mvn --batch-mode --version
 }
 
 install_dart() {

@@ -106,9 +106,9 @@ func TestToolsRefuseOldPrograms(t *testing.T) {
 		{"node", "v20.9.0", false},
 		{"node", "v20.19.0", true},
 		{"node", "v24.1.0", true},
-		{"javac", "javac 11.0.2", false},
+		{"javac", "javac 21.0.2", false},
 		{"javac", "", false}, // JDK 8 prints its version only as part of an error
-		{"javac", "javac 21", true},
+		{"javac", "javac 25", true},
 		{"dart", "Dart SDK version: 3.6.2 (stable)", false},
 		{"dart", "Dart SDK version: 3.12.1 (stable)", true},
 	} {

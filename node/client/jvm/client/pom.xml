@@ -16,7 +16,7 @@
     <!-- With "release" 8, javac warns about JSpecify's annotations. animal-sniffer checks the API. -->
     <maven.compiler.source>8</maven.compiler.source>
     <maven.compiler.target>8</maven.compiler.target>
-    <maven.compiler.testRelease>17</maven.compiler.testRelease>
+    <maven.compiler.testRelease>25</maven.compiler.testRelease>
   </properties>
 
   <dependencies>
@@ -29,12 +29,12 @@
       <!-- Only its streaming reader and writer are used, which need no reflection. -->
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.13.2</version>
+      <version>2.15.0</version>
     </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
-      <version>1.0.0</version>
+      <version>1.0.1</version>
     </dependency>
     <dependency>
       <groupId>com.squareup.okhttp3</groupId>
@@ -67,7 +67,7 @@
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>animal-sniffer-maven-plugin</artifactId>
-            <version>1.28</version>
+            <version>1.29.1</version>
             <configuration>
               <signature>
                 <groupId>net.sf.androidscents.signature</groupId>

@@ -12,6 +12,7 @@
   <description>A chat that runs in any number of instances</description>
 
   <properties>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.install.skip>true</maven.install.skip>
     <maven.javadoc.skip>true</maven.javadoc.skip>

@@ -12,12 +12,19 @@
   <name>imroute-spring-boot-starter</name>
   <description>Routes messages among the WebSockets of all instances of a Spring Boot app</description>
 
+  <properties>
+    <!-- One jar serves Spring Boot 2.7 to 4, on each Java from 17 on. -->
+    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.testRelease>25</maven.compiler.testRelease>
+    <spring-boot-3.version>3.5.16</spring-boot-3.version>
+  </properties>
+
   <dependencyManagement>
     <dependencies>
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>${spring-boot.version}</version>
+        <version>${spring-boot-3.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -58,7 +65,7 @@
       <!-- Spring Boot 4 has moved it here. -->
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
-      <version>${spring-boot-4.version}</version>
+      <version>${spring-boot.version}</version>
       <optional>true</optional>
       <exclusions>
         <exclusion>
@@ -84,7 +91,7 @@
             <path>
               <groupId>org.springframework.boot</groupId>
               <artifactId>spring-boot-configuration-processor</artifactId>
-              <version>${spring-boot.version}</version>
+              <version>${spring-boot-3.version}</version>
             </path>
           </annotationProcessorPaths>
         </configuration>

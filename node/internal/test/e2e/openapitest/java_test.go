@@ -42,7 +42,7 @@ func TestJava(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, dir, javac+classes+" -sourcepath "+source+" "+strings.Join(all, " "))
-	run(t, dir, javac+classes+" --release 17 -Xlint:all,-path,-classfile -Werror BackEnd.java Hooks.java")
+	run(t, dir, javac+classes+" --release 25 -Xlint:all,-path,-classfile -Werror BackEnd.java Hooks.java")
 	useBackEnd(t, dir, "java", quick, "-cp", classes, "BackEnd")
 }
 

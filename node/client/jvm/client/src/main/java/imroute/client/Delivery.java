@@ -80,13 +80,12 @@ final class Delivery {
         acks.flushSoon(this);
       }
     } else if (acknowledge || recipient.slot != 0) {
-      shared.loop.dispatch(
-          () -> {
-            if (acknowledge) {
-              recipient.write(ackOf(frame));
-            }
-            recipient.returnCredit();
-          });
+      shared.loop.dispatch(() -> {
+        if (acknowledge) {
+          recipient.write(ackOf(frame));
+        }
+        recipient.returnCredit();
+      });
     }
     release();
   }

@@ -384,12 +384,11 @@ public abstract class Endpoint {
     if (!post(future, start)) {
       shared.release(weight);
     } else if (call.wantsAnswer) {
-      future.whenComplete(
-          (answer, error) -> {
-            if (future.isCancelled()) {
-              loop.post(() -> session.calls.cancel(call));
-            }
-          });
+      future.whenComplete((answer, error) -> {
+        if (future.isCancelled()) {
+          loop.post(() -> session.calls.cancel(call));
+        }
+      });
     }
     return future;
   }
@@ -426,11 +425,10 @@ public abstract class Endpoint {
   /** Runs a task of the application in the loop, or fails its future if the loop has ended. */
   boolean post(CompletableFuture<?> future, Runnable task) {
     boolean posted =
-        loop.dispatch(
-            () -> {
-              used();
-              task.run();
-            });
+        loop.dispatch(() -> {
+          used();
+          task.run();
+        });
     if (!posted) {
       future.completeExceptionally(whyEnded());
     }

@@ -260,20 +260,19 @@ public final class Held extends Endpoint {
   }
 
   private void open(Slots.Slot slot, IdKind of) {
-    session.receiver.tell(
-        none -> {
-          Frame outcome = step(FAILED).put("text", "the id could not be opened");
-          try {
-            if (isHeld()) {
-              session.receiver.listener = Objects.requireNonNull(of.opener.open(this), "listener");
-              outcome = step(READY).putInt("timeout_ms", options.finishMillis);
-            }
-          } finally {
-            Frame step = outcome;
-            activeAt = Loop.now();
-            loop.post(() -> slot.write(step));
-          }
-        });
+    session.receiver.tell(none -> {
+      Frame outcome = step(FAILED).put("text", "the id could not be opened");
+      try {
+        if (isHeld()) {
+          session.receiver.listener = Objects.requireNonNull(of.opener.open(this), "listener");
+          outcome = step(READY).putInt("timeout_ms", options.finishMillis);
+        }
+      } finally {
+        Frame step = outcome;
+        activeAt = Loop.now();
+        loop.post(() -> slot.write(step));
+      }
+    });
     releaseIfIdle(of.idleMillis, of.idleMillis);
   }
 
@@ -298,12 +297,11 @@ public final class Held extends Endpoint {
   private void finish(Slots.Slot slot, long millis) {
     owedAtSeal = session.receiver.waiting.owedBegun();
     loop.after(millis - millis / 5, this::stopHandling);
-    session.receiver.tell(
-        listener -> {
-          if (isHeld()) {
-            listener.onFinish();
-          }
-        });
+    session.receiver.tell(listener -> {
+      if (isHeld()) {
+        listener.onFinish();
+      }
+    });
     session.receiver.afterQueued(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
   }
 

@@ -255,12 +255,11 @@ public final class Holder implements AutoCloseable {
   private void closeIfEmpty() {
     ImrouteException why = endedBy;
     if (why != null && all.isEmpty() && finishing.isEmpty()) {
-      connector.close(
-          () -> {
-            connected.fail(loop, why);
-            ended.complete(loop, why);
-            loop.stop();
-          });
+      connector.close(() -> {
+        connected.fail(loop, why);
+        ended.complete(loop, why);
+        loop.stop();
+      });
     }
   }
 

@@ -211,13 +211,12 @@ public final class Imroute extends Endpoint implements AutoCloseable {
    * in half a second, or without a connection, the client logs in again without a pause.
    */
   public void checkNow() {
-    loop.post(
-        () -> {
-          connector.checkNow();
-          if (state == State.RESTING && (outbox.hasPending() || marks.hasPending())) {
-            used();
-          }
-        });
+    loop.post(() -> {
+      connector.checkNow();
+      if (state == State.RESTING && (outbox.hasPending() || marks.hasPending())) {
+        used();
+      }
+    });
   }
 
   /**
@@ -226,19 +225,18 @@ public final class Imroute extends Endpoint implements AutoCloseable {
    * foreground, it checks its connection at once, and catches up.
    */
   public void setInBackground(boolean background) {
-    loop.post(
-        () -> {
-          if (background == inBackground) {
-            return;
-          }
-          inBackground = background;
-          flushViews();
-          reportVisibility();
-          if (!background) {
-            connector.checkNow();
-          }
-          used();
-        });
+    loop.post(() -> {
+      if (background == inBackground) {
+        return;
+      }
+      inBackground = background;
+      flushViews();
+      reportVisibility();
+      if (!background) {
+        connector.checkNow();
+      }
+      used();
+    });
   }
 
   private void reportVisibility() {
@@ -277,18 +275,17 @@ public final class Imroute extends Endpoint implements AutoCloseable {
    * further message.
    */
   public void shutdown() {
-    loop.post(
-        () -> {
-          Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
-          loop.after(CLOSE_MILLIS, end);
-          flushViews();
-          Runnable finishConfirmed =
-              () -> {
-                session.sendsReceipts = false;
-                afterWork(end);
-              };
-          records.afterWrites(() -> afterWork(finishConfirmed));
-        });
+    loop.post(() -> {
+      Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
+      loop.after(CLOSE_MILLIS, end);
+      flushViews();
+      Runnable finishConfirmed =
+          () -> {
+            session.sendsReceipts = false;
+            afterWork(end);
+          };
+      records.afterWrites(() -> afterWork(finishConfirmed));
+    });
   }
 
   /** Runs a task once the listener has had what waits now, and the calls have their results. */
@@ -316,11 +313,10 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     flushViews();
     session.end(why);
     setState(State.ENDED);
-    connector.close(
-        () -> {
-          announceEnd(why, () -> {});
-          loop.stop();
-        });
+    connector.close(() -> {
+      announceEnd(why, () -> {});
+      loop.stop();
+    });
   }
 
   private final class Events implements Connector.Owner {

@@ -249,12 +249,11 @@ final class Link {
     @Override
     public void onOpen(WebSocket webSocket, Response response) {
       opened = true;
-      loop.post(
-          () -> {
-            if (!ended) {
-              events.opened(Link.this);
-            }
-          });
+      loop.post(() -> {
+        if (!ended) {
+          events.opened(Link.this);
+        }
+      });
     }
 
     @Override

@@ -71,14 +71,13 @@ public final class MessageStream {
   /** Adds text, without waiting. It has no effect once the stream is {@link #done}. */
   public void write(String text) {
     Objects.requireNonNull(text, "text");
-    loop.post(
-        () -> {
-          String whole = halfCharacter + text;
-          int length = whole.length();
-          int cut = length > 0 && Character.isHighSurrogate(whole.charAt(length - 1)) ? 1 : 0;
-          halfCharacter = whole.substring(length - cut);
-          add(ByteString.encodeUtf8(whole.substring(0, length - cut)));
-        });
+    loop.post(() -> {
+      String whole = halfCharacter + text;
+      int length = whole.length();
+      int cut = length > 0 && Character.isHighSurrogate(whole.charAt(length - 1)) ? 1 : 0;
+      halfCharacter = whole.substring(length - cut);
+      add(ByteString.encodeUtf8(whole.substring(0, length - cut)));
+    });
   }
 
   /** Ends the message, and returns {@link #done}. */
@@ -107,12 +106,11 @@ public final class MessageStream {
   private CompletableFuture<@Nullable Void> close(boolean failed) {
     CompletableFuture<@Nullable Void> future = done();
     boolean posted =
-        loop.post(
-            () -> {
-              failing |= failed && !ending;
-              ending = true;
-              sendNext(false);
-            });
+        loop.post(() -> {
+          failing |= failed && !ending;
+          ending = true;
+          sendNext(false);
+        });
     if (!posted) {
       future.completeExceptionally(endpoint.whyEnded());
     }

@@ -80,11 +80,10 @@ public final class MessageThread {
 
   /** Sends a failed message of the outbox again, after the others. */
   public void retry(String key) {
-    client.loop.post(
-        () -> {
-          client.used();
-          client.outbox.retry(with, key);
-        });
+    client.loop.post(() -> {
+      client.used();
+      client.outbox.retry(with, key);
+    });
   }
 
   /** Removes a message from the outbox. One that is under way may still be stored. */
@@ -113,11 +112,10 @@ public final class MessageThread {
   public CompletableFuture<@Nullable Void> markRead() {
     CompletableFuture<Long> upTo = new CompletableFuture<>();
     client.post(upTo, () -> findLastRead(upTo));
-    return upTo.thenCompose(
-        seq ->
-            seq == 0
-                ? CompletableFuture.<@Nullable Void>completedFuture(null)
-                : client.markRead(with, seq));
+    return upTo.thenCompose(seq ->
+        seq == 0
+            ? CompletableFuture.<@Nullable Void>completedFuture(null)
+            : client.markRead(with, seq));
   }
 
   private void findLastRead(CompletableFuture<Long> upTo) {

@@ -29,13 +29,12 @@ final class Observers<T> {
 
     void show(T state) {
       if (unseen.getAndSet(state) == null) {
-        queue.execute(
-            () -> {
-              T latest = unseen.getAndSet(null);
-              if (latest != null && !closed) {
-                callback.accept(latest);
-              }
-            });
+        queue.execute(() -> {
+          T latest = unseen.getAndSet(null);
+          if (latest != null && !closed) {
+            callback.accept(latest);
+          }
+        });
       }
     }
 

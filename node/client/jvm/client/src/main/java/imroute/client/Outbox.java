@@ -146,21 +146,19 @@ final class Outbox {
     Entry entry = new Entry(to, Long.toHexString(Shared.random()), text);
     CompletableFuture<String> future = new CompletableFuture<>();
     entry.awaitsOwner = session.epoch() == 0;
-    records.disk.execute(
-        () -> {
-          ImrouteException refusal = admit(entry);
-          if (refusal != null) {
-            loop.report(refusal); // few applications wait for the future
-            loop.fail(future, refusal);
-            return;
-          }
-          loop.post(
-              () -> {
-                whenAdded.run();
-                add(entry);
-              });
-          loop.complete(future, entry.key);
-        });
+    records.disk.execute(() -> {
+      ImrouteException refusal = admit(entry);
+      if (refusal != null) {
+        loop.report(refusal); // few applications wait for the future
+        loop.fail(future, refusal);
+        return;
+      }
+      loop.post(() -> {
+        whenAdded.run();
+        add(entry);
+      });
+      loop.complete(future, entry.key);
+    });
     return future;
   }
 
@@ -421,15 +419,14 @@ final class Outbox {
   /** Returns the entries of all conversations that are not stored, the oldest first. */
   List<Outgoing> unsent() {
     Map<Long, Outgoing> byOrder = new TreeMap<>();
-    entries.forEach(
-        (to, queue) -> {
-          ImrouteException obstacle = obstacle(to);
-          for (Entry entry : queue) {
-            if (!entry.removed) {
-              byOrder.put(entry.order, entry.show(obstacle));
-            }
-          }
-        });
+    entries.forEach((to, queue) -> {
+      ImrouteException obstacle = obstacle(to);
+      for (Entry entry : queue) {
+        if (!entry.removed) {
+          byOrder.put(entry.order, entry.show(obstacle));
+        }
+      }
+    });
     return Collections.unmodifiableList(new ArrayList<>(byOrder.values()));
   }
 }

@@ -16,14 +16,13 @@ final class Outcome<T extends @Nullable Object> {
 
   CompletableFuture<T> future() {
     CompletableFuture<T> copy = new CompletableFuture<>();
-    source.whenComplete(
-        (value, error) -> {
-          if (error == null) {
-            copy.complete(value);
-          } else {
-            copy.completeExceptionally(error);
-          }
-        });
+    source.whenComplete((value, error) -> {
+      if (error == null) {
+        copy.complete(value);
+      } else {
+        copy.completeExceptionally(error);
+      }
+    });
     return copy;
   }
 
@@ -34,11 +33,10 @@ final class Outcome<T extends @Nullable Object> {
 
   void complete(Loop loop, @Nullable T value, Runnable then) {
     if (decide()) {
-      loop.workers.execute(
-          () -> {
-            source.complete(value);
-            then.run();
-          });
+      loop.workers.execute(() -> {
+        source.complete(value);
+        then.run();
+      });
     }
   }
 

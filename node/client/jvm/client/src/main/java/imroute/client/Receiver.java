@@ -75,18 +75,17 @@ final class Receiver {
 
   void tell(int weight, Event event) {
     shared.incoming.add(weight);
-    queue.execute(
-        () -> {
-          try {
-            if (!closed) {
-              event.tell(listener);
-            }
-          } catch (Exception e) {
-            shared.loop.report(e);
-          } finally {
-            shared.incoming.remove(weight);
-          }
-        });
+    queue.execute(() -> {
+      try {
+        if (!closed) {
+          event.tell(listener);
+        }
+      } catch (Exception e) {
+        shared.loop.report(e);
+      } finally {
+        shared.incoming.remove(weight);
+      }
+    });
   }
 
   void tellEnd(ImrouteException why) {
@@ -191,19 +190,18 @@ final class Receiver {
   void deliverStored(Channel from, Delivery delivery, Consumer<Boolean> then) {
     Message message = new Message(delivery.frame, delivery.payload, session);
     retain(delivery);
-    queue.execute(
-        () -> {
-          if (!admits(message)) {
+    queue.execute(() -> {
+      if (!admits(message)) {
+        settle(from, delivery, false);
+        return;
+      }
+      handle(
+          message,
+          handled -> {
             settle(from, delivery, false);
-            return;
-          }
-          handle(
-              message,
-              handled -> {
-                settle(from, delivery, false);
-                then.accept(handled);
-              });
-        });
+            then.accept(handled);
+          });
+    });
   }
 
   private void retain(Delivery delivery) {
@@ -270,12 +268,11 @@ final class Receiver {
 
   private void await(CompletionStage<?> stage, Consumer<Boolean> then) {
     CompletableFuture<Boolean> outcome = new CompletableFuture<>();
-    stage.whenComplete(
-        (value, error) -> {
-          if (outcome.complete(error == null) && error != null) {
-            shared.loop.report(Outcome.unwrap(error));
-          }
-        });
+    stage.whenComplete((value, error) -> {
+      if (outcome.complete(error == null) && error != null) {
+        shared.loop.report(Outcome.unwrap(error));
+      }
+    });
     awaited = outcome;
     if (abandoned) {
       outcome.complete(false);

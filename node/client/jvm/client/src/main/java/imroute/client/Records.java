@@ -108,20 +108,19 @@ final class Records {
 
   /** Reads the storage before any other use. The loop gets the outcome. */
   void load(Runnable onLoaded, Consumer<ImrouteException> onFailure) {
-    disk.execute(
-        () -> {
-          try {
-            if (storage != null) {
-              storage.load().forEach(this::decode);
-            }
-            knowsAllKeys = true;
-            owner = owners.getOrDefault(loginKey(), provisional);
-            loop.post(() -> session.assume(user(), owner.substring(owner.indexOf('/') + 1)));
-            loop.post(onLoaded);
-          } catch (Throwable e) {
-            loop.post(() -> onFailure.accept(failure(e)));
-          }
-        });
+    disk.execute(() -> {
+      try {
+        if (storage != null) {
+          storage.load().forEach(this::decode);
+        }
+        knowsAllKeys = true;
+        owner = owners.getOrDefault(loginKey(), provisional);
+        loop.post(() -> session.assume(user(), owner.substring(owner.indexOf('/') + 1)));
+        loop.post(onLoaded);
+      } catch (Throwable e) {
+        loop.post(() -> onFailure.accept(failure(e)));
+      }
+    });
   }
 
   private void decode(String key, String value) {
@@ -173,12 +172,11 @@ final class Records {
   /** Returns the account's loaded records of one kind by their keys, each only once. */
   Map<String, Frame> take(String prefix) {
     Map<String, Frame> taken = new HashMap<>();
-    loaded.forEach(
-        (key, record) -> {
-          if (key.startsWith(prefix) && owns(record.getString("owner")) && has(key)) {
-            taken.put(key, record);
-          }
-        });
+    loaded.forEach((key, record) -> {
+      if (key.startsWith(prefix) && owns(record.getString("owner")) && has(key)) {
+        taken.put(key, record);
+      }
+    });
     loaded.keySet().removeAll(taken.keySet());
     return taken;
   }
@@ -283,23 +281,22 @@ final class Records {
   /** Removes the account's records, and saves no further one. Any thread may call this. */
   CompletableFuture<@Nullable Void> erase() {
     CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
-    disk.execute(
-        () -> {
-          writing.writeLock().lock();
-          erased = true;
-          writing.writeLock().unlock();
-          try {
-            removeOwn(key -> !key.equals(loginKey()));
-            if (!knowsAllKeys) {
-              throw new IOException("it could not be read at the start");
-            }
-            remove(loginKey()); // last, so that the next client could finish the job offline
-            loop.workers.execute(() -> done.complete(null));
-          } catch (Throwable e) {
-            loop.report(failure(e));
-            loop.fail(done, failure(e));
-          }
-        });
+    disk.execute(() -> {
+      writing.writeLock().lock();
+      erased = true;
+      writing.writeLock().unlock();
+      try {
+        removeOwn(key -> !key.equals(loginKey()));
+        if (!knowsAllKeys) {
+          throw new IOException("it could not be read at the start");
+        }
+        remove(loginKey()); // last, so that the next client could finish the job offline
+        loop.workers.execute(() -> done.complete(null));
+      } catch (Throwable e) {
+        loop.report(failure(e));
+        loop.fail(done, failure(e));
+      }
+    });
     return done;
   }
 }

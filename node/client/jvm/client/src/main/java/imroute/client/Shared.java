@@ -151,11 +151,10 @@ final class Shared {
     }
 
     private void fail(ImrouteException why) {
-      finish(
-          () -> {
-            loop.report(why);
-            failed.accept(why);
-          });
+      finish(() -> {
+        loop.report(why);
+        failed.accept(why);
+      });
     }
 
     private void finish(Runnable answer) {

@@ -90,12 +90,11 @@ final class Sync {
       send();
       return;
     }
-    views.readEarly(
-        () -> {
-          if (channel == session.channel()) {
-            send();
-          }
-        });
+    views.readEarly(() -> {
+      if (channel == session.channel()) {
+        send();
+      }
+    });
   }
 
   /** Sends sync, if there is a login. */
@@ -260,11 +259,10 @@ final class Sync {
     saved.remove(positionKey(from));
     long at = position;
     for (String adopted : saved.keySet()) {
-      session.receiver.tell(
-          listener -> { // in this queue, no later position is saved first
-            save(from, at);
-            from.remove(adopted);
-          });
+      session.receiver.tell(listener -> { // in this queue, no later position is saved first
+        save(from, at);
+        from.remove(adopted);
+      });
     }
   }
 

@@ -50,12 +50,11 @@ final class Watches {
     }
 
     private void tell(Watcher<T> watcher, T value) {
-      session.receiver.tell(
-          listener -> {
-            if (!watcher.closed) {
-              watcher.callback.accept(value);
-            }
-          });
+      session.receiver.tell(listener -> {
+        if (!watcher.closed) {
+          watcher.callback.accept(value);
+        }
+      });
     }
   }
 

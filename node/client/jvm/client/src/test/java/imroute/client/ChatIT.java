@@ -85,11 +85,10 @@ final class ChatIT {
 
     // An observer skips states while it is slow, so the loop waits until it has seen the first one.
     CompletableFuture<ThreadState> shown = new CompletableFuture<>();
-    bob.loop.post(
-        () -> {
-          thread.observe(Runnable::run, shown::complete);
-          bob.loop.post(() -> shown.orTimeout(Await.MILLIS, TimeUnit.MILLISECONDS).join());
-        });
+    bob.loop.post(() -> {
+      thread.observe(Runnable::run, shown::complete);
+      bob.loop.post(() -> shown.orTimeout(Await.MILLIS, TimeUnit.MILLISECONDS).join());
+    });
     assertTrue(Await.result(shown).getMessages().isEmpty());
   }
 

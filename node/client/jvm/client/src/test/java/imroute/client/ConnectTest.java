@@ -58,10 +58,9 @@ final class ConnectTest {
   @Test
   void aCallNamesWhyThereIsNoConnection() throws Exception {
     OkHttpClient http =
-        resolving(
-            host -> {
-              throw new UnknownHostException(host);
-            });
+        resolving(host -> {
+          throw new UnknownHostException(host);
+        });
     try (Imroute client =
         Imroute.builder()
             .url("ws://chat.test/ws?key=secret")
@@ -85,9 +84,8 @@ final class ConnectTest {
             new SSLPeerUnverifiedException(""), "another host name",
             new SSLException(""), "scheme ws://",
             new ConnectException(), "this address")
-        .forEach(
-            (error, text) ->
-                assertTrue(DialErrors.of(url, error, null).toString().contains(text), text));
+        .forEach((error, text) ->
+            assertTrue(DialErrors.of(url, error, null).toString().contains(text), text));
   }
 
   @Test
@@ -147,17 +145,16 @@ final class ConnectTest {
 
   /** Names that begin with "gone" get no answer. The others are the loopback address. */
   private static OkHttpClient withGoneHosts(CountDownLatch testEnded) {
-    return resolving(
-        host -> {
-          try {
-            if (host.startsWith("gone")) {
-              testEnded.await();
-            }
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
-          return List.of(InetAddress.getByName("127.0.0.1"));
-        });
+    return resolving(host -> {
+      try {
+        if (host.startsWith("gone")) {
+          testEnded.await();
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+      return List.of(InetAddress.getByName("127.0.0.1"));
+    });
   }
 
   @Test
@@ -181,13 +178,12 @@ final class ConnectTest {
   @Test
   void aSlowNodeGetsItsTurnAfterAQuickOneHasRefusedTheToken() throws Exception {
     OkHttpClient http =
-        resolving(
-            host -> {
-              if (host.equals("far.test")) { // the latency of the line
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2 * Race.STAGGER_MILLIS));
-              }
-              return List.of(InetAddress.getByName("127.0.0.1"));
-            });
+        resolving(host -> {
+          if (host.equals("far.test")) { // the latency of the line
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2 * Race.STAGGER_MILLIS));
+          }
+          return List.of(InetAddress.getByName("127.0.0.1"));
+        });
     String far = node.url().replace("127.0.0.1", "far.test");
     try (FakeNode keyless = new FakeNode()) {
       keyless.lacksKey = true;
@@ -228,12 +224,11 @@ final class ConnectTest {
   private int dialsOfALogin(long latencyMillis) throws Exception {
     AtomicInteger dials = new AtomicInteger();
     OkHttpClient http =
-        resolving(
-            host -> {
-              dials.incrementAndGet();
-              LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(latencyMillis));
-              return List.of(InetAddress.getByName("127.0.0.1"));
-            });
+        resolving(host -> {
+          dials.incrementAndGet();
+          LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(latencyMillis));
+          return List.of(InetAddress.getByName("127.0.0.1"));
+        });
     String a = node.url().replace("127.0.0.1", "a.test");
     String b = node.url().replace("127.0.0.1", "b.test");
     try (Imroute client = Imroute.builder().url(a).url(b).okHttp(http).client("ann").start()) {

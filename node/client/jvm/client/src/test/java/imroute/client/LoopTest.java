@@ -72,10 +72,9 @@ final class LoopTest {
   @Test
   void anErrorDoesNotEndTheLoop() throws Exception {
     for (int i = 0; i < 2; i++) {
-      loop.post(
-          () -> {
-            throw new StackOverflowError();
-          });
+      loop.post(() -> {
+        throw new StackOverflowError();
+      });
       assertEquals(StackOverflowError.class, Await.next(errors).getClass());
     }
   }
@@ -92,11 +91,10 @@ final class LoopTest {
     CountDownLatch blocked = new CountDownLatch(30);
     CompletableFuture<Boolean> goOn = new CompletableFuture<>();
     for (int i = 0; i < 30; i++) {
-      loop.workers.execute(
-          () -> {
-            blocked.countDown();
-            goOn.join();
-          });
+      loop.workers.execute(() -> {
+        blocked.countDown();
+        goOn.join();
+      });
     }
     blocked.await();
     goOn.complete(true);

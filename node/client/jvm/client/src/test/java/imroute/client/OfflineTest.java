@@ -61,11 +61,10 @@ final class OfflineTest {
     CompletableFuture<String> own = new CompletableFuture<>();
     token = own;
     Imroute.Builder builder = Imroute.builder().url(node.url()).client(id).listener(message -> {});
-    builder.token(
-        () -> {
-          asked.complete(true);
-          return own.get();
-        });
+    builder.token(() -> {
+      asked.complete(true);
+      return own.get();
+    });
     Imroute client = builder.timeoutMillis(Await.MILLIS).storage(storage).saveViews().start();
     clients.add(client);
     Await.result(asked);

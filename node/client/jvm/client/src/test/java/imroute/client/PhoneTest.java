@@ -299,13 +299,12 @@ final class PhoneTest {
     BlockingQueue<String> texts = new LinkedBlockingQueue<>();
     start(
         ann()
-            .listener(
-                message -> {
-                  texts.add(message.getText());
-                  if (message.getText().equals("poison")) {
-                    throw new AssertionError("even an Error");
-                  }
-                }));
+            .listener(message -> {
+              texts.add(message.getText());
+              if (message.getText().equals("poison")) {
+                throw new AssertionError("even an Error");
+              }
+            }));
     FakeNode.Peer peer = node.accept();
     peer.write(live(1, "poison"));
     peer.write(live(1, "poison"));
@@ -343,13 +342,12 @@ final class PhoneTest {
   void aFailingTokenSourceIsAskedAgain() throws Exception {
     start(
         ann()
-            .token(
-                () -> {
-                  if (errors.isEmpty()) {
-                    throw new IOException("no network");
-                  }
-                  return "eyJ\n";
-                }));
+            .token(() -> {
+              if (errors.isEmpty()) {
+                throw new IOException("no network");
+              }
+              return "eyJ\n";
+            }));
     assertEquals("eyJ", node.accept().read("login").getString("token"));
   }
 

@@ -71,14 +71,13 @@ final class ReceiptsTest {
   void messagesThatAreReadTogetherShareOneWhichPrecedesTheBye() throws Exception {
     try (Imroute client = start()) {
       FakeNode.Peer peer = node.accept();
-      client.loop.post(
-          () -> {
-            Channel channel = Objects.requireNonNull(client.session.channel());
-            for (int id = 1; id <= 3; id++) {
-              client.session.receive(channel, direct(id));
-            }
-            channel.link.bye();
-          });
+      client.loop.post(() -> {
+        Channel channel = Objects.requireNonNull(client.session.channel());
+        for (int id = 1; id <= 3; id++) {
+          client.session.receive(channel, direct(id));
+        }
+        channel.link.bye();
+      });
       assertEquals(List.of(3L), acksBeforeBye(peer));
     }
   }

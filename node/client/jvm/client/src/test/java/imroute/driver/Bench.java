@@ -53,14 +53,13 @@ public final class Bench {
   private static void sendForever(Endpoint sender, Recipient to) {
     sender
         .send(to, PAYLOAD)
-        .whenComplete(
-            (result, error) -> {
-              if (error != null) {
-                error.printStackTrace();
-                System.exit(1);
-              }
-              ACKNOWLEDGED.increment();
-              sendForever(sender, to);
-            });
+        .whenComplete((result, error) -> {
+          if (error != null) {
+            error.printStackTrace();
+            System.exit(1);
+          }
+          ACKNOWLEDGED.increment();
+          sendForever(sender, to);
+        });
   }
 }

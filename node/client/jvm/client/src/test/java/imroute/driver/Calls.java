@@ -28,11 +28,10 @@ final class Calls {
     return switch (command.text("do")) {
       case "send" ->
           id.send(to, text, options(command))
-              .thenApply(
-                  result ->
-                      Map.of(
-                          "reason", result.getCode().getReason(),
-                          "seq", Reports.number(result.getSeq())));
+              .thenApply(result ->
+                  Map.of(
+                      "reason", result.getCode().getReason(),
+                      "seq", Reports.number(result.getSeq())));
       case "request" -> id.request(to, text).thenApply(answer -> Map.of("text", answer.getText()));
       case "serve" -> empty(id.serve(name, request -> serve(command, request)));
       case "join" -> empty(keep ? id.joinPersistently(name) : id.join(name));
@@ -83,18 +82,16 @@ final class Calls {
 
   private static CompletableFuture<List<Conversation>> pages(Endpoint id, long before, int limit) {
     return id.conversations(before, limit)
-        .thenCompose(
-            page -> {
-              List<Conversation> rows = new ArrayList<>(page.getConversations());
-              if (page.getNext() == 0) {
-                return CompletableFuture.completedFuture(rows);
-              }
-              return pages(id, page.getNext(), limit)
-                  .thenApply(
-                      later -> {
-                        rows.addAll(later);
-                        return rows;
-                      });
-            });
+        .thenCompose(page -> {
+          List<Conversation> rows = new ArrayList<>(page.getConversations());
+          if (page.getNext() == 0) {
+            return CompletableFuture.completedFuture(rows);
+          }
+          return pages(id, page.getNext(), limit)
+              .thenApply(later -> {
+                rows.addAll(later);
+                return rows;
+              });
+        });
   }
 }

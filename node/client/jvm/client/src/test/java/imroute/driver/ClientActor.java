@@ -64,9 +64,8 @@ final class ClientActor implements Driver.Actor, Listener {
       String name = connect.text("storage") + (connect.flag("tab") ? connect.text("client") : "");
       Map<String, String> values = STORAGES.computeIfAbsent(name, key -> new ConcurrentHashMap<>());
       if (connect.flag("damaged")) {
-        values.replaceAll(
-            (key, value) ->
-                key.startsWith("view-") ? value.substring(0, value.length() / 2) : value);
+        values.replaceAll((key, value) ->
+            key.startsWith("view-") ? value.substring(0, value.length() / 2) : value);
       }
       storage = new MemoryStorage(values);
       builder.storage(storage);

@@ -76,12 +76,11 @@ final class HolderActor implements Driver.Actor {
   private Held track(Held held) {
     ids.put(held.getId(), held);
     held.ended()
-        .thenAccept(
-            why -> {
-              if (held.getEpoch() != 0) {
-                connect.report("lost", Map.of("as", held.getId(), "reason", Driver.reason(why)));
-              }
-            });
+        .thenAccept(why -> {
+          if (held.getEpoch() != 0) {
+            connect.report("lost", Map.of("as", held.getId(), "reason", Driver.reason(why)));
+          }
+        });
     return held;
   }
 

@@ -20,12 +20,11 @@ final class Link implements AutoCloseable {
   }
 
   Link() throws IOException {
-    background(
-        () -> {
-          while (true) {
-            connect(listener.accept());
-          }
-        });
+    background(() -> {
+      while (true) {
+        connect(listener.accept());
+      }
+    });
   }
 
   String property() {
@@ -52,14 +51,13 @@ final class Link implements AutoCloseable {
 
   private static void background(Job job) {
     Thread thread =
-        new Thread(
-            () -> {
-              try {
-                job.run();
-              } catch (IOException e) {
-                // Its socket was closed.
-              }
-            });
+        new Thread(() -> {
+          try {
+            job.run();
+          } catch (IOException e) {
+            // Its socket was closed.
+          }
+        });
     thread.setDaemon(true);
     thread.start();
   }

@@ -21,9 +21,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.BeanPostProcessor;
-import org.springframework.boot.actuate.health.Health;
-import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.NestedExceptionUtils;
@@ -97,7 +97,7 @@ final class ShopIT {
   }
 
   private static Health health(ApplicationContext app) {
-    return app.getBean("imrouteHealthIndicator", HealthIndicator.class).health();
+    return requireNonNull(app.getBean("imrouteHealthIndicator", HealthIndicator.class).health());
   }
 
   private static String warning(ApplicationContext app) {
@@ -338,12 +338,9 @@ final class ShopIT {
     var app =
         start(
             new SpringApplicationBuilder(ShopApp.class)
-                .initializers(
-                    context ->
-                        context.getBeanFactory().registerSingleton("tokens", withoutTheClaim)));
-    until(
-        () ->
-            warning(app).contains("--client-sub-is-user")
-                && linesWith("--client-sub-is-user") == 1);
+                .initializers(context ->
+                    context.getBeanFactory().registerSingleton("tokens", withoutTheClaim)));
+    until(() ->
+        warning(app).contains("--client-sub-is-user") && linesWith("--client-sub-is-user") == 1);
   }
 }

@@ -46,12 +46,11 @@ final class Guide {
       }
       Held me = sockets.of(ws);
       me.send(Recipient.user(words[0]), me.getId() + ": " + words[1])
-          .whenComplete(
-              (result, error) -> {
-                if (error != null) {
-                  sockets.write(ws, new TextMessage(error.getMessage()));
-                }
-              });
+          .whenComplete((result, error) -> {
+            if (error != null) {
+              sockets.write(ws, new TextMessage("not sent: " + error.getMessage()));
+            }
+          });
     }
 
     @Override
@@ -163,14 +162,13 @@ final class Guide {
               var written = new CompletableFuture<Boolean>();
               channel
                   .writeAndFlush(new TextWebSocketFrame(m.getText()))
-                  .addListener(
-                      write -> {
-                        if (write.isSuccess()) {
-                          written.complete(true);
-                        } else {
-                          written.completeExceptionally(write.cause());
-                        }
-                      });
+                  .addListener(write -> {
+                    if (write.isSuccess()) {
+                      written.complete(true);
+                    } else {
+                      written.completeExceptionally(write.cause());
+                    }
+                  });
               return written;
             });
     id.ended().thenRun(channel::close);

@@ -121,10 +121,9 @@ public class ImrouteAutoConfiguration {
   /** A holder dials only once it has a token. */
   private static void keepOffline(Holder.Builder builder) {
     builder.timeoutMillis(1).onError(error -> {});
-    builder.token(
-        () -> {
-          throw new IOException("imroute.offline is set");
-        });
+    builder.token(() -> {
+      throw new IOException("imroute.offline is set");
+    });
   }
 
   /**

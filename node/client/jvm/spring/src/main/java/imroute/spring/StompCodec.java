@@ -54,21 +54,19 @@ final class StompCodec {
 
   static byte[] encode(boolean forUser, byte[] body, MessageHeaders headers) {
     Buffer out = new Buffer().writeByte(forUser ? 1 : 0).writeInt(body.length).write(body);
-    headers.forEach(
-        (name, value) -> {
-          for (int type = 0; type < TYPES.size(); type++) {
-            if (TYPES.get(type).of().isInstance(value) && !name.equals(MessageHeaders.TIMESTAMP)) {
-              writeHeader(out, type, name, value);
-            }
-          }
-        });
+    headers.forEach((name, value) -> {
+      for (int type = 0; type < TYPES.size(); type++) {
+        if (TYPES.get(type).of().isInstance(value) && !name.equals(MessageHeaders.TIMESTAMP)) {
+          writeHeader(out, type, name, value);
+        }
+      }
+    });
     if (headers.get(NATIVE_HEADERS) instanceof Map<?, ?> frame) {
-      frame.forEach(
-          (name, values) -> {
-            if (values instanceof List<?> list) {
-              list.forEach(value -> writeHeader(out, NATIVE, name, value));
-            }
-          });
+      frame.forEach((name, values) -> {
+        if (values instanceof List<?> list) {
+          list.forEach(value -> writeHeader(out, NATIVE, name, value));
+        }
+      });
     }
     return out.readByteArray();
   }

@@ -112,14 +112,13 @@ final class StompConnection implements StompRouter.Host {
       helloEpoch = own.getEpoch();
       helloAt = now() + HELLO_MILLIS;
       own.send(Recipient.user(user), "", OPTIONS)
-          .whenComplete(
-              (result, error) -> {
-                if (error != null && holder.getNode() != null) {
-                  LOG.warn("cannot look for other STOMP instances: " + error.getMessage());
-                }
-                // Their requests have left before their acknowledgements, but may arrive later.
-                firstHello.completeOnTimeout(true, TICK_MILLIS, MILLISECONDS);
-              });
+          .whenComplete((result, error) -> {
+            if (error != null && holder.getNode() != null) {
+              LOG.warn("cannot look for other STOMP instances: " + error.getMessage());
+            }
+            // Their requests have left before their acknowledgements, but may arrive later.
+            firstHello.completeOnTimeout(true, TICK_MILLIS, MILLISECONDS);
+          });
     }
     router.tick();
   }
@@ -153,13 +152,12 @@ final class StompConnection implements StompRouter.Host {
     Held own = holder.hold(id, ImrouteSockets.OWN_ID, this::receive);
     held = own;
     own.ended()
-        .thenAccept(
-            why -> {
-              if (!timer.isShutdown()) {
-                LOG.warn("STOMP messages cannot reach other instances: " + why.getMessage());
-                holdAt = now() + ANSWER_MILLIS;
-              }
-            });
+        .thenAccept(why -> {
+          if (!timer.isShutdown()) {
+            LOG.warn("STOMP messages cannot reach other instances: " + why.getMessage());
+            holdAt = now() + ANSWER_MILLIS;
+          }
+        });
   }
 
   /** The lock keeps the order when a new hold begins before the former one has finished. */

@@ -11,10 +11,9 @@ final class RestClientsTest {
   void aBuilderThatCannotBeExaminedDoesNotFailTheStart() {
     RestTemplateBuilder builder =
         new RestTemplateBuilder()
-            .requestFactory(
-                () -> {
-                  throw new NoClassDefFoundError("org/apache/hc/core5/http/HttpEntity");
-                });
+            .requestFactory(() -> {
+              throw new NoClassDefFoundError("org/apache/hc/core5/http/HttpEntity");
+            });
     assertSame(
         builder, new RestClients.ForBoot2().postProcessAfterInitialization(builder, "builder"));
   }

@@ -109,15 +109,14 @@ final class SocketsIT {
     try (ConfigurableApplicationContext app = Apps.start("--imroute.key-file=" + key)) {
       HealthIndicator indicator = app.getBean(HealthIndicator.class);
       Files.writeString(key, Base64.getEncoder().encodeToString(new byte[32]));
-      Apps.until(
-          () -> {
-            sockets(app)
-                .attach("rotated", message -> {})
-                .connected()
-                .handle((done, error) -> true)
-                .join();
-            return indicator.health().getStatus().equals(Status.DOWN);
-          });
+      Apps.until(() -> {
+        sockets(app)
+            .attach("rotated", message -> {})
+            .connected()
+            .handle((done, error) -> true)
+            .join();
+        return indicator.health().getStatus().equals(Status.DOWN);
+      });
       Files.writeString(key, right);
       Apps.until(() -> indicator.health().getStatus().equals(Status.UP));
     }
@@ -170,11 +169,10 @@ final class SocketsIT {
       await(sockets.attach("first", message -> {}).send("first", "loads the classes"));
       long before = heap();
       List<Held> users = new ArrayList<>();
-      forAllUsers(
-          user -> {
-            users.add(sockets.attach("user-" + user, message -> {}));
-            return users.get(user - 1).join("room-" + user / 100);
-          });
+      forAllUsers(user -> {
+        users.add(sockets.attach("user-" + user, message -> {}));
+        return users.get(user - 1).join("room-" + user / 100);
+      });
       forAllUsers(user -> users.get(user - 1).send("user-" + (user % USERS + 1), "hello"));
       long each = (heap() - before) / USERS;
       System.out.println("an attached user takes " + each + " bytes of heap");

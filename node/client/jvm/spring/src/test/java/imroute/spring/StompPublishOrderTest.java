@@ -19,10 +19,9 @@ final class StompPublishOrderTest {
   @Test
   void aSessionGoesOnAfterAReplacedMessageAlthoughTheExecutorIsFull() {
     var outbound =
-        new ExecutorSubscribableChannel(
-            task -> {
-              throw new RejectedExecutionException("full");
-            });
+        new ExecutorSubscribableChannel(task -> {
+          throw new RejectedExecutionException("full");
+        });
     outbound.addInterceptor(
         new ChannelInterceptor() {
           @Override
