@@ -180,12 +180,13 @@ lint-shell: ## run shellcheck
 
 PYTHON_TOOLS = /opt/imroute-python
 PYTHON_PACKAGE = node/admin/python
+# These run on Debian's Python 3.11, with Debian's Paho.
 MQTT_STORIES = node/internal/test/e2e/conformance/testdata
-lint-examples lint-python: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
+lint-examples lint-python: export PATH := $(PYTHON_TOOLS)/bin:$(PATH)
 lint-examples: ## check the examples in Python
 	@if command -v ruff >/dev/null; then ruff format --no-cache --diff docs/examples && ruff check --no-cache docs/examples; else $(call missing,ruff is not installed); fi
-	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ docs/examples; else $(call missing,mypy is not installed); fi
-	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config docs/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
+	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.15 --cache-dir /dev/null --exclude /assistant/ docs/examples; else $(call missing,mypy is not installed); fi
+	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config docs/examples/ruff.toml --target-version py311 $(MQTT_STORIES) || exit 1; done; fi
 	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
 
 lint-python: ## check the Python package, and the types of the example that uses it

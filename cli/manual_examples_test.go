@@ -121,7 +121,7 @@ func (c *devCluster) javaScriptExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		c.run(t, "curl -fso imroute.mjs "+url+" && node --experimental-websocket page.mjs")
+		c.run(t, "curl -fso imroute.mjs "+url+" && node page.mjs")
 		bob.await(t, regexp.MustCompile(`alice.*hello`))
 	}
 }

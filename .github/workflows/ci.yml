@@ -38,9 +38,9 @@ jobs:
           fetch-depth: 0 # tests build the earlier releases
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v5 # Debian's is too old. The image has Go, and Debian has Python 3.11
+      - uses: actions/setup-node@v5 # The image has Go. Debian's Node.js and Python are too old
         with:
-          node-version: "20.20"
+          node-version: "26"
           package-manager-cache: false
       - uses: actions/setup-java@v5
         with:
@@ -49,6 +49,10 @@ jobs:
       - uses: stCarolas/setup-maven@v5
         with:
           maven-version: 3.10.3
+      - uses: astral-sh/setup-uv@v7 # actions/setup-python has builds only for Ubuntu
+        with:
+          enable-cache: false
+      - run: uv python install && dirname "$(uv python find)" >>"$GITHUB_PATH"
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

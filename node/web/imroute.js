@@ -1578,9 +1578,7 @@ function withResolvers() {
   return r;
 }
 
-const NO_WEBSOCKET =
-  "this runtime has no WebSocket: use Node.js 22 or later, start Node.js 20 with --experimental-websocket, " +
-  "or install the package ws and pass its class as environment: { WebSocket }";
+const NO_WEBSOCKET = "this runtime has no WebSocket: pass a class as environment: { WebSocket }";
 
 // ---- memberships.js ----
 // The groups, or the services, that each new session joins again.
@@ -5089,7 +5087,7 @@ class Race {
     sessions.schedule();
     const { ws } = d;
     ws.onopen = () => this.#opened(d, ws);
-    // Node.js 20 reports no close after a failed dial, and the package ws throws without a listener.
+    // Only the error event has the cause, and the package ws throws without a listener.
     ws.onerror = (e) => this.#failed(d, codes.connection_lost, dialFailure(unanswered(env.origin), d.addr, e));
     ws.onclose = (e) => this.#failed(d, codes.connection_lost, e.reason || unanswered(env.origin));
   }

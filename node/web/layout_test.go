@@ -102,7 +102,7 @@ func TestBinaryModule(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "--experimental-detect-module", "testdata/binary_test.mjs")
+	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "testdata/binary_test.mjs")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

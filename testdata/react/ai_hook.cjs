@@ -126,7 +126,6 @@ run(async () => {
   const users = await Promise.all(stories.map((story) => connect(story.name, { environment: { WebSocket: BusyPageSocket } })));
   const { window, document } = parseHTML("<html><body></body></html>");
   Object.assign(globalThis, { window, document, reportError: console.error });
-  globalThis.navigator ??= { userAgent: "" }; // Node.js 20 has none
   for (const [i, story] of stories.entries()) await story(users[i], botSide(bot, story.name), bot);
   assert.equal(complaints.mock.callCount(), 0, "errors on the console");
 });

@@ -111,7 +111,6 @@ run(async () => {
 
   const { window, document } = parseHTML("<html><body></body></html>");
   Object.assign(globalThis, { window, document });
-  globalThis.navigator ??= { userAgent: "" }; // Node.js 20 has none
   const renderer = require("react-dom/client"); // looks for a window when it is loaded
   await hydrates(html, ann, renderer);
   await sharesWatches(renderer.createRoot(document.querySelector("main")), ann, bob);

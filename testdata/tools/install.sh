@@ -28,6 +28,15 @@ at_least() {
 	fi
 }
 
+# require is at_least for a program that this script does not install, because Debian's is too old.
+require() {
+	if ! has "$2"; then
+		echo "the tests and linters need $2 $1 or later: put it on the PATH" >&2
+		exit 1
+	fi
+	at_least "$@"
+}
+
 updated=
 apt_get() {
 	[ -n "$updated" ] || apt-get update -q
@@ -77,17 +86,10 @@ install_debian() {
 		libwrap0 libdlt2 libcjson1 # for Mosquitto
 	)
 	if ! can_apt; then
-		echo "install ${packages[*]}, Node.js, and Prometheus with promtool" >&2
+		echo "install ${packages[*]}, and Prometheus with promtool" >&2
 		exit 1
 	fi
 	dpkg -s "${packages[@]}" >/dev/null 2>&1 || from_debian "${packages[@]}"
-	if ! has node npm; then
-		echo "install Node.js 20.19 or later with npm; Debian's is too old" >&2
-		exit 1
-	fi
-	check_node
-	has python3 || from_debian python3
-	at_least 3.11 python3 --version
 	has systemd-analyze || from_debian systemd
 	has promtool || unpack prometheus ./usr/bin/prometheus ./usr/bin/promtool
 	has mosquitto || unpack mosquitto ./usr/sbin/mosquitto
@@ -135,15 +137,7 @@ install_gradle() {
 	add_to_path gradle gradle
 }
 
-# ESLint needs this version. Debian 12 has Node.js 18.
-check_node() { at_least 20.19 node --version; }
-
-# Version 7 of the AI SDK needs Node.js 22. The other tests keep the system's, if it has one.
-install_node() {
-	[ -x /opt/imroute-node/bin/node ] || from_conda node nodejs=22.22.3
-	add_to_path node node npm npx
-	check_node
-}
+install_node() { require 26 node --version; }
 
 # Only a benchmark needs Redis. Its package redis-server adds a service, and this link.
 install_redis() {
@@ -154,11 +148,10 @@ install_redis() {
 
 install_python() {
 	local dir=/opt/imroute-python
-	[ -x $dir/bin/mypy ] || from_conda python ruff=0.16.9 mypy=2.3.0
-	if [ -w $dir ]; then
-		$dir/bin/python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore \
-			-r node/admin/python/tests/requirements.txt
-	fi
+	require 3.15 python3 --version
+	if [ ! -w /opt ]; then return; fi
+	[ "$($dir/bin/python3 --version 2>/dev/null)" = "$(python3 --version)" ] || python3 -m venv --clear $dir
+	$dir/bin/python3 -m pip install -q --disable-pip-version-check -r node/admin/python/tests/requirements.txt
 }
 
 [ $# -gt 0 ] || set -- jvm dart conda helm s3 node python debian

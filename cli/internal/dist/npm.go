@@ -83,7 +83,7 @@ func npmManifest(version string) ([]byte, error) {
 		// Any version: a range would make npm refuse apps that have another one and never import imroute/ai.
 		"peerDependencies":     map[string]string{"ai": "*", "@ai-sdk/react": "*", "react": "*"},
 		"peerDependenciesMeta": map[string]any{"ai": optional, "@ai-sdk/react": optional, "react": optional},
-		"engines":              map[string]string{"node": ">=20"},
+		"engines":              map[string]string{"node": ">=26"},
 	}, "", "  ")
 }
 

@@ -88,11 +88,11 @@ func TestNPMPackage(t *testing.T) {
 	}
 	const dialed = "ann connection_lost 0"
 	for command, want := range map[string]string{
-		"node --experimental-websocket own.js":    dialed,
-		"node --experimental-websocket bundle.js": dialed,
-		"node --experimental-websocket holder.js": "bye",
-		"node ws.js":   dialed,
-		"node none.js": "start Node.js 20 with --experimental-websocket",
+		"node own.js":    dialed,
+		"node bundle.js": dialed,
+		"node holder.js": "bye",
+		"node ws.js":     dialed,
+		"node none.js":   "this runtime has no WebSocket",
 	} {
 		if got := must(t, dir, nil, strings.Fields(command)...); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", command, got, want)

@@ -21,7 +21,7 @@ const (
 Name: imroute
 Version: %s
 Summary: The imroute client for back ends: tokens, messages, rooms, streams and the feed
-Requires-Python: >=3.11
+Requires-Python: >=3.15
 Requires-Dist: aiohttp>=3.12,<4
 Description-Content-Type: text/markdown
 

@@ -71,7 +71,7 @@ export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxIn
    * return, all ids are lost when the connection is, or when this process stalls for over 2 s.
    */
   fenced?: boolean;
-  /** For Node.js 20: the class `WebSocket` of the package `ws`. */
+  /** Default: Node.js's own. With the class of the package `ws`, a batch of frames takes one system call. */
   WebSocket?: new (url: string, protocol: string) => unknown;
   /** Gets failed and stuck handlers, lost leases, gaps that no listener handles, and the causes of failures to connect. Default: `console`. */
   log?: Log;

@@ -40,7 +40,7 @@ export class Holder {
   constructor(config) {
     const { name = "holder", tenant, tokenSource, fenced = false, log = console, timeout, maxInFlight, queueBytes, resume } = config;
     const WebSocket = config.WebSocket ?? globalThis.WebSocket;
-    if (typeof WebSocket !== "function") throw new TypeError("WebSocket: this runtime has none, so pass the class of the package ws");
+    if (typeof WebSocket !== "function") throw new TypeError("WebSocket: want a class, such as that of the package ws");
     if (typeof name !== "string" || name.includes("/")) throw new TypeError("name: want a user's id, without '/'");
     if (tokenSource !== undefined && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function, such as the result of signer");
     const { forgetAfter = Infinity } = config;

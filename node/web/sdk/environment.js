@@ -19,6 +19,4 @@ export function withResolvers() {
   return r;
 }
 
-export const NO_WEBSOCKET =
-  "this runtime has no WebSocket: use Node.js 22 or later, start Node.js 20 with --experimental-websocket, " +
-  "or install the package ws and pass its class as environment: { WebSocket }";
+export const NO_WEBSOCKET = "this runtime has no WebSocket: pass a class as environment: { WebSocket }";

@@ -150,7 +150,7 @@ export class Race {
     sessions.schedule();
     const { ws } = d;
     ws.onopen = () => this.#opened(d, ws);
-    // Node.js 20 reports no close after a failed dial, and the package ws throws without a listener.
+    // Only the error event has the cause, and the package ws throws without a listener.
     ws.onerror = (e) => this.#failed(d, codes.connection_lost, dialFailure(unanswered(env.origin), d.addr, e));
     ws.onclose = (e) => this.#failed(d, codes.connection_lost, e.reason || unanswered(env.origin));
   }

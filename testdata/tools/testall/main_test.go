@@ -102,10 +102,11 @@ func TestToolsRefuseOldPrograms(t *testing.T) {
 		program, prints string
 		passes          bool
 	}{
-		{"node", "v18.20.4", false},
-		{"node", "v20.9.0", false},
-		{"node", "v20.19.0", true},
-		{"node", "v24.1.0", true},
+		{"node", "v8.17.0", false},
+		{"node", "v24.1.0", false},
+		{"node", "v26.0.0", true},
+		{"python3", "Python 3.9.2", false},
+		{"python3", "Python 3.14.8", false},
 		{"javac", "javac 21.0.2", false},
 		{"javac", "", false}, // JDK 8 prints its version only as part of an error
 		{"javac", "javac 25", true},
@@ -114,12 +115,12 @@ func TestToolsRefuseOldPrograms(t *testing.T) {
 	} {
 		// With these, the script finds nothing to install.
 		dir := t.TempDir()
-		for _, name := range []string{c.program, "mvn", "npm", "npx", "micromamba"} {
+		for _, name := range []string{c.program, "mvn", "micromamba"} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\necho '"+c.prints+"'\n"), 0o755); err != nil {
 				t.Fatal(err)
 			}
 		}
-		cmd := exec.Command("../install.sh", strings.Replace(c.program, "javac", "jvm", 1))
+		cmd := exec.Command("../install.sh", strings.NewReplacer("javac", "jvm", "python3", "python").Replace(c.program))
 		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 		out, err := cmd.CombinedOutput()
 		if passes := err == nil; passes != c.passes || passes == strings.Contains(string(out), "or later") {

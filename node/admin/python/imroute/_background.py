@@ -4,14 +4,12 @@ import asyncio
 import os
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, Generic, TypeVar
+from typing import Any, Self
 
 from ._threads import new_lock, original, patching_gevent, signal, start_thread
 
-T = TypeVar("T")
 
-
-class PerProcess(Generic[T]):
+class PerProcess[T]:
     """Servers such as Gunicorn fork after the import. No thread follows, and sockets are shared.
 
     A child keeps its parent's value, whose finalizers would disturb the parent's connections.
@@ -88,7 +86,7 @@ def call_in(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> 
         loop.call_soon_threadsafe(callback)
 
 
-class _Job(Generic[T]):
+class _Job[T]:
     """A task of the background loop, which is cancelled when the caller leaves the block.
 
     concurrent.futures would do, but under gevent its locks are those of greenlets.
@@ -103,7 +101,7 @@ class _Job(Generic[T]):
         self._ended = True
         return self._task.result()
 
-    def __enter__(self) -> "_Job[T]":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -120,7 +118,7 @@ class _Job(Generic[T]):
         self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
 
 
-async def in_background(call: Coroutine[Any, Any, T]) -> T:
+async def in_background[T](call: Coroutine[Any, Any, T]) -> T:
     loop, done = asyncio.get_running_loop(), asyncio.Event()
     if loop is background_loop():
         return await call
@@ -129,7 +127,7 @@ async def in_background(call: Coroutine[Any, Any, T]) -> T:
         return job.result()
 
 
-def wait_for(call: Coroutine[Any, Any, T]) -> T:
+def wait_for[T](call: Coroutine[Any, Any, T]) -> T:
     """Blocks the calling thread or greenlet."""
     with signal() as (send, wait), _Job(call, send) as job:
         wait()

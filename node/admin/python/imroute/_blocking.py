@@ -3,7 +3,7 @@
 import functools
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from typing import Any, Concatenate, Literal, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Literal, Self
 
 from ._background import wait_for
 from ._client import AsyncClient
@@ -11,11 +11,8 @@ from ._errors import Error
 from ._stream import AsyncStream
 from ._types import Change, Conversation, Member, Message
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
-
-def _blocking(
+def _blocking[**P, T](
     method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Any, P], T]:
     @functools.wraps(method)
@@ -25,7 +22,7 @@ def _blocking(
     return call
 
 
-def _items(pages: AsyncIterator[list[T]]) -> Iterator[T]:
+def _items[T](pages: AsyncIterator[list[T]]) -> Iterator[T]:
     """Takes whole pages, because a switch to the loop's thread costs more than many items."""
 
     async def take() -> list[T] | None:

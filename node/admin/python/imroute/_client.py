@@ -4,7 +4,7 @@ import functools
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
-from typing import Any, Literal, Self, TypeVar
+from typing import Any, Literal, Self
 
 from ._background import PerProcess
 from ._errors import Error, NotAuthorError, UnavailableError, error_for
@@ -26,12 +26,10 @@ from ._types import (
     segment,
 )
 
-T = TypeVar("T")
-
 _PAGE = 1000
 _FEED_WAIT = 5
 _LEASE_WAIT = 5  # some calls wait for the lease of a dead node
-_UNCHANGED: Any = object()
+_UNCHANGED = sentinel("_UNCHANGED")
 
 
 def _new_id() -> str:
@@ -58,7 +56,7 @@ def _check_room(settings: Fields) -> None:
         raise UnavailableError("unavailable", "the store did not answer")
 
 
-async def _items(pages: AsyncIterator[list[T]]) -> AsyncIterator[T]:
+async def _items[T](pages: AsyncIterator[list[T]]) -> AsyncIterator[T]:
     async for page in pages:
         for item in page:
             yield item

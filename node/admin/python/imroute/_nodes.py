@@ -66,7 +66,7 @@ def _parse(call: Call, response: Response) -> Any:
         if 200 <= status < 300:
             return body
         raise parse_error(body["error"], status)
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         text = response.body[:200].decode(errors="replace")
         what = f"{response.url.host_port_subcomponent} answered {status} {text!r}"
     if status >= 500 or status in (408, 429):

@@ -1,4 +1,6 @@
-"""Reads the parts of a stored message. docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
+"""Reads the parts of a stored message.
+
+docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
 
 Parts have the form that the AI SDK gives them. Other clients choose their data, so whatever is
 malformed is skipped.
@@ -83,7 +85,7 @@ def _add_record(parts: list[Fields], kind: object, content: str) -> None:
         return
     try:
         fields = _object(json.loads(content))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     strings = _strings(fields, "url", "toolCallId", "toolName", "errorText")
     call_id = strings.get("toolCallId")

@@ -123,7 +123,7 @@ type holderEvent struct {
 
 // start runs a holder that prefers node i.
 func (h *holders) start(t *testing.T, i int) {
-	args := []string{"--no-warnings", "--experimental-websocket", "testdata/holder.mjs", fmt.Sprint(holderIDs), fmt.Sprint(2 * i)}
+	args := []string{"--no-warnings", "testdata/holder.mjs", fmt.Sprint(holderIDs), fmt.Sprint(2 * i)}
 	for k := range h.c.Nodes {
 		args = append(args, h.c.Nodes[(i+k)%len(h.c.Nodes)].ClientWS)
 	}

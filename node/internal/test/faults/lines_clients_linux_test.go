@@ -216,7 +216,7 @@ const uploaded = "uploaded"
 func (f *farClient) runJS(ctx context.Context) error {
 	sdk, err1 := os.ReadFile("../../../web/imroute.js")
 	task, err2 := json.Marshal(map[string]any{"sdk": string(sdk), "addr": f.address(), "errand": f.errand})
-	cmd := f.way.program(ctx, "node", "--no-warnings", "--experimental-websocket", "testdata/far_client.mjs")
+	cmd := f.way.program(ctx, "node", "--no-warnings", "testdata/far_client.mjs")
 	cmd.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS="+f.node.c.certificateFile())
 	var complaint strings.Builder
 	cmd.Stdin, cmd.Stderr = strings.NewReader(string(task)), &complaint

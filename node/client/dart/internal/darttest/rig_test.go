@@ -92,9 +92,9 @@ func compile(t testing.TB, format, source string) string {
 	return out
 }
 
-// jsCommand starts a module. Node.js 22 and later have both features without the flags.
+// jsCommand starts a module.
 func jsCommand(module string, args ...string) []string {
-	return append([]string{"node", "--no-warnings", "--experimental-websocket", "--experimental-detect-module", module}, args...)
+	return append([]string{"node", "--no-warnings", module}, args...)
 }
 
 func url(n *faults.Node) string { return "ws://" + n.ClientWS + "/v1/ws" }

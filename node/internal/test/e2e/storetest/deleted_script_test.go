@@ -57,7 +57,7 @@ func TestScriptLearnsWhatIsGone(t *testing.T) {
 		c.Must(err, os.WriteFile(filepath.Join(dir, "imroute.mjs"), sdk, 0o600), os.WriteFile(filepath.Join(dir, "main.mjs"), []byte(comeBack), 0o600))
 		ctx, cancel := context.WithTimeout(c.Ctx, patience)
 		defer cancel()
-		cmd := exec.CommandContext(ctx, "node", "--experimental-websocket", "main.mjs", n.Addrs().ClientWS, fmt.Sprint(since))
+		cmd := exec.CommandContext(ctx, "node", "main.mjs", n.Addrs().ClientWS, fmt.Sprint(since))
 		var errs strings.Builder
 		cmd.Dir, cmd.Stderr = dir, &errs
 		out, err := cmd.Output()

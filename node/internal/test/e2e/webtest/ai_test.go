@@ -4,7 +4,6 @@ package webtest_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 )
@@ -13,12 +12,11 @@ import (
 type aiSDK struct {
 	name   string
 	folder string // with its package.json
-	nodeJS string // the oldest version that it supports
 }
 
 var (
-	ai6    = aiSDK{"ai6", reactScripts, "20"}
-	ai7    = aiSDK{"ai7", "../../../../../testdata/ai7", "22"}
+	ai6    = aiSDK{"ai6", reactScripts}
+	ai7    = aiSDK{"ai7", "../../../../../testdata/ai7"}
 	aiSDKs = []aiSDK{ai6, ai7}
 )
 
@@ -31,19 +29,6 @@ func (sdk aiSDK) packages(t *testing.T) string {
 		t.Skip(`the AI SDK is not installed: run "make tools-react"`)
 	}
 	return packages
-}
-
-// node returns a Node.js that the SDK supports, or skips the test.
-func (sdk aiSDK) node(t *testing.T) string {
-	t.Helper()
-	for _, node := range []string{"node", "/opt/imroute-node/bin/node"} {
-		check := "process.exitCode = Number(parseInt(process.versions.node) < " + sdk.nodeJS + ")"
-		if exec.CommandContext(t.Context(), node, "--eval", check).Run() == nil {
-			return node
-		}
-	}
-	t.Skipf(`Node.js %s is not installed: run "make tools-node"`, sdk.nodeJS)
-	return ""
 }
 
 // runAIScript runs a script with each version, in a copy of the sources from which its packages are found.
@@ -60,7 +45,7 @@ func runAIScript(t *testing.T, name string) {
 				code, err := os.ReadFile("../../../../../" + file)
 				must(t, err, os.WriteFile(filepath.Join(root, file), code, 0o600))
 			}
-			runWithNode(t, sdk.node(t), filepath.Join(root, script))
+			runWithNode(t, filepath.Join(root, script))
 		})
 	}
 }

@@ -42,7 +42,7 @@ func TestInboxOffline(t *testing.T) {
 	needsNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "--experimental-detect-module", "testdata/offline_test.mjs")
+	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "testdata/offline_test.mjs")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -33,10 +33,10 @@ func runReactScript(t *testing.T, name string) {
 	if _, err := os.Stat(filepath.Join(reactScripts, "node_modules")); err != nil {
 		t.Skip(`React is not installed: run "make tools-react"`)
 	}
-	runWithNode(t, "node", filepath.Join(reactScripts, name))
+	runWithNode(t, filepath.Join(reactScripts, name))
 }
 
-func runWithNode(t *testing.T, node, path string) {
+func runWithNode(t *testing.T, path string) {
 	t.Helper()
 	timings := faults.DefaultTimings()
 	timings.Idle = 10 * time.Minute // no heartbeat finds a dead connection before the script gives up
@@ -44,7 +44,7 @@ func runWithNode(t *testing.T, node, path string) {
 	if _, err := n.Admin().SetGroup(t.Context(), "desk", admin.GroupChange{Access: "members"}); err != nil {
 		t.Fatal(err)
 	}
-	s := startScriptWith(t, node, path, n.ClientWS, t.TempDir())
+	s := startScriptAt(t, path, n.ClientWS, t.TempDir())
 	for request := s.ask(nil); request != "ok"; request = s.ask("done") {
 		switch request {
 		case "kill":

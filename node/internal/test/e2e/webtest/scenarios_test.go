@@ -11,8 +11,7 @@ import (
 	"imroute/node/internal/test/kit/scenario"
 )
 
-// Node.js 22 and later have both features without the flags.
-var jsDriver = []string{"node", "--no-warnings", "--experimental-websocket", "--experimental-detect-module", "testdata/driver.mjs"}
+var jsDriver = []string{"node", "--no-warnings", "testdata/driver.mjs"}
 
 func TestScenariosInJavaScript(t *testing.T) {
 	findNode(t)

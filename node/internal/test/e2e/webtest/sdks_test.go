@@ -74,13 +74,8 @@ func startProgram(t *testing.T, files map[string]string, name string, args ...st
 // startScriptAt runs a script where it is, with the packages that are installed there.
 func startScriptAt(t *testing.T, path string, args ...string) script {
 	t.Helper()
-	return startScriptWith(t, "node", path, args...)
-}
-
-func startScriptWith(t *testing.T, node, path string, args ...string) script {
-	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
-	cmd := exec.CommandContext(ctx, node, append([]string{"--no-warnings", "--experimental-websocket", path}, args...)...)
+	cmd := exec.CommandContext(ctx, "node", append([]string{"--no-warnings", path}, args...)...)
 	cmd.Stderr = t.Output()
 	in, err1 := cmd.StdinPipe()
 	out, err2 := cmd.StdoutPipe()

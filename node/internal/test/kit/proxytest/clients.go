@@ -46,7 +46,7 @@ func (p Proxy) OpenPages(t testing.TB, token string, ids []string) {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	cmd := exec.Command(Need(t, "node"), append([]string{"--experimental-websocket", "pages.mjs", p.WebSocket(), token}, ids...)...)
+	cmd := exec.Command(Need(t, "node"), append([]string{"pages.mjs", p.WebSocket(), token}, ids...)...)
 	cmd.Dir, cmd.Stdout, cmd.Env = dir, in, append(os.Environ(), "NODE_TLS_REJECT_UNAUTHORIZED=0")
 	background(t, cmd)
 	_ = in.Close() // the program has its own copy

@@ -3,7 +3,7 @@
 // message and a pending one. Run it with a release's SDK, against a new node with --dev where the group "board" is
 // private:
 //
-//	node --experimental-detect-module --experimental-websocket freeze_storage.mjs ws://127.0.0.1:7902 > storage-RELEASE.json
+//	node freeze_storage.mjs ws://127.0.0.1:7902 > storage-RELEASE.json
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../../../../web/imroute.js";
