@@ -144,7 +144,8 @@ def test_forgotten_client_closes_its_connections(server, caplog):
 
 
 NEVER_CLOSED = """
-import os, sys, imroute
+import os, sys, warnings, imroute
+warnings.filterwarnings("ignore", ".* is multi-threaded")  # as at any fork beside a thread
 client = imroute.Client(sys.argv[1], timeout=120)
 client.request("GET", "/")
 if os.fork():

@@ -37,7 +37,7 @@ async function connect(url, name, options) {
    * @param {number} qos
    */
   async function expect(topic, payload, qos, retain = false) {
-    const [gotTopic, gotPayload, packet] = (await messages.next()).value;
+    const [gotTopic, gotPayload, packet] = (await messages.next()).value ?? assert.fail("no more messages");
     const got = [gotTopic, gotPayload.toString(), packet.qos, packet.retain];
     assert.deepEqual(got, [`${prefix}/${topic}`, payload, qos, retain]);
     if (v5 && topic !== "will") {
