@@ -22,17 +22,18 @@ var (
 
 // foreignSpans look like parts of imctl's command line, but are not.
 var foreignSpans = []string{
-	"--experimental-websocket", // of Node.js
-	"--preload",                // of Gunicorn
-	"--set scaleTo=NUMBER",     // of Helm
-	"--force-conflicts",        // of Helm
-	"--values",                 // of Helm
-	"--reuse-values",           // of Helm
+	"--preload",            // of Gunicorn
+	"--set scaleTo=NUMBER", // of Helm
+	"--force-conflicts",    // of Helm
+	"--values",             // of Helm
+	"--reuse-values",       // of Helm
 }
 
 // TestManualNamesRealCommands checks the commands and flags in the prose and examples of every page.
 func TestManualNamesRealCommands(t *testing.T) {
-	all := allCommands(compatRoot(t))
+	root := compatRoot(t)
+	root.InitDefaultHelpCmd()
+	all := allCommands(root)
 	for _, name := range projectFiles(t) {
 		if path.Ext(name) != ".md" || name == "docs/changelog.md" { // it names removed commands
 			continue

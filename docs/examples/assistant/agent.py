@@ -20,7 +20,7 @@ def run_tool(answer: imroute.Answer, call: ParsedFunctionToolCall) -> str:
     call_id = answer.add_tool_call(call.function.name, arguments, id=call.id)
     try:
         text = Path("static", Path(arguments["url"]).name).read_text("utf-8")
-    except (KeyError, OSError):
+    except KeyError, OSError:
         answer.add_tool_result(call_id, error="There is no such file.")
         return "There is no such file."
     answer.add_tool_result(call_id, text)
