@@ -100,9 +100,10 @@ export interface Config {
    */
   addrs?: string[];
   /**
-   * Asks for the binary form of the protocol, in which bytes need no base64. Set it if most payloads are
-   * bytes. With a node that lacks the form, the client speaks JSON. A class in `environment.WebSocket`
-   * then gets an array of subprotocols, and needs `protocol` and `binaryType`.
+   * Whether to ask for the binary form of the protocol, which costs nodes least. If a proxy declines, the client
+   * speaks JSON. Default: true, except in React Native, and with a class in `environment.WebSocket` that has its own
+   * `send` but no `binaryType` of its own. With true, the class gets an array of subprotocols, and needs
+   * `protocol` and `binaryType`. Set false to read the frames in a browser's tools.
    */
   binary?: boolean;
   /** Counts in development mode only. Otherwise the token names the tenant. */

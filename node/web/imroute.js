@@ -251,8 +251,20 @@ const nativeDecoder = globalThis.TextDecoder && new TextDecoder("utf-8", { ignor
 const REPLACEMENT = 0xfffd;
 const MAX_SPREAD = 4096; // arguments of one call; the stack of Hermes is small
 
-/** @type {(s: string) => number} */
-const byteLength = (s) => (/^[ -~]*$/.test(s) ? s.length : encoder.encode(s).length);
+/**
+ * Counts the bytes of a text without encoding it. Half a surrogate pair takes three, as U+FFFD.
+ * @param {string} s
+ * @returns {number}
+ */
+function byteLength(s) {
+  let size = s.length;
+  for (let i = s.search(/[\x80-\uffff]/); i >= 0 && i < s.length; i++) {
+    const point = /** @type {number} */ (s.codePointAt(i));
+    if (point >= 0x80) size += point < 0x800 ? 1 : 2;
+    if (point > 0xffff) i++;
+  }
+  return size;
+}
 
 /**
  * Replaces each surrogate that lacks its other half with U+FFFD.
@@ -387,31 +399,15 @@ function fromBase64(s) {
   return bytes;
 }
 
-/** A value of payload_b64 that becomes base64 only in the JSON form. */
-class RawPayload {
-  /** @param {Uint8Array} bytes are copied */
-  constructor(bytes) {
-    this.bytes = bytes.slice();
-  }
-  toJSON() {
-    return toBase64(this.bytes);
-  }
-}
-
 /**
- * Returns the frame field for a payload, as {size, field, value}. The cluster counts size in bytes.
+ * Returns the payload for a frame, and its size in bytes, which the cluster counts.
+ * @param {import("../imroute.js").Payload} payload
+ * @returns {import("./types.js").Encoded}
  */
 function encodePayload(payload) {
-  if (typeof payload === "string") {
-    const value = wellFormed(payload);
-    const size = byteLength(value);
-    // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
-    const escaped = size + JSON.stringify(value).length - 2 - value.length;
-    if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value };
-    return { size, field: "payload_b64", value: new RawPayload(encoder.encode(value)) };
-  }
-  const bytes = payloadBytes(payload);
-  return { size: bytes.length, field: "payload_b64", value: new RawPayload(bytes) };
+  if (typeof payload === "string") return { size: byteLength(payload), value: payload };
+  const value = payloadBytes(payload).slice(); // the caller may reuse its buffer
+  return { size: value.length, value };
 }
 
 /**
@@ -419,7 +415,7 @@ function encodePayload(payload) {
  * @returns {Uint8Array} which may share the memory of payload
  */
 function payloadBytes(payload) {
-  if (typeof payload === "string") return encoder.encode(wellFormed(payload));
+  if (typeof payload === "string") return encoder.encode(payload);
   if (ArrayBuffer.isView(payload)) return new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload instanceof ArrayBuffer) return new Uint8Array(payload);
   if (payload === undefined) throw new TypeError('payload is missing: give a string or bytes, "" for an empty message');
@@ -985,401 +981,6 @@ class Events {
   }
 }
 
-// ---- cbor.js ----
-// The part of CBOR that frames use: numbers, texts, lists and maps with numbers as keys.
-
-/** @typedef {number | bigint | boolean | string | null | CborList | CborMap} CborValue */
-/** @typedef {CborValue[]} CborList */
-/** @typedef {Map<CborValue, CborValue>} CborMap */
-
-const MAJOR = { number: 0, bytes: 2, text: 3, list: 4, map: 5, tag: 6, simple: 7 };
-const FOLLOWS = 24; // from this argument on, the real one follows in 1, 2, 4 or 8 bytes
-const CBOR_TRUE = 21;
-
-/**
- * Appends a big-endian integer.
- * @param {number[]} out
- * @param {number | bigint} n
- * @param {number} size in bytes
- */
-function putInteger(out, n, size) {
-  if (size === 8) {
-    putInteger(out, BigInt(n) >> 32n, 4);
-    putInteger(out, BigInt(n) & 0xffffffffn, 4);
-    return;
-  }
-  const bits = Number(n);
-  for (let shift = 8 * size - 8; shift >= 0; shift -= 8) out.push((bits >>> shift) & 0xff);
-}
-
-/** @type {(out: number[], major: number, n: number | bigint) => void} */
-function putHead(out, major, n) {
-  if (n < FOLLOWS) return void out.push((major << 5) | Number(n));
-  const doublings = [2 ** 8, 2 ** 16, 2 ** 32, Infinity].findIndex((limit) => n < limit);
-  out.push((major << 5) | (FOLLOWS + doublings));
-  putInteger(out, n, 1 << doublings);
-}
-
-/** @type {(out: number[], value: CborValue) => void} */
-function putCbor(out, value) {
-  if (typeof value === "string") {
-    const bytes = encoder.encode(value);
-    putHead(out, MAJOR.text, bytes.length);
-    for (const byte of bytes) out.push(byte);
-  } else if (Array.isArray(value)) {
-    putHead(out, MAJOR.list, value.length);
-    for (const item of value) putCbor(out, item);
-  } else if (value instanceof Map) {
-    putHead(out, MAJOR.map, value.size);
-    for (const pair of value) for (const item of pair) putCbor(out, item);
-  } else if (typeof value === "number" || typeof value === "bigint") {
-    putHead(out, MAJOR.number, value);
-  } else {
-    putHead(out, MAJOR.simple, value ? CBOR_TRUE : CBOR_TRUE - 1);
-  }
-}
-
-/** Reads the bytes of one frame in order. Throws Malformed at their end. */
-class Cursor {
-  #bytes;
-  #at = 0;
-
-  /** @param {Uint8Array} bytes */
-  constructor(bytes) {
-    this.#bytes = bytes;
-  }
-
-  get left() {
-    return this.#bytes.length - this.#at;
-  }
-
-  /** @param {number} size */
-  #pass(size) {
-    if (size > this.left) throw new Malformed("a binary frame ends inside its fields");
-    return (this.#at += size) - size;
-  }
-
-  /** @param {number} size */
-  take(size) {
-    return this.#bytes.subarray(this.#pass(size), this.#at);
-  }
-
-  /** @param {number} size in bytes */
-  text(size) {
-    return size ? decodeText(this.take(size)) : "";
-  }
-
-  /** @param {number} size at most 4 bytes */
-  integer(size) {
-    let n = 0;
-    for (let i = this.#pass(size); i < this.#at; i++) n = n * 256 + this.#bytes[i];
-    return n;
-  }
-
-  /** Reads 8 bytes. The result is a bigint only if a number would round it. */
-  long() {
-    const [high, low] = [this.integer(4), this.integer(4)];
-    return high < 2 ** 21 ? high * 2 ** 32 + low : (BigInt(high) << 32n) | BigInt(low);
-  }
-
-  /**
-   * Reads a value. Those of other types, which a later field may have, are null.
-   * @returns {CborValue}
-   */
-  cbor(depth = 0) {
-    const first = this.integer(1);
-    const [major, argument] = [first >> 5, first & 31];
-    if (argument > FOLLOWS + 3 || major === MAJOR.tag || depth > 8) throw new Malformed("CBOR that no frame may have");
-    const n = argument < FOLLOWS ? argument : argument === FOLLOWS + 3 ? this.long() : this.integer(1 << (argument - FOLLOWS));
-    if (major === MAJOR.number) return n;
-    if (major === MAJOR.text) return this.text(Number(n));
-    if (major === MAJOR.simple) return argument === CBOR_TRUE;
-    if (major === MAJOR.bytes) this.take(Number(n));
-    if (major !== MAJOR.list && major !== MAJOR.map) return null;
-    /** @type {[CborValue, CborValue][]} */
-    const pairs = [];
-    for (let i = 0; i < n; i++) pairs.push([major === MAJOR.map ? this.cbor(depth + 1) : i, this.cbor(depth + 1)]);
-    return major === MAJOR.map ? new Map(pairs) : pairs.map(([, item]) => item);
-  }
-}
-
-// ---- layout.js ----
-// The numbers of types and fields in the binary form. TestLayout writes this file from mesh/wire.
-
-/** @type {Record<string, number>} */
-const FRAME_TYPES = {
-  login: 1, welcome: 2, waiting: 3, send: 4, deliver: 5, ack: 6, result: 7, ping: 8,
-  pong: 9, kick: 10, goaway: 11, bye: 12, join: 13, leave: 14, watch: 15, unwatch: 16,
-  presence: 17, sync: 18, head: 19, fetch: 20, entry: 21, mark: 22, recall: 23, members: 24,
-  renew: 25, reset: 26, block: 27, unblock: 28, blocked: 29, list: 30, edit: 31, append: 32,
-  react: 33, unreact: 34, reactions: 35, room: 36, roster: 37, prefer: 40, unread: 41, data: 42,
-  stop: 43, restart: 44, credit: 46, declare: 47, start: 48, resume: 49,
-};
-
-/** @type {Record<string, number>} */
-const TEXT_KEYS = {
-  ticket: 132, client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19,
-  groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, description: 140, key: 73,
-  data: 79, own_data: 88, stoppable_by: 103, claim: 104,
-};
-
-/** @type {Record<string, number>} */
-const NUMBER_KEYS = {
-  lease_ms: 123, credit: 124, age_ms: 127, timeout_ms: 8, code: 9, idle_ms: 13, retry_ms: 15, max_payload: 17,
-  version: 18, count: 22, missed: 29, clock: 31, limit: 41, token_ms: 47, revision: 55, handover: 110,
-  wait_ms: 111, offset: 74,
-};
-
-/** @type {Record<string, number>} */
-const NUMERAL_KEYS = {
-  sent: 122, received: 133, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34,
-  at: 35, time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44,
-  revised: 71, edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
-};
-
-/** @type {Record<string, number>} */
-const FLAG_KEYS = {
-  slots: 120, fenced: 121, rebalance: 125, full: 128, bundles: 126, resume: 130, gap: 131, receipts: 134,
-  online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112, background: 65, foreground: 66,
-  progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87, set_muted: 90, set_own_data: 91,
-  imported: 93, exclusive: 100, stopped: 101,
-};
-
-// ---- binary.js ----
-// The binary form of frames. The other modules see the objects of the JSON form, with a RawPayload in payload_b64.
-
-/**
- * How the value of a field is converted. write returns undefined for a value that is left out.
- * @typedef {{read(value: CborValue): unknown, write(value: any, name: string): CborValue | undefined}} Form
- * @typedef {{byKey: Map<CborValue, [name: string, form: Form]>, byName: Map<string, [key: number, form: Form]>}} Schema
- */
-
-/** @type {Form["write"]} */
-const writeNumber = (value, name) => u64({ [name]: value }, name) || undefined;
-
-/** @type {(names: string[]) => Form} */
-const oneOf = (names) => ({
-  read: (n) => names[Number(n)] ?? String(n),
-  write(value, name) {
-    if (!names.includes(value)) throw new Malformed(`${name}: want ${names.join(", ")}`);
-    return names.indexOf(value) || undefined;
-  },
-});
-
-/** @type {Record<string, Form>} */
-const FORMS = {
-  number: { read: Number, write: writeNumber },
-  numeral: { read: String, write: writeNumber },
-  flag: { read: Boolean, write: (value) => (value ? 1 : undefined) },
-  text: { read: (value) => value, write: (value) => (value.length > 0 ? value : undefined) }, // or a list of texts
-  kind: oneOf([...KINDS]),
-  ack: oneOf([...ACKS]),
-};
-
-/** @type {(...groups: [form: Form, keys: Record<string, number>][]) => Schema} */
-function schemaOf(...groups) {
-  /** @type {Schema} */
-  const schema = { byKey: new Map(), byName: new Map() };
-  for (const [form, keys] of groups) {
-    for (const [name, key] of Object.entries(keys)) {
-      schema.byKey.set(key, [name, form]);
-      schema.byName.set(name, [key, form]);
-    }
-  }
-  return schema;
-}
-
-/** @type {(schema: Schema, map: CborValue, into: Record<string, unknown>) => Record<string, unknown>} */
-function readFields(schema, map, into) {
-  if (!(map instanceof Map)) throw new Malformed("the fields of a binary frame are no map");
-  for (const [key, value] of map) {
-    const field = schema.byKey.get(key);
-    if (field) into[field[0]] = field[1].read(value);
-  }
-  return into;
-}
-
-/** @type {(schema: Schema, fields: object) => CborMap} */
-function writeFields(schema, fields) {
-  /** @type {[number, CborValue][]} */
-  const pairs = [];
-  for (const [name, value] of Object.entries(fields)) {
-    const field = schema.byName.get(name);
-    const written = value === undefined || value === null ? undefined : field?.[1].write(value, name);
-    if (field && written !== undefined) pairs.push([field[0], written]);
-  }
-  return new Map(pairs.sort(([a], [b]) => a - b));
-}
-
-/** @type {(schema: Schema) => Form} */
-const listOf = (schema) => ({
-  read: (list) => (Array.isArray(list) ? list.map((map) => readFields(schema, map, {})) : []),
-  write: (/** @type {object[]} */ list) => (list.length > 0 ? list.map((fields) => writeFields(schema, fields)) : undefined),
-});
-
-const FRAME_SCHEMA = schemaOf(
-  [FORMS.text, TEXT_KEYS],
-  [FORMS.number, NUMBER_KEYS],
-  [FORMS.numeral, NUMERAL_KEYS],
-  [FORMS.flag, FLAG_KEYS],
-  [FORMS.ack, { ack: 7 }],
-  [FORMS.kind, { kind: 20 }],
-  [listOf(schemaOf([FORMS.kind, { kind: 1 }], [FORMS.text, { to: 2 }], [FORMS.numeral, { seq: 3 }])), { refs: 37 }],
-  [listOf(schemaOf([FORMS.text, { key: 1 }], [FORMS.number, { count: 2 }], [FORMS.flag, { own: 3 }])), { reactions: 78 }],
-);
-
-const TYPE_NAMES = new Map(Object.entries(FRAME_TYPES).map(([name, type]) => [type, name]));
-const WITH_HEADER = new Set(["send", "deliver", "ack", "result", "entry", "edit", "append", "react", "unreact", "data", "stop", "restart"]);
-
-/** @type {[flag: number, name: string, size: number][]} the numbers that may follow the id of a fixed header */
-const HEADER_NUMBERS = [[1, "instance", 8], [2, "epoch", 8], [4, "timeout_ms", 4], [8, "code", 2], [16, "re", 8], [16, "re_instance", 8], [16, "fault", 4]];
-/** @type {[bit: number, name: string][]} in the byte of the ack mode */
-const HEADER_FLAGS = [[16, "once"], [32, "request"], [64, "keep"]];
-const MAP_FOLLOWS = 128;
-const IN_HEADER = new Set(["id", "ack", "kind", "to", "keep", "instance", "epoch", "timeout_ms", "code"]);
-const LENGTH_BYTES = 4;
-
-/** @type {(f: Frame) => Uint8Array} */
-function bytesOfPayload({ payload, payload_b64: raw }) {
-  if (raw) return raw instanceof RawPayload ? raw.bytes : fromBase64(raw);
-  if (payload === undefined || payload === null) return new Uint8Array(); // Hermes would encode the word "undefined"
-  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload));
-}
-
-/** @type {(out: number[], f: Frame) => void} appends what follows the type in a frame with a fixed header */
-function putHeader(out, f) {
-  const to = encoder.encode(text(f.to));
-  if (to.length > 255) throw new Malformed("to: want at most 255 bytes");
-  const more = writeFields(FRAME_SCHEMA, Object.fromEntries(Object.entries(f).filter(([name]) => !IN_HEADER.has(name))));
-  let flags = 0;
-  for (const [flag, name] of HEADER_NUMBERS) if (f[name]) flags |= flag;
-  let mode = Number(FORMS.ack.write(f.ack ?? "none", "ack") ?? 0) | (more.size > 0 ? MAP_FOLLOWS : 0);
-  for (const [bit, name] of HEADER_FLAGS) if (f[name]) mode |= bit;
-  out.push(flags, mode, Number(FORMS.kind.write(f.kind ?? "client", "kind") ?? 0), to.length, 0, 0);
-  putInteger(out, u64(f, "id"), 8);
-  for (const [flag, name, size] of HEADER_NUMBERS) if (flags & flag) putInteger(out, u64(f, name), size);
-  out.push(...to);
-  if (more.size > 0) putCbor(out, more);
-}
-
-/**
- * Encodes a frame of a client, with its length. Throws Malformed if the binary form cannot express the frame.
- * @param {Frame} f
- * @returns {Uint8Array}
- */
-function encodeFrame(f) {
-  if (!Object.hasOwn(FRAME_TYPES, f.type)) throw new Malformed(`type: the binary form has no ${JSON.stringify(f.type)}`);
-  const head = [FRAME_TYPES[f.type]];
-  const fixed = WITH_HEADER.has(f.type);
-  if (fixed) putHeader(head, f);
-  else putCbor(head, writeFields(FRAME_SCHEMA, f));
-  const payload = fixed ? bytesOfPayload(f) : [];
-  /** @type {number[]} */
-  const length = [];
-  putInteger(length, head.length + payload.length, LENGTH_BYTES);
-  const bytes = new Uint8Array(LENGTH_BYTES + head.length + payload.length);
-  bytes.set(length);
-  bytes.set(head, LENGTH_BYTES);
-  bytes.set(payload, LENGTH_BYTES + head.length);
-  return bytes;
-}
-
-/**
- * Throws if the binary form cannot express a frame that the application has made.
- * @param {Frame} f
- */
-function checkBinary(f) {
-  try {
-    encodeFrame(f);
-  } catch (err) {
-    throw new ImrouteError(codes.bad_request, /** @type {Error} */ (err).message);
-  }
-}
-
-/** @type {(body: Cursor, f: Frame) => void} reads what follows the type in a frame with a fixed header */
-function readHeader(body, f) {
-  const [flags, mode, kind, to, from, tenant] = body.take(6);
-  const id = body.long();
-  if (id) f.id = String(id);
-  if (mode % 16) f.ack = FORMS.ack.read(mode % 16);
-  if (kind) f.kind = FORMS.kind.read(kind);
-  for (const [bit, name] of HEADER_FLAGS) if (mode & bit) f[name] = true;
-  for (const [flag, name, size] of HEADER_NUMBERS) {
-    const n = flags & flag && (size === 8 ? body.long() : body.integer(size));
-    if (n) f[name] = size === 8 ? String(n) : n;
-  }
-  const isResult = f.type === "result";
-  if (to) f.to = body.text(to);
-  if (from) f[isResult ? "node" : "from"] = body.text(from);
-  body.take(tenant);
-  if (isResult ? body.left > 0 : mode & MAP_FOLLOWS) readFields(FRAME_SCHEMA, body.cbor(), f);
-  if (body.left > 0) f.payload_b64 = new RawPayload(body.take(body.left));
-}
-
-/** Finds the frames of a node in binary messages, whose boundaries mean nothing. */
-class FrameStream {
-  /** @type {Uint8Array[]} */
-  #chunks = [];
-  /** Bytes that have arrived, and have not been read. */
-  waiting = 0;
-
-  /** @param {Uint8Array} bytes */
-  add(bytes) {
-    this.#chunks.push(bytes);
-    this.waiting += bytes.length;
-  }
-
-  /**
-   * Returns the first bytes, which must have arrived. It joins the chunks only if the first one is too short.
-   * @param {number} size
-   */
-  #peek(size) {
-    if (this.#chunks[0].length < size) {
-      const joined = new Uint8Array(this.waiting);
-      let at = 0;
-      for (const chunk of this.#chunks) {
-        joined.set(chunk, at);
-        at += chunk.length;
-      }
-      this.#chunks = [joined];
-    }
-    return this.#chunks[0].subarray(0, size);
-  }
-
-  /**
-   * Removes the first bytes, and returns them.
-   * @param {number} size at least 1, and at most waiting
-   */
-  take(size) {
-    const bytes = this.#peek(size);
-    this.waiting -= size;
-    if (size < this.#chunks[0].length) this.#chunks[0] = this.#chunks[0].subarray(size);
-    else this.#chunks.shift();
-    return bytes;
-  }
-
-  /**
-   * Returns the next frame if all of it has arrived. It skips frames of unknown types.
-   * @returns {Frame | undefined}
-   */
-  next() {
-    while (this.waiting >= LENGTH_BYTES) {
-      const size = LENGTH_BYTES + new Cursor(this.#peek(LENGTH_BYTES)).integer(LENGTH_BYTES);
-      if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
-      if (size > this.waiting) break;
-      const body = new Cursor(this.take(size));
-      body.take(LENGTH_BYTES);
-      const type = TYPE_NAMES.get(body.integer(1));
-      if (!type) continue;
-      const f = { type };
-      if (WITH_HEADER.has(type)) readHeader(body, f);
-      else readFields(FRAME_SCHEMA, body.cbor(), f);
-      return f;
-    }
-    return undefined;
-  }
-}
-
 // ---- exchanges.js ----
 // The ids of a client's frames, and the results of those that are no messages.
 
@@ -1432,7 +1033,11 @@ class Exchanges {
       this.#core.checkAlive();
       const s = this.#core.session();
       if (!s) throw new ImrouteError(codes.connection_lost, "no session at the moment");
-      if (s.stream) checkBinary(frame);
+      try {
+        s.form?.check?.(frame);
+      } catch (err) {
+        throw new ImrouteError(codes.bad_request, Object(err).message);
+      }
       s.exchanged = true;
       const late = () => reject(new ImrouteError(codes.timeout, "no answer within the time-out"));
       const t = this.#core.env.setTimeout(late, Math.min(timeout, 2 ** 31 - 1));
@@ -1851,19 +1456,20 @@ function withReaction(before, { kind, key, count, mine }) {
 class Content {
   #text;
   #bytes;
-  #shared; // bytes that a holder has decoded for many ids; each gets a copy when it asks
+  #shared; // bytes among those of other frames, or for many ids of a holder; the application gets a copy when it asks
   constructor(f, fields) {
     if (fields) Object.assign(this, fields);
-    if (f.payload_b64 instanceof Uint8Array) this.#shared = f.payload_b64;
-    if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
-    else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    if (ArrayBuffer.isView(f.payload)) {
+      this.#shared = f.payload;
+      this.#text = f.decoded; // by a holder, once for all its ids
+    } else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
   }
   get text() {
-    return this.#text ?? decodeText(this.#bytes);
+    return (this.#text ??= decodeText(this.#shared ?? this.#bytes));
   }
   get bytes() {
-    if (this.#shared) this.#bytes ??= new Uint8Array(this.#shared);
+    if (this.#shared) [this.#bytes, this.#shared] = [new Uint8Array(this.#shared), undefined];
     return this.#bytes ?? encoder.encode(this.#text);
   }
 }
@@ -2362,11 +1968,706 @@ function instanceOfKey({ tenant, grantedId }, key, id = grantedId) {
   return grantedId && hashOf(keyNumber(key), [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(id)]);
 }
 
+// ---- cbor.js ----
+// The bytes of a frame: integers, texts, and the part of CBOR that frames use.
+
+/**
+ * How a map is read: the field of each key. If the value of a field has maps, schema is theirs.
+ * @typedef {Map<unknown, {name: string, type: {read(value: unknown): unknown, schema?: Schema}}>} Schema
+ */
+
+const MAJOR = { number: 0, bytes: 2, text: 3, list: 4, map: 5, tag: 6, simple: 7 };
+const FOLLOWS = 24; // from this argument on, the real one follows in 1, 2, 4 or 8 bytes
+const CBOR_TRUE = 21;
+const WORD = 2 ** 32;
+const SHORT_TEXT = 16; // bytes that a loop converts faster than a call of the runtime
+const POOL_BYTES = 16 << 10;
+
+/** Writes frames one after the other into a buffer, because allocating one costs more than encoding a small frame. */
+class Writer {
+  #bytes = new Uint8Array();
+  #start = 0; // of the present frame
+  #at = 0;
+
+  /** Discards a frame that was not finished, and leaves space for the length of the next. */
+  begin() {
+    this.#at = this.#start;
+    this.integer(0, 4);
+  }
+
+  /** Returns the frame with its length. Its bytes are never written again. */
+  finish() {
+    const end = this.#at;
+    this.#at = this.#start;
+    this.integer(end - this.#start - 4, 4);
+    const frame = this.#bytes.subarray(this.#start, end);
+    if (this.#bytes.length > POOL_BYTES) this.#bytes = new Uint8Array(); // so that a large frame can be freed
+    this.#start = this.#at = Math.min(end, this.#bytes.length);
+    return frame;
+  }
+
+  /** @param {number} size of what is written next */
+  #reserve(size) {
+    if (this.#at + size <= this.#bytes.length) return;
+    const written = this.#bytes.subarray(this.#start, this.#at);
+    this.#bytes = new Uint8Array(Math.max(POOL_BYTES, 2 * written.length + size));
+    this.#bytes.set(written);
+    this.#start = 0;
+    this.#at = written.length;
+  }
+
+  /** @type {(n: number, size: number) => void} big-endian, in at most 4 bytes */
+  integer(n, size) {
+    this.#reserve(size);
+    for (let shift = 8 * size - 8; shift >= 0; shift -= 8) this.#bytes[this.#at++] = n >>> shift;
+  }
+
+  /** @param {string} numeral of at most 64 bits, or "" for zero */
+  long(numeral) {
+    let high = 0;
+    let low = 0;
+    for (let i = 0; i < numeral.length; i++) {
+      low = low * 10 + (numeral.charCodeAt(i) - 48);
+      const carry = Math.floor(low / WORD);
+      low -= carry * WORD;
+      high = high * 10 + carry;
+    }
+    this.integer(high, 4);
+    this.integer(low, 4);
+  }
+
+  /** @param {Uint8Array} bytes */
+  bytes(bytes) {
+    this.#reserve(bytes.length);
+    this.#bytes.set(bytes, this.#at);
+    this.#at += bytes.length;
+  }
+
+  /** @type {(s: string, size?: number) => void} size is in bytes */
+  text(s, size = byteLength(s)) {
+    this.#reserve(size);
+    if (size === s.length && size <= SHORT_TEXT) for (let i = 0; i < size; i++) this.#bytes[this.#at + i] = s.charCodeAt(i);
+    else encoder.encodeInto(s, this.#bytes.subarray(this.#at));
+    this.#at += size;
+  }
+
+  /** @type {(major: number, n: number) => void} begins a CBOR value; n has at most 32 bits */
+  head(major, n) {
+    if (n < FOLLOWS) return this.integer((major << 5) | n, 1);
+    const doublings = n < 2 ** 8 ? 0 : n < 2 ** 16 ? 1 : 2;
+    this.integer((major << 5) | (FOLLOWS + doublings), 1);
+    this.integer(n, 1 << doublings);
+  }
+
+  /** @param {string} numeral of at most 64 bits */
+  cborNumber(numeral) {
+    if (Number(numeral) < WORD) return this.head(MAJOR.number, Number(numeral));
+    this.integer(FOLLOWS + 3, 1);
+    this.long(numeral);
+  }
+
+  /** @param {string} s */
+  cborText(s) {
+    const size = byteLength(s);
+    this.head(MAJOR.text, size);
+    this.text(s, size);
+  }
+}
+
+/** Reads the bytes of one frame in order. Throws Malformed at their end. */
+class Cursor {
+  #bytes;
+  #at;
+  #end;
+
+  /**
+   * @param {Uint8Array} bytes
+   * @param {number} at
+   * @param {number} size
+   */
+  constructor(bytes, at, size) {
+    this.#bytes = bytes;
+    this.#at = at;
+    this.#end = at + size;
+  }
+
+  get left() {
+    return this.#end - this.#at;
+  }
+
+  /** @type {(size: number) => number} returns where those bytes begin */
+  skip(size) {
+    if (size > this.left) throw new Malformed("a binary frame ends inside its fields");
+    return (this.#at += size) - size;
+  }
+
+  /** @param {number} size */
+  take(size) {
+    return this.#bytes.subarray(this.skip(size), this.#at);
+  }
+
+  /** @param {number} size in bytes */
+  text(size) {
+    const start = this.skip(size);
+    let ascii = "";
+    if (size <= SHORT_TEXT) for (let i = start; i < this.#at && this.#bytes[i] < 0x80; i++) ascii += String.fromCharCode(this.#bytes[i]);
+    return ascii.length === size ? ascii : decodeText(this.#bytes.subarray(start, this.#at));
+  }
+
+  /** @param {number} size at most 4 bytes */
+  integer(size) {
+    let n = 0;
+    for (let i = this.skip(size); i < this.#at; i++) n = n * 256 + this.#bytes[i];
+    return n;
+  }
+
+  /** Reads 8 bytes. The result is a numeral if a number might round it. */
+  long() {
+    const high = this.integer(4);
+    const low = this.integer(4);
+    if (high < 2 ** 21) return high * WORD + low;
+    const rest = (high % 1e6) * WORD + low; // a long division by a million, in which every step is exact
+    const millions = Math.floor(high / 1e6) * WORD + Math.floor(rest / 1e6);
+    return millions + String(rest % 1e6).padStart(6, "0");
+  }
+
+  /**
+   * Reads a value. Those of other types, which a later field may have, are null.
+   * @param {Schema} [schema] of its maps, which become objects without the unknown keys
+   * @param {Record<string, unknown>} [into] takes the fields of a map
+   * @returns {unknown}
+   */
+  cbor(schema, into, depth = 0) {
+    const first = this.integer(1);
+    const major = first >> 5;
+    const argument = first & 31;
+    if (argument > FOLLOWS + 3 || major === MAJOR.tag || depth > 8) throw new Malformed("CBOR that no frame may have");
+    const n = argument < FOLLOWS ? argument : argument === FOLLOWS + 3 ? this.long() : this.integer(1 << (argument - FOLLOWS));
+    const size = Number(n);
+    switch (major) {
+      case MAJOR.number:
+        return n;
+      case MAJOR.text:
+        return this.text(size);
+      case MAJOR.simple:
+        return argument === CBOR_TRUE;
+      case MAJOR.list: {
+        const items = [];
+        while (items.length < size) items.push(this.cbor(schema, undefined, depth + 1));
+        return items;
+      }
+      case MAJOR.map: {
+        const fields = into ?? {};
+        for (let i = 0; i < size; i++) {
+          const key = this.cbor(undefined, undefined, depth + 1);
+          const field = schema?.get(key);
+          const value = this.cbor(field?.type.schema, undefined, depth + 1);
+          if (field) fields[field.name] = field.type.read(value);
+        }
+        return fields;
+      }
+      case MAJOR.bytes:
+        this.skip(size);
+    }
+    return null;
+  }
+}
+
+// ---- layout.js ----
+// The numbers of types and fields in the binary form. TestLayout writes this file from mesh/wire.
+
+/** @type {Record<string, number>} */
+const FRAME_TYPES = {
+  login: 1, welcome: 2, waiting: 3, send: 4, deliver: 5, ack: 6, result: 7, ping: 8,
+  pong: 9, kick: 10, goaway: 11, bye: 12, join: 13, leave: 14, watch: 15, unwatch: 16,
+  presence: 17, sync: 18, head: 19, fetch: 20, entry: 21, mark: 22, recall: 23, members: 24,
+  renew: 25, reset: 26, block: 27, unblock: 28, blocked: 29, list: 30, edit: 31, append: 32,
+  react: 33, unreact: 34, reactions: 35, room: 36, roster: 37, prefer: 40, unread: 41, data: 42,
+  stop: 43, restart: 44, credit: 46, declare: 47, start: 48, resume: 49,
+};
+
+/** @type {Record<string, number>} */
+const TEXT_KEYS = {
+  ticket: 132, client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19,
+  groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, description: 140, key: 73,
+  data: 79, own_data: 88, stoppable_by: 103, claim: 104,
+};
+
+/** @type {Record<string, number>} */
+const NUMBER_KEYS = {
+  lease_ms: 123, credit: 124, age_ms: 127, timeout_ms: 8, code: 9, idle_ms: 13, retry_ms: 15, max_payload: 17,
+  version: 18, count: 22, missed: 29, clock: 31, limit: 41, token_ms: 47, revision: 55, handover: 110,
+  wait_ms: 111, offset: 74,
+};
+
+/** @type {Record<string, number>} */
+const NUMERAL_KEYS = {
+  sent: 122, received: 133, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34,
+  at: 35, time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44,
+  revised: 71, edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
+};
+
+/** @type {Record<string, number>} */
+const FLAG_KEYS = {
+  slots: 120, fenced: 121, rebalance: 125, full: 128, bundles: 126, resume: 130, gap: 131, receipts: 134,
+  online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112, background: 65, foreground: 66,
+  progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87, set_muted: 90, set_own_data: 91,
+  imported: 93, exclusive: 100, stopped: 101,
+};
+
+// ---- binary.js ----
+// The binary form of frames. The other modules see the objects of the JSON form, whose payload may also be bytes.
+
+/**
+ * How a field is converted. check takes it from an object: it returns what write needs, which is falsy for a field
+ * that is left out, or it throws Malformed.
+ * @typedef {object} FieldType
+ * @property {(value: unknown) => unknown} read
+ * @property {(fields: Record<string, any>, name: string) => any} check
+ * @property {(checked: any) => void} write
+ * @property {Schema} [schema]
+ *
+ * @typedef {{key: number, name: string, type: FieldType}} Field
+ */
+
+const frameWriter = new Writer();
+
+/** @type {(value: unknown, name: string) => string} */
+function checkText(value, name) {
+  if (typeof value !== "string") throw new Malformed(`${name}: want a string`);
+  return value;
+}
+
+/** @type {<T>(list: T[], writeItem: (item: T) => void) => void} */
+function writeList(list, writeItem) {
+  frameWriter.head(MAJOR.list, list.length);
+  for (const item of list) writeItem(item);
+}
+
+/** @type {(fields: Record<string, any>, name: string, size?: number) => number} size is in bytes */
+function checkInteger(fields, name, size = 4) {
+  const n = fields[name] ?? 0;
+  if (n !== n >>> 0 || (size < 4 && n >>> (8 * size) > 0)) throw new Malformed(`${name}: want a whole number of at most ${8 * size} bits`);
+  return n;
+}
+
+/** @type {FieldType} */
+const NUMBER_FIELD = { read: Number, check: checkInteger, write: (n) => frameWriter.head(MAJOR.number, n) };
+/** @type {FieldType} */
+const NUMERAL_FIELD = { read: String, check: numeral, write: (digits) => frameWriter.cborNumber(digits) };
+/** @type {FieldType} */
+const FLAG_FIELD = { read: Boolean, check: (fields, name) => fields[name], write: () => frameWriter.head(MAJOR.number, 1) };
+
+/** @type {FieldType} a text, or a list of texts */
+const TEXT_FIELD = {
+  read: (value) => value,
+  check(fields, name) {
+    const value = fields[name] ?? "";
+    return Array.isArray(value) ? value.length > 0 && value.map((item) => checkText(item, name)) : checkText(value, name);
+  },
+  write: (value) => (Array.isArray(value) ? writeList(value, TEXT_FIELD.write) : frameWriter.cborText(value)),
+};
+
+/** @type {(names: string[]) => FieldType} */
+const oneOf = (names) => ({
+  ...NUMBER_FIELD,
+  read: (n) => names[Number(n)] ?? String(n),
+  check(fields, name) {
+    const index = names.indexOf(fields[name] ?? names[0]);
+    if (index < 0) throw new Malformed(`${name}: want ${names.join(", ")}`);
+    return index;
+  },
+});
+
+const KIND_FIELD = oneOf([...KINDS]);
+const ACK_FIELD = oneOf([...ACKS]);
+
+/** @type {(type: FieldType, keys: Record<string, number>) => Field[]} */
+const fieldsOfType = (type, keys) => Object.entries(keys).map(([name, key]) => ({ key, name, type }));
+/** @type {(fields: Field[]) => Schema} */
+const byKey = (fields) => new Map(fields.map((field) => [field.key, field]));
+/** @type {(fields: Field[]) => Map<string, Field>} */
+const byName = (fields) => new Map(fields.map((field) => [field.name, field]));
+
+/** @type {(known: Map<string, Field>, object: object) => Field[] | undefined} those that have a value, if any */
+function presentFields(known, object) {
+  let present;
+  for (const name in object) {
+    const field = known.get(name);
+    if (field?.type.check(object, name)) (present ??= []).push(field);
+  }
+  return present;
+}
+
+/** @type {(object: object, present?: Field[]) => void} */
+function writeMap(object, present = []) {
+  frameWriter.head(MAJOR.map, present.length);
+  for (const { key, name, type } of present.sort((a, b) => a.key - b.key)) {
+    frameWriter.head(MAJOR.number, key);
+    type.write(type.check(object, name));
+  }
+}
+
+/** @type {(...groups: Field[][]) => FieldType} */
+function listOf(...groups) {
+  const known = byName(groups.flat());
+  return {
+    schema: byKey(groups.flat()),
+    read: (list) => (Array.isArray(list) ? list : []),
+    check(fields, name) {
+      const list = fields[name] ?? [];
+      if (!Array.isArray(list)) throw new Malformed(`${name}: want an array`);
+      return list.length > 0 && list;
+    },
+    write: (/** @type {object[]} */ list) => writeList(list, (item) => writeMap(item, presentFields(known, item))),
+  };
+}
+
+const REFS_FIELD = listOf(fieldsOfType(KIND_FIELD, { kind: 1 }), fieldsOfType(TEXT_FIELD, { to: 2 }), fieldsOfType(NUMERAL_FIELD, { seq: 3 }));
+const REACTIONS_FIELD = listOf(fieldsOfType(TEXT_FIELD, { key: 1 }), fieldsOfType(NUMBER_FIELD, { count: 2 }), fieldsOfType(FLAG_FIELD, { own: 3 }));
+
+const FRAME_FIELDS = [
+  fieldsOfType(TEXT_FIELD, TEXT_KEYS),
+  fieldsOfType(NUMBER_FIELD, NUMBER_KEYS),
+  fieldsOfType(NUMERAL_FIELD, NUMERAL_KEYS),
+  fieldsOfType(FLAG_FIELD, FLAG_KEYS),
+  fieldsOfType(ACK_FIELD, { ack: 7 }),
+  fieldsOfType(KIND_FIELD, { kind: 20 }),
+  fieldsOfType(REFS_FIELD, { refs: 37 }),
+  fieldsOfType(REACTIONS_FIELD, { reactions: 78 }),
+].flat();
+
+const IN_HEADER = ["id", "ack", "kind", "to", "keep", "instance", "epoch", "timeout_ms", "code"];
+const FIELDS_BY_KEY = byKey(FRAME_FIELDS);
+const FIELDS_BY_NAME = byName(FRAME_FIELDS);
+const FIELDS_AFTER_HEADER = byName(FRAME_FIELDS.filter(({ name }) => !IN_HEADER.includes(name)));
+
+const TYPE_NUMBERS = new Map(Object.entries(FRAME_TYPES));
+const TYPE_NAMES = new Map(Object.entries(FRAME_TYPES).map(([name, type]) => [type, name]));
+const WITH_HEADER = new Set(["send", "deliver", "ack", "result", "entry", "edit", "append", "react", "unreact", "data", "stop", "restart"]);
+
+const FLAG = { instance: 1, epoch: 2, timeout: 4, code: 8, answer: 16 }; // which numbers follow the id of a fixed header
+const MODE = { ack: 15, once: 16, request: 32, keep: 64, map: 128 }; // the bits of the byte after those flags
+const PREFIX = { slot: 45, bundle: 50 }; // they stand before the type
+const LENGTH_BYTES = 4;
+
+/** @param {Frame} f */
+function writeHeader(f) {
+  const out = frameWriter;
+  const to = checkText(f.to ?? "", "to");
+  const toSize = byteLength(to);
+  if (toSize > 255) throw new Malformed("to: want at most 255 bytes");
+  const more = presentFields(FIELDS_AFTER_HEADER, f);
+  const isAnswer = f.re || f.re_instance || f.fault;
+  const flags = (f.instance ? FLAG.instance : 0) | (f.epoch ? FLAG.epoch : 0) | (f.timeout_ms ? FLAG.timeout : 0) | (f.code ? FLAG.code : 0);
+  const mode = (f.once ? MODE.once : 0) | (f.request ? MODE.request : 0) | (f.keep ? MODE.keep : 0) | (more ? MODE.map : 0);
+  out.integer(flags | (isAnswer ? FLAG.answer : 0), 1);
+  out.integer(mode | ACK_FIELD.check(f, "ack"), 1);
+  out.integer(KIND_FIELD.check(f, "kind"), 1);
+  out.integer(toSize, 1);
+  out.integer(0, 2); // the sizes of from and tenant
+  out.long(numeral(f, "id"));
+  if (f.instance) out.long(numeral(f, "instance"));
+  if (f.epoch) out.long(numeral(f, "epoch"));
+  if (f.timeout_ms) out.integer(checkInteger(f, "timeout_ms"), 4);
+  if (f.code) out.integer(checkInteger(f, "code", 2), 2);
+  if (isAnswer) {
+    out.long(numeral(f, "re"));
+    out.long(numeral(f, "re_instance"));
+    out.integer(checkInteger(f, "fault"), 4);
+  }
+  out.text(to, toSize);
+  if (more) writeMap(f, more);
+}
+
+/** @param {Frame} f an application's own frame may have base64, or any JSON value */
+function writePayload({ payload, payload_b64: base64 }) {
+  if (typeof payload === "string") frameWriter.text(payload);
+  else if (payload instanceof Uint8Array) frameWriter.bytes(payload);
+  else if (payload !== undefined && payload !== null) frameWriter.text(JSON.stringify(payload));
+  else if (base64) frameWriter.bytes(fromBase64(base64));
+}
+
+/** @param {Frame} f */
+function writeSlots({ slot, to_slots: slots }) {
+  if (slots) {
+    frameWriter.integer(PREFIX.bundle, 1);
+    frameWriter.integer(slots.length, 2);
+    for (const number of slots) frameWriter.integer(number, 4);
+  } else if (slot) {
+    frameWriter.integer(PREFIX.slot, 1);
+    frameWriter.integer(slot, 4);
+  }
+}
+
+/**
+ * Encodes a frame of a client, with its length. Throws Malformed if the binary form cannot express the frame.
+ * @param {Frame} f
+ * @returns {Uint8Array<ArrayBuffer>} a part of a larger buffer
+ */
+function encodeFrame(f) {
+  const type = TYPE_NUMBERS.get(f.type);
+  if (!type) throw new Malformed(`type: the binary form has no ${JSON.stringify(f.type)}`);
+  frameWriter.begin();
+  writeSlots(f);
+  frameWriter.integer(type, 1);
+  if (WITH_HEADER.has(f.type)) {
+    writeHeader(f);
+    writePayload(f);
+  } else {
+    writeMap(f, presentFields(FIELDS_BY_NAME, f));
+  }
+  return frameWriter.finish();
+}
+
+/** @type {(body: Cursor, f: Frame) => void} */
+function readMap(body, f) {
+  if (body.cbor(FIELDS_BY_KEY, f) !== f) throw new Malformed("the fields of a binary frame are no map");
+}
+
+/** @type {(body: Cursor, f: Frame) => void} reads what follows the type in a frame with a fixed header */
+function readHeader(body, f) {
+  const flags = body.integer(1);
+  const mode = body.integer(1);
+  const kind = body.integer(1);
+  const toSize = body.integer(1);
+  const fromSize = body.integer(1);
+  const tenantSize = body.integer(1);
+  const id = body.long();
+  if (id) f.id = String(id);
+  if (mode & MODE.ack) f.ack = ACK_FIELD.read(mode & MODE.ack);
+  if (mode & MODE.once) f.once = true;
+  if (mode & MODE.request) f.request = true;
+  if (mode & MODE.keep) f.keep = true;
+  if (kind) f.kind = KIND_FIELD.read(kind);
+  if (flags & FLAG.instance) f.instance = String(body.long());
+  if (flags & FLAG.epoch) f.epoch = String(body.long());
+  if (flags & FLAG.timeout) f.timeout_ms = body.integer(4);
+  if (flags & FLAG.code) f.code = body.integer(2);
+  if (flags & FLAG.answer) {
+    const re = body.long();
+    const instance = body.long();
+    const fault = body.integer(4);
+    if (re) f.re = String(re);
+    if (instance) f.re_instance = String(instance);
+    if (fault) f.fault = fault;
+  }
+  const isResult = f.type === "result";
+  if (toSize) f.to = body.text(toSize);
+  if (fromSize && isResult) f.node = body.text(fromSize);
+  else if (fromSize) f.from = body.text(fromSize);
+  body.skip(tenantSize);
+  if (isResult ? body.left > 0 : mode & MODE.map) readMap(body, f);
+  if (body.left > 0) f.payload = body.take(body.left);
+}
+
+/** @type {(body: Cursor) => Frame | undefined} nothing if its type is unknown */
+function readFrame(body) {
+  /** @type {Frame} */
+  const f = { type: "" };
+  const first = body.integer(1);
+  if (first === PREFIX.slot) f.slot = body.integer(4);
+  if (first === PREFIX.bundle) f.to_slots = Array.from({ length: body.integer(2) }, () => body.integer(4));
+  const type = TYPE_NAMES.get(f.slot || f.to_slots ? body.integer(1) : first);
+  if (!type) return undefined;
+  f.type = type;
+  if (WITH_HEADER.has(type)) readHeader(body, f);
+  else readMap(body, f);
+  return f;
+}
+
+/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Payloads share their memory. */
+class FrameStream {
+  /** @type {Uint8Array[]} */
+  #chunks = [];
+  #at = 0; // in the first chunk
+  /** Bytes that have arrived, and have not been read. */
+  waiting = 0;
+
+  /** @param {Uint8Array} bytes */
+  add(bytes) {
+    if (bytes.length > 0) this.#chunks.push(bytes);
+    this.waiting += bytes.length;
+  }
+
+  /** @param {number} size of the next bytes, which must have arrived */
+  #peek(size) {
+    if (this.#at + size > this.#chunks[0].length) this.#join(size);
+    return new Cursor(this.#chunks[0], this.#at, size);
+  }
+
+  /** @param {number} size of the next bytes, which get a chunk of their own */
+  #join(size) {
+    const chunks = this.#chunks;
+    const joined = new Uint8Array(size);
+    chunks[0] = chunks[0].subarray(this.#at);
+    let used = 0;
+    for (let filled = 0; filled < size; ) {
+      const part = chunks[used].subarray(0, size - filled);
+      joined.set(part, filled);
+      filled += part.length;
+      if (part.length === chunks[used].length) used++;
+      else chunks[used] = chunks[used].subarray(part.length);
+    }
+    chunks.splice(0, used, joined);
+    this.#at = 0;
+  }
+
+  /**
+   * Returns the next frame if all of it has arrived. It skips frames of unknown types.
+   * @returns {Frame | undefined}
+   */
+  next() {
+    while (this.waiting >= LENGTH_BYTES) {
+      const size = LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
+      if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
+      if (size > this.waiting) break;
+      const body = this.#peek(size);
+      this.waiting -= size;
+      this.#at += size;
+      if (this.#at === this.#chunks[0].length) {
+        this.#chunks.shift();
+        this.#at = 0;
+      }
+      body.skip(LENGTH_BYTES);
+      const f = readFrame(body);
+      if (f) return f;
+    }
+    return undefined;
+  }
+}
+
+// ---- forms.js ----
+// The two forms in which a WebSocket carries frames, and the choice between them.
+
+/**
+ * Returns the subprotocols for a dial. JSON comes first for proxies that take the first offer.
+ * @param {Function} WebSocket
+ * @param {boolean} [binary]
+ */
+function offerOf(WebSocket, binary = suitsBinary(WebSocket)) {
+  return binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL;
+}
+
+/**
+ * A class that has its own `send` and no `binaryType` of its own may expect text. React Native passes bytes to its
+ * native half as base64, and decodes text slowly.
+ * @param {Function} WebSocket
+ */
+function suitsBinary(WebSocket) {
+  if (globalThis.navigator?.product === "ReactNative") return false;
+  let sender = WebSocket.prototype;
+  while (sender && !Object.hasOwn(sender, "send")) sender = Object.getPrototypeOf(sender);
+  return Object.hasOwn(sender ?? {}, "binaryType");
+}
+
+/** @type {(ws: WebSocket) => Form} the form that the handshake has chosen */
+const formOf = (ws) => (ws.protocol === BINARY_SUBPROTOCOL ? new BinaryForm(ws) : new JsonForm(ws));
+
+/** @implements {Form} */
+class BinaryForm {
+  #ws;
+  #stream = new FrameStream();
+
+  /** @param {WebSocket} ws */
+  constructor(ws) {
+    this.#ws = ws;
+    ws.binaryType = "arraybuffer";
+  }
+
+  get hasRest() {
+    return this.#stream.waiting > 0;
+  }
+
+  /** @param {Frame} f */
+  check(f) {
+    encodeFrame(f);
+  }
+
+  /** @param {Frame} f */
+  send(f) {
+    const message = encodeFrame(f);
+    this.#ws.send(message);
+    return message.length;
+  }
+
+  /** @param {ArrayBuffer | string} data */
+  read(data) {
+    if (typeof data === "string") throw new Malformed("a text message");
+    this.#stream.add(new Uint8Array(data));
+    return this.next();
+  }
+
+  next() {
+    return this.#stream.next();
+  }
+}
+
+/** @implements {Form} */
+class JsonForm {
+  #ws;
+  #partsDue = 0; // WebSocket messages that are missing of a frame
+  #parts = ""; // those that have come
+
+  /** @param {WebSocket} ws */
+  constructor(ws) {
+    this.#ws = ws;
+  }
+
+  get hasRest() {
+    return this.#partsDue > 0;
+  }
+
+  /** @param {Frame} f */
+  send(f) {
+    const message = JSON.stringify(forJson(f));
+    this.#ws.send(message);
+    return message.length;
+  }
+
+  /** @param {unknown} data */
+  read(data) {
+    if (typeof data !== "string") throw new Malformed("a binary message");
+    let whole = data;
+    if (this.#partsDue > 0) {
+      this.#parts += data;
+      if (this.#parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
+      if (--this.#partsDue > 0) return undefined;
+      [whole, this.#parts] = [this.#parts, ""];
+    }
+    const f = JSON.parse(whole);
+    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
+    if (f.type !== "pong" || !f.progress) return f;
+    this.#partsDue = Math.floor(number(f.count));
+    return undefined;
+  }
+}
+
+/**
+ * Returns a frame whose payload JSON can carry. A node reads at most twice the limit, so text with many escapes
+ * travels as base64.
+ * @param {Frame} f
+ */
+function forJson(f) {
+  if (typeof f.payload === "string") {
+    const payload = wellFormed(f.payload);
+    const size = byteLength(payload);
+    const escaped = size + JSON.stringify(payload).length - 2 - payload.length;
+    if (escaped <= Math.ceil(size / 3) * 4) return { ...f, payload };
+  } else if (!(f.payload instanceof Uint8Array)) {
+    return f;
+  }
+  return Object.fromEntries(Object.entries(f).map(([name, v]) => (name === "payload" ? ["payload_b64", toBase64(payloadBytes(v))] : [name, v])));
+}
+
 // ---- session.js ----
 // The state of one connection.
 
 /** Why a session ended. told: by the node. final, here: decided by this client. */
 const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
+
+/** Reading it continues with the frames that are left of earlier messages. */
+const EMPTY_MESSAGE = new ArrayBuffer(0);
 
 const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
 
@@ -2394,8 +2695,8 @@ class Session {
   ws = null;
   attempt = 0;
   opened = false;
-  /** @type {FrameStream | null} null: the connection has the JSON form */
-  stream = null;
+  /** @type {import("./types.js").Form | null} */
+  form = null;
   up = false;
   receipts = false; // the client sends them
   began = 0;
@@ -2419,8 +2720,6 @@ class Session {
   doubt = NEVER; // when it had been silent for too long
   ahead = 0; // bytes written before the ping that may not have arrived
   coming = 0; // bytes of a frame that the node has announced: the browser shows a frame when all of it has arrived
-  partsDue = 0; // WebSocket messages that are missing of a frame
-  parts = ""; // those that have come
   large = ""; // id of the last large message that was written
   backlog = 0; // bytes that the browser had buffered at the last check
   unheard = 0; // characters written since the node was heard
@@ -2449,21 +2748,17 @@ class Session {
   }
   /** Whether only a part of a frame has arrived. */
   get insideFrame() {
-    return this.partsDue > 0 || this.stream?.waiting > 0;
+    return this.form?.hasRest === true;
   }
   /** Notes that the WebSocket has opened, and which form the node has chosen. */
   begin() {
     this.opened = true;
-    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
-    this.ws.binaryType = "arraybuffer";
-    this.stream = new FrameStream();
+    this.form = this.env.share ? this.ws : formOf(this.ws);
   }
   /** @param {import("./types.js").Frame} frame */
   write(frame) {
-    const message = this.stream ? encodeFrame(frame) : JSON.stringify(frame);
-    this.ws.send(message);
+    this.unheard += this.form.send(frame);
     this.wrote = this.env.now();
-    this.unheard += message.length;
   }
   /**
    * Keeps a WebSocket message until the phase arriving has ended.
@@ -2478,34 +2773,9 @@ class Session {
    * @returns {import("./types.js").Frame | undefined}
    */
   nextFrame() {
-    if (!this.stream?.waiting || this.ended) return undefined;
-    if (this.phase !== "arriving") return this.stream.next();
-    this.hold(this.stream.take(this.stream.waiting));
-    return undefined;
-  }
-  /**
-   * Takes a WebSocket message, and returns the first frame that it completes, if any.
-   * @param {unknown} data
-   * @returns {{type: string, [field: string]: any} | undefined}
-   */
-  frameOf(data) {
-    if (this.stream) {
-      if (typeof data === "string") throw new Malformed("a text message");
-      this.stream.add(new Uint8Array(data));
-      return this.stream.next();
-    }
-    if (typeof data !== "string") throw new Malformed("a binary message");
-    let whole = data;
-    if (this.partsDue > 0) {
-      this.parts += data;
-      if (this.parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
-      if (--this.partsDue > 0) return undefined;
-      [whole, this.parts] = [this.parts, ""];
-    }
-    const f = JSON.parse(whole);
-    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
-    if (f.type !== "pong" || !f.progress) return f;
-    this.partsDue = Math.floor(number(f.count));
+    if (!this.insideFrame || this.ended) return undefined;
+    if (this.phase !== "arriving") return this.form.next();
+    this.hold(EMPTY_MESSAGE);
     return undefined;
   }
 }
@@ -2635,7 +2905,7 @@ class Sender {
     checkTimeout(timeout, payload.size);
     checkSignal(signal);
     this.#core.checkAlive();
-    const { size, field, value } = payload;
+    const { size, value } = payload;
     if (size > this.#core.maxPayload()) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#core.maxPayload()} at most`);
     const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
     if ((this.#bytes > 0 && this.#bytes + cost > this.#core.cfg.queueBytes) || (ack !== "none" && this.#core.exchanges.inFlight >= this.#core.cfg.maxInFlight)) {
@@ -2646,7 +2916,7 @@ class Sender {
     if (kind !== "client") frame.kind = kind;
     if (ack !== "none") frame.ack = ack;
     if (more) Object.assign(frame, more);
-    frame[field] = value;
+    frame.payload = value;
     const now = this.#core.env.now();
     /** @type {Pending} */
     const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
@@ -3710,11 +3980,11 @@ class Stored {
    * @param {CallOptions & {ifVersion?: string}} [options]
    */
   async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
-    const { size, field, value } = encodePayload(payload);
+    const { size, value } = encodePayload(payload);
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
-    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, { signal, size });
+    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, payload: value }, { signal, size });
   }
 
   /**
@@ -4307,7 +4577,7 @@ class Core {
 
   /**
    * @param {Settings} cfg
-   * @param {Environment & {pingEvery?: number}} env
+   * @param {Environment & import("./types.js").HolderEnvironment} env
    * @param {(core: Core) => Connector} newConnector
    */
   constructor(cfg, env, newConnector) {
@@ -5077,9 +5347,8 @@ class Race {
     if (this.#fetching) await this.#fetching;
     if (!this.#running.has(d)) return;
     try {
-      // JSON comes first for proxies that take the first offer.
-      const offer = /** @type {string} */ (cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
-      d.ws = /** @type {WebSocket} */ (new env.WebSocket(d.addr, offer));
+      const socket = new env.WebSocket(d.addr, /** @type {string} */ (offerOf(env.WebSocket, cfg.binary)));
+      d.ws = /** @type {WebSocket} */ (env.share?.(socket, formOf) ?? socket);
     } catch (err) {
       return this.#failed(d, codes.connection_lost, String(Object(err).message ?? err));
     }
@@ -5451,10 +5720,14 @@ class Dialer {
   #read(s, data) {
     s.coming = 0;
     try {
-      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
+      for (let f = s.form?.read(data); f; f = s.nextFrame()) {
         if (f.type === "pong") hearPong(this.#core, s, f);
         else if (f.type === "goaway" && s.up) this.#goaway(s, f);
         else this.#sessions.receive(s, f);
+        if (f.type === "welcome" && s.phase === "current" && s.insideFrame && !this.#core.events.has("message")) {
+          // The application may add its listeners when connect has resolved.
+          return void this.#env.setTimeout(() => this.#heard(s, EMPTY_MESSAGE), 0);
+        }
       }
     } catch (err) {
       if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;
@@ -5957,16 +6230,16 @@ class Outbox {
     warnOfUnknownOptions("enqueue", options);
     const { key = randomID(), refs, traceparent } = options;
     if (typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key: want a text that is not empty");
-    const { size, field, value } = encodePayload(payload);
+    const content = new Content({ payload: payloadBytes(payload) });
     const json = encodeData(options.data);
     const data = decodeData(json); // a checked copy
     if (this.#entries.has(key)) return key;
-    const weight = ENTRY_WEIGHT + (typeof value === "string" ? value.length : size) + (json?.length ?? 0);
+    const weight = ENTRY_WEIGHT + (typeof payload === "string" ? payload.length : payload.byteLength) + (json?.length ?? 0);
     this.#checkCapacity(weight);
-    const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
+    const { text, bytes } = content; // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
       shown: Object.freeze({ key, with: this.#with, text, bytes, time: new Date(), status: "pending", error: null, waiting: null }),
-      payload: field === "payload" ? text : bytes,
+      payload: typeof payload === "string" ? text : bytes,
       options: { key, refs, traceparent, data },
       weight,
       doubtful: false,
@@ -8477,8 +8750,7 @@ class StreamWriter {
         this.#idle = false;
       }
       const [piece, end] = [this.#takePending(), this.#ending];
-      const { field, value } = encodePayload(piece);
-      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...end });
+      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, payload: piece, ...end });
       this.#stored += piece.length;
       if (end) return;
     }

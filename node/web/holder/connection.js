@@ -1,6 +1,7 @@
 // @ts-check
 // One connection to a node, with its slots and its lease.
 
+/** @import { Form } from "../sdk/types.js" */
 /** @import { Frame, Socket } from "./types.js" */
 /** @import { Slot } from "./slot.js" */
 import { Buffer } from "node:buffer";
@@ -13,8 +14,10 @@ const PING_EVERY = 500;
 const MAX_RENEW_EVERY = 30_000;
 const MAX_LOGINS = 2_000; // without an answer; further ones wait in the holder
 const FULL_FOR = 1_000; // at least, after a refusal for lack of capacity
-const PONG = '{"type":"pong"}';
+const PONG = { type: "pong" };
 const BROKEN = "the holder's connection has ended";
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * What a connection needs of its holder.
@@ -33,9 +36,9 @@ const BROKEN = "the holder's connection has ended";
 
 /**
  * A Client keeps the holder connected: it chooses nodes, renews the token, and notices silence. To that
- * client, a Connection is a WebSocket that carries only the frames without a slot. After the client has
+ * client, a Connection is a WebSocket whose messages are the frames without a slot, as objects. After the client has
  * moved on to another node, a connection is *retired*: it stays open by itself until its slots have moved.
- * @implements {Socket}
+ * @implements {Form}
  */
 export class Connection {
   /** @type {Socket["onopen"]} */
@@ -51,9 +54,11 @@ export class Connection {
   advertised = ""; // the node's address
   slotHeard = 0; // when the last frame for a slot came
   fullUntil = 0;
-  acks = new Acks((frame) => this.write(JSON.stringify(frame)));
+  acks = new Acks((frame) => this.write(frame));
 
   #socket;
+  /** @type {Form | undefined} once the socket is open */
+  #form;
   /** @type {import("node:net").Socket | undefined} */
   #tcp;
   #owner;
@@ -78,15 +83,21 @@ export class Connection {
 
   /**
    * @param {Socket} socket
+   * @param {(socket: Socket) => Form} formOf
    * @param {Owner} owner
    */
-  constructor(socket, owner) {
+  constructor(socket, formOf, owner) {
     this.#socket = socket;
     this.#owner = owner;
     socket.on?.("upgrade", (response) => (this.#tcp = response.socket));
-    socket.onopen = () => this.onopen?.();
+    socket.onopen = () => {
+      this.#form = formOf(socket);
+      this.onopen?.();
+    };
     socket.onerror = (e) => this.onerror?.(e);
-    socket.onmessage = (e) => this.#receive(e.data);
+    socket.onmessage = (e) => {
+      for (let f = this.#nextFrame(e); f; f = this.#nextFrame()) this.#receive(f);
+    };
     socket.onclose = (e) => {
       this.onclose?.(e);
       this.#end(new ImrouteError(codes.connection_lost, BROKEN));
@@ -120,16 +131,29 @@ export class Connection {
 
   /**
    * Takes a frame of the holder's client.
-   * @param {string} text
+   * @param {Frame} f
+   * @returns {number}
    */
-  send(text) {
-    const f = JSON.parse(text);
+  send(f) {
     if (f.type === "ping") this.#pongDue = true;
-    if (f.type === "bye") return this.#end(new ImrouteError(codes.bye, "the holder was closed"), true);
-    if (f.type !== "login") return this.write(text);
+    if (f.type === "bye") {
+      this.#end(new ImrouteError(codes.bye, "the holder was closed"), true);
+      return 0;
+    }
+    if (f.type !== "login") return this.write(f);
     // A second login of one id would end the first connection, whose slots must work during a move.
     const client = `${f.client}/${randomBytes(8).toString("hex")}`;
-    this.write(JSON.stringify({ ...f, client, progress: undefined, slots: true, bundles: true, fenced: this.#owner.fenced || undefined }));
+    return this.write({ ...f, client, progress: undefined, slots: true, bundles: true, fenced: this.#owner.fenced || undefined });
+  }
+
+  /** @param {Frame} f a message for the holder's client, which is decoded already */
+  read(f) {
+    return f;
+  }
+
+  /** @param {Frame} f */
+  check(f) {
+    this.#form?.check?.(f);
   }
 
   /** The holder's client has given this connection up. */
@@ -137,9 +161,9 @@ export class Connection {
     if (!this.retired) this.#end(this.#kicked ?? new ImrouteError(codes.connection_lost, BROKEN));
   }
 
-  /** @param {string} text */
-  write(text) {
-    if (this.readyState === 1) this.#socket.send(text);
+  /** @type {Form["send"]} */
+  write(f) {
+    return this.#form && this.readyState === 1 ? this.#form.send(f) : 0;
   }
 
   /** @param {() => void} work whose frames leave in one system call, if the WebSocket allows that */
@@ -196,12 +220,19 @@ export class Connection {
     this.#endIfEmpty();
   }
 
-  /** @param {unknown} data */
-  #receive(data) {
-    if (!this.checkLease()) return;
-    const f = parse(data);
-    if (!f) return this.#end(new ImrouteError(codes.protocol_error, "the node sent something that is no frame"));
-    if (!f.slot && !Array.isArray(f.to_slots)) return this.#receiveOwn(f, String(data));
+  /** @param {{data: unknown}} [message] without one, the last message may have a further frame */
+  #nextFrame(message) {
+    if (!(message || this.#form?.hasRest) || !this.checkLease()) return undefined;
+    try {
+      return message ? this.#form?.read(message.data) : this.#form?.next?.();
+    } catch {
+      return void this.#end(new ImrouteError(codes.protocol_error, "the node sent something that is no frame"));
+    }
+  }
+
+  /** @param {Frame} f */
+  #receive(f) {
+    if (!f.slot && !Array.isArray(f.to_slots)) return this.#receiveOwn(f);
     // The pong may be far behind on a busy line, and any frame shows that the node lives.
     if (this.#pongDue) this.#forward(PONG);
     this.slotHeard = performance.now();
@@ -221,19 +252,16 @@ export class Connection {
   /** @param {Frame} f a deliver, which is decoded here once for all its slots */
   #prepare(f) {
     if (f.ack === "client" && f.kind) this.acks.expect(f, f.to_slots?.length ?? 1);
-    if (f.slot || typeof f.payload_b64 !== "string") return;
-    f.payload_b64 = Buffer.from(f.payload_b64, "base64");
-    f.payload = f.payload_b64.toString();
+    if (f.slot) return;
+    if (typeof f.payload_b64 === "string") f.payload = Buffer.from(f.payload_b64, "base64");
+    if (ArrayBuffer.isView(f.payload)) f.decoded = decoder.decode(f.payload);
   }
 
-  /**
-   * @param {Frame} f
-   * @param {string} text
-   */
-  #receiveOwn(f, text) {
+  /** @param {Frame} f */
+  #receiveOwn(f) {
     switch (f.type) {
       case "welcome":
-        return this.#welcome(f, text);
+        return this.#welcome(f);
       case "start":
         return this.#owner.start(this, f.to);
       case "goaway":
@@ -245,17 +273,14 @@ export class Connection {
         break;
       case "kick":
         this.#kicked = new ImrouteError(f.code, f.text);
-        this.#forward(text);
+        this.#forward(f);
         return this.#end(this.#kicked);
     }
-    this.#forward(text);
+    this.#forward(f);
   }
 
-  /**
-   * @param {Frame} f
-   * @param {string} text
-   */
-  #welcome(f, text) {
+  /** @param {Frame} f */
+  #welcome(f) {
     if (!f.slots || !f.bundles || (this.#owner.fenced && !f.fenced)) {
       const why = new ImrouteError(codes.refused, `node ${f.node} is too old for this SDK: upgrade the cluster to 0.8.0 or later`);
       this.#owner.tooOld(why);
@@ -270,11 +295,11 @@ export class Connection {
       this.#lease = new Lease(() => this.#leaseLost());
       this.#keepPinging();
     }
-    this.#forward(text);
+    this.#forward(f);
     if (this.#phase === "open") this.#owner.welcomed(this);
   }
 
-  /** @param {string} data */
+  /** @param {Frame} data */
   #forward(data) {
     this.#pongDue = false;
     this.onmessage?.({ data });
@@ -287,7 +312,7 @@ export class Connection {
 
   #keepPinging() {
     if (this.#pings) return;
-    const ping = () => this.write(JSON.stringify({ type: "ping", sent: this.#lease?.request() }));
+    const ping = () => this.write({ type: "ping", sent: this.#lease?.request() });
     this.#pings = setInterval(ping, PING_EVERY);
     ping();
   }
@@ -299,7 +324,7 @@ export class Connection {
     this.#renewals = setInterval(async () => {
       try {
         const token = await this.#owner.token(AbortSignal.timeout(MAX_RENEW_EVERY));
-        if (token) this.write(JSON.stringify({ type: "renew", id: String(Date.now()), token }));
+        if (token) this.write({ type: "renew", id: String(Date.now()), token });
       } catch {
         // The next attempt follows.
       }
@@ -330,22 +355,9 @@ export class Connection {
     this.#owner.ended(this, why, slots.length);
     for (const slot of slots) slot.disconnected(why);
     this.acks.flushAcks();
-    if (bye && welcomed) this.write('{"type":"bye"}');
+    if (bye && welcomed) this.write({ type: "bye" });
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close(4116); // connection_lost: the node would take 1000 for a bye
     this.onclose?.({ code: 1006, reason: why.message });
-  }
-}
-
-/**
- * @param {unknown} data a WebSocket message
- * @returns {Frame | undefined}
- */
-function parse(data) {
-  try {
-    const f = typeof data === "string" ? JSON.parse(data) : undefined;
-    return typeof f?.type === "string" ? f : undefined;
-  } catch {
-    return undefined;
   }
 }

@@ -52,7 +52,7 @@ export interface Log {
 }
 
 /** `timeout`, `maxInFlight`, `queueBytes` and `resume` apply to each id. */
-export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxInFlight" | "queueBytes" | "resume"> {
+export interface HolderConfig extends Pick<Config, "tenant" | "binary" | "timeout" | "maxInFlight" | "queueBytes" | "resume"> {
   /** WebSocket addresses of nodes: `host:port`, `ws://…` or `wss://…`. */
   addrs: string[];
   /** Begins at a random one of `addrs`, so that servers with the same list spread over the nodes. */

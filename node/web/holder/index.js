@@ -46,7 +46,7 @@ export class Holder {
     const { forgetAfter = Infinity } = config;
     if (typeof forgetAfter !== "number" || !(forgetAfter >= 60_000)) throw new TypeError("forgetAfter: want at least 60000 milliseconds");
     const shared = { tenant, tokenSource, fenced, log, timeout, maxInFlight, queueBytes };
-    this.#uplinks = new Uplinks({ ...shared, addrs: config.addrs, spread: config.spread, name, WebSocket }, {
+    this.#uplinks = new Uplinks({ ...shared, addrs: config.addrs, spread: config.spread, binary: config.binary, name, WebSocket }, {
       welcomed: (uplink) => this.#welcomed(uplink),
       start: (c, id) => this.#start(c, id),
       ended: (why, ids) => {
@@ -234,6 +234,6 @@ export class Holder {
     // A node applies the limit only to its own connection.
     const full = this.#uplinks.all.length > 1 && (kind?.full || (!connection.hasCapacity && this.#uplinks.hasCapacity));
     if (kind && !connection.retired && !full) kind.start(this.#hold(id, { ifFree: true }, connection));
-    else connection.write(JSON.stringify({ type: "start", to: id, code: codes.overloaded }));
+    else connection.write({ type: "start", to: id, code: codes.overloaded });
   }
 }

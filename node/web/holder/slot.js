@@ -65,6 +65,10 @@ export class Slot {
     return "ws://holder/a";
   }
 
+  get form() {
+    return this.#connection;
+  }
+
   get buffered() {
     return this.#connection?.bufferedAmount ?? 0;
   }
@@ -120,7 +124,7 @@ export class Slot {
       this.#core.flushReceipts();
       this.#connection?.acks.flushAcks();
     }
-    this.#connection?.write(`${JSON.stringify(f).slice(0, -1)},"slot":${this.#number}}`);
+    this.#connection?.write({ ...f, slot: this.#number });
     if (!QUERIES.has(f.type)) return;
     this.#query = f.id;
     this.returnCredit();

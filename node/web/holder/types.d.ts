@@ -7,13 +7,13 @@ import type { SeenByIDs } from "./seen.js";
 import type { Turns } from "./turns.js";
 import type { Uplinks } from "./uplinks.js";
 
-/** A frame of the protocol as JSON. */
+/** A frame of the protocol as JSON, but its payload may also be a Uint8Array. */
 export interface Frame {
   type: string;
   [field: string]: any;
 }
 
-/** What a Client uses of a WebSocket. */
+/** What a Connection uses of a WebSocket, besides its Form. */
 export interface Socket {
   readonly readyState: number;
   readonly bufferedAmount: number;
@@ -21,7 +21,6 @@ export interface Socket {
   onmessage: ((event: { data: unknown }) => void) | null;
   onerror: ((event?: unknown) => void) | null;
   onclose: ((event: { code: number; reason: string }) => void) | null;
-  send(text: string): void;
   close(code: number): void;
   /** Only in the package ws. */
   on?(event: "upgrade", listener: (response: import("node:http").IncomingMessage) => void): void;

@@ -2,6 +2,7 @@
 // The connections of a holder, and the slots that wait for one.
 
 /** @import { Environment, ImrouteError, State } from "../imroute.js" */
+/** @import { Form, HolderEnvironment } from "../sdk/types.js" */
 /** @import { HolderConfig, Log } from "./index.js" */
 /** @import { Slot } from "./slot.js" */
 /** @import { Socket } from "./types.js" */
@@ -114,14 +115,13 @@ export class Uplinks {
 
   /** @param {string[]} addrs */
   #add(addrs) {
-    const { name, tenant, tokenSource, timeout, maxInFlight, queueBytes } = this.#config;
-    /** @type {(url: string, protocol: string) => Connection} */
-    const dial = (url, protocol) => this.#newConnection(uplink, /** @type {Socket} */ (new this.#config.WebSocket(url, protocol)));
+    const { name, tenant, tokenSource, timeout, maxInFlight, queueBytes, binary, WebSocket } = this.#config;
+    /** @type {Partial<Environment> & HolderEnvironment} */
+    const environment = { WebSocket, pingEvery: PING_EVERY, share: (socket, formOf) => this.#newConnection(uplink, socket, formOf) };
     const client = new Client({
-      client: name, addrs, tenant, timeout, maxInFlight, queueBytes,
+      client: name, addrs, tenant, timeout, maxInFlight, queueBytes, binary, environment,
       resume: false, // each connection has another id, and is in no group
       tokenSource: tokenSource && (({ signal }) => this.#token(signal)),
-      environment: environmentOf(dial),
     });
     /** @type {Uplink} */
     const uplink = { client, wasConnected: false, dialing: "" };
@@ -153,9 +153,9 @@ export class Uplinks {
     });
   }
 
-  /** @type {(uplink: Uplink, socket: Socket) => Connection} */
-  #newConnection(uplink, socket) {
-    return new Connection(socket, {
+  /** @type {(uplink: Uplink, socket: Socket, formOf: (socket: Socket) => Form) => Connection} */
+  #newConnection(uplink, socket, formOf) {
+    return new Connection(socket, formOf, {
       fenced: this.#config.fenced,
       token: (signal) => this.#token(signal),
       admit: () => this.#admit(),
@@ -201,16 +201,4 @@ export class Uplinks {
     this.#logged.add(this.failure);
     this.#config.log.warn(`imroute: the holder cannot connect: ${this.failure}`);
   }
-}
-
-/**
- * @param {(url: string, protocol: string) => Socket} dial takes the place of `new WebSocket`
- * @returns {Partial<Environment> & {pingEvery: number}}
- */
-function environmentOf(dial) {
-  /** @type {any} a constructor may return another object */
-  const WebSocket = function (/** @type {string} */ url, /** @type {string} */ protocol) {
-    return dial(url, protocol);
-  };
-  return { WebSocket, pingEvery: PING_EVERY };
 }

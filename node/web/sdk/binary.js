@@ -1,224 +1,307 @@
 // @ts-check
-// The binary form of frames. The other modules see the objects of the JSON form, with a RawPayload in payload_b64.
+// The binary form of frames. The other modules see the objects of the JSON form, whose payload may also be bytes.
 
-/** @import { CborMap, CborValue } from "./cbor.js" */
+/** @import { Schema } from "./cbor.js" */
 /** @import { Frame } from "./types.js" */
-import { Cursor, putCbor, putInteger } from "./cbor.js";
-import { codes } from "./codes.js";
-import { ImrouteError } from "./errors.js";
-import { Malformed, RawPayload, fromBase64, text, u64 } from "./frames.js";
+import { Cursor, MAJOR, Writer } from "./cbor.js";
+import { Malformed, fromBase64, numeral } from "./frames.js";
 import { FLAG_KEYS, FRAME_TYPES, NUMBER_KEYS, NUMERAL_KEYS, TEXT_KEYS } from "./layout.js";
 import { ACKS, KINDS, MAX_FRAME } from "./limits.js";
-import { encoder } from "./utf8.js";
+import { byteLength } from "./utf8.js";
 
 /**
- * How the value of a field is converted. write returns undefined for a value that is left out.
- * @typedef {{read(value: CborValue): unknown, write(value: any, name: string): CborValue | undefined}} Form
- * @typedef {{byKey: Map<CborValue, [name: string, form: Form]>, byName: Map<string, [key: number, form: Form]>}} Schema
+ * How a field is converted. check takes it from an object: it returns what write needs, which is falsy for a field
+ * that is left out, or it throws Malformed.
+ * @typedef {object} FieldType
+ * @property {(value: unknown) => unknown} read
+ * @property {(fields: Record<string, any>, name: string) => any} check
+ * @property {(checked: any) => void} write
+ * @property {Schema} [schema]
+ *
+ * @typedef {{key: number, name: string, type: FieldType}} Field
  */
 
-/** @type {Form["write"]} */
-const writeNumber = (value, name) => u64({ [name]: value }, name) || undefined;
+const frameWriter = new Writer();
 
-/** @type {(names: string[]) => Form} */
+/** @type {(value: unknown, name: string) => string} */
+function checkText(value, name) {
+  if (typeof value !== "string") throw new Malformed(`${name}: want a string`);
+  return value;
+}
+
+/** @type {<T>(list: T[], writeItem: (item: T) => void) => void} */
+function writeList(list, writeItem) {
+  frameWriter.head(MAJOR.list, list.length);
+  for (const item of list) writeItem(item);
+}
+
+/** @type {(fields: Record<string, any>, name: string, size?: number) => number} size is in bytes */
+function checkInteger(fields, name, size = 4) {
+  const n = fields[name] ?? 0;
+  if (n !== n >>> 0 || (size < 4 && n >>> (8 * size) > 0)) throw new Malformed(`${name}: want a whole number of at most ${8 * size} bits`);
+  return n;
+}
+
+/** @type {FieldType} */
+const NUMBER_FIELD = { read: Number, check: checkInteger, write: (n) => frameWriter.head(MAJOR.number, n) };
+/** @type {FieldType} */
+const NUMERAL_FIELD = { read: String, check: numeral, write: (digits) => frameWriter.cborNumber(digits) };
+/** @type {FieldType} */
+const FLAG_FIELD = { read: Boolean, check: (fields, name) => fields[name], write: () => frameWriter.head(MAJOR.number, 1) };
+
+/** @type {FieldType} a text, or a list of texts */
+const TEXT_FIELD = {
+  read: (value) => value,
+  check(fields, name) {
+    const value = fields[name] ?? "";
+    return Array.isArray(value) ? value.length > 0 && value.map((item) => checkText(item, name)) : checkText(value, name);
+  },
+  write: (value) => (Array.isArray(value) ? writeList(value, TEXT_FIELD.write) : frameWriter.cborText(value)),
+};
+
+/** @type {(names: string[]) => FieldType} */
 const oneOf = (names) => ({
+  ...NUMBER_FIELD,
   read: (n) => names[Number(n)] ?? String(n),
-  write(value, name) {
-    if (!names.includes(value)) throw new Malformed(`${name}: want ${names.join(", ")}`);
-    return names.indexOf(value) || undefined;
+  check(fields, name) {
+    const index = names.indexOf(fields[name] ?? names[0]);
+    if (index < 0) throw new Malformed(`${name}: want ${names.join(", ")}`);
+    return index;
   },
 });
 
-/** @type {Record<string, Form>} */
-const FORMS = {
-  number: { read: Number, write: writeNumber },
-  numeral: { read: String, write: writeNumber },
-  flag: { read: Boolean, write: (value) => (value ? 1 : undefined) },
-  text: { read: (value) => value, write: (value) => (value.length > 0 ? value : undefined) }, // or a list of texts
-  kind: oneOf([...KINDS]),
-  ack: oneOf([...ACKS]),
-};
+const KIND_FIELD = oneOf([...KINDS]);
+const ACK_FIELD = oneOf([...ACKS]);
 
-/** @type {(...groups: [form: Form, keys: Record<string, number>][]) => Schema} */
-function schemaOf(...groups) {
-  /** @type {Schema} */
-  const schema = { byKey: new Map(), byName: new Map() };
-  for (const [form, keys] of groups) {
-    for (const [name, key] of Object.entries(keys)) {
-      schema.byKey.set(key, [name, form]);
-      schema.byName.set(name, [key, form]);
-    }
+/** @type {(type: FieldType, keys: Record<string, number>) => Field[]} */
+const fieldsOfType = (type, keys) => Object.entries(keys).map(([name, key]) => ({ key, name, type }));
+/** @type {(fields: Field[]) => Schema} */
+const byKey = (fields) => new Map(fields.map((field) => [field.key, field]));
+/** @type {(fields: Field[]) => Map<string, Field>} */
+const byName = (fields) => new Map(fields.map((field) => [field.name, field]));
+
+/** @type {(known: Map<string, Field>, object: object) => Field[] | undefined} those that have a value, if any */
+function presentFields(known, object) {
+  let present;
+  for (const name in object) {
+    const field = known.get(name);
+    if (field?.type.check(object, name)) (present ??= []).push(field);
   }
-  return schema;
+  return present;
 }
 
-/** @type {(schema: Schema, map: CborValue, into: Record<string, unknown>) => Record<string, unknown>} */
-function readFields(schema, map, into) {
-  if (!(map instanceof Map)) throw new Malformed("the fields of a binary frame are no map");
-  for (const [key, value] of map) {
-    const field = schema.byKey.get(key);
-    if (field) into[field[0]] = field[1].read(value);
+/** @type {(object: object, present?: Field[]) => void} */
+function writeMap(object, present = []) {
+  frameWriter.head(MAJOR.map, present.length);
+  for (const { key, name, type } of present.sort((a, b) => a.key - b.key)) {
+    frameWriter.head(MAJOR.number, key);
+    type.write(type.check(object, name));
   }
-  return into;
 }
 
-/** @type {(schema: Schema, fields: object) => CborMap} */
-function writeFields(schema, fields) {
-  /** @type {[number, CborValue][]} */
-  const pairs = [];
-  for (const [name, value] of Object.entries(fields)) {
-    const field = schema.byName.get(name);
-    const written = value === undefined || value === null ? undefined : field?.[1].write(value, name);
-    if (field && written !== undefined) pairs.push([field[0], written]);
-  }
-  return new Map(pairs.sort(([a], [b]) => a - b));
+/** @type {(...groups: Field[][]) => FieldType} */
+function listOf(...groups) {
+  const known = byName(groups.flat());
+  return {
+    schema: byKey(groups.flat()),
+    read: (list) => (Array.isArray(list) ? list : []),
+    check(fields, name) {
+      const list = fields[name] ?? [];
+      if (!Array.isArray(list)) throw new Malformed(`${name}: want an array`);
+      return list.length > 0 && list;
+    },
+    write: (/** @type {object[]} */ list) => writeList(list, (item) => writeMap(item, presentFields(known, item))),
+  };
 }
 
-/** @type {(schema: Schema) => Form} */
-const listOf = (schema) => ({
-  read: (list) => (Array.isArray(list) ? list.map((map) => readFields(schema, map, {})) : []),
-  write: (/** @type {object[]} */ list) => (list.length > 0 ? list.map((fields) => writeFields(schema, fields)) : undefined),
-});
+const REFS_FIELD = listOf(fieldsOfType(KIND_FIELD, { kind: 1 }), fieldsOfType(TEXT_FIELD, { to: 2 }), fieldsOfType(NUMERAL_FIELD, { seq: 3 }));
+const REACTIONS_FIELD = listOf(fieldsOfType(TEXT_FIELD, { key: 1 }), fieldsOfType(NUMBER_FIELD, { count: 2 }), fieldsOfType(FLAG_FIELD, { own: 3 }));
 
-const FRAME_SCHEMA = schemaOf(
-  [FORMS.text, TEXT_KEYS],
-  [FORMS.number, NUMBER_KEYS],
-  [FORMS.numeral, NUMERAL_KEYS],
-  [FORMS.flag, FLAG_KEYS],
-  [FORMS.ack, { ack: 7 }],
-  [FORMS.kind, { kind: 20 }],
-  [listOf(schemaOf([FORMS.kind, { kind: 1 }], [FORMS.text, { to: 2 }], [FORMS.numeral, { seq: 3 }])), { refs: 37 }],
-  [listOf(schemaOf([FORMS.text, { key: 1 }], [FORMS.number, { count: 2 }], [FORMS.flag, { own: 3 }])), { reactions: 78 }],
-);
+const FRAME_FIELDS = [
+  fieldsOfType(TEXT_FIELD, TEXT_KEYS),
+  fieldsOfType(NUMBER_FIELD, NUMBER_KEYS),
+  fieldsOfType(NUMERAL_FIELD, NUMERAL_KEYS),
+  fieldsOfType(FLAG_FIELD, FLAG_KEYS),
+  fieldsOfType(ACK_FIELD, { ack: 7 }),
+  fieldsOfType(KIND_FIELD, { kind: 20 }),
+  fieldsOfType(REFS_FIELD, { refs: 37 }),
+  fieldsOfType(REACTIONS_FIELD, { reactions: 78 }),
+].flat();
 
+const IN_HEADER = ["id", "ack", "kind", "to", "keep", "instance", "epoch", "timeout_ms", "code"];
+const FIELDS_BY_KEY = byKey(FRAME_FIELDS);
+const FIELDS_BY_NAME = byName(FRAME_FIELDS);
+const FIELDS_AFTER_HEADER = byName(FRAME_FIELDS.filter(({ name }) => !IN_HEADER.includes(name)));
+
+const TYPE_NUMBERS = new Map(Object.entries(FRAME_TYPES));
 const TYPE_NAMES = new Map(Object.entries(FRAME_TYPES).map(([name, type]) => [type, name]));
 const WITH_HEADER = new Set(["send", "deliver", "ack", "result", "entry", "edit", "append", "react", "unreact", "data", "stop", "restart"]);
 
-/** @type {[flag: number, name: string, size: number][]} the numbers that may follow the id of a fixed header */
-const HEADER_NUMBERS = [[1, "instance", 8], [2, "epoch", 8], [4, "timeout_ms", 4], [8, "code", 2], [16, "re", 8], [16, "re_instance", 8], [16, "fault", 4]];
-/** @type {[bit: number, name: string][]} in the byte of the ack mode */
-const HEADER_FLAGS = [[16, "once"], [32, "request"], [64, "keep"]];
-const MAP_FOLLOWS = 128;
-const IN_HEADER = new Set(["id", "ack", "kind", "to", "keep", "instance", "epoch", "timeout_ms", "code"]);
+const FLAG = { instance: 1, epoch: 2, timeout: 4, code: 8, answer: 16 }; // which numbers follow the id of a fixed header
+const MODE = { ack: 15, once: 16, request: 32, keep: 64, map: 128 }; // the bits of the byte after those flags
+const PREFIX = { slot: 45, bundle: 50 }; // they stand before the type
 const LENGTH_BYTES = 4;
 
-/** @type {(f: Frame) => Uint8Array} */
-function bytesOfPayload({ payload, payload_b64: raw }) {
-  if (raw) return raw instanceof RawPayload ? raw.bytes : fromBase64(raw);
-  if (payload === undefined || payload === null) return new Uint8Array(); // Hermes would encode the word "undefined"
-  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload));
+/** @param {Frame} f */
+function writeHeader(f) {
+  const out = frameWriter;
+  const to = checkText(f.to ?? "", "to");
+  const toSize = byteLength(to);
+  if (toSize > 255) throw new Malformed("to: want at most 255 bytes");
+  const more = presentFields(FIELDS_AFTER_HEADER, f);
+  const isAnswer = f.re || f.re_instance || f.fault;
+  const flags = (f.instance ? FLAG.instance : 0) | (f.epoch ? FLAG.epoch : 0) | (f.timeout_ms ? FLAG.timeout : 0) | (f.code ? FLAG.code : 0);
+  const mode = (f.once ? MODE.once : 0) | (f.request ? MODE.request : 0) | (f.keep ? MODE.keep : 0) | (more ? MODE.map : 0);
+  out.integer(flags | (isAnswer ? FLAG.answer : 0), 1);
+  out.integer(mode | ACK_FIELD.check(f, "ack"), 1);
+  out.integer(KIND_FIELD.check(f, "kind"), 1);
+  out.integer(toSize, 1);
+  out.integer(0, 2); // the sizes of from and tenant
+  out.long(numeral(f, "id"));
+  if (f.instance) out.long(numeral(f, "instance"));
+  if (f.epoch) out.long(numeral(f, "epoch"));
+  if (f.timeout_ms) out.integer(checkInteger(f, "timeout_ms"), 4);
+  if (f.code) out.integer(checkInteger(f, "code", 2), 2);
+  if (isAnswer) {
+    out.long(numeral(f, "re"));
+    out.long(numeral(f, "re_instance"));
+    out.integer(checkInteger(f, "fault"), 4);
+  }
+  out.text(to, toSize);
+  if (more) writeMap(f, more);
 }
 
-/** @type {(out: number[], f: Frame) => void} appends what follows the type in a frame with a fixed header */
-function putHeader(out, f) {
-  const to = encoder.encode(text(f.to));
-  if (to.length > 255) throw new Malformed("to: want at most 255 bytes");
-  const more = writeFields(FRAME_SCHEMA, Object.fromEntries(Object.entries(f).filter(([name]) => !IN_HEADER.has(name))));
-  let flags = 0;
-  for (const [flag, name] of HEADER_NUMBERS) if (f[name]) flags |= flag;
-  let mode = Number(FORMS.ack.write(f.ack ?? "none", "ack") ?? 0) | (more.size > 0 ? MAP_FOLLOWS : 0);
-  for (const [bit, name] of HEADER_FLAGS) if (f[name]) mode |= bit;
-  out.push(flags, mode, Number(FORMS.kind.write(f.kind ?? "client", "kind") ?? 0), to.length, 0, 0);
-  putInteger(out, u64(f, "id"), 8);
-  for (const [flag, name, size] of HEADER_NUMBERS) if (flags & flag) putInteger(out, u64(f, name), size);
-  out.push(...to);
-  if (more.size > 0) putCbor(out, more);
+/** @param {Frame} f an application's own frame may have base64, or any JSON value */
+function writePayload({ payload, payload_b64: base64 }) {
+  if (typeof payload === "string") frameWriter.text(payload);
+  else if (payload instanceof Uint8Array) frameWriter.bytes(payload);
+  else if (payload !== undefined && payload !== null) frameWriter.text(JSON.stringify(payload));
+  else if (base64) frameWriter.bytes(fromBase64(base64));
+}
+
+/** @param {Frame} f */
+function writeSlots({ slot, to_slots: slots }) {
+  if (slots) {
+    frameWriter.integer(PREFIX.bundle, 1);
+    frameWriter.integer(slots.length, 2);
+    for (const number of slots) frameWriter.integer(number, 4);
+  } else if (slot) {
+    frameWriter.integer(PREFIX.slot, 1);
+    frameWriter.integer(slot, 4);
+  }
 }
 
 /**
  * Encodes a frame of a client, with its length. Throws Malformed if the binary form cannot express the frame.
  * @param {Frame} f
- * @returns {Uint8Array}
+ * @returns {Uint8Array<ArrayBuffer>} a part of a larger buffer
  */
 export function encodeFrame(f) {
-  if (!Object.hasOwn(FRAME_TYPES, f.type)) throw new Malformed(`type: the binary form has no ${JSON.stringify(f.type)}`);
-  const head = [FRAME_TYPES[f.type]];
-  const fixed = WITH_HEADER.has(f.type);
-  if (fixed) putHeader(head, f);
-  else putCbor(head, writeFields(FRAME_SCHEMA, f));
-  const payload = fixed ? bytesOfPayload(f) : [];
-  /** @type {number[]} */
-  const length = [];
-  putInteger(length, head.length + payload.length, LENGTH_BYTES);
-  const bytes = new Uint8Array(LENGTH_BYTES + head.length + payload.length);
-  bytes.set(length);
-  bytes.set(head, LENGTH_BYTES);
-  bytes.set(payload, LENGTH_BYTES + head.length);
-  return bytes;
+  const type = TYPE_NUMBERS.get(f.type);
+  if (!type) throw new Malformed(`type: the binary form has no ${JSON.stringify(f.type)}`);
+  frameWriter.begin();
+  writeSlots(f);
+  frameWriter.integer(type, 1);
+  if (WITH_HEADER.has(f.type)) {
+    writeHeader(f);
+    writePayload(f);
+  } else {
+    writeMap(f, presentFields(FIELDS_BY_NAME, f));
+  }
+  return frameWriter.finish();
 }
 
-/**
- * Throws if the binary form cannot express a frame that the application has made.
- * @param {Frame} f
- */
-export function checkBinary(f) {
-  try {
-    encodeFrame(f);
-  } catch (err) {
-    throw new ImrouteError(codes.bad_request, /** @type {Error} */ (err).message);
-  }
+/** @type {(body: Cursor, f: Frame) => void} */
+function readMap(body, f) {
+  if (body.cbor(FIELDS_BY_KEY, f) !== f) throw new Malformed("the fields of a binary frame are no map");
 }
 
 /** @type {(body: Cursor, f: Frame) => void} reads what follows the type in a frame with a fixed header */
 function readHeader(body, f) {
-  const [flags, mode, kind, to, from, tenant] = body.take(6);
+  const flags = body.integer(1);
+  const mode = body.integer(1);
+  const kind = body.integer(1);
+  const toSize = body.integer(1);
+  const fromSize = body.integer(1);
+  const tenantSize = body.integer(1);
   const id = body.long();
   if (id) f.id = String(id);
-  if (mode % 16) f.ack = FORMS.ack.read(mode % 16);
-  if (kind) f.kind = FORMS.kind.read(kind);
-  for (const [bit, name] of HEADER_FLAGS) if (mode & bit) f[name] = true;
-  for (const [flag, name, size] of HEADER_NUMBERS) {
-    const n = flags & flag && (size === 8 ? body.long() : body.integer(size));
-    if (n) f[name] = size === 8 ? String(n) : n;
+  if (mode & MODE.ack) f.ack = ACK_FIELD.read(mode & MODE.ack);
+  if (mode & MODE.once) f.once = true;
+  if (mode & MODE.request) f.request = true;
+  if (mode & MODE.keep) f.keep = true;
+  if (kind) f.kind = KIND_FIELD.read(kind);
+  if (flags & FLAG.instance) f.instance = String(body.long());
+  if (flags & FLAG.epoch) f.epoch = String(body.long());
+  if (flags & FLAG.timeout) f.timeout_ms = body.integer(4);
+  if (flags & FLAG.code) f.code = body.integer(2);
+  if (flags & FLAG.answer) {
+    const re = body.long();
+    const instance = body.long();
+    const fault = body.integer(4);
+    if (re) f.re = String(re);
+    if (instance) f.re_instance = String(instance);
+    if (fault) f.fault = fault;
   }
   const isResult = f.type === "result";
-  if (to) f.to = body.text(to);
-  if (from) f[isResult ? "node" : "from"] = body.text(from);
-  body.take(tenant);
-  if (isResult ? body.left > 0 : mode & MAP_FOLLOWS) readFields(FRAME_SCHEMA, body.cbor(), f);
-  if (body.left > 0) f.payload_b64 = new RawPayload(body.take(body.left));
+  if (toSize) f.to = body.text(toSize);
+  if (fromSize && isResult) f.node = body.text(fromSize);
+  else if (fromSize) f.from = body.text(fromSize);
+  body.skip(tenantSize);
+  if (isResult ? body.left > 0 : mode & MODE.map) readMap(body, f);
+  if (body.left > 0) f.payload = body.take(body.left);
 }
 
-/** Finds the frames of a node in binary messages, whose boundaries mean nothing. */
+/** @type {(body: Cursor) => Frame | undefined} nothing if its type is unknown */
+function readFrame(body) {
+  /** @type {Frame} */
+  const f = { type: "" };
+  const first = body.integer(1);
+  if (first === PREFIX.slot) f.slot = body.integer(4);
+  if (first === PREFIX.bundle) f.to_slots = Array.from({ length: body.integer(2) }, () => body.integer(4));
+  const type = TYPE_NAMES.get(f.slot || f.to_slots ? body.integer(1) : first);
+  if (!type) return undefined;
+  f.type = type;
+  if (WITH_HEADER.has(type)) readHeader(body, f);
+  else readMap(body, f);
+  return f;
+}
+
+/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Payloads share their memory. */
 export class FrameStream {
   /** @type {Uint8Array[]} */
   #chunks = [];
+  #at = 0; // in the first chunk
   /** Bytes that have arrived, and have not been read. */
   waiting = 0;
 
   /** @param {Uint8Array} bytes */
   add(bytes) {
-    this.#chunks.push(bytes);
+    if (bytes.length > 0) this.#chunks.push(bytes);
     this.waiting += bytes.length;
   }
 
-  /**
-   * Returns the first bytes, which must have arrived. It joins the chunks only if the first one is too short.
-   * @param {number} size
-   */
+  /** @param {number} size of the next bytes, which must have arrived */
   #peek(size) {
-    if (this.#chunks[0].length < size) {
-      const joined = new Uint8Array(this.waiting);
-      let at = 0;
-      for (const chunk of this.#chunks) {
-        joined.set(chunk, at);
-        at += chunk.length;
-      }
-      this.#chunks = [joined];
-    }
-    return this.#chunks[0].subarray(0, size);
+    if (this.#at + size > this.#chunks[0].length) this.#join(size);
+    return new Cursor(this.#chunks[0], this.#at, size);
   }
 
-  /**
-   * Removes the first bytes, and returns them.
-   * @param {number} size at least 1, and at most waiting
-   */
-  take(size) {
-    const bytes = this.#peek(size);
-    this.waiting -= size;
-    if (size < this.#chunks[0].length) this.#chunks[0] = this.#chunks[0].subarray(size);
-    else this.#chunks.shift();
-    return bytes;
+  /** @param {number} size of the next bytes, which get a chunk of their own */
+  #join(size) {
+    const chunks = this.#chunks;
+    const joined = new Uint8Array(size);
+    chunks[0] = chunks[0].subarray(this.#at);
+    let used = 0;
+    for (let filled = 0; filled < size; ) {
+      const part = chunks[used].subarray(0, size - filled);
+      joined.set(part, filled);
+      filled += part.length;
+      if (part.length === chunks[used].length) used++;
+      else chunks[used] = chunks[used].subarray(part.length);
+    }
+    chunks.splice(0, used, joined);
+    this.#at = 0;
   }
 
   /**
@@ -227,17 +310,19 @@ export class FrameStream {
    */
   next() {
     while (this.waiting >= LENGTH_BYTES) {
-      const size = LENGTH_BYTES + new Cursor(this.#peek(LENGTH_BYTES)).integer(LENGTH_BYTES);
+      const size = LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
       if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
       if (size > this.waiting) break;
-      const body = new Cursor(this.take(size));
-      body.take(LENGTH_BYTES);
-      const type = TYPE_NAMES.get(body.integer(1));
-      if (!type) continue;
-      const f = { type };
-      if (WITH_HEADER.has(type)) readHeader(body, f);
-      else readFields(FRAME_SCHEMA, body.cbor(), f);
-      return f;
+      const body = this.#peek(size);
+      this.waiting -= size;
+      this.#at += size;
+      if (this.#at === this.#chunks[0].length) {
+        this.#chunks.shift();
+        this.#at = 0;
+      }
+      body.skip(LENGTH_BYTES);
+      const f = readFrame(body);
+      if (f) return f;
     }
     return undefined;
   }

@@ -69,7 +69,7 @@ export class Core {
 
   /**
    * @param {Settings} cfg
-   * @param {Environment & {pingEvery?: number}} env
+   * @param {Environment & import("./types.js").HolderEnvironment} env
    * @param {(core: Core) => Connector} newConnector
    */
   constructor(cfg, env, newConnector) {

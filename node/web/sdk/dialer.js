@@ -16,7 +16,7 @@ import { LoginTimes } from "./login_times.js";
 import { followPage } from "./page.js";
 import { Probes } from "./probes.js";
 import { Race, closeSocket } from "./race.js";
-import { Session, ending, unanswered } from "./session.js";
+import { EMPTY_MESSAGE, Session, ending, unanswered } from "./session.js";
 
 const UNHEARD = "the node was not heard for too long";
 
@@ -313,10 +313,14 @@ export class Dialer {
   #read(s, data) {
     s.coming = 0;
     try {
-      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
+      for (let f = s.form?.read(data); f; f = s.nextFrame()) {
         if (f.type === "pong") hearPong(this.#core, s, f);
         else if (f.type === "goaway" && s.up) this.#goaway(s, f);
         else this.#sessions.receive(s, f);
+        if (f.type === "welcome" && s.phase === "current" && s.insideFrame && !this.#core.events.has("message")) {
+          // The application may add its listeners when connect has resolved.
+          return void this.#env.setTimeout(() => this.#heard(s, EMPTY_MESSAGE), 0);
+        }
       }
     } catch (err) {
       if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;

@@ -3,7 +3,6 @@
 
 /** @import { Core } from "./core.js" */
 /** @import { Answered, AnySession, Frame } from "./types.js" */
-import { checkBinary } from "./binary.js";
 import { checkFrame, checkTimeout } from "./checks.js";
 import { codeName, codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
@@ -59,7 +58,11 @@ export class Exchanges {
       this.#core.checkAlive();
       const s = this.#core.session();
       if (!s) throw new ImrouteError(codes.connection_lost, "no session at the moment");
-      if (s.stream) checkBinary(frame);
+      try {
+        s.form?.check?.(frame);
+      } catch (err) {
+        throw new ImrouteError(codes.bad_request, Object(err).message);
+      }
       s.exchanged = true;
       const late = () => reject(new ImrouteError(codes.timeout, "no answer within the time-out"));
       const t = this.#core.env.setTimeout(late, Math.min(timeout, 2 ** 31 - 1));

@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { LOGIN_GROUPS, LOGIN_GROUP_BYTES, WATCH_BYTES, WATCH_IDS } from "./limits.js";
-import { MAX_SPREAD, byteLength, encoder, wellFormed } from "./utf8.js";
+import { MAX_SPREAD, byteLength, encoder } from "./utf8.js";
 
 export class Malformed extends Error {}
 
@@ -55,31 +55,15 @@ export function fromBase64(s) {
   return bytes;
 }
 
-/** A value of payload_b64 that becomes base64 only in the JSON form. */
-export class RawPayload {
-  /** @param {Uint8Array} bytes are copied */
-  constructor(bytes) {
-    this.bytes = bytes.slice();
-  }
-  toJSON() {
-    return toBase64(this.bytes);
-  }
-}
-
 /**
- * Returns the frame field for a payload, as {size, field, value}. The cluster counts size in bytes.
+ * Returns the payload for a frame, and its size in bytes, which the cluster counts.
+ * @param {import("../imroute.js").Payload} payload
+ * @returns {import("./types.js").Encoded}
  */
 export function encodePayload(payload) {
-  if (typeof payload === "string") {
-    const value = wellFormed(payload);
-    const size = byteLength(value);
-    // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
-    const escaped = size + JSON.stringify(value).length - 2 - value.length;
-    if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value };
-    return { size, field: "payload_b64", value: new RawPayload(encoder.encode(value)) };
-  }
-  const bytes = payloadBytes(payload);
-  return { size: bytes.length, field: "payload_b64", value: new RawPayload(bytes) };
+  if (typeof payload === "string") return { size: byteLength(payload), value: payload };
+  const value = payloadBytes(payload).slice(); // the caller may reuse its buffer
+  return { size: value.length, value };
 }
 
 /**
@@ -87,7 +71,7 @@ export function encodePayload(payload) {
  * @returns {Uint8Array} which may share the memory of payload
  */
 export function payloadBytes(payload) {
-  if (typeof payload === "string") return encoder.encode(wellFormed(payload));
+  if (typeof payload === "string") return encoder.encode(payload);
   if (ArrayBuffer.isView(payload)) return new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload instanceof ArrayBuffer) return new Uint8Array(payload);
   if (payload === undefined) throw new TypeError('payload is missing: give a string or bytes, "" for an empty message');

@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { decodeData } from "./data.js";
 import { Fault } from "./errors.js";
-import { RawPayload, conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, toBase64, u64, userOf } from "./frames.js";
+import { conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, toBase64, u64, userOf } from "./frames.js";
 import { Growing } from "./growing.js";
 import { reactionsOf, withReaction } from "./reactions.js";
 import { decodeText, encoder } from "./utf8.js";
@@ -12,19 +12,20 @@ import { decodeText, encoder } from "./utf8.js";
 export class Content {
   #text;
   #bytes;
-  #shared; // bytes that a holder has decoded for many ids; each gets a copy when it asks
+  #shared; // bytes among those of other frames, or for many ids of a holder; the application gets a copy when it asks
   constructor(f, fields) {
     if (fields) Object.assign(this, fields);
-    if (f.payload_b64 instanceof Uint8Array) this.#shared = f.payload_b64;
-    if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
-    else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    if (ArrayBuffer.isView(f.payload)) {
+      this.#shared = f.payload;
+      this.#text = f.decoded; // by a holder, once for all its ids
+    } else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
   }
   get text() {
-    return this.#text ?? decodeText(this.#bytes);
+    return (this.#text ??= decodeText(this.#shared ?? this.#bytes));
   }
   get bytes() {
-    if (this.#shared) this.#bytes ??= new Uint8Array(this.#shared);
+    if (this.#shared) [this.#bytes, this.#shared] = [new Uint8Array(this.#shared), undefined];
     return this.#bytes ?? encoder.encode(this.#text);
   }
 }

@@ -12,7 +12,7 @@ import { warnOfUnknownOptions } from "./checks.js";
 import { codes, inDoubt } from "./codes.js";
 import { decodeData, encodeData } from "./data.js";
 import { ImrouteError } from "./errors.js";
-import { encodePayload, isAfter, number, text } from "./frames.js";
+import { payloadBytes, isAfter, number, text } from "./frames.js";
 import { randomID } from "./ids.js";
 import { instanceOfKey } from "./keys.js";
 import { RETRY_MAX, RETRY_MIN, SLOWEST_WAY } from "./limits.js";
@@ -77,16 +77,16 @@ export class Outbox {
     warnOfUnknownOptions("enqueue", options);
     const { key = randomID(), refs, traceparent } = options;
     if (typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key: want a text that is not empty");
-    const { size, field, value } = encodePayload(payload);
+    const content = new Content({ payload: payloadBytes(payload) });
     const json = encodeData(options.data);
     const data = decodeData(json); // a checked copy
     if (this.#entries.has(key)) return key;
-    const weight = ENTRY_WEIGHT + (typeof value === "string" ? value.length : size) + (json?.length ?? 0);
+    const weight = ENTRY_WEIGHT + (typeof payload === "string" ? payload.length : payload.byteLength) + (json?.length ?? 0);
     this.#checkCapacity(weight);
-    const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
+    const { text, bytes } = content; // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
       shown: Object.freeze({ key, with: this.#with, text, bytes, time: new Date(), status: "pending", error: null, waiting: null }),
-      payload: field === "payload" ? text : bytes,
+      payload: typeof payload === "string" ? text : bytes,
       options: { key, refs, traceparent, data },
       weight,
       doubtful: false,

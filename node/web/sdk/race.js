@@ -8,7 +8,8 @@
 /** @import { Probes } from "./probes.js" */
 /** @import { Session } from "./session.js" */
 import { codes } from "./codes.js";
-import { BINARY_SUBPROTOCOL, MAX_DIALS, MAX_RACES, MIN_REDIAL, NEVER, STAGGER, SUBPROTOCOL } from "./limits.js";
+import { formOf, offerOf } from "./forms.js";
+import { MAX_DIALS, MAX_RACES, MIN_REDIAL, NEVER, STAGGER } from "./limits.js";
 import { dialFailure, unanswered } from "./session.js";
 
 /** @typedef {{addr: string, began: number, deadline: number, cancel: AbortController, ws?: WebSocket}} Dial */
@@ -140,9 +141,8 @@ export class Race {
     if (this.#fetching) await this.#fetching;
     if (!this.#running.has(d)) return;
     try {
-      // JSON comes first for proxies that take the first offer.
-      const offer = /** @type {string} */ (cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
-      d.ws = /** @type {WebSocket} */ (new env.WebSocket(d.addr, offer));
+      const socket = new env.WebSocket(d.addr, /** @type {string} */ (offerOf(env.WebSocket, cfg.binary)));
+      d.ws = /** @type {WebSocket} */ (env.share?.(socket, formOf) ?? socket);
     } catch (err) {
       return this.#failed(d, codes.connection_lost, String(Object(err).message ?? err));
     }

@@ -105,7 +105,7 @@ export class Sender {
     checkTimeout(timeout, payload.size);
     checkSignal(signal);
     this.#core.checkAlive();
-    const { size, field, value } = payload;
+    const { size, value } = payload;
     if (size > this.#core.maxPayload()) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#core.maxPayload()} at most`);
     const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
     if ((this.#bytes > 0 && this.#bytes + cost > this.#core.cfg.queueBytes) || (ack !== "none" && this.#core.exchanges.inFlight >= this.#core.cfg.maxInFlight)) {
@@ -116,7 +116,7 @@ export class Sender {
     if (kind !== "client") frame.kind = kind;
     if (ack !== "none") frame.ack = ack;
     if (more) Object.assign(frame, more);
-    frame[field] = value;
+    frame.payload = value;
     const now = this.#core.env.now();
     /** @type {Pending} */
     const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };

@@ -1,11 +1,14 @@
 // The state of one connection.
 
-import { FrameStream, encodeFrame } from "./binary.js";
+import { formOf } from "./forms.js";
 import { Malformed, number, text, texts } from "./frames.js";
-import { BINARY_SUBPROTOCOL, DEFAULT_IDLE, MAX_FRAME, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
+import { DEFAULT_IDLE, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
 
 /** Why a session ended. told: by the node. final, here: decided by this client. */
 export const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
+
+/** Reading it continues with the frames that are left of earlier messages. */
+export const EMPTY_MESSAGE = new ArrayBuffer(0);
 
 const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
 
@@ -33,8 +36,8 @@ export class Session {
   ws = null;
   attempt = 0;
   opened = false;
-  /** @type {FrameStream | null} null: the connection has the JSON form */
-  stream = null;
+  /** @type {import("./types.js").Form | null} */
+  form = null;
   up = false;
   receipts = false; // the client sends them
   began = 0;
@@ -58,8 +61,6 @@ export class Session {
   doubt = NEVER; // when it had been silent for too long
   ahead = 0; // bytes written before the ping that may not have arrived
   coming = 0; // bytes of a frame that the node has announced: the browser shows a frame when all of it has arrived
-  partsDue = 0; // WebSocket messages that are missing of a frame
-  parts = ""; // those that have come
   large = ""; // id of the last large message that was written
   backlog = 0; // bytes that the browser had buffered at the last check
   unheard = 0; // characters written since the node was heard
@@ -88,21 +89,17 @@ export class Session {
   }
   /** Whether only a part of a frame has arrived. */
   get insideFrame() {
-    return this.partsDue > 0 || this.stream?.waiting > 0;
+    return this.form?.hasRest === true;
   }
   /** Notes that the WebSocket has opened, and which form the node has chosen. */
   begin() {
     this.opened = true;
-    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
-    this.ws.binaryType = "arraybuffer";
-    this.stream = new FrameStream();
+    this.form = this.env.share ? this.ws : formOf(this.ws);
   }
   /** @param {import("./types.js").Frame} frame */
   write(frame) {
-    const message = this.stream ? encodeFrame(frame) : JSON.stringify(frame);
-    this.ws.send(message);
+    this.unheard += this.form.send(frame);
     this.wrote = this.env.now();
-    this.unheard += message.length;
   }
   /**
    * Keeps a WebSocket message until the phase arriving has ended.
@@ -117,34 +114,9 @@ export class Session {
    * @returns {import("./types.js").Frame | undefined}
    */
   nextFrame() {
-    if (!this.stream?.waiting || this.ended) return undefined;
-    if (this.phase !== "arriving") return this.stream.next();
-    this.hold(this.stream.take(this.stream.waiting));
-    return undefined;
-  }
-  /**
-   * Takes a WebSocket message, and returns the first frame that it completes, if any.
-   * @param {unknown} data
-   * @returns {{type: string, [field: string]: any} | undefined}
-   */
-  frameOf(data) {
-    if (this.stream) {
-      if (typeof data === "string") throw new Malformed("a text message");
-      this.stream.add(new Uint8Array(data));
-      return this.stream.next();
-    }
-    if (typeof data !== "string") throw new Malformed("a binary message");
-    let whole = data;
-    if (this.partsDue > 0) {
-      this.parts += data;
-      if (this.parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
-      if (--this.partsDue > 0) return undefined;
-      [whole, this.parts] = [this.parts, ""];
-    }
-    const f = JSON.parse(whole);
-    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
-    if (f.type !== "pong" || !f.progress) return f;
-    this.partsDue = Math.floor(number(f.count));
+    if (!this.insideFrame || this.ended) return undefined;
+    if (this.phase !== "arriving") return this.form.next();
+    this.hold(EMPTY_MESSAGE);
     return undefined;
   }
 }

@@ -163,11 +163,11 @@ export class Stored {
    * @param {CallOptions & {ifVersion?: string}} [options]
    */
   async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
-    const { size, field, value } = encodePayload(payload);
+    const { size, value } = encodePayload(payload);
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
-    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, { signal, size });
+    await this.#calls.add({ type: "edit", ...checkMessage(conversation, seq), ...condition, payload: value }, { signal, size });
   }
 
   /**

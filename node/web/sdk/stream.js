@@ -6,7 +6,7 @@
 /** @import { Frame, Link } from "./types.js" */
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
-import { encodePayload, number, payloadBytes, text } from "./frames.js";
+import { number, payloadBytes, text } from "./frames.js";
 import { randomID } from "./ids.js";
 
 const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
@@ -141,8 +141,7 @@ export class StreamWriter {
         this.#idle = false;
       }
       const [piece, end] = [this.#takePending(), this.#ending];
-      const { field, value } = encodePayload(piece);
-      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...end });
+      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, payload: piece, ...end });
       this.#stored += piece.length;
       if (end) return;
     }

@@ -2,10 +2,31 @@
 
 import type { Change, Conversation, Message, Payload, Preferences, Revision, Room } from "../imroute.js";
 
-/** A frame of the protocol as JSON. */
+/** A frame of the protocol as JSON, but its payload may also be a Uint8Array. */
 export interface Frame {
   type: string;
   [field: string]: any;
+}
+
+/** How an open WebSocket carries frames. Reading throws Malformed, or SyntaxError. */
+export interface Form {
+  /** Whether something has arrived that was not returned as a frame. */
+  readonly hasRest?: boolean;
+  /** Throws if this form cannot express a frame. */
+  check?(frame: Frame): void;
+  /** Returns the length of the message. */
+  send(frame: Frame): number;
+  /** Takes a message, and returns the first frame that it completes. */
+  read(data: any): Frame | undefined;
+  /** Returns a further one. */
+  next?(): Frame | undefined;
+}
+
+/** What imroute/holder adds to the environment of its own client. */
+export interface HolderEnvironment {
+  pingEvery?: number;
+  /** Returns a WebSocket that is its own Form, and has only the frames of the client. */
+  share?(ws: any, formOf: (ws: any) => Form): unknown;
 }
 
 /** What the parts of a client may use of it. */
@@ -50,7 +71,7 @@ export interface AnySession {
   readonly buffered: number;
   readonly heard: number;
   readonly suspect?: boolean;
-  readonly stream?: object | null;
+  readonly form?: Form | null;
   phase: string;
   ended: Ending | null;
   up: boolean;
@@ -104,7 +125,7 @@ export interface Seen {
   acknowledge(key: MessageKey): void;
 }
 
-export type Encoded = { size: number; field: string; value: unknown };
+export type Encoded = { size: number; value: string | Uint8Array };
 
 interface Caller {
   signal?: AbortSignal;

@@ -7,8 +7,20 @@ const nativeDecoder = globalThis.TextDecoder && new TextDecoder("utf-8", { ignor
 const REPLACEMENT = 0xfffd;
 export const MAX_SPREAD = 4096; // arguments of one call; the stack of Hermes is small
 
-/** @type {(s: string) => number} */
-export const byteLength = (s) => (/^[ -~]*$/.test(s) ? s.length : encoder.encode(s).length);
+/**
+ * Counts the bytes of a text without encoding it. Half a surrogate pair takes three, as U+FFFD.
+ * @param {string} s
+ * @returns {number}
+ */
+export function byteLength(s) {
+  let size = s.length;
+  for (let i = s.search(/[\x80-\uffff]/); i >= 0 && i < s.length; i++) {
+    const point = /** @type {number} */ (s.codePointAt(i));
+    if (point >= 0x80) size += point < 0x800 ? 1 : 2;
+    if (point > 0xffff) i++;
+  }
+  return size;
+}
 
 /**
  * Replaces each surrogate that lacks its other half with U+FFFD.

@@ -5,16 +5,19 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { Holder } from "../holder/index.js";
 import { Client } from "../imroute.js";
 import { FrameStream, encodeFrame } from "../sdk/binary.js";
+import { offerOf } from "../sdk/forms.js";
 import { Malformed } from "../sdk/frames.js";
+import { byteLength } from "../sdk/utf8.js";
 
 /** @param {string} path below testdata in the project's root */
 const read = (path) => readFileSync(new URL(`../../../testdata/${path}`, import.meta.url), "utf8");
 /** @param {string} hex */
 const bytesOf = (hex) => new Uint8Array(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 
-/** @type {{frame: Frame, bytes: Uint8Array}[]} all but the frames of slots, which only holders have */
+/** @type {{frame: Frame, bytes: Uint8Array}[]} */
 const samples = [
   ...[...read("wire/frames.txt").matchAll(/^json (.*)\ntcp +(.*)$/gm)].map(([, json, hex]) => ({ frame: JSON.parse(json), bytes: bytesOf(hex) })),
   ...read("formats/8/client-frames.jsonl")
@@ -22,14 +25,14 @@ const samples = [
     .split("\n")
     .map((line) => JSON.parse(line))
     .map((s) => ({ frame: s.json, bytes: bytesOf(s.binary) })),
-].filter(({ frame }) => !frame.slot && !frame.to_slots);
+];
 
 /**
  * Leaves out what the two forms may express differently.
  * @param {Frame | undefined} frame
  */
 function normal(frame) {
-  const f = JSON.parse(JSON.stringify(frame));
+  const f = { ...frame };
   if (f.payload) f.payload_b64 = Buffer.from(f.payload).toString("base64");
   if (!f.online) delete f.online;
   delete f.payload;
@@ -64,6 +67,42 @@ test("frames of clients are written as the Go SDK writes them", () => {
   }
 });
 
+test("numbers of 64 bits stay exact", () => {
+  for (let bits = 1n; bits <= 64n; bits++) {
+    for (const n of [2n ** bits - 1n, 2n ** (bits - 1n), 0x9e3779b97f4a7c15n >> (64n - bits), 10n ** (bits % 20n)]) {
+      const frame = { type: "edit", id: String(n), seq: String(n) };
+      const bytes = encodeFrame(frame);
+      assert.equal(Buffer.from(bytes).readBigUInt64BE(11), n);
+      assert.deepEqual(framesIn(bytes), [frame]);
+    }
+  }
+});
+
+test("texts of any size are written as UTF-8, and no later frame changes them", () => {
+  const texts = ["", "a", "é", "\ufeff€", "😀\n", "\ud83d", "\ude00a"].flatMap((s) => [1, 16, 17, 5000, 40_000].map((n) => s.repeat(n)));
+  const frames = texts.map((payload) => encodeFrame({ type: "send", to: "größe", payload }));
+  assert.deepEqual(texts.map(byteLength), texts.map((s) => Buffer.byteLength(s)));
+  assert.deepEqual(framesIn(...frames).map(normal), texts.map((payload) => normal({ type: "send", to: "größe", payload })));
+});
+
+test("a value that its field cannot have is refused", () => {
+  for (const fields of [{ to: 5 }, { id: "x" }, { timeout_ms: 2 ** 32 }, { limit: 1.5 }, { code: -1 }, { kind: "some" }, { ids: [1] }, { refs: "a" }]) {
+    for (const type of ["send", "fetch"]) assert.throws(() => encodeFrame({ type, ...fields }), Malformed, JSON.stringify(fields));
+  }
+  assert.deepEqual(framesIn(encodeFrame({ type: "bye" })), [{ type: "bye" }]);
+});
+
+test("a class that may expect text is offered only JSON, unless the application decides", () => {
+  const both = ["imroute.v1.json", "imroute.v1.binary"];
+  class Logging extends WebSocket {
+    send() {}
+  }
+  assert.deepEqual(offerOf(WebSocket), both);
+  assert.deepEqual(offerOf(class extends WebSocket {}), both);
+  assert.deepEqual(offerOf(Logging, true), both);
+  for (const offer of [offerOf(Logging), offerOf(class {}), offerOf(WebSocket, false)]) assert.equal(offer, "imroute.v1.json");
+});
+
 test("unknown types and fields are skipped", () => {
   const pong = "00000013 09 a3 18f0 82 42abcd f93c00 18f1 a1 01 20 181f 07";
   assert.deepEqual(framesIn(bytesOf(`00000003 f0ffff ${pong}`)), [{ type: "pong", clock: 7 }]);
@@ -86,11 +125,13 @@ test("damaged frames cause no other error than Malformed", () => {
   assert.ok(refused > 0);
 });
 
+const settle = () => new Promise((resolve) => setImmediate(resolve));
+
 /**
- * Connects a client to a node that has chosen this subprotocol.
+ * Returns a class for connections to a node that chooses this subprotocol.
  * @param {string} protocol
  */
-async function connect(protocol) {
+function playNode(protocol) {
   /** @type {any[]} */
   const sockets = [];
   class WebSocket {
@@ -100,32 +141,47 @@ async function connect(protocol) {
     sent = [];
     /** @type {any} */
     onopen;
+    /** @type {any} */
+    onmessage;
     constructor(/** @type {string} */ _url, /** @type {unknown} */ offers) {
       assert.deepEqual(offers, ["imroute.v1.json", "imroute.v1.binary"]);
       sockets.push(this);
       queueMicrotask(() => this.onopen());
     }
+    set binaryType(/** @type {string} */ type) {
+      assert.equal(type, "arraybuffer");
+    }
     send(/** @type {string | Uint8Array} */ data) {
       this.sent.push(data);
     }
+    /** @param {Uint8Array[]} frames arrive in one message */
+    say(...frames) {
+      this.onmessage({ data: new Uint8Array(Buffer.concat(frames)).buffer });
+    }
     close() {}
   }
-  const client = new Client({ addrs: ["n1:1"], client: "bob", binary: true, reconnect: false, environment: { WebSocket } });
-  /** @type {number[][]} */
-  const received = [];
-  client.on("message", (m) => received.push([...m.bytes]));
+  return { WebSocket, sockets };
+}
+
+/** @param {string} protocol */
+async function connect(protocol) {
+  const { WebSocket, sockets } = playNode(protocol);
+  const client = new Client({ addrs: ["n1:1"], client: "bob", reconnect: false, environment: { WebSocket } });
   const connected = client.connect();
-  await new Promise((resolve) => setImmediate(resolve));
-  return { client, socket: sockets[0], connected, received };
+  await settle();
+  return { client, socket: sockets[0], connected };
 }
 
 const welcome = { type: "welcome", epoch: "1", instance: "9", node: "n1", revision: 5, resume: true };
 /** @param {string} id two digits */
 const deliver = (id) => bytesOf(`00000023 0503000000010000000000000000${id} 0000000000000005 0000000000000001 61 00ff${id}`);
 
-test("a client with binary sends and receives bytes as they are", async () => {
-  const { client, socket, connected, received } = await connect("imroute.v1.binary");
-  socket.onmessage({ data: new Uint8Array(Buffer.concat([encodeFrame(welcome), deliver("01"), deliver("02")])).buffer });
+test("a client sends and receives bytes as they are", async () => {
+  const { client, socket, connected } = await connect("imroute.v1.binary");
+  /** @type {number[][]} */
+  const received = [];
+  client.on("message", (m) => received.push([...new Uint8Array(m.bytes.buffer)]));
+  socket.say(encodeFrame(welcome), deliver("01"), deliver("02"));
   await connected;
   assert.deepEqual(received, [[0, 255, 1], [0, 255, 2]]);
   await client.send("ann", Uint8Array.of(0, 254), { ack: "none" });
@@ -137,7 +193,37 @@ test("a client with binary sends and receives bytes as they are", async () => {
   assert.equal(client.error?.reason, "protocol_error");
 });
 
-test("it speaks JSON with a node that lacks the binary form", async () => {
+test("a listener that is added after connect gets a message that came together with welcome", { timeout: 10_000 }, async () => {
+  const { client, socket, connected } = await connect("imroute.v1.binary");
+  socket.say(encodeFrame(welcome), deliver("01"));
+  await connected;
+  const message = await new Promise((resolve) => client.on("message", resolve));
+  assert.equal(message.id, "1");
+  socket.onclose({ code: 4100, reason: "" });
+});
+
+test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
+  const { WebSocket, sockets } = playNode("imroute.v1.binary");
+  const holder = new Holder({ addrs: ["n1:1"], WebSocket });
+  const connected = holder.connect();
+  await settle();
+  const [socket] = sockets;
+  socket.say(encodeFrame({ ...welcome, slots: true, bundles: true }));
+  await connected;
+  /** @type {number[][]} */
+  const received = [];
+  for (const id of ["ann", "bob"]) holder.hold(id, { onMessage: ({ bytes }) => void (received.push([...bytes]), bytes.fill(0)) });
+  await settle();
+  assert.deepEqual(framesIn(...socket.sent).filter((f) => f.slot).map((f) => [f.type, f.slot, f.client]), [["login", 1, "ann"], ["login", 2, "bob"]]);
+  const bundle = bytesOf("00000025 32 0002 00000001 00000002 05010002000100 0000000000000001 0000000000000005 61 00ff");
+  socket.say(encodeFrame({ ...welcome, slot: 1 }), encodeFrame({ ...welcome, slot: 2 }), bundle.subarray(0, 9));
+  socket.say(bundle.subarray(9));
+  await settle();
+  assert.deepEqual(received, [[0, 255], [0, 255]]);
+  await holder.close();
+});
+
+test("it speaks JSON with a proxy that declines the binary form", async () => {
   const { client, socket, connected } = await connect("imroute.v1.json");
   const payload = Uint8Array.of(0, 254);
   const sent = client.send("ann", payload, { ack: "none" });

@@ -19,10 +19,10 @@ func TestScenariosInJavaScript(t *testing.T) {
 	scenario.Test(t, jsDriver...)
 }
 
-func TestScenariosInJavaScriptWithTheBinaryForm(t *testing.T) {
+func TestScenariosInJavaScriptWithTheJSONForm(t *testing.T) {
 	needsNode(t)
 	t.Parallel()
-	scenario.Test(t, append(slices.Clone(jsDriver), "--binary")...)
+	scenario.Test(t, append(slices.Clone(jsDriver), "--json")...)
 }
 
 func TestGeneratedScenariosInJavaScript(t *testing.T) {

@@ -1,6 +1,6 @@
 // @ts-check
-// The driver of the JavaScript SDK for the scenarios: see testdata/scenarios/README.md. With --binary, all its
-// clients ask for the binary form.
+// The driver of the JavaScript SDK for the scenarios: see testdata/scenarios/README.md. With --json, its
+// clients ask for the binary form only where a scenario says so.
 
 /** @import { Config, Conversation, Message, Outgoing, Store, Stream, Summary, Thread } from "../../../../../web/imroute.js" */
 import { createInterface } from "node:readline";
@@ -57,7 +57,7 @@ const describeOutgoing = (m) => ({ ...m.with, text: m.text, status: m.status, wa
 async function connect(c, report) {
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
-  if (c.binary || process.argv.includes("--binary")) config.binary = true;
+  if (process.argv.includes("--json")) config.binary = c.binary === true;
   if (c.app) return startApp(c, { ...config, timeout: undefined }, report);
   if (c.sync) {
     config.sync = {

@@ -1,0 +1,128 @@
+// @ts-check
+// The two forms in which a WebSocket carries frames, and the choice between them.
+
+/** @import { Form, Frame } from "./types.js" */
+import { FrameStream, encodeFrame } from "./binary.js";
+import { Malformed, number, payloadBytes, toBase64 } from "./frames.js";
+import { BINARY_SUBPROTOCOL, MAX_FRAME, SUBPROTOCOL } from "./limits.js";
+import { byteLength, wellFormed } from "./utf8.js";
+
+/**
+ * Returns the subprotocols for a dial. JSON comes first for proxies that take the first offer.
+ * @param {Function} WebSocket
+ * @param {boolean} [binary]
+ */
+export function offerOf(WebSocket, binary = suitsBinary(WebSocket)) {
+  return binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL;
+}
+
+/**
+ * A class that has its own `send` and no `binaryType` of its own may expect text. React Native passes bytes to its
+ * native half as base64, and decodes text slowly.
+ * @param {Function} WebSocket
+ */
+function suitsBinary(WebSocket) {
+  if (globalThis.navigator?.product === "ReactNative") return false;
+  let sender = WebSocket.prototype;
+  while (sender && !Object.hasOwn(sender, "send")) sender = Object.getPrototypeOf(sender);
+  return Object.hasOwn(sender ?? {}, "binaryType");
+}
+
+/** @type {(ws: WebSocket) => Form} the form that the handshake has chosen */
+export const formOf = (ws) => (ws.protocol === BINARY_SUBPROTOCOL ? new BinaryForm(ws) : new JsonForm(ws));
+
+/** @implements {Form} */
+class BinaryForm {
+  #ws;
+  #stream = new FrameStream();
+
+  /** @param {WebSocket} ws */
+  constructor(ws) {
+    this.#ws = ws;
+    ws.binaryType = "arraybuffer";
+  }
+
+  get hasRest() {
+    return this.#stream.waiting > 0;
+  }
+
+  /** @param {Frame} f */
+  check(f) {
+    encodeFrame(f);
+  }
+
+  /** @param {Frame} f */
+  send(f) {
+    const message = encodeFrame(f);
+    this.#ws.send(message);
+    return message.length;
+  }
+
+  /** @param {ArrayBuffer | string} data */
+  read(data) {
+    if (typeof data === "string") throw new Malformed("a text message");
+    this.#stream.add(new Uint8Array(data));
+    return this.next();
+  }
+
+  next() {
+    return this.#stream.next();
+  }
+}
+
+/** @implements {Form} */
+class JsonForm {
+  #ws;
+  #partsDue = 0; // WebSocket messages that are missing of a frame
+  #parts = ""; // those that have come
+
+  /** @param {WebSocket} ws */
+  constructor(ws) {
+    this.#ws = ws;
+  }
+
+  get hasRest() {
+    return this.#partsDue > 0;
+  }
+
+  /** @param {Frame} f */
+  send(f) {
+    const message = JSON.stringify(forJson(f));
+    this.#ws.send(message);
+    return message.length;
+  }
+
+  /** @param {unknown} data */
+  read(data) {
+    if (typeof data !== "string") throw new Malformed("a binary message");
+    let whole = data;
+    if (this.#partsDue > 0) {
+      this.#parts += data;
+      if (this.#parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
+      if (--this.#partsDue > 0) return undefined;
+      [whole, this.#parts] = [this.#parts, ""];
+    }
+    const f = JSON.parse(whole);
+    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
+    if (f.type !== "pong" || !f.progress) return f;
+    this.#partsDue = Math.floor(number(f.count));
+    return undefined;
+  }
+}
+
+/**
+ * Returns a frame whose payload JSON can carry. A node reads at most twice the limit, so text with many escapes
+ * travels as base64.
+ * @param {Frame} f
+ */
+function forJson(f) {
+  if (typeof f.payload === "string") {
+    const payload = wellFormed(f.payload);
+    const size = byteLength(payload);
+    const escaped = size + JSON.stringify(payload).length - 2 - payload.length;
+    if (escaped <= Math.ceil(size / 3) * 4) return { ...f, payload };
+  } else if (!(f.payload instanceof Uint8Array)) {
+    return f;
+  }
+  return Object.fromEntries(Object.entries(f).map(([name, v]) => (name === "payload" ? ["payload_b64", toBase64(payloadBytes(v))] : [name, v])));
+}
