@@ -5196,12 +5196,22 @@ function followPage(core) {
     core.write({ type: "ping" });
     core.connector.checkNow?.();
   };
-  // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
-  const leave = (/** @type {PageTransitionEvent} */ e) => e.persisted || sessions.sayBye();
   const hooks = new AbortController();
-  // A listener that is added in the capture phase runs after those of the application, which may send a last message.
-  const leaveLast = () => globalThis.addEventListener("pagehide", leave, { once: true, signal: hooks.signal });
-  globalThis.addEventListener("pagehide", leaveLast, { capture: true, signal: hooks.signal });
+  // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
+  const leave = (/** @type {PageTransitionEvent} */ e) => {
+    if (e.persisted) core.saved?.suspend();
+    else if (document.visibilityState === "hidden") sessions.sayBye();
+    else document.addEventListener("visibilitychange", () => sessions.sayBye(), { once: true, signal: hooks.signal });
+  };
+  // The application's listeners for pagehide may send a last message, so bye comes after them: with the page's change
+  // to hidden if that follows, or else from a listener that this change has moved to the end.
+  const leaveLast = () => {
+    globalThis.removeEventListener("pagehide", leave);
+    globalThis.addEventListener("pagehide", leave, { signal: hooks.signal });
+  };
+  leaveLast();
+  document.addEventListener("visibilitychange", leaveLast, { signal: hooks.signal });
+  globalThis.addEventListener("pageshow", () => core.saved?.resume(), { capture: true, signal: hooks.signal });
   document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
   document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
   globalThis.addEventListener("online", online, { signal: hooks.signal });
@@ -8104,6 +8114,7 @@ class SavedOutbox {
   #inbox;
   #saved;
   #own;
+  /** @type {Tabs | undefined} */
   #tabs;
   /** @type {Map<string, OutboxRecord>} by the ids of closed tabs */
   #adopted = new Map();
@@ -8124,10 +8135,7 @@ class SavedOutbox {
     this.#own = new OutboxRecord(storage, directory.outboxKey(core.id));
     this.couriers = new Couriers(core);
     if (!isTab) return;
-    this.#tabs = new Tabs(core.id, { directory, channel, env: core.env }, {
-      adopt: (id) => saved.inTurn(() => this.#adopt(id)).catch(complain),
-      giveUp: (id) => this.#giveUp(id),
-    });
+    this.joinTabs();
     channel.listen((notice) => notice.type === "unsent" && this.#tabs?.afterWrites(() => this.#watchIfShared(notice).catch(complain)));
   }
 
@@ -8233,6 +8241,15 @@ class SavedOutbox {
   }
 
   // ---- other tabs -------------------------------------------------------------------------------
+
+  /** Takes the lock of this tab's outbox, at the start or after close. */
+  joinTabs() {
+    const { directory, channel } = this.#saved;
+    this.#tabs = new Tabs(this.#core.id, { directory, channel, env: this.#core.env }, {
+      adopt: (id) => this.#saved.inTurn(() => this.#adopt(id)).catch(complain),
+      giveUp: (id) => this.#giveUp(id),
+    });
+  }
 
   /** Resolves when the outboxes of the tabs that are closed already have been adopted. */
   async watchOthers() {
@@ -8380,19 +8397,28 @@ class SavedViews {
 
 class TabChannel {
   #name;
-  #channel;
+  /** @type {BroadcastChannel | null} */
+  #channel = null;
+  /** @type {((notice: TabNotice) => void)[]} */
+  #listeners = [];
 
   /** @param {string} name */
   constructor(name) {
     this.#name = name;
-    this.#channel = openChannel(name);
+    this.open();
     this.isShared = this.#channel !== null;
+  }
+
+  /** After close, it gives the former listeners the notices from now on. */
+  open() {
+    this.#channel = openChannel(this.#name);
+    this.#channel?.addEventListener("message", (e) => this.#listeners.forEach((listener) => listener(Object(e.data))));
+    Object(this.#channel).unref?.(); // Node.js may exit
   }
 
   /** @param {(notice: TabNotice) => void} listener */
   listen(listener) {
-    this.#channel?.addEventListener("message", (e) => listener(Object(e.data)));
-    Object(this.#channel).unref?.(); // Node.js may exit
+    this.#listeners.push(listener);
   }
 
   /** @param {TabNotice} notice is also sent after close */
@@ -8450,6 +8476,7 @@ class Saved {
   /** @type {Promise<unknown>} the end of all uses of the storage so far */
   #queue;
   #outboxQueued = false;
+  #isSuspended = false;
   /** @type {unknown} */
   #timer = null;
 
@@ -8536,6 +8563,27 @@ class Saved {
       this.#outbox.close();
       this.channel.close();
     });
+  }
+
+  /**
+   * Lets the page stay in the browser's back/forward cache, which evicts it if another page asks for its lock or
+   * posts to its channel. A page with unsent items is left to be evicted: another tab takes them over, and may cancel
+   * one that this page would send on its return.
+   */
+  suspend() {
+    if (!this.#outbox.isTab || this.#inbox.unsent().length > 0) return;
+    this.#isSuspended = true;
+    this.#outbox.close();
+    this.channel.close();
+  }
+
+  /** The page has returned from the cache. The directory has what the missed notices said. */
+  resume() {
+    if (!this.#isSuspended || this.#core.stopping()) return;
+    this.#isSuspended = false;
+    this.channel.open();
+    this.#outbox.joinTabs();
+    this.#adopted = this.inTurn(() => this.checkErased()).then(() => this.#outbox.watchOthers()).catch(complain);
   }
 
   outboxChanged() {

@@ -32,12 +32,22 @@ export function followPage(core) {
     core.write({ type: "ping" });
     core.connector.checkNow?.();
   };
-  // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
-  const leave = (/** @type {PageTransitionEvent} */ e) => e.persisted || sessions.sayBye();
   const hooks = new AbortController();
-  // A listener that is added in the capture phase runs after those of the application, which may send a last message.
-  const leaveLast = () => globalThis.addEventListener("pagehide", leave, { once: true, signal: hooks.signal });
-  globalThis.addEventListener("pagehide", leaveLast, { capture: true, signal: hooks.signal });
+  // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
+  const leave = (/** @type {PageTransitionEvent} */ e) => {
+    if (e.persisted) core.saved?.suspend();
+    else if (document.visibilityState === "hidden") sessions.sayBye();
+    else document.addEventListener("visibilitychange", () => sessions.sayBye(), { once: true, signal: hooks.signal });
+  };
+  // The application's listeners for pagehide may send a last message, so bye comes after them: with the page's change
+  // to hidden if that follows, or else from a listener that this change has moved to the end.
+  const leaveLast = () => {
+    globalThis.removeEventListener("pagehide", leave);
+    globalThis.addEventListener("pagehide", leave, { signal: hooks.signal });
+  };
+  leaveLast();
+  document.addEventListener("visibilitychange", leaveLast, { signal: hooks.signal });
+  globalThis.addEventListener("pageshow", () => core.saved?.resume(), { capture: true, signal: hooks.signal });
   document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
   document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
   globalThis.addEventListener("online", online, { signal: hooks.signal });

@@ -46,6 +46,7 @@ export class Saved {
   /** @type {Promise<unknown>} the end of all uses of the storage so far */
   #queue;
   #outboxQueued = false;
+  #isSuspended = false;
   /** @type {unknown} */
   #timer = null;
 
@@ -132,6 +133,27 @@ export class Saved {
       this.#outbox.close();
       this.channel.close();
     });
+  }
+
+  /**
+   * Lets the page stay in the browser's back/forward cache, which evicts it if another page asks for its lock or
+   * posts to its channel. A page with unsent items is left to be evicted: another tab takes them over, and may cancel
+   * one that this page would send on its return.
+   */
+  suspend() {
+    if (!this.#outbox.isTab || this.#inbox.unsent().length > 0) return;
+    this.#isSuspended = true;
+    this.#outbox.close();
+    this.channel.close();
+  }
+
+  /** The page has returned from the cache. The directory has what the missed notices said. */
+  resume() {
+    if (!this.#isSuspended || this.#core.stopping()) return;
+    this.#isSuspended = false;
+    this.channel.open();
+    this.#outbox.joinTabs();
+    this.#adopted = this.inTurn(() => this.checkErased()).then(() => this.#outbox.watchOthers()).catch(complain);
   }
 
   outboxChanged() {

@@ -16,6 +16,7 @@ export class SavedOutbox {
   #inbox;
   #saved;
   #own;
+  /** @type {Tabs | undefined} */
   #tabs;
   /** @type {Map<string, OutboxRecord>} by the ids of closed tabs */
   #adopted = new Map();
@@ -36,10 +37,7 @@ export class SavedOutbox {
     this.#own = new OutboxRecord(storage, directory.outboxKey(core.id));
     this.couriers = new Couriers(core);
     if (!isTab) return;
-    this.#tabs = new Tabs(core.id, { directory, channel, env: core.env }, {
-      adopt: (id) => saved.inTurn(() => this.#adopt(id)).catch(complain),
-      giveUp: (id) => this.#giveUp(id),
-    });
+    this.joinTabs();
     channel.listen((notice) => notice.type === "unsent" && this.#tabs?.afterWrites(() => this.#watchIfShared(notice).catch(complain)));
   }
 
@@ -145,6 +143,15 @@ export class SavedOutbox {
   }
 
   // ---- other tabs -------------------------------------------------------------------------------
+
+  /** Takes the lock of this tab's outbox, at the start or after close. */
+  joinTabs() {
+    const { directory, channel } = this.#saved;
+    this.#tabs = new Tabs(this.#core.id, { directory, channel, env: this.#core.env }, {
+      adopt: (id) => this.#saved.inTurn(() => this.#adopt(id)).catch(complain),
+      giveUp: (id) => this.#giveUp(id),
+    });
+  }
 
   /** Resolves when the outboxes of the tabs that are closed already have been adopted. */
   async watchOthers() {

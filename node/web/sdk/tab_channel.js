@@ -10,19 +10,28 @@
 
 export class TabChannel {
   #name;
-  #channel;
+  /** @type {BroadcastChannel | null} */
+  #channel = null;
+  /** @type {((notice: TabNotice) => void)[]} */
+  #listeners = [];
 
   /** @param {string} name */
   constructor(name) {
     this.#name = name;
-    this.#channel = openChannel(name);
+    this.open();
     this.isShared = this.#channel !== null;
+  }
+
+  /** After close, it gives the former listeners the notices from now on. */
+  open() {
+    this.#channel = openChannel(this.#name);
+    this.#channel?.addEventListener("message", (e) => this.#listeners.forEach((listener) => listener(Object(e.data))));
+    Object(this.#channel).unref?.(); // Node.js may exit
   }
 
   /** @param {(notice: TabNotice) => void} listener */
   listen(listener) {
-    this.#channel?.addEventListener("message", (e) => listener(Object(e.data)));
-    Object(this.#channel).unref?.(); // Node.js may exit
+    this.#listeners.push(listener);
   }
 
   /** @param {TabNotice} notice is also sent after close */

@@ -53,6 +53,10 @@ func unsentStory(a *savedApp) {
 	for _, p := range []page{one, two, three} {
 		a.await(p, `client.state.kind`, "connected")
 	}
+	// If this tab saved its thread, the others would recognize the stored message too.
+	three.eval(`((save) => (Storage.prototype.setItem = function (key, value) {
+		if (!key.startsWith("imroute.views.")) save.call(this, key, value);
+	}))(Storage.prototype.setItem), ""`)
 	one.eval(`(window.isDeaf = true), write("bob", "stored")`) // its result is lost
 	a.await(three, `texts("bob")`, "stored")
 	a.goOffline(one, two, three)

@@ -4,11 +4,13 @@ package webtest_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -90,6 +92,48 @@ func TestBrowserLeaves(t *testing.T) {
 	})()`)
 	if got != "gone offline" {
 		t.Errorf("the page's last message, and the result of one to its group: %s", got)
+	}
+}
+
+// cachedPage is each page of a site. The first one goes to the second, which stores a message and goes back.
+const cachedPage = `<!doctype html><script type="module">
+import { Client } from "/v1/imroute.js";
+const report = (text) => fetch("/report", { method: "POST", body: text });
+const client = new Client({ addrs: [%q], client: "ann", autoDevice: true, storage: localStorage, saveViews: true });
+const until = async (holds) => { while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 20)); };
+const hasLock = async () => (await navigator.locks.query()).held.some((lock) => lock.name.endsWith(client.id));
+const store = (text) => (client.inbox.thread("bob").enqueue(text), until(() => client.inbox.unsent.getSnapshot().length === 0));
+const [navigation] = performance.getEntriesByType("navigation");
+addEventListener("pageshow", (e) => e.persisted && until(hasLock).then(() => store("back")).then(() => report("restored")));
+await client.connect();
+await store(location.pathname);
+await until(() => !Object.keys(localStorage).some((key) => key.startsWith("imroute.outbox.")));
+if (navigation.type === "back_forward") report("loaded again: " + JSON.stringify(navigation.notRestoredReasons));
+else if (location.pathname === "/first") location.href = "/second";
+else history.back();
+</script>`
+
+// TestBrowserBack checks that a page with a storage returns from the back/forward cache, and then works as before.
+func TestBrowserBack(t *testing.T) {
+	browser := startBrowser(t)
+	node, reports := startAlone(t).Nodes[0], make(chan string, 1)
+	mux := http.NewServeMux()
+	mux.Handle("GET "+web.PathModule, web.Handler(web.Config{}))
+	mux.HandleFunc("GET /{page}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, cachedPage, node.ClientWS) })
+	mux.HandleFunc("POST /report", func(_ http.ResponseWriter, r *http.Request) {
+		text, _ := io.ReadAll(r.Body) // a part fails the test
+		reports <- string(text)
+	})
+	site := httptest.NewServer(mux)
+	t.Cleanup(site.Close)
+	openTab(t, browser, "site", site.URL+"/first")
+	select {
+	case got := <-reports:
+		if got != "restored" {
+			t.Errorf("after Back, the page was %s", got)
+		}
+	case <-time.After(patience):
+		t.Error("the page has not returned")
 	}
 }
 
