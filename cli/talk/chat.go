@@ -138,7 +138,11 @@ func (o *chatOptions) hearAll(ctx context.Context, c *client.Client, room *chatR
 		case err != nil:
 			return o.Ended(err)
 		}
-		room.hear(m.From, m.Group != room.group(), m.Payload)
+		if direct := m.Group != room.group(); m.Seq == 0 {
+			room.hear(m.From, direct, m.Payload)
+		} else {
+			room.hearStored(m.From, direct, m.Payload)
+		}
 	}
 }
 

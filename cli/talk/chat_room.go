@@ -154,6 +154,13 @@ func (r *chatRoom) told(e chatEvent) {
 	r.show(e)
 }
 
+// hearStored takes a stored message, such as one from the chat page. It is text even if it looks like a chatFrame.
+func (r *chatRoom) hearStored(from string, direct bool, payload []byte) {
+	if from != r.me {
+		r.told(chatEvent{Event: "said", Name: from, Text: string(payload), Direct: direct})
+	}
+}
+
 // hear takes a message to the group, or with direct to this client only.
 func (r *chatRoom) hear(from string, direct bool, payload []byte) {
 	if from == r.me {

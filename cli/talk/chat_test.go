@@ -84,6 +84,8 @@ func TestChatRoom(t *testing.T) {
 	r.hears("bob", false, `{"room":"elsewhere","type":"say","text":"x"}`, "")
 	r.hears("dan", false, "no JSON\x1b[2J", `dan: no JSON\u001b[2J`)
 	r.hears("dan", true, `{"a":1}`, `dan to you alone: {"a":1}`)
+	r.hearStored("dan", false, []byte(`{"room":"lobby","type":"leave"}`))
+	r.expect(`dan: {"room":"lobby","type":"leave"}`)
 	if got, want := strings.Join(r.here(), ", "), "ann (n1), bob (n3), cat (n3)"; got != want {
 		t.Errorf("here: %s, want %s", got, want)
 	}

@@ -12,6 +12,17 @@ let choices = 0; // counts what the user has chosen, so that a slow join does no
 let paging = false; // earlier messages are on their way
 const framed = window !== window.parent; // by the page of "imctl dev", which names the user and keeps the focus
 
+const storage = openStorage();
+
+/** Unsent messages outlive the page there. A browser may deny it. */
+function openStorage() {
+  try {
+    return localStorage;
+  } catch {
+    return undefined;
+  }
+}
+
 const address = () => new URLSearchParams(location.hash.slice(1));
 const on = (selector, type, listener) => $(selector).addEventListener(type, listener);
 
@@ -58,7 +69,7 @@ async function goTo(name) {
 async function enter(name, room) {
   const first = $("#first-node").value || location.host;
   const addrs = [first, ...nodes.filter((n) => n.up && n.addr !== first).map((n) => n.addr)];
-  client = new Client({ client: name, autoDevice: true, addrs, background: true });
+  client = new Client({ client: name, autoDevice: true, addrs, storage, background: true });
   conversations = new Conversations(client, open);
   followConnection(client, conversations);
   await client.connect({ signal: AbortSignal.timeout(20_000) });
@@ -93,7 +104,9 @@ on("#enter", "submit", async () => {
 });
 
 on("#leave", "click", async () => {
-  if (conversations.unsent && !confirm("Some messages are not sent. Log out and lose them?")) return;
+  const { unsent } = conversations;
+  if (unsent.length > 0 && !confirm("Some messages are not sent. Log out and lose them?")) return;
+  for (const message of unsent) client.inbox.thread(message.with).cancel(message.key);
   open(null);
   conversations = null;
   history.replaceState(null, "");
@@ -131,6 +144,7 @@ on("#find", "submit", () => {
 
 on("#quit", "click", () => {
   const group = conversations.current.thread.with;
+  if (!confirm(`Leave ${titleOf(group)}? You will no longer see its history.`)) return;
   open(null);
   client.leaveForGood(group.to).then(() => conversations?.forget(group), report(`You are still in ${titleOf(group)}`));
 });
@@ -146,7 +160,7 @@ on("#node", "focus", loadNodes);
 on("#first-node", "focus", loadNodes);
 
 addEventListener("popstate", (e) => ($("#chat").hidden ? history.replaceState(null, "") : display(e.state?.conversation)));
-addEventListener("beforeunload", (e) => conversations?.unsent && e.preventDefault());
+addEventListener("beforeunload", (e) => !storage && conversations?.unsent.length && e.preventDefault());
 addEventListener("pagehide", () => {
   conversations?.open(null);
   client?.abandon();

@@ -65,10 +65,9 @@ export class Conversations {
     this.#showList();
   }
 
-  /** Whether a message was refused, or waits for a connection. The outboxes end with the page. */
+  /** The messages of all conversations that are pending or have failed. */
   get unsent() {
-    const outgoing = [...this.#drafts.keys(), this.current?.thread].flatMap((thread) => thread?.getSnapshot().outbox ?? []);
-    return outgoing.some((o) => o.status === "failed" || o.waiting?.reason === "offline");
+    return this.#client.inbox.unsent?.getSnapshot() ?? [];
   }
 
   /** @param {string} text is added to the open conversation */

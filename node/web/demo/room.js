@@ -23,6 +23,7 @@ const MAX_TEXT = 100_000; // characters; enough for a long answer of a language 
 
 /** @type {(m: Message) => {type: string, text?: unknown} | null} */
 export function signalOf(m) {
+  if (m.seq) return null; // what a user has typed is stored, whatever it looks like
   try {
     const signal = JSON.parse(m.text);
     return typeof signal.room === "string" && typeof signal.type === "string" ? signal : null;

@@ -3,9 +3,13 @@
 package webtest_test
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"imroute/mesh/wire"
@@ -34,6 +38,8 @@ func TestBrowserChatPage(t *testing.T) {
 	p.enter()
 	p.sees("#log", "No messages yet")
 	p.keepsLiveMessagesApart()
+	p.keepsTextAsTyped()
+	p.asksBeforeLeaving()
 	p.retriesRefusedMessages()
 	p.survivesAnOutage()
 	p.showsLinksAndDirections()
@@ -90,6 +96,29 @@ func (p chatPage) keepsLiveMessagesApart() {
 	p.gives(all("#text", "e.value"), "")
 }
 
+func (p chatPage) keepsTextAsTyped() {
+	p.goTo("#notes", "notes")
+	texts := []string{strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`}
+	for _, text := range texts {
+		p.do(chromedp.Focus(chromedp.CSS("#text")), chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
+			_, err := cdp.Call(ctx, target, input.InsertText, input.InsertTextParams{Text: text}) // like a paste
+			return err
+		}), chromedp.KeyEvent("\r"))
+	}
+	p.holds(texts...)
+}
+
+func (p chatPage) asksBeforeLeaving() {
+	p.eval(`window.confirm = (question) => ((window.asked = question), false), ""`)
+	p.click("#quit")
+	p.gives("asked", "Leave notes? You will no longer see its history.")
+	p.sees("#title", "notes")
+	p.eval(`window.confirm = () => true, ""`)
+	p.click("#quit")
+	p.sees(`[data-key="group room:notes"]`, "")
+	p.goTo("#lobby", "lobby")
+}
+
 func (p chatPage) retriesRefusedMessages() {
 	must(p.t, p.api.SetMuted(p.t.Context(), "", lobby, "ann", true))
 	p.say("Never mind")
@@ -114,7 +143,7 @@ func (p chatPage) survivesAnOutage() {
 	p.sees("#log", "The connection to n1 was lost")
 	p.say("In a tunnel")
 	p.sees(".outgoing .fate", "waiting: offline")
-	p.gives(`dispatchEvent(new Event("beforeunload", { cancelable: true }))`, "false")
+	p.until(`Object.values(localStorage).join().includes("In a tunnel")`)
 	p.send(admin.SendRequest{From: "cat", Kind: "group", To: lobby}, "Still there?")
 	p.eval(`window.offline = false, ""`)
 	p.holds("May I speak?", "In a tunnel")

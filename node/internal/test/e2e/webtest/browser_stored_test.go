@@ -102,6 +102,7 @@ func TestBrowserConversations(t *testing.T) {
 	// He leaves the room for good.
 	bob.choose("group room:tea")
 	bob.sees("#log", "who has the kettle?")
+	bob.eval(`window.confirm = () => true, ""`)
 	bob.do(chromedp.Click(chromedp.CSS("#quit")))
 	bob.sees("#title", "")
 	ann.choose("group room:tea")
