@@ -186,12 +186,12 @@ func (n *native) queueStored(c *ownership.Multicast, cork *ownership.Cork) wire.
 func (n *native) queueShared(f *wire.Shared, o *offer, cork *ownership.Cork) wire.Code {
 	s := (*Session)(n)
 	s.describe(o, f.Frame())
-	s.traceHop(o.trace, f.Frame(), o.multicast)
 	n.addRules(o)
 	s.mu.Lock()
 	o.size, o.shared = s.conn.SharedSize(f, s.epoch), f
 	code, admitted := s.admitLocked(o)
 	if admitted {
+		s.traceHop(o.trace, f.Frame(), o.multicast) // not earlier: a session that has ended stays in its groups for a replay
 		s.markTracedLocked(o)
 		o.dueReceipts = s.addSharedLocked(s.acceptLocked(o), o.dueReceipts)
 		s.out.wakeTogetherLocked(cork)
