@@ -2,6 +2,7 @@ package dev
 
 import (
 	"context"
+	"crypto/rand"
 	"embed"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,7 @@ const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img
 // page serves the address that outlives any node: the drawing of the console, two chats, and buttons for the nodes.
 type page struct {
 	url      string
+	run      string       // random; by it, an open page notices a restart of "imctl dev"
 	requests chan request // to the goroutine of run, which owns the nodes
 	server   *http.Server
 	serving  sync.WaitGroup
@@ -51,7 +53,7 @@ func (d *dev) openPage() error {
 	if err != nil {
 		return kit.Fail("ports", "", "cannot listen for the page: %w", err)
 	}
-	p := &page{url: "http://" + l.Addr().String() + "/", requests: make(chan request)}
+	p := &page{url: "http://" + l.Addr().String() + "/", run: rand.Text(), requests: make(chan request)}
 	p.publish(d.cluster.Nodes)
 	p.server = &http.Server{Handler: p.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
 	p.serving.Go(func() {
@@ -173,7 +175,7 @@ func (p *page) listNodes(w http.ResponseWriter, _ *http.Request) {
 		}
 		all = append(all, process{n.Name, state, buttonsOf(state)})
 	}
-	answer(w, http.StatusOK, all)
+	answer(w, http.StatusOK, map[string]any{"run": p.run, "nodes": all})
 }
 
 func listens(addr string) bool {

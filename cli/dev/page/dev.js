@@ -12,6 +12,11 @@ const users = ["ann", "bob"];
 /** @type {Record<string, string>} */
 const labels = { kill: "Kill", pause: "Pause", resume: "Resume", start: "Start", drain: "Drain", undrain: "End drain" };
 
+/** Each place in a card has one action or its opposite, so that no other button comes under the pointer. */
+const places = [["kill", "start"], ["pause", "resume"], ["drain", "undrain"]];
+
+/** Identifies the process of "imctl dev". */
+let run = "";
 /** @type {Process[]} */
 let processes = [];
 /** @type {(string | undefined)[]} the nodes of ann and bob */
@@ -21,7 +26,7 @@ const tried = new Set();
 /** The key of the button that the suggestion names. */
 let suggested = "";
 
-const drawing = new Drawing($("drawing"), { group: `room:${room}`, adjust, decorate, beforeDrawing: suggest });
+const drawing = new Drawing($("drawing"), { traced: [`room:${room}`, users[0]], adjust, decorate, beforeDrawing: suggest });
 
 const processOf = (/** @type {string} */ name) => processes.find((p) => p.name === name);
 
@@ -30,7 +35,13 @@ const ownerOf = (user) => call(`/v1/routes?prefix=${user}/&limit=1`).then((page)
 
 /** Only "imctl dev" knows at once that a process is stopped or paused. @type {(nodes: NodeSample[]) => Promise<NodeSample[]>} */
 async function adjust(nodes) {
-  $("trouble").hidden = await call("/dev/nodes").then((all) => Boolean((processes = all)), () => false);
+  const dev = await call("/dev/nodes").catch(() => null);
+  $("trouble").hidden = dev !== null;
+  if (dev && dev.run !== (run ||= dev.run)) {
+    drawing.stop();
+    location.replace(location.pathname); // the chats and the events are those of another cluster
+  }
+  processes = dev?.nodes ?? processes;
   owners = await Promise.all(users.map(ownerOf));
   openChats();
   const unknown = processes.filter((p) => !nodes.some((n) => n.name === p.name) && (p.state !== "stopped" || nodes.length === 0));
@@ -54,11 +65,13 @@ function decorate(card, n) {
   const row = card.querySelector(".buttons") ?? card.appendChild(Object.assign(document.createElement("div"), { className: "buttons" }));
   const names = [...(processOf(n.name)?.buttons ?? []), ...(n.state === "up" ? ["drain"] : n.state === "draining" ? ["undrain"] : [])];
   // A button is identified by its place, so Start has the keyboard's focus after Kill.
-  show(row, "button", [...names.keys()], String, (/** @type {HTMLButtonElement} */ button, /** @type {number} */ i) => {
-    write(button, labels[names[i]]);
-    button.ariaLabel = `${labels[names[i]]} ${n.name}`;
-    button.className = suggested === `${names[i]} ${n.name}` ? "suggested" : "quiet";
-    button.onclick = (e) => e.detail < 2 && press(n.name, names[i]); // the second half of a double click would undo the first
+  show(row, "button", places, String, (/** @type {HTMLButtonElement} */ button, /** @type {string[]} */ place) => {
+    const name = place.find((action) => names.includes(action)) ?? place[0];
+    write(button, labels[name]);
+    button.ariaLabel = `${labels[name]} ${n.name}`;
+    button.disabled = !names.includes(name);
+    button.className = suggested === `${name} ${n.name}` ? "suggested" : "quiet";
+    button.onclick = (e) => e.detail < 2 && press(n.name, name); // the second half of a double click would undo the first
   });
 }
 
@@ -67,7 +80,7 @@ async function press(name, button) {
   const node = encodeURIComponent(name);
   try {
     if (button === "drain" || button === "undrain") await call(`/v1/nodes/${node}/drain`, { method: "POST", body: { cancel: button === "undrain" } });
-    else await call(name ? `/dev/nodes/${node}/${button}` : "/dev/nodes", { method: "POST", signal: AbortSignal.timeout(60_000) });
+    else await call(name ? `/dev/nodes/${node}/${button}` : "/dev/nodes", { method: "POST", needsQuorum: false, signal: AbortSignal.timeout(60_000) });
     tried.add(button);
   } catch (err) {
     say(err instanceof Refusal ? err.message : "“imctl dev” did not answer.", true);
@@ -85,11 +98,15 @@ function nextStep() {
   if (away && voters.filter((n) => absent.includes(n)).length * 2 >= voters.length) {
     return [`Without a majority nothing is delivered, so that no id can get two owners: ${cure} ${away}.`, `${cure} ${away}`];
   }
+  const drained = nodes.find((n) => n.state === "draining")?.name;
+  if (drained && !nodes.some((n) => n.state === "up")) {
+    return [`No chat can connect, because each node that runs is draining: end the drain of ${drained}.`, `undrain ${drained}`];
+  }
   if (absent.some((n) => n.ids > 0) || (drawing.events.moving && nodes.some((n) => n.state === "up"))) {
     return ["Watch the ids move: another node may own them only when the former owner has let go, or its lease has ended."];
   }
+  if (away && (!ann || !bob)) return [`${ann ? "bob" : "ann"} is not connected, and ${away} is missing: wait a moment, or ${cure} ${away}.`, `${cure} ${away}`];
   if (away) return [`The others have taken over, and the chat goes on: write again, and then ${cure} ${away}.`, `${cure} ${away}`];
-  const drained = nodes.find((n) => n.state === "draining")?.name;
   if (drained) return [`${drained} takes no clients, as during an upgrade: end its drain.`, `undrain ${drained}`];
   if (!ann || !bob || nodes.some((n) => n.state !== "up")) return ["Wait a moment, or choose a node in a chat that is logged out."];
   if (!tried.has("write") && !tried.has("kill")) {

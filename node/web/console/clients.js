@@ -1,6 +1,7 @@
 // The clients view, which follows who logs in, moves and leaves; and the page of one client.
 
 import { askBan } from "./access.js";
+import { lacksQuorum } from "./cluster.js";
 import { $, Refusal, address, ask, bytes, call, cells, change, clock, element, facts, listen, moment, number, query, say, show, span, write } from "./page.js";
 
 // ---- who is online ------------------------------------------------------------------------------
@@ -8,7 +9,7 @@ import { $, Refusal, address, ask, bytes, call, cells, change, clock, element, f
 const most = 50; // rows, however many clients there are
 const drawEvery = 250; // milliseconds: a thousand events in between cost one drawing
 
-export const link = (client, tenant) => address({ client, tenant });
+const link = (client, tenant) => address({ client, tenant });
 
 /** The time of day, with the date unless that is today. */
 const when = (date) => (new Date(date).toDateString() === new Date().toDateString() ? clock(date) : moment(date));
@@ -67,6 +68,7 @@ class Online {
   }
 
   draw() {
+    write($("online-title"), lacksQuorum() ? "Last known to be online, before the quorum was lost" : "Online");
     // Rows must not move under the pointer.
     if (!this.changed || $("online-list").matches(":hover")) return;
     this.changed = false;
@@ -84,11 +86,31 @@ class Online {
 
 let online = null;
 
+const wanted = () => ({ prefix: $("client").value.trim(), tenant: $("tenant").value.trim() });
+
 /** Lists the clients whose ids begin with the text in the field, if the caller may read. */
 export function follow(mayRead) {
   unfollow();
-  online = mayRead ? new Online({ prefix: $("client").value, tenant: $("tenant").value }) : null;
+  const { prefix, tenant } = wanted();
+  online = mayRead ? new Online({ prefix, tenant }) : null;
   $("online").hidden = !mayRead;
+  Object.assign($("exact"), { hidden: !prefix, href: link(prefix, tenant), textContent: `Look up exactly “${prefix}”` });
+}
+
+/**
+ * Opens the page of the id in the field. If the text only begins the ids of other clients, their list stays.
+ * @param {boolean} mayRead
+ */
+export async function lookUp(mayRead) {
+  const { prefix, tenant } = wanted();
+  if (!prefix) return;
+  const from = location.hash;
+  const [exact, begun] = await Promise.allSettled([
+    mayRead && call(query("/v1/route", { client: prefix, tenant, consistency: "local" })),
+    mayRead && call(query("/v1/routes", { prefix, tenant, limit: 1 })),
+  ]);
+  const isOnline = exact.value?.found || exact.value?.devices?.length;
+  if (location.hash === from && (isOnline || !begun.value?.routes?.length)) location.hash = link(prefix, tenant);
 }
 
 export function unfollow() {
@@ -110,17 +132,16 @@ export async function refreshOne(who, may) {
   write($("one-name"), who.client);
   $("one-acts").hidden = !may("kick");
   $("trace").hidden = !may("trace");
-  const path = may("read") ? "/v1/route" : "/v1/presence";
-  const [found, bans] = await Promise.all([
-    may("read") || may("presence") ? call(query(path, { client: who.client, tenant: who.tenant })) : {},
-    may("kick") ? call(`/v1/bans?${new URLSearchParams({ tenant: who.tenant })}`) : [],
-  ]);
+  const presence = () => (may("presence") ? call(query("/v1/presence", { client: who.client, tenant: who.tenant })) : {});
+  const found = await (may("read") ? routeOf(who) : presence());
+  const isLastKnown = found.consistency === "local";
+  const bans = may("kick") && !isLastKnown ? await call(`/v1/bans?${new URLSearchParams({ tenant: who.tenant })}`) : [];
   if (one !== who) return; // another client was chosen meanwhile
   const user = who.client.split("/")[0];
   const ban = bans.find((b) => b.client === who.client || b.client === user);
   banned = ban?.client ?? "";
-  write($("one-state"), stateOf(found));
-  $("one-state").dataset.online = found.node || found.devices?.length ? "yes" : "no";
+  write($("one-state"), isLastKnown ? `Last known state, before the quorum was lost: ${stateOf(found)}` : stateOf(found));
+  $("one-state").dataset.online = !isLastKnown && (found.node || found.devices?.length) ? "yes" : "no";
   facts($("one-facts"), [
     ["Node", found.node],
     ["Since", found.since && `${moment(found.since)}, for ${span((Date.now() - new Date(found.since)) / 1000)}`],
@@ -144,6 +165,19 @@ export async function refreshOne(who, may) {
   show($("device-list"), "tr", devices.slice(0, most), (d) => d.client, (tr, d) => {
     cells(tr, [tr.querySelector("a") ?? element("a", d.client, { href: link(d.client, who.tenant) }), d.node]);
   });
+}
+
+/**
+ * Without a quorum, the answer comes from the node's own table.
+ * @param {Record<string, string>} who
+ */
+async function routeOf({ client, tenant }) {
+  try {
+    return await call(query("/v1/route", { client, tenant }), { needsQuorum: true });
+  } catch (err) {
+    if (err.status !== 503) throw err;
+    return call(query("/v1/route", { client, tenant, consistency: "local" }));
+  }
 }
 
 /** What an MQTT client has said in its CONNECT. */

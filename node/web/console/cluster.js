@@ -7,6 +7,7 @@ const most = 12; // nodes in the table of links
 
 let seen = []; // overviews, the latest one last
 export const latest = () => seen.at(-1);
+export const lacksQuorum = () => latest()?.cluster.health === "no_quorum";
 const words = { ok: "OK", degraded: "Degraded", electing: "Electing a leader", no_quorum: "No quorum" };
 
 export async function refresh(mayDrain) {

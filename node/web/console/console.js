@@ -1,7 +1,7 @@
 // The console: login, the choice of a view, and the timer that refreshes it.
 
 import { $, Refusal, call, clock, element, remember, token, withCode, write } from "./page.js";
-import { endTrace, follow, link, refreshOne, unfollow } from "./clients.js";
+import { endTrace, follow, lookUp, refreshOne, unfollow } from "./clients.js";
 import { forget, others, refresh, when } from "./cluster.js";
 import { refreshBans, refreshKeys } from "./access.js";
 import { refreshBackend } from "./backend.js";
@@ -165,7 +165,7 @@ $("enter").addEventListener("submit", (e) => {
 $("leave").addEventListener("click", () => leave());
 $("find").addEventListener("submit", (e) => {
   e.preventDefault();
-  if ($("client").value) location.hash = link($("client").value, $("tenant").value);
+  lookUp(may("read"));
 });
 
 let typing = 0;

@@ -2,17 +2,16 @@
 // The drawing of the cluster: its nodes by zone, the ids that each owns, the path of a traced message, and the latest
 // events. It reads only the table of the node that serves the page, and only between start and stop.
 
-/** @import { NodeSample } from "./events.js" */
+/** @import { NodeSample, Route } from "./events.js" */
 /** @import { Step } from "./path.js" */
-/** @typedef {{client: string, tenant?: string, node: string}} Route */
 /**
  * @typedef {object} Extension what the page of "imctl dev" adds
  * @property {(nodes: NodeSample[]) => Promise<NodeSample[]>} [adjust] returns the nodes to draw
- * @property {string} [group] whose stored messages are drawn while nothing else is traced
+ * @property {string[]} [traced] ids and groups whose messages are drawn while nothing else is traced
  * @property {(card: HTMLElement, node: NodeSample) => void} [decorate]
  * @property {() => void} [beforeDrawing]
  */
-import { Events, idCount } from "./events.js";
+import { Events, idCount, keyOf } from "./events.js";
 import { Refusal, call, clock, element, listen, query, show, write } from "./page.js";
 import { Path, drawArrows, newArrows } from "./path.js";
 
@@ -37,10 +36,13 @@ export class Drawing {
   path = null;
   /** @type {NodeSample[]} as the cluster has last reported them */
   #members = [];
-  /** @type {Route[]} */
+  /** @type {Route[] | null} null if there are too many */
+  #allRoutes = null;
+  /** @type {Route[]} those that are drawn */
   #routes = [];
   #searched = { prefix: "", at: 0 };
   #searchNote = "";
+  #staleNote = "";
   #mayTrace = false;
   #traced = { client: "", tenant: "" };
   #traceNote = "";
@@ -97,7 +99,8 @@ export class Drawing {
   forget() {
     this.stop();
     this.events = new Events();
-    this.nodes = this.#members = this.#routes = [];
+    this.nodes = this.#members = this.#routes = this.#allRoutes = [];
+    this.#staleNote = "";
     this.trace("");
   }
 
@@ -114,43 +117,70 @@ export class Drawing {
       const nodes = (await this.#extension.adjust?.(this.#members)) ?? this.#members;
       if (signal.aborted) return;
       this.nodes = nodes;
-      this.events.observe(nodes, Date.now());
+      this.events.observe(nodes, this.#allRoutes, Date.now());
       this.draw();
       await Promise.race([woken, sleep(this.events.moving ? failoverPause : usualPause)]);
     }
   }
 
-  /** The counts are read first, so a node that is still up has not lost its ids in them. @param {AbortSignal} signal */
+  /** The ids are read first, so a node that is still up has not lost them. @param {AbortSignal} signal */
   async #sample(signal) {
     const stats = await call("/v1/routes/stats", { signal });
-    const counts = new Map(Object.entries(stats.by_node));
+    const table = stats.routes > maxIDs ? null : await call(query("/v1/routes", { limit: maxIDs + 1 }), { signal });
     /** @type {NodeSample[]} */
     const nodes = await call("/v1/nodes", { signal });
+    const counts = new Map(Object.entries(stats.by_node));
     this.#members = nodes.map((n) => ({ ...n, ids: counts.get(n.name) ?? 0 })).sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+    this.#allRoutes = table && !table.next ? table.routes : null;
+    this.#staleNote = stats.stale ? `This is the last known state: ${stats.stale.node} hears no leader.` : "";
+    await this.#search(signal);
+    await this.#findOrigin(signal);
+  }
 
+  /** @param {AbortSignal} signal */
+  async #search(signal) {
     const prefix = this.#parts.search.value.trim();
-    const many = stats.routes > maxIDs;
-    if (many && prefix && prefix === this.#searched.prefix && Date.now() - this.#searched.at < searchPause) return;
+    const all = this.#allRoutes;
+    if (!all && prefix && prefix === this.#searched.prefix && Date.now() - this.#searched.at < searchPause) return;
     this.#searched = { prefix, at: Date.now() };
-    const page = many && !prefix ? { routes: [] } : await call(query("/v1/routes", { prefix, limit: maxIDs }), { signal });
+    const known = all?.filter((r) => r.client.startsWith(prefix)) ?? [];
+    const page = all || !prefix ? { routes: known } : await call(query("/v1/routes", { prefix, limit: maxIDs }), { signal });
     this.#routes = page.routes.sort((/** @type {Route} */ a, /** @type {Route} */ b) => a.client.localeCompare(b.client));
     this.#searchNote = "";
     if (page.next) this.#searchNote = `More than ${maxIDs} ids begin like this.`;
     else if (prefix && page.routes.length === 0) this.#searchNote = "No id begins like this.";
   }
 
+  /**
+   * The trace of a recipient follows a stored message only from the store on. Its way there begins at the sender's owner.
+   * @param {AbortSignal} signal
+   */
+  async #findOrigin(signal) {
+    const { path } = this;
+    if (!path?.writer || path.origin !== undefined) return;
+    path.origin = ""; // one look-up, because a later login says nothing about this message
+    const route = await call(query("/v1/route", { client: path.from, tenant: this.#traced.tenant, consistency: "local" }), { signal });
+    path.origin ||= route.node;
+  }
+
   /** Draws the messages from and to an id or a group. An empty name ends that. */
-  async trace(client = "", tenant = "") {
-    client ||= this.#extension.group ?? "";
+  trace(client = "", tenant = "") {
+    const names = client ? [client] : (this.#extension.traced ?? []);
     this.#tracing.abort();
-    const { signal } = (this.#tracing = new AbortController());
+    this.#tracing = new AbortController();
     if (client !== this.#traced.client) this.path = null;
     this.#traced = { client, tenant };
-    this.#traceNote = client && `Tracing ${client}. Its next message is drawn here.`;
+    this.#traceNote = names.length > 0 ? `Tracing ${names.join(" and ")}. The next message is drawn here.` : "";
     this.draw();
-    while (client && this.#running && !signal.aborted) {
+    for (const name of names) this.#followTrace(name, names.filter((other) => other !== name), this.#tracing.signal);
+  }
+
+  /** @type {(client: string, others: string[], signal: AbortSignal) => Promise<void>} a message to one of the others is left to that trace */
+  async #followTrace(client, others, signal) {
+    while (this.#running && !signal.aborted) {
       try {
-        await listen(query("/v1/trace", { client, tenant }), signal, (/** @type {Step} */ step) => this.#addStep(step));
+        const path = query("/v1/trace", { client, tenant: this.#traced.tenant });
+        await listen(path, signal, (/** @type {Step} */ step) => others.includes(step.to) || this.#addStep(step));
       } catch (err) {
         if (err instanceof Refusal && err.status < 500) {
           this.#traceNote = err.message;
@@ -163,7 +193,7 @@ export class Drawing {
 
   /** @param {Step} step */
   #addStep(step) {
-    const isSignal = this.#traced.client === this.#extension.group && step.ack === "none" && !step.seq; // such as "ann is typing"
+    const isSignal = !this.#traced.client && step.ack === "none" && !step.seq; // such as "ann is typing"
     if (!step.id || isSignal) return;
     if (!this.path || step.id !== this.path.id) {
       this.path = new Path(step);
@@ -195,7 +225,7 @@ export class Drawing {
     write(part(head, "span", "leader"), n.leader ? "leader" : "");
     write(part(card, "p", "node-state"), `${n.state} · ${idCount(n.ids)}`);
     const routes = this.#routes.filter((r) => r.node === n.name);
-    show(part(card, "div", "ids"), "button", routes, (/** @type {Route} */ r) => `${r.tenant ?? ""} ${r.client}`, this.#drawID);
+    show(part(card, "div", "ids"), "button", routes, keyOf, this.#drawID);
     this.#extension.decorate?.(card, n);
   };
 
@@ -215,7 +245,7 @@ export class Drawing {
     const cards = new Map([...this.#parts.zones.querySelectorAll(".cards > li")].map((card) => [card.dataset.key, card]));
     const hops = (this.path?.hops ?? []).filter((hop) => hop.every((name) => cards.has(name)));
     drawArrows(this.#arrows, hops.map(([from, to]) => [cards.get(from), cards.get(to)]));
-    write(this.#parts.caption, [this.#searchNote, this.path?.text ?? this.#traceNote].filter(Boolean).join(" "));
+    write(this.#parts.caption, [this.#staleNote, this.#searchNote, this.path?.text ?? this.#traceNote].filter(Boolean).join(" "));
   }
 }
 

@@ -1,7 +1,8 @@
 // @ts-check
-// The list of what happened to nodes while the page was open. It compares the numbers of ids on each node, so a
-// failover of 100,000 ids costs as little as one of two. Ids that log in or out meanwhile are part of these numbers.
+// The list of what happened to nodes while the page was open. It follows each id of a node that fails. If there are too
+// many ids to list, it only says how many each node has added, which includes other logins and logouts.
 
+/** @typedef {{client: string, tenant?: string, node: string, incarnation: string, epoch: string}} Route */
 /** @typedef {{name: string, state: string, incarnation: string, leader: boolean, voter?: boolean, zone?: string, ids: number}} NodeSample */
 /** @typedef {{key: string, at: number, text: string}} Line */
 /**
@@ -9,6 +10,7 @@
  * @property {Line} line
  * @property {Map<string, string>} sources the nodes that lose their ids, each with the reason
  * @property {Map<string, NodeSample>} before all nodes at the beginning
+ * @property {Map<string, Route> | null} lost the routes that the sources had, by keyOf; null if there are too many
  * @property {number} moved ids that have arrived
  * @property {number} lastMove when the latest ones were seen
  */
@@ -22,6 +24,7 @@ const maxQuiet = 45_000; // milliseconds after which no more ids are expected
 const reasons = { down: "was declared down", draining: "began to drain", removing: "is being removed", stopped: "stopped", paused: "was paused" };
 
 const serves = (/** @type {NodeSample} */ n) => n.state === "up" || n.state === "unreachable";
+export const keyOf = (/** @type {Route} */ r) => `${r.tenant ?? ""} ${r.client}`;
 export const idCount = (/** @type {number} */ n) => `${number(n)} ${n === 1 ? "id" : "ids"}`;
 
 export class Events {
@@ -29,6 +32,8 @@ export class Events {
   lines = [];
   /** @type {Map<string, NodeSample>} */
   #last = new Map();
+  /** @type {Route[] | null} */
+  #lastRoutes = null;
   #lastAt = 0;
   /** @type {Failover | null} */
   #failover = null;
@@ -44,21 +49,22 @@ export class Events {
     this.#failover = null;
   }
 
-  /** @type {(nodes: NodeSample[], at: number) => void} */
-  observe(nodes, at) {
+  /** @type {(nodes: NodeSample[], routes: Route[] | null, at: number) => void} routes are all of them, or null */
+  observe(nodes, routes, at) {
     const now = new Map(nodes.map((n) => [n.name, n]));
     for (const name of this.#last.size > 0 ? new Set([...this.#last.keys(), ...now.keys()]) : []) {
       const [was, n] = [this.#last.get(name), now.get(name)];
       if (!was) this.#add(`${name} joined.`);
       else if (!n) this.#add(`${name} left the cluster.`);
       else if (!serves(was) && n.state === "up") this.#add(`${name} takes clients.`);
-      else if (serves(was) && serves(n) && was.incarnation !== n.incarnation) this.#begin(name, "restarted", this.#last);
+      else if (serves(was) && serves(n) && was.incarnation !== n.incarnation) this.#begin(was, "restarted", this.#last, routes);
       else if (n.state !== was.state && reasons[n.state] && (serves(was) || was.ids > 0)) {
         // If the node has gained ids, the last sample is older than their logins, and none of them has moved yet.
-        this.#begin(name, reasons[n.state], n.ids > was.ids ? now : this.#last);
+        this.#begin(was, reasons[n.state], n.ids > was.ids ? now : this.#last, routes);
       }
     }
     this.#last = now;
+    this.#lastRoutes = routes;
     this.#lastAt = at;
     if (this.#failover) this.#measure(this.#failover, at);
   }
@@ -70,34 +76,45 @@ export class Events {
   }
 
   /**
-   * Nodes that fail together share a line, because their ids cannot be told apart.
-   * @type {(name: string, reason: string, before: Map<string, NodeSample>) => void}
+   * Nodes that fail together share a line, because numbers of ids cannot be told apart.
+   * @type {(source: NodeSample, reason: string, before: Map<string, NodeSample>, routes: Route[] | null) => void}
    */
-  #begin(name, reason, before) {
-    this.#failover ??= { line: this.#add(""), sources: new Map(), before, moved: 0, lastMove: this.#lastAt };
-    if (!this.#failover.sources.has(name)) this.#failover.sources.set(name, reason);
+  #begin({ name, incarnation }, reason, before, routes) {
+    const f = (this.#failover ??= { line: this.#add(""), sources: new Map(), before, lost: new Map(), moved: 0, lastMove: this.#lastAt });
+    if (f.sources.has(name)) return;
+    f.sources.set(name, reason);
+    if (!this.#lastRoutes) f.lost = null;
+    for (const r of [...(this.#lastRoutes ?? []), ...(routes ?? [])]) if (r.node === name && r.incarnation === incarnation) f.lost?.set(keyOf(r), r);
   }
 
   /** @type {(f: Failover, at: number) => void} */
   #measure(f, at) {
+    if (!this.#lastRoutes) f.lost = null;
     const nodes = [...this.#last.values()];
     const isSame = (/** @type {NodeSample} */ n) => f.before.get(n.name)?.incarnation === n.incarnation;
+    const arrived = this.#lastRoutes?.filter((r) => hasMoved(f.lost?.get(keyOf(r)), r)) ?? [];
+    const arrivedAt = (/** @type {NodeSample} */ n) => arrived.filter((r) => r.node === n.name).length;
+    const addedAt = (/** @type {NodeSample} */ n) => n.ids - (isSame(n) ? (f.before.get(n.name)?.ids ?? 0) : 0);
     const gains = nodes
-      .map((n) => ({ name: n.name, ids: n.ids - (isSame(n) ? (f.before.get(n.name)?.ids ?? 0) : 0) }))
+      .map((n) => ({ name: n.name, ids: f.lost ? arrivedAt(n) : addedAt(n) }))
       .filter((gain) => gain.ids > 0)
       .sort((a, b) => b.ids - a.ids);
     const moved = gains.reduce((sum, gain) => sum + gain.ids, 0);
     if (moved > f.moved) Object.assign(f, { moved, lastMove: at });
-    const owned = [...f.sources.keys()].reduce((sum, name) => sum + (f.before.get(name)?.ids ?? 0), 0);
+    const owned = f.lost?.size ?? [...f.sources.keys()].reduce((sum, name) => sum + (f.before.get(name)?.ids ?? 0), 0);
     const allBack = nodes.filter((n) => f.sources.has(n.name) && n.state === "up" && isSame(n)).length === f.sources.size;
     const over = moved >= owned || allBack || at - f.lastMove > maxQuiet;
 
-    let outcome = `${moved < owned ? `${number(moved)} of ${idCount(owned)}` : idCount(moved)} moved ${where(gains, f.lastMove - f.line.at)}`;
-    if (moved === 0 || owned === 0) outcome = over ? "No id moved" : `${idCount(owned)} must move`;
+    const verb = f.lost ? "moved" : "added";
+    let outcome = `${moved < owned ? `${number(moved)} of ${idCount(owned)}` : idCount(moved)} ${verb} ${where(gains, f.lastMove - f.line.at)}`;
+    if (moved === 0 || owned === 0) outcome = over ? `No id ${verb}` : `${idCount(owned)} must move`;
     f.line.text = `${[...f.sources].map((source) => source.join(" ")).join(" and ")}. ${outcome}${over ? "." : "…"}`;
     if (over) this.#failover = null;
   }
 }
+
+/** @type {(former: Route | undefined, now: Route) => boolean} */
+const hasMoved = (former, now) => former !== undefined && BigInt(now.epoch) > BigInt(former.epoch);
 
 /** @type {(gains: {name: string, ids: number}[], ms: number) => string} */
 function where(gains, ms) {

@@ -87,6 +87,6 @@ function drawMembers(name, params, page, detail) {
 
 $("find-group").addEventListener("submit", (e) => {
   e.preventDefault();
-  const [group, tenant] = [field("group-wanted").value, field("group-tenant").value];
+  const [group, tenant] = [field("group-wanted").value.trim(), field("group-tenant").value.trim()];
   location.hash = address(group ? { group, tenant } : { groups: "all", tenant });
 });

@@ -112,6 +112,7 @@ export const moment = (date) => new Date(date).toLocaleString("sv-SE"); // 2027-
 
 const stored = "imroute.token";
 const maxSilence = 15_000; // milliseconds: three heartbeats
+const quorumPause = 1_000; // between two checks while a call waits
 export const token = () => sessionStorage.getItem(stored) ?? "";
 export const remember = (t) => (t ? sessionStorage.setItem(stored, t) : sessionStorage.removeItem(stored));
 
@@ -140,7 +141,31 @@ export async function open(path, { method = "GET", body, signal } = {}) {
   throw new Refusal(r.status, answer.error);
 }
 
-export const call = async (path, options) => (await open(path, { signal: AbortSignal.timeout(15_000), ...options })).json();
+/**
+ * Calls the API. A node lets a call that needs a quorum, as all changes do, wait for one. Such a call fails here as
+ * soon as the node reports that there is none.
+ * @param {string} path
+ * @param {{method?: string, body?: unknown, signal?: AbortSignal, needsQuorum?: boolean}} [options]
+ */
+export async function call(path, { signal = AbortSignal.timeout(15_000), method = "GET", body, needsQuorum = method !== "GET" } = {}) {
+  const waiting = new AbortController();
+  const hint = `start the missing nodes${method === "GET" ? "" : ", and then look whether the change took effect"}.`;
+  if (needsQuorum) quorumIsLost(waiting.signal).then((lost) => lost && waiting.abort(new Refusal(503, { message: "the cluster has no majority", hint })));
+  try {
+    return await (await open(path, { method, body, signal: AbortSignal.any([signal, waiting.signal]) })).json();
+  } finally {
+    waiting.abort();
+  }
+}
+
+/** @type {(signal: AbortSignal) => Promise<boolean>} false after the signal, or if the key may not ask */
+async function quorumIsLost(signal) {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, quorumPause));
+    const cluster = await call("/v1/cluster", { signal }).catch(() => null);
+    if (!cluster || cluster.health === "no_quorum") return Boolean(cluster);
+  }
+}
 
 /** Calls hear for each event of a stream: one in each line. Throws when heartbeats stay away. */
 export async function listen(path, signal, hear) {

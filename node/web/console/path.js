@@ -8,7 +8,8 @@ const svg = "http://www.w3.org/2000/svg";
 
 /** What the steps of one message say about its way. */
 export class Path {
-  origin = ""; // the sender's node; a trace of a recipient may not know it
+  /** @type {string | undefined} the sender's node; a trace of a recipient may not have it */
+  origin;
   writer = ""; // of the store, if the message went through it
   outcome = "";
   /** @type {Map<string, [string, string]>} */
@@ -46,7 +47,8 @@ export class Path {
     const hops = this.hops;
     const way = hops.map(([from, to], i) => (from === hops[i - 1]?.[1] ? ` → ${to}` : `${i ? ", " : ""}${from} → ${to}`)).join("");
     const outcome = this.writer ? `${this.writer} stored it on the way` : this.outcome;
-    return `${this.from} to ${this.to}: ${way || "no hop between nodes"}${outcome && `; ${outcome}`}.`;
+    const noWay = this.writer && !this.origin ? "" : "no hop between nodes";
+    return `${this.from} to ${this.to}: ${[way || noWay, outcome].filter(Boolean).join("; ")}.`;
   }
 }
 

@@ -28,8 +28,8 @@ const userPath = (client) => `/v1/users/${encodeURIComponent(userOf(client))}`;
 export async function refreshUser({ client, tenant }, current, may) {
   $("talks").hidden = !may("history");
   const [talks, blocks] = await Promise.allSettled([
-    may("history") && call(query(`${userPath(client)}/conversations`, { tenant })),
-    may("kick") && call(query(`${userPath(client)}/blocks`, { tenant })),
+    may("history") && call(query(`${userPath(client)}/conversations`, { tenant }), { needsQuorum: true }),
+    may("kick") && call(query(`${userPath(client)}/blocks`, { tenant }), { needsQuorum: true }),
   ]);
   if (!current()) return;
   if (talks.status === "rejected") write($("talks-note"), talks.reason.message);
@@ -72,7 +72,7 @@ export async function refreshConversation(params, current) {
   write($("conversation-with"), `${kind === "group" ? "in" : "with"} ${params.with}`);
   const path = `${userPath(client)}/conversations/${kind}/${encodeURIComponent(params.with)}`;
   /** @type {{messages: Message[]}} */
-  const { messages } = await call(query(path, { tenant, before, limit: MOST }));
+  const { messages } = await call(query(path, { tenant, before, limit: MOST }), { needsQuorum: true });
   if (!current()) return;
   write($("conversation-note"), messages.length === 0 ? `no ${before ? "earlier " : ""}messages` : "the latest first");
   show($("message-list"), "tr", messages.toReversed(), (/** @type {Message} */ m) => m.seq, (/** @type {HTMLElement} */ tr, /** @type {Message} */ m) => {

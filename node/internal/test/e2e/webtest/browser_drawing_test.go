@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"sync"
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
@@ -42,7 +43,7 @@ func (p *tab) matches(selector, pattern string) (groups []string) {
 // pressButton uses a button by keyboard.
 func (p *tab) pressButton(label string) {
 	p.t.Helper()
-	p.typeInto(fmt.Sprintf("button[aria-label=%q]", label), "\r")
+	p.typeInto(fmt.Sprintf("button[aria-label=%q]:enabled", label), "\r")
 }
 
 // until waits until an expression is true.
@@ -92,7 +93,7 @@ func TestBrowserDrawing(t *testing.T) {
 	p.until(`document.querySelectorAll(".ids button").length === 10`)
 
 	c.Nodes[2].Kill(t)
-	moved := p.matches(".events", `n3 was declared down\. 200 ids moved within [\d.]+ s: (\d+) to n[12], (\d+) to n[12]\.`)
+	moved := p.matches(".events", `n3 was declared down\. 200 ids added within [\d.]+ s: (\d+) to n[12], (\d+) to n[12]\.`)
 	if sum := p.eval(fmt.Sprintf("String(%s + %s)", moved[0], moved[1])); sum != "200" {
 		t.Errorf("%s ids have moved", sum)
 	}
@@ -125,21 +126,22 @@ func dial(t *testing.T, cfg client.Config) *client.Client {
 	return c
 }
 
-// startDev runs "imctl dev" until the test ends, and returns the address of its page.
-func startDev(t *testing.T) string {
+// startDev runs "imctl dev" until stop is called or the test ends, and returns the address of its page.
+func startDev(t *testing.T, portBase int) (url string, stop func()) {
 	t.Helper()
-	cmd := exec.Command(faults.Binary(t), "dev", "--no-context", "--output", "json", "--port-base", fmt.Sprint(ports.Base(t)))
+	cmd := exec.Command(faults.Binary(t), "dev", "--no-context", "--output", "json", "--port-base", fmt.Sprint(portBase))
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	must(t, err)
 	must(t, cmd.Start())
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		must(t, cmd.Process.Signal(os.Interrupt))
 		must(t, cmd.Wait())
 	})
+	t.Cleanup(stop)
 	var started struct{ Page string }
 	must(t, json.NewDecoder(bufio.NewReader(out)).Decode(&started))
-	return started.Page
+	return started.Page, stop
 }
 
 // inChat is an element in the frame of a user's chat.
@@ -147,30 +149,27 @@ func inChat(user, selector string) string {
 	return fmt.Sprintf("document.getElementById(%q).contentDocument.querySelector(%q)", user, selector)
 }
 
-// converse lets one user write, and waits until the other one has the text.
-func (p *tab) converse(from, to, text string) {
+// write sends a text from a user's chat.
+func (p *tab) write(from, text string) {
 	p.t.Helper()
 	p.until(inChat(from, "#text") + "?.checkVisibility()")
 	p.eval(inChat(from, "#text") + `.focus() ?? ""`)
 	p.do(chromedp.KeyEvent(text + "\r"))
-	p.until(fmt.Sprintf("%s.innerText.includes(%q)", inChat(to, "#log"), text))
 }
 
-// killSoonAfterLogins is the event of a node that stops before any sample has counted the ids of ann at n1 and of bob at n3.
-const killSoonAfterLogins = `import("/console/events.js").then(({ Events }) => {
-	const events = new Events();
-	[["up", 0, 0, 0], ["stopped", 1, 0, 1], ["stopped", 1, 1, 0]].forEach(([state, ...counts], turn) => {
-		const nodes = counts.map((ids, i) => ({ name: "n" + (i + 1), state: i === 2 ? state : "up", incarnation: "1", ids }));
-		events.observe(nodes, 2500 * turn);
-	});
-	return events.lines[0].text;
-})`
+// converse lets one user write, and waits until the other one has the text.
+func (p *tab) converse(from, to, text string) {
+	p.t.Helper()
+	p.write(from, text)
+	p.until(fmt.Sprintf("%s.innerText.includes(%q)", inChat(to, "#log"), text))
+}
 
 // TestBrowserDev does what the page of "imctl dev" suggests, by keyboard. Then it kills all nodes, and starts them again.
 func TestBrowserDev(t *testing.T) {
 	tier.Long(t, "starts a cluster and a browser")
 	browser := startBrowser(t)
-	p := openTab(t, browser, "dev", startDev(t))
+	url, _ := startDev(t, ports.Base(t))
+	p := openTab(t, browser, "dev", url)
 	p.sees("#next", "n1 owns ann, and n3 owns bob: write")
 	p.until(inChat("bob", "#text") + "?.checkVisibility()")
 	p.converse("ann", "bob", "Hello <b>bob</b>")
@@ -208,9 +207,6 @@ func TestBrowserDev(t *testing.T) {
 	p.typeInto("#add", "\r")
 	p.sees(card("n4"), "up · 0 ids")
 	p.sees("#next", "imctl chat")
-	if got, want := p.eval(killSoonAfterLogins), "n3 stopped. 1 id moved to n2 within 5.0 s."; got != want {
-		t.Errorf("after a kill soon after the logins: got %q, want %q", got, want)
-	}
 
 	p.do(chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
 		_, err := cdp.Call(ctx, target, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{

@@ -1,0 +1,57 @@
+//go:build ci || long
+
+package webtest_test
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"testing"
+
+	"imroute/node/web"
+)
+
+// eventOf plays samples, 2.5 s apart, and returns the oldest event. A sample has the states of n1 to n3, and routes in
+// the form ID@NODE#EPOCH. With a third element, it has only their numbers.
+const eventOf = `import("/console/events.js").then(({ Events }) => {
+	const events = new Events();
+	%s.forEach(([states, table, many], turn) => {
+		const routes = [...table.matchAll(/(\w+)@(\w+)#(\d+)/g)].map(([, client, node, epoch]) => ({ client, node, epoch, incarnation: "1" }));
+		const nodes = states.split(" ").map((state, i) => ({ name: "n" + (i + 1), state, incarnation: "1" }));
+		for (const n of nodes) n.ids = routes.filter((r) => r.node === n.name).length;
+		events.observe(nodes, many ? null : routes, 2500 * turn);
+	});
+	return events.lines.at(-1).text;
+})`
+
+func TestBrowserEvents(t *testing.T) {
+	browser := startBrowser(t)
+	site := httptest.NewServer(web.Console())
+	t.Cleanup(site.Close)
+	p := openTab(t, browser, "console", site.URL+"/console/events.js")
+	for _, c := range []struct{ name, samples, want string }{
+		{
+			"a node stops before any sample has its id",
+			`[["up up up", ""], ["up up stopped", "ann@n1#1 bob@n3#2"], ["up up stopped", "ann@n1#1 bob@n2#3"]]`,
+			"n3 stopped. 1 id moved to n2 within 5.0 s.",
+		},
+		{
+			"two ids change places after the loss of the majority",
+			`[["up up up", "ann@n1#1 bob@n2#2"], ["up stopped stopped", "ann@n1#1 bob@n2#2"], ["up up stopped", "ann@n2#3 bob@n1#4"]]`,
+			"n2 stopped and n3 stopped. 1 id moved to n1 within 5.0 s.",
+		},
+		{
+			"another client logs in",
+			`[["up up up", "bob@n3#1"], ["up up down", "cat@n1#2"]]`,
+			"n3 was declared down. 1 id must move…",
+		},
+		{
+			"numbers do not say who has moved",
+			`[["up up up", "bob@n3#1", true], ["up up down", "cat@n1#2", true]]`,
+			"n3 was declared down. 1 id added to n1 within 2.5 s.",
+		},
+	} {
+		if got := p.eval(fmt.Sprintf(eventOf, c.samples)); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+//go:build ci || long
+
+package webtest_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"imroute/node/client"
+	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
+)
+
+// TestBrowserConsoleLookUp traces a client in the console and looks it up, at last without a quorum.
+func TestBrowserConsoleLookUp(t *testing.T) {
+	tier.Long(t, "starts a cluster and a browser")
+	browser := startBrowser(t)
+	c := faults.Start(t, faults.Options{Timings: faults.DefaultTimings()})
+	writer := startStore(t, c)
+	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *faults.Node) bool { return n == writer })
+	dial(t, client.Config{Addrs: []string{writer.ClientTCP}, Client: "bob/phone"})
+	ann := dial(t, client.Config{Addrs: []string{others[0].ClientTCP}, Client: "ann"})
+	p := openTab(t, browser, "console", "http://"+others[1].AdminAddr+"/")
+
+	// The sender's node records nothing in the trace of a device.
+	p.sees(card(writer.Name), "bob/phone")
+	p.typeInto(".search", "bob/phone\r")
+	wait.For(t, "the trace", func() error {
+		if strings.Contains(p.text(".caption"), "ann to") {
+			return nil
+		}
+		return errors.Join(errors.New("nothing is drawn"), failure(ann.Send(t.Context(), "bob", []byte("hi"), client.Keep())))
+	})
+	p.sees(".caption", fmt.Sprintf("ann to bob: %s → %s; %[2]s stored it on the way.", others[0].Name, writer.Name))
+
+	enter := func(text string) {
+		p.click(`nav a[href="#clients"]`)
+		p.fill("client", "")
+		p.typeInto("#client", text+"\r")
+	}
+	enter("bo")
+	p.gives(all("#online-list a", "e.textContent"), "bob/phone")
+	p.gives("location.hash", "#clients")
+	p.click("#exact")
+	p.sees("#one-state", "Offline")
+	for text, want := range map[string]string{"ann ": "Online", "bob": "Online with the devices below", "nobody": "Offline"} {
+		enter(text)
+		p.gives(all("#one:not([hidden]) #one-state", "e.textContent"), want)
+	}
+
+	writer.Kill(t)
+	others[0].Kill(t)
+	p.click(`nav a[href="#cluster"]`)
+	p.sees(".caption", "This is the last known state")
+	enter("an")
+	p.sees("#online-title", "Last known")
+	p.gives(all("#online-list a", "e.textContent"), "ann")
+	p.click("#online-list a")
+	p.sees("#one-state", "Last known state, before the quorum was lost: Online")
+	p.sees("#one-facts", others[0].Name)
+	p.click("#ban")
+	p.click("#ask-yes")
+	p.sees("#said", "no majority")
+}
