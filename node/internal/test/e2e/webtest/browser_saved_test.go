@@ -251,6 +251,9 @@ func (a *savedApp) openTab() page { return a.open(a.t, a.url) }
 
 func (a *savedApp) openTabsWithSecret() []page {
 	tabs := []page{a.openTab(), a.openTab(), a.openTab()}
+	for _, p := range tabs {
+		p.eval(`texts("bob")`) // all tabs save at the same moment, and the last write may replace the others
+	}
 	a.receive(tabs[0], "bob", "secret")
 	for _, p := range tabs {
 		a.await(p, `[texts("bob"), client.state.kind, /"threads".*secret/.test(saved())].join()`, "secret,connected,true")
