@@ -52,7 +52,7 @@ type proxy struct {
 	held     []passage
 	offline  bool
 	rate     int  // bytes per second in each direction; 0: no limit
-	onlyJSON bool // new connections cannot have the binary form
+	onlyJSON bool // new connections that offer the JSON form get it
 	cutAt    int  // length of log when the scenario last cut or silenced the client
 }
 
@@ -139,7 +139,9 @@ func (p *proxy) serve(n *child.Node, w http.ResponseWriter, r *http.Request) {
 		if p.offline || p.ctx.Err() != nil {
 			return false
 		}
-		if !p.onlyJSON && httpguts.HeaderValuesContainsToken(r.Header.Values("Sec-WebSocket-Protocol"), binarySubprotocol) {
+		offers := r.Header.Values("Sec-WebSocket-Protocol")
+		mustUseJSON := p.onlyJSON && httpguts.HeaderValuesContainsToken(offers, subprotocol)
+		if !mustUseJSON && httpguts.HeaderValuesContainsToken(offers, binarySubprotocol) {
 			protocol = binarySubprotocol
 		}
 		p.running.Add(1)

@@ -28,6 +28,15 @@ final class DialErrors {
         Code.CONNECTION_LOST, show(url) + ": " + cause + " (" + error + ")", error);
   }
 
+  static ImrouteException ofSubprotocol(HttpUrl url) {
+    return new ImrouteException(
+        Code.CONNECTION_LOST,
+        show(url)
+            + ": the server did not confirm the subprotocol "
+            + BinaryForm.SUBPROTOCOL
+            + "; a proxy must forward the header Sec-WebSocket-Protocol, and the nodes need 0.8.0 or later");
+  }
+
   private static String explain(HttpUrl url, int status) {
     String answer = "the server answered with HTTP " + status;
     if (status >= 500 || status == 429) {

@@ -7,18 +7,21 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import okio.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One object of the JSON protocol. Zero and empty values are absent, so getters return those for a
- * missing field, and setters remove the field. A {@code long} is unsigned and travels as a string,
- * and an {@code int} as a number.
+ * The fields of a frame, under their names in the protocol. Zero and empty values are absent, so
+ * getters return those for a missing field, and setters remove the field.
+ *
+ * <p>A connection carries frames in the {@link BinaryForm}. The storage, keys and tokens have them
+ * as JSON, where a {@code long} is unsigned and a string, and an {@code int} is a number.
  */
 final class Frame {
   /** No field of the protocol is nested deeper. */
@@ -43,6 +46,10 @@ final class Frame {
   Frame putAll(Frame other) {
     fields.putAll(other.fields);
     return this;
+  }
+
+  Set<String> names() {
+    return Collections.unmodifiableSet(fields.keySet());
   }
 
   boolean has(String name) {
@@ -79,10 +86,27 @@ final class Frame {
     return set("to_slots", numbers);
   }
 
+  int[] getSlots() {
+    Object numbers = fields.get("to_slots");
+    return numbers instanceof int[] ? (int[]) numbers : new int[0];
+  }
+
   /** Removes {@code to_slots}, so that a message which the application keeps does not retain it. */
   int[] takeSlots() {
-    Object numbers = fields.remove("to_slots");
-    return numbers instanceof int[] ? (int[]) numbers : new int[0];
+    int[] numbers = getSlots();
+    fields.remove("to_slots");
+    return numbers;
+  }
+
+  Frame putPayload(ByteString bytes) {
+    return set("payload", bytes.size() == 0 ? null : bytes);
+  }
+
+  ByteString getPayload() {
+    Object value = fields.get("payload");
+    return value instanceof ByteString
+        ? (ByteString) value
+        : ByteString.encodeUtf8(getString("payload"));
   }
 
   private Frame set(String name, @Nullable Object value) {
@@ -96,6 +120,9 @@ final class Frame {
 
   String getString(String name) {
     Object value = fields.get(name);
+    if (value instanceof ByteString) {
+      return ((ByteString) value).utf8();
+    }
     return value instanceof String ? (String) value : "";
   }
 
@@ -115,6 +142,16 @@ final class Frame {
       return (Long) value;
     }
     return value instanceof String ? Unsigned.parse((String) value) : 0;
+  }
+
+  /** Throws an IllegalArgumentException if the number needs more than {@code size} bytes. */
+  long getUnsigned(String name, int size) {
+    long value = getLong(name);
+    long max = -1L >>> (64 - 8 * size);
+    if (Unsigned.above(value, max)) {
+      throw new IllegalArgumentException(name + ": want a whole number from 0 to " + max);
+    }
+    return value;
   }
 
   int getInt(String name) {
@@ -150,7 +187,7 @@ final class Frame {
 
   /** Estimates the bytes that the frame takes in memory, for the limits of queues. */
   int weight() {
-    return 512 + getString("payload").length() + getString("payload_b64").length();
+    return 512 + getPayload().size();
   }
 
   static Frame parse(String json) throws IOException {
@@ -170,26 +207,17 @@ final class Frame {
     in.beginObject();
     while (in.hasNext()) {
       String name = in.nextName();
-      frame.set(name, name.equals("to_slots") ? readSlots(in) : read(in, depth));
+      frame.set(name, read(in, depth));
     }
     in.endObject();
-    return frame;
-  }
-
-  private static int[] readSlots(JsonReader in) throws IOException {
-    int[] numbers = new int[16];
-    int count = 0;
-    try {
-      in.beginArray();
-      while (in.hasNext()) {
-        numbers = count < numbers.length ? numbers : Arrays.copyOf(numbers, 2 * count);
-        numbers[count++] = in.nextInt();
+    if (frame.has("payload_b64")) {
+      ByteString bytes = ByteString.decodeBase64(frame.getString("payload_b64"));
+      if (bytes == null) {
+        throw new IOException("payload_b64 is not base64");
       }
-      in.endArray();
-    } catch (IllegalStateException | NumberFormatException e) {
-      throw new IOException("to_slots is no list of numbers", e);
+      frame.putPayload(bytes).set("payload_b64", null);
     }
-    return Arrays.copyOf(numbers, count);
+    return frame;
   }
 
   /** Keeps the digits of a number, because a double would round it. */
@@ -221,13 +249,22 @@ final class Frame {
   }
 
   String toJson() {
-    StringWriter text = new StringWriter(weight() - 320);
+    StringWriter text = new StringWriter();
     try {
       write(new JsonWriter(text), this);
     } catch (IOException e) {
       throw new AssertionError(e); // a StringWriter does not fail
     }
     return text.toString();
+  }
+
+  private static void writePayload(JsonWriter out, ByteString bytes) throws IOException {
+    String text = bytes.utf8();
+    if (ByteString.encodeUtf8(text).equals(bytes)) {
+      out.name("payload").value(text);
+    } else {
+      out.name("payload_b64").value(bytes.base64());
+    }
   }
 
   private static void write(JsonWriter out, Object value) throws IOException {
@@ -237,16 +274,14 @@ final class Frame {
       out.value(((Long) value).longValue());
     } else if (value instanceof Boolean) {
       out.value(((Boolean) value).booleanValue());
-    } else if (value instanceof int[]) {
-      out.beginArray();
-      for (int number : (int[]) value) {
-        out.value(number);
-      }
-      out.endArray();
     } else if (value instanceof Frame) {
       out.beginObject();
       for (Map.Entry<String, Object> field : ((Frame) value).fields.entrySet()) {
-        write(out.name(field.getKey()), field.getValue());
+        if (field.getValue() instanceof ByteString) {
+          writePayload(out, (ByteString) field.getValue());
+        } else {
+          write(out.name(field.getKey()), field.getValue());
+        }
       }
       out.endObject();
     } else {

@@ -23,7 +23,9 @@ public final class ImrouteException extends RuntimeException {
   ImrouteException(Frame frame) {
     this(
         frame.getInt("code"),
-        frame.getString("reason"),
+        frame.code() == Code.UNRECOGNIZED
+            ? "code " + frame.getInt("code")
+            : frame.code().getReason(),
         frame.getString("text"),
         frame.getInt("retry_ms"),
         null);

@@ -8,6 +8,8 @@ import okhttp3.Request;
 import okhttp3.Response;
 import okhttp3.WebSocket;
 import okhttp3.WebSocketListener;
+import okio.Buffer;
+import okio.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +32,6 @@ final class Link {
   private static final long TICK_MILLIS = 500;
   private static final long PONG_MILLIS = 2000;
   private static final long URGENT_PONG_MILLIS = 500;
-  private static final int MAX_FRAME_CHARS = 64 << 20;
 
   /** OkHttp closes a WebSocket whose queue would pass 16 MiB, so later frames wait here. */
   private static final long OKHTTP_QUEUE = 1 << 20;
@@ -55,8 +56,8 @@ final class Link {
   private final Events events;
   private final LinkSockets sockets;
   private final WebSocket socket;
-  private final ArrayDeque<String> overflow = new ArrayDeque<>();
-  private long overflowChars;
+  private final ArrayDeque<ByteString> overflow = new ArrayDeque<>();
+  private long overflowBytes;
   private Loop.Timer ticker;
   private long idleMillis;
   private long sentAt;
@@ -67,7 +68,7 @@ final class Link {
 
   private long pongDue;
   private long messagesAtWrite;
-  private long charsSinceHeard;
+  private long bytesSinceHeard;
 
   // Written by the reader, for each message and for each read of the socket.
   private volatile long messages;
@@ -91,12 +92,16 @@ final class Link {
     this.ticker = loop.noTimer;
     this.own = new Channel(this, 0, session);
     Request request =
-        new Request.Builder().url(url).header("Sec-WebSocket-Protocol", "imroute.v1.json").build();
+        new Request.Builder()
+            .url(url)
+            .header("Sec-WebSocket-Protocol", BinaryForm.SUBPROTOCOL)
+            .build();
     this.sockets = new LinkSockets(http.socketFactory(), this::heard);
     this.socket =
         http.newBuilder()
             .dns(lookup)
             .socketFactory(sockets)
+            .minWebSocketMessageToCompress(Long.MAX_VALUE) // the sockets count the bytes
             .build()
             .newWebSocket(request, new Reader());
   }
@@ -117,7 +122,7 @@ final class Link {
   }
 
   boolean isCongested() {
-    return overflowChars > MAX_OVERFLOW;
+    return overflowBytes > MAX_OVERFLOW;
   }
 
   long silenceMillis() {
@@ -138,28 +143,45 @@ final class Link {
     if (frame.type().equals("bye") || frame.has("handover")) {
       receipts.flush(); // the node takes none after the end of a login
     }
-    String json = frame.toJson();
+    ByteString bytes;
+    try {
+      bytes = BinaryForm.encode(frame);
+    } catch (IllegalArgumentException e) {
+      refuse(frame, String.valueOf(e.getMessage()));
+      return;
+    }
     sentAt = Loop.now();
-    charsSinceHeard = json.length() + (messagesAtWrite == messages ? charsSinceHeard : 0);
+    bytesSinceHeard = bytes.size() + (messagesAtWrite == messages ? bytesSinceHeard : 0);
     messagesAtWrite = messages;
     boolean renewsLease = frame.has("sent"); // a burst of messages must not cost the lease
     if (renewsLease || (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE)) {
-      sockets.send(socket, json);
+      sockets.send(socket, bytes);
       return;
     }
-    overflow.add(json);
-    overflowChars += json.length();
+    overflow.add(bytes);
+    overflowBytes += bytes.size();
     if (overflow.size() == 1) {
       loop.after(2, this::drainOverflow);
     }
   }
 
+  /** Answers a frame that cannot be encoded as a node answers one with a wrong field. */
+  private void refuse(Frame frame, String why) {
+    Frame answer =
+        frame.has("id")
+            ? new Frame("result").putInt("code", Code.BAD_REQUEST.getNumber())
+            : new Frame("kick").putInt("code", Code.PROTOCOL_ERROR.getNumber());
+    answer.putLong("id", frame.getLong("id")).putInt("slot", frame.getInt("slot")).put("text", why);
+    shared.incoming.add(answer.weight());
+    loop.post(() -> receive(answer));
+  }
+
   /** Polls, because OkHttp does not report when its queue shrinks. */
   private void drainOverflow() {
     while (!overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
-      String json = overflow.remove();
-      overflowChars -= json.length();
-      sockets.send(socket, json);
+      ByteString bytes = overflow.remove();
+      overflowBytes -= bytes.size();
+      sockets.send(socket, bytes);
     }
     if (!overflow.isEmpty()) {
       loop.after(5, this::drainOverflow);
@@ -180,7 +202,7 @@ final class Link {
   private void ping(Frame ping, long allowedMillis) {
     long before = messages;
     write(ping);
-    long due = Loop.now() + allowedMillis + charsSinceHeard / 32; // a second for 32 KiB
+    long due = Loop.now() + allowedMillis + bytesSinceHeard / 32; // a second for 32 KiB
     pongDue = messagesAtPing == before ? Math.min(pongDue, due) : due;
     messagesAtPing = before;
   }
@@ -242,13 +264,16 @@ final class Link {
 
   /** Runs on OkHttp's thread. */
   private final class Reader extends WebSocketListener {
-    private final StringBuilder parts = new StringBuilder();
-    private int partsToCome;
+    private final Buffer unread = new Buffer();
     private volatile boolean opened;
 
     @Override
     public void onOpen(WebSocket webSocket, Response response) {
       opened = true;
+      if (!BinaryForm.SUBPROTOCOL.equals(response.header("Sec-WebSocket-Protocol"))) {
+        fail(DialErrors.ofSubprotocol(url));
+        return;
+      }
       loop.post(() -> {
         if (!ended) {
           events.opened(Link.this);
@@ -258,34 +283,26 @@ final class Link {
 
     @Override
     public void onMessage(WebSocket webSocket, String text) {
+      fail(
+          new ImrouteException(
+              Code.CONNECTION_LOST,
+              "a text message has come: a proxy must forward binary messages as they are"));
+    }
+
+    @Override
+    public void onMessage(WebSocket webSocket, ByteString bytes) {
       heard();
+      unread.write(bytes);
       try {
-        String json = partsToCome > 0 ? join(text) : text;
-        if (json != null) {
-          take(Frame.parse(json));
+        for (Frame frame; (frame = BinaryForm.next(unread)) != null; ) {
+          take(frame);
         }
-      } catch (IOException | IllegalArgumentException | InterruptedException e) {
+      } catch (IOException | InterruptedException e) {
         fail(new ImrouteException(Code.CONNECTION_LOST, "a frame could not be read", e));
       }
     }
 
-    private @Nullable String join(String part) throws IOException {
-      if (parts.append(part).length() > MAX_FRAME_CHARS) {
-        throw new IOException("a frame is too large");
-      }
-      if (--partsToCome > 0) {
-        return null;
-      }
-      String whole = parts.toString();
-      parts.setLength(0);
-      parts.trimToSize();
-      return whole;
-    }
-
     private void take(Frame frame) throws InterruptedException {
-      if (frame.type().equals("pong") && frame.getBoolean("progress")) {
-        partsToCome = frame.getInt("count");
-      }
       if (shared.incoming.isFull()) {
         shared.incoming.awaitCapacity(Link.this);
         heard();
@@ -297,8 +314,7 @@ final class Link {
     @Override
     public void onClosing(WebSocket webSocket, int code, String reason) {
       if (code >= 4100 && code < 4200) {
-        String name = Code.of(code - 4000).getReason();
-        fail(new ImrouteException(new Frame().putInt("code", code - 4000).put("reason", name)));
+        fail(new ImrouteException(new Frame().putInt("code", code - 4000)));
       } else {
         fail(new ImrouteException(Code.CONNECTION_LOST, "closed with " + code + " " + reason));
       }

@@ -1,7 +1,8 @@
 package imroute.client;
 
-import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.FilterInputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -9,27 +10,33 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import javax.net.SocketFactory;
 import okhttp3.WebSocket;
-import okio.Utf8;
+import okio.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the socket of one link, and decides when its bytes leave.
  *
  * <p>Nagle's algorithm is turned off, because a message that follows an ack would wait up to 40 ms
- * for the node's delayed TCP acknowledgement. But OkHttp writes each message by itself, and under
- * load those system calls cost more than all else. So bytes stay in a buffer while another write is
- * certain to follow. That is the case while OkHttp's queue is larger than the last message that was
- * put into it. The write of that last message empties the buffer.
+ * for the node's delayed TCP acknowledgement. But OkHttp writes each message by itself, and a large
+ * one in pieces of 8 KiB, and those system calls cost more than all else. So bytes stay in a buffer
+ * while another write is certain to follow. That is the case while OkHttp's queue is larger than
+ * the last message that was put into it, or has been given more bytes than it has written. The last
+ * write of the last message empties the buffer.
  */
 final class LinkSockets extends SocketFactory {
-  private static final int BUFFER_BYTES = 16 << 10;
+  private static final int BATCH_BYTES = 64 << 10;
 
   private final SocketFactory sockets;
   private final Runnable onBytes;
   private volatile @Nullable WebSocket webSocket;
   private volatile long lastSize;
+
+  /** OkHttp has at least so many bytes left to write, because framing and TLS only add some. */
+  private final AtomicLong unwritten = new AtomicLong();
+
   private final List<Socket> made = new CopyOnWriteArrayList<>();
 
   /** {@code onBytes} runs after each read, because one message may take long on a slow line. */
@@ -43,16 +50,17 @@ final class LinkSockets extends SocketFactory {
   }
 
   /** Only one thread at a time may send. */
-  void send(WebSocket over, String text) {
-    lastSize = Utf8.size(text);
+  void send(WebSocket over, ByteString message) {
+    lastSize = message.size();
+    unwritten.addAndGet(message.size());
     webSocket = over;
-    over.send(text);
+    over.send(message);
   }
 
   /** The queue is read first, so the size is that of its last message or of a later one. */
   private boolean isMoreToCome() {
     WebSocket over = webSocket;
-    return over != null && over.queueSize() > lastSize;
+    return unwritten.get() > 0 || (over != null && over.queueSize() > lastSize);
   }
 
   private final class BatchingSocket extends Socket {
@@ -79,27 +87,30 @@ final class LinkSockets extends SocketFactory {
     }
   }
 
-  private final class Batches extends BufferedOutputStream {
+  private final class Batches extends FilterOutputStream {
+    private final ByteArrayOutputStream batch = new ByteArrayOutputStream();
+
     Batches(OutputStream socket) {
-      super(socket, BUFFER_BYTES);
+      super(socket);
     }
 
     @Override
     public void write(int b) throws IOException {
-      super.write(b);
+      write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public synchronized void write(byte[] bytes, int offset, int length) throws IOException {
+      unwritten.updateAndGet(left -> Math.max(0, left - length));
+      batch.write(bytes, offset, length);
       flush();
     }
 
     @Override
-    public void write(byte[] bytes, int offset, int length) throws IOException {
-      super.write(bytes, offset, length);
-      flush();
-    }
-
-    @Override
-    public void flush() throws IOException {
-      if (!isMoreToCome()) {
-        super.flush();
+    public synchronized void flush() throws IOException {
+      if (batch.size() >= BATCH_BYTES || (batch.size() > 0 && !isMoreToCome())) {
+        batch.writeTo(out);
+        batch.reset();
       }
     }
   }

@@ -310,7 +310,7 @@ public final class Message {
         || !Unsigned.above(at, frame.getLong("revised"))) {
       return this;
     }
-    Frame next = frame.copy().putLong("revised", at).put("payload", "").put("payload_b64", "");
+    Frame next = frame.copy().putLong("revised", at).putPayload(ByteString.EMPTY);
     Payload content = Payload.of(change);
     switch (revision.getKind()) {
       case EDIT:

@@ -145,10 +145,8 @@ public final class MessageStream {
     Buffer taken = new Buffer();
     taken.write(unsent, Math.min(unsent.size(), MAX_PIECE));
     ByteString bytes = taken.readByteString();
-    boolean isText = ByteString.encodeUtf8(bytes.utf8()).equals(bytes);
     boolean isLast = ending && unsent.size() == 0;
-    Frame piece = template.copy().putInt("offset", offset).put("end", isLast);
-    (isText ? Payload.of(bytes.utf8()) : Payload.of(bytes)).addTo(piece);
+    Frame piece = template.copy().putInt("offset", offset).put("end", isLast).putPayload(bytes);
     offset += bytes.size();
     sending = true;
     send(piece.put("incomplete", isLast && failing), 0);

@@ -132,7 +132,7 @@ final class Outbox {
     Frame saved = entry.to.frame("send").put("key", entry.key).put("payload", entry.text);
     ImrouteException failure = entry.failed ? entry.error : null;
     if (failure != null) {
-      saved.putInt("code", failure.getNumber()).put("reason", failure.getCode().getReason());
+      saved.putInt("code", failure.getNumber());
     }
     return saved.putLong("order", entry.order).put("owner", entry.owner);
   }

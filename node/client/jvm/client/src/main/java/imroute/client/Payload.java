@@ -1,23 +1,23 @@
 package imroute.client;
 
 import okio.ByteString;
-import okio.Utf8;
 import org.jspecify.annotations.Nullable;
 
-/** The content of a message, as text or as bytes. It is converted only on demand. */
+/** The content of a message. Its bytes are decoded as text only on demand. */
 final class Payload {
-  static final Payload EMPTY = of("");
+  static final Payload EMPTY = of(ByteString.EMPTY);
 
-  private final String text;
-  private final @Nullable ByteString bytes;
+  private final ByteString bytes;
 
-  private Payload(String text, @Nullable ByteString bytes) {
-    this.text = text;
+  /** All recipients of a bundle share it. */
+  private volatile @Nullable String text;
+
+  private Payload(ByteString bytes) {
     this.bytes = bytes;
   }
 
   static Payload of(String text) {
-    return new Payload(text, null);
+    return of(ByteString.encodeUtf8(text));
   }
 
   static Payload of(byte[] bytes) {
@@ -25,48 +25,43 @@ final class Payload {
   }
 
   static Payload of(ByteString bytes) {
-    return new Payload("", bytes);
+    return new Payload(bytes);
   }
 
   static Payload of(Frame frame) {
-    if (!frame.has("payload_b64")) {
-      return of(frame.getString("payload"));
-    }
-    ByteString bytes = ByteString.decodeBase64(frame.getString("payload_b64"));
-    if (bytes == null) {
-      throw new IllegalArgumentException("payload_b64 is not base64");
-    }
-    return of(bytes);
+    return of(frame.getPayload());
   }
 
   Frame addTo(Frame frame) {
-    return bytes == null ? frame.put("payload", text) : frame.put("payload_b64", bytes.base64());
+    return frame.putPayload(bytes);
   }
 
   String text() {
-    return bytes == null ? text : bytes.utf8();
+    String decoded = text;
+    if (decoded == null) {
+      decoded = bytes.utf8();
+      text = decoded;
+    }
+    return decoded;
   }
 
   /** Returns the text without a last character that is not yet complete. */
   String wholeCharacters() {
-    if (bytes == null) {
-      return text;
-    }
     for (int have = 1; have <= Math.min(3, bytes.size()); have++) {
       int lead = bytes.getByte(bytes.size() - have) & 0xff;
       if ((lead & 0xc0) != 0x80) {
         int need = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc0 ? 2 : 1;
-        return have < need ? bytes.substring(0, bytes.size() - have).utf8() : bytes.utf8();
+        return have < need ? bytes.substring(0, bytes.size() - have).utf8() : text();
       }
     }
-    return bytes.utf8();
+    return text();
   }
 
   ByteString bytes() {
-    return bytes == null ? ByteString.encodeUtf8(text) : bytes;
+    return bytes;
   }
 
   long size() {
-    return bytes == null ? Utf8.size(text) : bytes.size();
+    return bytes.size();
   }
 }

@@ -106,9 +106,7 @@ final class Session {
   }
 
   boolean isTooLarge(Frame frame) {
-    return maxPayload > 0
-        && frame.weight() > maxPayload / 3
-        && Payload.of(frame).size() > maxPayload;
+    return maxPayload > 0 && frame.getPayload().size() > maxPayload;
   }
 
   Memberships memberships() {

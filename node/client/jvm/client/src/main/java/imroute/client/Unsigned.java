@@ -1,5 +1,8 @@
 package imroute.client;
 
+import java.io.EOFException;
+import okio.Buffer;
+
 /** Unsigned 64-bit numbers. The methods of Long for them need Android API 26. */
 final class Unsigned {
   private static final long MAX_TENTH = 1844674407370955161L;
@@ -16,6 +19,21 @@ final class Unsigned {
 
   static long max(long a, long b) {
     return above(a, b) ? a : b;
+  }
+
+  /** Reads a big-endian number of {@code size} bytes. */
+  static long read(Buffer in, int size) throws EOFException {
+    long value = 0;
+    for (int i = 0; i < size; i++) {
+      value = value << 8 | (in.readByte() & 0xff);
+    }
+    return value;
+  }
+
+  static void write(Buffer out, long value, int size) {
+    for (int shift = 8 * (size - 1); shift >= 0; shift -= 8) {
+      out.writeByte((int) (value >>> shift));
+    }
   }
 
   static String format(long value) {

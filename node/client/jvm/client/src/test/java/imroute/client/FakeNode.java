@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -17,6 +18,8 @@ import okhttp3.mockwebserver.Dispatcher;
 import okhttp3.mockwebserver.MockResponse;
 import okhttp3.mockwebserver.MockWebServer;
 import okhttp3.mockwebserver.RecordedRequest;
+import okio.Buffer;
+import okio.ByteString;
 
 /** A node that answers logins, pings, sync and bye. The test reads and writes all other frames. */
 final class FakeNode implements AutoCloseable {
@@ -35,6 +38,7 @@ final class FakeNode implements AutoCloseable {
   volatile boolean lacksKey;
 
   volatile String tenant = "";
+  volatile String subprotocol = BinaryForm.SUBPROTOCOL;
 
   /** The number of slots that it takes before it is full. */
   final AtomicInteger capacity = new AtomicInteger(Integer.MAX_VALUE);
@@ -46,9 +50,9 @@ final class FakeNode implements AutoCloseable {
     volatile boolean silent;
 
     @Override
-    public void onMessage(WebSocket from, String text) {
+    public void onMessage(WebSocket from, ByteString bytes) {
       socket.complete(from);
-      Frame frame = json(text);
+      Frame frame = decode(bytes);
       boolean leftToTest = frame.type().equals("sync") && !answersSync;
       if (!silent && !leftToTest && (welcomesSlots || !frame.has("slot"))) {
         answer(frame);
@@ -97,7 +101,7 @@ final class FakeNode implements AutoCloseable {
     }
 
     void write(Frame frame) {
-      socket.join().send(frame.toJson());
+      socket.join().send(BinaryForm.encode(frame));
     }
 
     void write(String singleQuoted) {
@@ -130,15 +134,28 @@ final class FakeNode implements AutoCloseable {
           public MockResponse dispatch(RecordedRequest request) {
             Peer peer = new Peer();
             peers.add(peer);
-            return new MockResponse().withWebSocketUpgrade(peer);
+            return new MockResponse()
+                .setHeader("Sec-WebSocket-Protocol", subprotocol)
+                .withWebSocketUpgrade(peer);
           }
         });
     server.start(InetAddress.getByName("127.0.0.1"), 0);
   }
 
+  /** The client writes one frame into each message. */
+  static Frame decode(ByteString message) {
+    try {
+      return Objects.requireNonNull(BinaryForm.next(new Buffer().write(message)));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   static Frame json(String text) {
     try {
-      return Frame.parse(text);
+      Frame frame = Frame.parse(text);
+      int[] slots = frame.getStrings("to_slots").stream().mapToInt(Integer::parseInt).toArray();
+      return slots.length == 0 ? frame : frame.putSlots(slots);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

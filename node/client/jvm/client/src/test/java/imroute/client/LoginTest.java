@@ -60,6 +60,40 @@ final class LoginTest {
   }
 
   @Test
+  void aTokenThatFitsNoFrameEndsOnlyItsOwnId() throws Exception {
+    IdTokens tokens = id -> id.equals("bob") ? "x".repeat(40_000) : "eyJ";
+    try (Holder holder = Holder.builder().url(node.url()).tokens(tokens).start()) {
+      Held bob = holder.hold("bob", message -> {});
+      assertEquals(Code.PROTOCOL_ERROR, Await.result(bob.ended()).getCode());
+      Await.result(holder.hold("ann", message -> {}).connected());
+    }
+  }
+
+  @Test
+  void aFieldThatFitsNoFrameFailsOnlyItsOwnCall() throws Exception {
+    try (Imroute client = builder().start()) {
+      FakeNode.Peer peer = node.accept();
+      assertEquals(Code.BAD_REQUEST, Await.failure(client.join("x".repeat(9000))).getCode());
+      Recipient nobody = Recipient.client("x".repeat(256));
+      assertEquals(Code.BAD_REQUEST, Await.failure(client.send(nobody, "lost")).getCode());
+      client.send(Recipient.client("bob"), "next");
+      assertEquals("next", peer.read("send").getString("payload"));
+    }
+  }
+
+  @Test
+  void aServerWithoutTheBinaryFormIsExplained() throws Exception {
+    node.subprotocol = "imroute.v1.json";
+    try (Imroute client = builder().start()) {
+      Await.until(
+          "the explanation",
+          () ->
+              String.valueOf(client.getLastError())
+                  .contains("did not confirm the subprotocol imroute.v1.binary"));
+    }
+  }
+
+  @Test
   void aLogoutEndsAClient() throws Exception {
     CompletableFuture<String> token = CompletableFuture.failedFuture(SIGNED_OUT);
     try (Imroute client = builder().token(token::get).start()) {

@@ -67,9 +67,9 @@ final class ManyIdsTest {
     int frames = 0;
     for (; named.size() < slots; frames++) {
       Frame frame = peer.read(type);
-      int bytes = frame.toJson().length();
+      int bytes = BinaryForm.encode(frame).size();
       int[] numbers = frame.has("slot") ? new int[] {frame.getInt("slot")} : frame.takeSlots();
-      assertTrue(bytes <= 60 + 5 * numbers.length, bytes + " bytes");
+      assertTrue(bytes <= 40 + 4 * numbers.length, bytes + " bytes");
       Arrays.stream(numbers).forEach(number -> assertTrue(named.add(number)));
     }
     return frames;
