@@ -39,8 +39,10 @@ func TestJUnitAgainstANode(t *testing.T) {
 				})
 			}
 			classes := absolute(t, filepath.Join(jvm, module, "target/test-classes"))
-			// Only an app of Spring Boot 4 has that library.
-			libraries := regexp.MustCompile(`[^:]*spring-boot-health[^:]*`).ReplaceAllString(classPath(t, module), classes)
+			libraries := classPath(t, module)
+			if module == "spring" { // its tests use Spring Boot 3, and only an app of Spring Boot 4 has this library
+				libraries = regexp.MustCompile(`[^:]*spring-boot-health[^:]*`).ReplaceAllString(libraries, classes)
+			}
 			t.Log(run(t, ".", java("-Dimroute.urls="+url(cluster.Nodes[0]), "-Dimroute.key-file="+keyFile,
 				"-cp", libraries, "org.junit.platform.console.ConsoleLauncher", "execute", "--scan-classpath", classes,
 				"--include-classname", ".*IT", "--fail-if-no-tests", "--disable-banner", "--disable-ansi-colors")...))

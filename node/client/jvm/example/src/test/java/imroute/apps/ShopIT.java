@@ -97,7 +97,7 @@ final class ShopIT {
   }
 
   private static Health health(ApplicationContext app) {
-    return requireNonNull(app.getBean("imrouteHealthIndicator", HealthIndicator.class).health());
+    return requireNonNull(app.getBean("imrouteHealthContributor", HealthIndicator.class).health());
   }
 
   private static String warning(ApplicationContext app) {
