@@ -28,14 +28,23 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 
 	// The sender's node records nothing in the trace of a device.
 	p.sees(card(writer.Name), "bob/phone")
-	p.typeInto(".search", "bob/phone\r")
-	wait.For(t, "the trace", func() error {
-		if strings.Contains(p.text(".caption"), "ann to") {
-			return nil
-		}
-		return errors.Join(errors.New("nothing is drawn"), failure(ann.Send(t.Context(), "bob", []byte("hi"), client.Keep())))
-	})
+	p.traceWhile("bob/phone", "ann to bob", func() error { return failure(ann.Send(t.Context(), "bob", []byte("hi"), client.Keep())) })
 	p.sees(".caption", fmt.Sprintf("ann to bob: %s → %s; %[2]s stored it on the way.", others[0].Name, writer.Name))
+
+	// The session that a member had at a drained node stays in the group for a while, but no message goes to it.
+	cat := dial(t, client.Config{Addrs: []string{others[1].ClientTCP}, Client: "cat"})
+	must(t, cat.JoinForGood(t.Context(), "lobby"))
+	must(t, ann.JoinForGood(t.Context(), "lobby"))
+	p.sees(card(others[1].Name), "1 id")
+	must(t, failure(writer.Admin().Drain(t.Context(), others[1].Name, false)))
+	owner := p.matches(".events", `began to drain\. 1 id moved to (n\d)`)[0]
+	p.traceWhile("lobby", "ann to lobby", func() error {
+		return failure(ann.SendTo(t.Context(), client.ToGroup("lobby"), []byte("hi"), client.Keep()))
+	})
+	if got := p.matches(".caption", "(.*) stored it")[0]; strings.Contains(got, others[1].Name) {
+		t.Fatalf("cat has moved from %s to %s, and the caption is %q", others[1].Name, owner, got)
+	}
+	p.matches(".caption", "(?:→ "+owner+"|no hop between nodes)[,;]")
 
 	enter := func(text string) {
 		p.click(`nav a[href="#clients"]`)
@@ -65,4 +74,17 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 	p.click("#ban")
 	p.click("#ask-yes")
 	p.sees("#said", "no majority")
+}
+
+// traceWhile traces an id or a group in the drawing, and sends messages until the caption has a text.
+func (p *tab) traceWhile(name, caption string, send func() error) {
+	p.t.Helper()
+	p.eval(`document.querySelector(".search").value = ""`)
+	p.typeInto(".search", name+"\r")
+	wait.For(p.t, "the trace of "+name, func() error {
+		if strings.Contains(p.text(".caption"), caption) {
+			return nil
+		}
+		return errors.Join(errors.New("nothing is drawn"), send())
+	})
 }
