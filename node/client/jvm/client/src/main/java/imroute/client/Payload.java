@@ -10,7 +10,7 @@ final class Payload {
   private final ByteString bytes;
 
   /** All recipients of a bundle share it. */
-  private volatile @Nullable String text;
+  private @Nullable String text;
 
   private Payload(ByteString bytes) {
     this.bytes = bytes;
@@ -36,13 +36,11 @@ final class Payload {
     return frame.putPayload(bytes);
   }
 
-  String text() {
-    String decoded = text;
-    if (decoded == null) {
-      decoded = bytes.utf8();
-      text = decoded;
+  synchronized String text() {
+    if (text == null) {
+      text = bytes.utf8();
     }
-    return decoded;
+    return text;
   }
 
   /** Returns the text without a last character that is not yet complete. */
