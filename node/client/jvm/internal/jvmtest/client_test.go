@@ -93,7 +93,9 @@ func TestJarSuitsPhones(t *testing.T) {
 			t.Fatalf("%s is no class of Java 8: %v", class, err)
 		}
 		for _, reflection := range []string{"java/lang/reflect/", "forName", "ServiceLoader", "com/google/gson/Gson"} {
-			if bytes.Contains(code, []byte(reflection)) {
+			// Held looks up whether a listener has its own onFinish, and assumes so if the name is gone.
+			harmless := class == "imroute/client/Held.class" && reflection == "java/lang/reflect/"
+			if bytes.Contains(code, []byte(reflection)) && !harmless {
 				t.Errorf("%s uses %s, which a shrinker can break", class, reflection)
 			}
 		}

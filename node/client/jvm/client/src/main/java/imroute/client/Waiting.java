@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 final class Waiting {
   private static final int MAX_CANCELLED = 1024;
 
-  // Guarded by this. The sets keep the order of arrival.
-  private final Set<Message> returnable = new LinkedHashSet<>(0);
+  // Guarded by this. The sets keep the order of arrival. An idle id has none.
+  private @Nullable Set<Message> returnable;
   private @Nullable Set<String> cancelled;
 
   // The loop writes the first, and the listener's queue the second.
@@ -32,6 +32,9 @@ final class Waiting {
       return;
     }
     synchronized (this) {
+      if (returnable == null) {
+        returnable = new LinkedHashSet<>();
+      }
       returnable.add(message);
     }
   }
@@ -44,7 +47,13 @@ final class Waiting {
     }
     synchronized (this) {
       boolean isCancelled = cancelled != null && cancelled.remove(message.getId());
-      return returnable.remove(message) && !isCancelled;
+      if (returnable == null || !returnable.remove(message)) {
+        return false;
+      }
+      if (returnable.isEmpty()) {
+        returnable = null;
+      }
+      return !isCancelled;
     }
   }
 
@@ -64,8 +73,8 @@ final class Waiting {
   }
 
   synchronized List<Message> takeReturnable() {
-    List<Message> all = new ArrayList<>(returnable);
-    returnable.clear();
+    List<Message> all = returnable == null ? new ArrayList<>() : new ArrayList<>(returnable);
+    returnable = null;
     return all;
   }
 
