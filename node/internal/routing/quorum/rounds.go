@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"math"
+	"runtime"
 
 	"imroute/node/internal/base/work"
 )
@@ -57,6 +58,7 @@ func (r *rounds[Q, A]) run(round []*question[Q, A]) {
 		}
 		close(asked.done)
 	}
+	runtime.Gosched() // callers that ask again at once can then share the next round
 }
 
 // wait returns when every round has ended. The context given to newRounds must have ended.
