@@ -23,7 +23,7 @@ func (m Message) Refuse(err error) {
 
 // ReplyFault answers a request with a failure, and refuses any other message: see Refuse.
 func (m Message) ReplyFault(f *Fault) {
-	m.fail(f, m.At == 0) // the protocol does not oblige a caller to mark its request
+	m.fail(f, m.mayBeRequest())
 }
 
 // fail marks the message as refused, and tells its sender if that may be waiting. A refusal is an answer with a

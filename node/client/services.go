@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
 )
 
 // Request is a request to a service.
@@ -288,7 +289,11 @@ func (c *Client) reply(to string, id wire.MessageID, payload []byte, err error) 
 
 // Reply answers a message that was sent with Client.Request. It does not wait.
 func (m Message) Reply(payload []byte) {
-	if m.via != nil && m.At == 0 { // nobody waits for the answer to a stored message
+	if m.via != nil && m.mayBeRequest() {
 		m.via.reply(m.From, m.ID, payload, nil)
 	}
 }
+
+// mayBeRequest reports whether the sender may wait for an answer. The protocol does not oblige a caller to mark its
+// request, and the request of a persistent MQTT session is stored.
+func (m *Message) mayBeRequest() bool { return m.From != handover.StoredSender }

@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
 )
 
-// StoredSender is the sender of the stored messages of IDs.Send, in all instances of a program. No client can log
-// in under this name.
-const StoredSender = "node:all"
+// StoredSender, "node:all", is the sender of the stored messages of IDs.Send, in all instances of a program. No client
+// can log in under this name.
+const StoredSender = handover.StoredSender
 
 // Sync makes the stored messages that have waited for an id reach Handler.Message: all of them, in the order in
 // which they were stored, and before later messages and requests to the id. Those wait within their time-outs, also

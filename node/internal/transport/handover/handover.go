@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// StoredSender is the name under which all instances of a program store messages.
+const StoredSender = "node:all"
+
 // The values of wire.Frame.Handover. Numbers are append-only.
 const (
 	// In a login, with the time that the holder needs to finish. A node that knows the steps answers with

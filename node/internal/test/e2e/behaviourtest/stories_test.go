@@ -27,6 +27,7 @@ var outdated = map[string]string{
 
 	"^TestOldSDKReadsNoOpenTail$":  "return the open messages at the end of a conversation",
 	"^TestProxyAnswersForTheHook$": "status 401 is a failure",
+	"^TestReturnIfFree$":           "no longer evicts a newer login",
 	"^TestInboxRaces$":             "have no fallbacks for older nodes",
 
 	"^TestFinalRefusalCostsOneMessage$":                                   privateGroups,

@@ -50,6 +50,9 @@ func redirect(quoted []byte) []byte {
 	return []byte(`"` + releasedModule + "/" + pkg + `"`)
 }
 
+// upgradeSteps takes the steps of the changelog that nearly every story needs: no time-out above 60 s.
+var upgradeSteps = strings.NewReplacer("Timeout: wait.Patience", "Timeout: wait.Patience / 3")
+
 // workspace returns a folder with the tests of a release, as releasedModule.
 func workspace(t *testing.T, commit string) string {
 	t.Helper()
@@ -65,9 +68,10 @@ func workspace(t *testing.T, commit string) string {
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(path, releasedImport.ReplaceAllFunc(source, redirect), 0o644)
+		return os.WriteFile(path, []byte(upgradeSteps.Replace(string(releasedImport.ReplaceAllFunc(source, redirect)))), 0o644)
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
+	check(t, os.Remove(filepath.Join(dir, "node/web/browser_hints_test.go"))) // no story; it sets an internal part of a node
 	for _, args := range [][]string{{"mod", "edit", "-module", releasedModule}, {"work", "init", ".", root}} {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
