@@ -102,7 +102,7 @@ async function survivesABurst(client, _, bot) {
   await shows(page, "ready", "first");
   heldFrames = [];
   await Promise.all(texts.map((text) => bot.send(client.user, text, { keep: true, timeout: 60_000 })));
-  await eventually(() => assert.ok(heldFrames.some(({ event }) => String(event.data).includes('"m79"'))));
+  await eventually(() => assert.ok(Buffer.concat(heldFrames.map(({ event }) => Buffer.from(event.data))).includes("m79")));
   for (const { deliver, event } of heldFrames.splice(0)) {
     deliver(event);
     for (let i = 0; i < 20; i++) await null;

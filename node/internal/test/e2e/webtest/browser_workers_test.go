@@ -49,6 +49,7 @@ func TestGuideHasTheAssistantExample(t *testing.T) {
 // buildAssistantApp returns a folder that has the guide's page in static.
 func buildAssistantApp(t *testing.T, sdk aiSDK) string {
 	const esbuild = "../../../../../testdata/tools/jslint/node_modules/.bin/esbuild"
+	const sdkDir = "../../../../web/"
 	packages := sdk.packages(t)
 	if failure(os.Stat(esbuild)) != nil {
 		t.Skip(`esbuild is not installed: run "make tools"`)
@@ -57,7 +58,7 @@ func buildAssistantApp(t *testing.T, sdk aiSDK) string {
 	must(t, os.CopyFS(dir+"/static", os.DirFS(assistantExample+"static")))
 	build := exec.CommandContext(t.Context(), esbuild, assistantExample+"app.jsx",
 		"--bundle", "--format=esm", "--jsx=automatic", "--outdir="+dir+"/static",
-		"--alias:imroute=./imroute.js", "--alias:imroute/ai/react=./ai/react.js")
+		"--alias:imroute="+sdkDir+"imroute.js", "--alias:imroute/ai/react="+sdkDir+"ai/react.js")
 	build.Env = append(os.Environ(), "NODE_PATH="+packages)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

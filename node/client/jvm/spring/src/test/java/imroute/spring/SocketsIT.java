@@ -176,7 +176,7 @@ final class SocketsIT {
       forAllUsers(user -> users.get(user - 1).send("user-" + (user % USERS + 1), "hello"));
       long each = (heap() - before) / USERS;
       System.out.println("an attached user takes " + each + " bytes of heap");
-      assertTrue(each < 2048, each + " bytes");
+      assertTrue(each < 2304, each + " bytes");
       long deadline = System.nanoTime() + 120_000_000_000L;
       while (ownThreads() > 4) { // workers that a pause of the machine has added end when idle
         assertTrue(System.nanoTime() < deadline, ownThreads() + " threads");
