@@ -217,6 +217,7 @@ const SLOW_UPLOAD = 64 << 10; // bytes; a longer payload may have more than MAX_
 const MAX_UPLOAD_TIMEOUT = 2 ** 31 - 1;
 const MAX_PAYLOAD = 1 << 20;
 const MAX_HEADER = 8 << 10;
+const MAX_NODE_MESSAGE = 8 << 10; // bytes after which a node cuts its binary frames, small ones too
 const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
 const COST = 64; // what a message counts for besides its payload and recipient
 const MAX_GROUPS = 1000;
@@ -2490,6 +2491,11 @@ class FrameStream {
     this.waiting += bytes.length;
   }
 
+  /** The size that the next frame announces, with its length, or 0 if that has not arrived. */
+  get nextSize() {
+    return this.waiting < LENGTH_BYTES ? 0 : LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
+  }
+
   /** @param {number} size of the next bytes, which must have arrived */
   #peek(size) {
     if (this.#at + size > this.#chunks[0].length) this.#join(size);
@@ -2518,8 +2524,7 @@ class FrameStream {
    * @returns {Frame | undefined}
    */
   next() {
-    while (this.waiting >= LENGTH_BYTES) {
-      const size = LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
+    for (let size = this.nextSize; size > 0; size = this.nextSize) {
       if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
       if (size > this.waiting) break;
       const body = this.#peek(size);
@@ -2579,6 +2584,10 @@ class BinaryForm {
     return this.#stream.waiting > 0;
   }
 
+  get isInsideLargeFrame() {
+    return this.#stream.nextSize > Math.max(MAX_NODE_MESSAGE, this.#stream.waiting);
+  }
+
   /** @param {Frame} f */
   check(f) {
     encodeFrame(f);
@@ -2614,7 +2623,7 @@ class JsonForm {
     this.#ws = ws;
   }
 
-  get hasRest() {
+  get isInsideLargeFrame() {
     return this.#partsDue > 0;
   }
 
@@ -2746,10 +2755,6 @@ class Session {
   get buffered() {
     return this.ws?.bufferedAmount ?? 0;
   }
-  /** Whether only a part of a frame has arrived. */
-  get insideFrame() {
-    return this.form?.hasRest === true;
-  }
   /** Notes that the WebSocket has opened, and which form the node has chosen. */
   begin() {
     this.opened = true;
@@ -2773,7 +2778,7 @@ class Session {
    * @returns {import("./types.js").Frame | undefined}
    */
   nextFrame() {
-    if (!this.insideFrame || this.ended) return undefined;
+    if (!this.form?.hasRest || this.ended) return undefined;
     if (this.phase !== "arriving") return this.form.next();
     this.hold(EMPTY_MESSAGE);
     return undefined;
@@ -4989,7 +4994,7 @@ function heartbeatTimes(core, s) {
   const way = (s.ahead + s.coming) / SLOWEST_WAY;
   let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
   let look = NEVER;
-  const mayLook = s.open && !s.suspect && !s.insideFrame && !core.sending?.has(s.large);
+  const mayLook = s.open && !s.suspect && !s.form?.isInsideLargeFrame && !core.sending?.has(s.large);
   if (mayLook && core.exchanges.inFlight > 0) {
     const ask = Math.max(core.exchanges.askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
     if (s.asked === NEVER) ping = Math.min(ping, ask);
@@ -5734,7 +5739,7 @@ class Dialer {
         if (f.type === "pong") hearPong(this.#core, s, f);
         else if (f.type === "goaway" && s.up) this.#goaway(s, f);
         else this.#sessions.receive(s, f);
-        if (f.type === "welcome" && s.phase === "current" && s.insideFrame && !this.#core.events.has("message")) {
+        if (f.type === "welcome" && s.phase === "current" && s.form?.hasRest && !this.#core.events.has("message")) {
           // The application may add its listeners when connect has resolved.
           return void this.#env.setTimeout(() => this.#heard(s, EMPTY_MESSAGE), 0);
         }

@@ -281,6 +281,11 @@ export class FrameStream {
     this.waiting += bytes.length;
   }
 
+  /** The size that the next frame announces, with its length, or 0 if that has not arrived. */
+  get nextSize() {
+    return this.waiting < LENGTH_BYTES ? 0 : LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
+  }
+
   /** @param {number} size of the next bytes, which must have arrived */
   #peek(size) {
     if (this.#at + size > this.#chunks[0].length) this.#join(size);
@@ -309,8 +314,7 @@ export class FrameStream {
    * @returns {Frame | undefined}
    */
   next() {
-    while (this.waiting >= LENGTH_BYTES) {
-      const size = LENGTH_BYTES + this.#peek(LENGTH_BYTES).integer(LENGTH_BYTES);
+    for (let size = this.nextSize; size > 0; size = this.nextSize) {
       if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
       if (size > this.waiting) break;
       const body = this.#peek(size);

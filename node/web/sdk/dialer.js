@@ -317,7 +317,7 @@ export class Dialer {
         if (f.type === "pong") hearPong(this.#core, s, f);
         else if (f.type === "goaway" && s.up) this.#goaway(s, f);
         else this.#sessions.receive(s, f);
-        if (f.type === "welcome" && s.phase === "current" && s.insideFrame && !this.#core.events.has("message")) {
+        if (f.type === "welcome" && s.phase === "current" && s.form?.hasRest && !this.#core.events.has("message")) {
           // The application may add its listeners when connect has resolved.
           return void this.#env.setTimeout(() => this.#heard(s, EMPTY_MESSAGE), 0);
         }

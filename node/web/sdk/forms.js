@@ -4,7 +4,7 @@
 /** @import { Form, Frame } from "./types.js" */
 import { FrameStream, encodeFrame } from "./binary.js";
 import { Malformed, number, payloadBytes, toBase64 } from "./frames.js";
-import { BINARY_SUBPROTOCOL, MAX_FRAME, SUBPROTOCOL } from "./limits.js";
+import { BINARY_SUBPROTOCOL, MAX_FRAME, MAX_NODE_MESSAGE, SUBPROTOCOL } from "./limits.js";
 import { byteLength, wellFormed } from "./utf8.js";
 
 /**
@@ -46,6 +46,10 @@ class BinaryForm {
     return this.#stream.waiting > 0;
   }
 
+  get isInsideLargeFrame() {
+    return this.#stream.nextSize > Math.max(MAX_NODE_MESSAGE, this.#stream.waiting);
+  }
+
   /** @param {Frame} f */
   check(f) {
     encodeFrame(f);
@@ -81,7 +85,7 @@ class JsonForm {
     this.#ws = ws;
   }
 
-  get hasRest() {
+  get isInsideLargeFrame() {
     return this.#partsDue > 0;
   }
 

@@ -23,7 +23,7 @@ export function heartbeatTimes(core, s) {
   const way = (s.ahead + s.coming) / SLOWEST_WAY;
   let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
   let look = NEVER;
-  const mayLook = s.open && !s.suspect && !s.insideFrame && !core.sending?.has(s.large);
+  const mayLook = s.open && !s.suspect && !s.form?.isInsideLargeFrame && !core.sending?.has(s.large);
   if (mayLook && core.exchanges.inFlight > 0) {
     const ask = Math.max(core.exchanges.askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
     if (s.asked === NEVER) ping = Math.min(ping, ask);

@@ -87,10 +87,6 @@ export class Session {
   get buffered() {
     return this.ws?.bufferedAmount ?? 0;
   }
-  /** Whether only a part of a frame has arrived. */
-  get insideFrame() {
-    return this.form?.hasRest === true;
-  }
   /** Notes that the WebSocket has opened, and which form the node has chosen. */
   begin() {
     this.opened = true;
@@ -114,7 +110,7 @@ export class Session {
    * @returns {import("./types.js").Frame | undefined}
    */
   nextFrame() {
-    if (!this.insideFrame || this.ended) return undefined;
+    if (!this.form?.hasRest || this.ended) return undefined;
     if (this.phase !== "arriving") return this.form.next();
     this.hold(EMPTY_MESSAGE);
     return undefined;

@@ -12,6 +12,8 @@ export interface Frame {
 export interface Form {
   /** Whether something has arrived that was not returned as a frame. */
   readonly hasRest?: boolean;
+  /** Whether only a part has arrived of a frame that is too large for one message. */
+  readonly isInsideLargeFrame?: boolean;
   /** Throws if this form cannot express a frame. */
   check?(frame: Frame): void;
   /** Returns the length of the message. */

@@ -164,9 +164,9 @@ function playNode(protocol) {
 }
 
 /** @param {string} protocol */
-async function connect(protocol) {
+async function connect(protocol, environment = {}) {
   const { WebSocket, sockets } = playNode(protocol);
-  const client = new Client({ addrs: ["n1:1"], client: "bob", reconnect: false, environment: { WebSocket } });
+  const client = new Client({ addrs: ["n1:1"], client: "bob", reconnect: false, environment: { WebSocket, ...environment } });
   const connected = client.connect();
   await settle();
   return { client, socket: sockets[0], connected };
@@ -200,6 +200,25 @@ test("a listener that is added after connect gets a message that came together w
   const message = await new Promise((resolve) => client.on("message", resolve));
   assert.equal(message.id, "1");
   socket.onclose({ code: 4100, reason: "" });
+});
+
+async function connectBinary(environment = {}) {
+  const { client, socket, connected } = await connect("imroute.v1.binary", environment);
+  socket.say(encodeFrame(welcome));
+  await connected;
+  return { client, socket };
+}
+
+test("only a large frame that has arrived in part makes the client wait for a silent node", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  for (const [size, seconds] of [[100, 4], [9000, 46]]) {
+    const { client, socket } = await connectBinary({ now: Date.now });
+    socket.say(encodeFrame({ type: "deliver", payload: "x".repeat(size) }).subarray(0, 50));
+    client.send("ann", "", { timeout: 60_000 }).catch(() => {});
+    const start = Date.now();
+    while (!client.error) t.mock.timers.tick(100);
+    assert.deepEqual([client.error.reason, Math.ceil((Date.now() - start) / 1000)], ["idle_timeout", seconds]);
+  }
 });
 
 test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
