@@ -1035,7 +1035,7 @@ class Exchanges {
       const s = this.#core.session();
       if (!s) throw new ImrouteError(codes.connection_lost, "no session at the moment");
       try {
-        s.form?.check?.(frame);
+        s.form?.check?.({ ...frame, id: String(this.#counter + 1) });
       } catch (err) {
         throw new ImrouteError(codes.bad_request, Object(err).message);
       }
@@ -1996,6 +1996,11 @@ class Writer {
     this.integer(0, 4);
   }
 
+  /** The bytes of the present frame so far. */
+  get size() {
+    return this.#at - this.#start;
+  }
+
   /** Returns the frame with its length. Its bytes are never written again. */
   finish() {
     const end = this.#at;
@@ -2352,6 +2357,15 @@ const MODE = { ack: 15, once: 16, request: 32, keep: 64, map: 128 }; // the bits
 const PREFIX = { slot: 45, bundle: 50 }; // they stand before the type
 const LENGTH_BYTES = 4;
 
+/** @type {(f: Frame, present?: Field[]) => void} a node ends the connection if the fields are too long */
+function writeFields(f, present) {
+  const start = frameWriter.size;
+  writeMap(f, present);
+  const size = frameWriter.size - start;
+  const most = f.type === "login" || f.type === "renew" ? MAX_HEADER + MAX_TOKEN : MAX_HEADER;
+  if (size > most) throw new Malformed(`${f.type}: the fields take ${size} bytes: want at most ${most}`);
+}
+
 /** @param {Frame} f */
 function writeHeader(f) {
   const out = frameWriter;
@@ -2378,7 +2392,7 @@ function writeHeader(f) {
     out.integer(checkInteger(f, "fault"), 4);
   }
   out.text(to, toSize);
-  if (more) writeMap(f, more);
+  if (more) writeFields(f, more);
 }
 
 /** @param {Frame} f an application's own frame may have base64, or any JSON value */
@@ -2416,7 +2430,7 @@ function encodeFrame(f) {
     writeHeader(f);
     writePayload(f);
   } else {
-    writeMap(f, presentFields(FIELDS_BY_NAME, f));
+    writeFields(f, presentFields(FIELDS_BY_NAME, f));
   }
   return frameWriter.finish();
 }
@@ -3143,6 +3157,8 @@ function fetchToken(core, s) {
   const take = (token) => {
     if (token && typeof token !== "string") throw new TypeError(`it returned a value of type ${typeof token}: want the token as a string`);
     s.token = text(token);
+    // This counts as a node's refusal. The node itself would end the connection, which a holder's other ids share.
+    if (byteLength(s.token) > MAX_TOKEN) core.sessions.end(s, ending(codes.bad_token, `token: want at most ${MAX_TOKEN} bytes`, { told: true }));
   };
   /** @param {unknown} err */
   const fail = (err) => {
@@ -8683,7 +8699,7 @@ const PASSING = new Set([codes.timeout, codes.unavailable, codes.unknown, codes.
  * @param {StreamOptions} options
  */
 function openingOf({ exclusive, stoppableBy }) {
-  if (stoppableBy !== undefined && (typeof stoppableBy !== "string" || !stoppableBy)) {
+  if (stoppableBy !== undefined && stoppableBy !== "*" && (typeof stoppableBy !== "string" || badName(stoppableBy))) {
     throw new ImrouteError(codes.bad_request, 'stoppableBy: want a user, or "*" for all readers');
   }
   return { open: true, author: randomID(), exclusive: exclusive ? true : undefined, stoppable_by: stoppableBy };

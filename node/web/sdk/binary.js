@@ -6,7 +6,7 @@
 import { Cursor, MAJOR, Writer } from "./cbor.js";
 import { Malformed, fromBase64, numeral } from "./frames.js";
 import { FLAG_KEYS, FRAME_TYPES, NUMBER_KEYS, NUMERAL_KEYS, TEXT_KEYS } from "./layout.js";
-import { ACKS, KINDS, MAX_FRAME } from "./limits.js";
+import { ACKS, KINDS, MAX_FRAME, MAX_HEADER, MAX_TOKEN } from "./limits.js";
 import { byteLength } from "./utf8.js";
 
 /**
@@ -142,6 +142,15 @@ const MODE = { ack: 15, once: 16, request: 32, keep: 64, map: 128 }; // the bits
 const PREFIX = { slot: 45, bundle: 50 }; // they stand before the type
 const LENGTH_BYTES = 4;
 
+/** @type {(f: Frame, present?: Field[]) => void} a node ends the connection if the fields are too long */
+function writeFields(f, present) {
+  const start = frameWriter.size;
+  writeMap(f, present);
+  const size = frameWriter.size - start;
+  const most = f.type === "login" || f.type === "renew" ? MAX_HEADER + MAX_TOKEN : MAX_HEADER;
+  if (size > most) throw new Malformed(`${f.type}: the fields take ${size} bytes: want at most ${most}`);
+}
+
 /** @param {Frame} f */
 function writeHeader(f) {
   const out = frameWriter;
@@ -168,7 +177,7 @@ function writeHeader(f) {
     out.integer(checkInteger(f, "fault"), 4);
   }
   out.text(to, toSize);
-  if (more) writeMap(f, more);
+  if (more) writeFields(f, more);
 }
 
 /** @param {Frame} f an application's own frame may have base64, or any JSON value */
@@ -206,7 +215,7 @@ export function encodeFrame(f) {
     writeHeader(f);
     writePayload(f);
   } else {
-    writeMap(f, presentFields(FIELDS_BY_NAME, f));
+    writeFields(f, presentFields(FIELDS_BY_NAME, f));
   }
   return frameWriter.finish();
 }

@@ -28,6 +28,11 @@ export class Writer {
     this.integer(0, 4);
   }
 
+  /** The bytes of the present frame so far. */
+  get size() {
+    return this.#at - this.#start;
+  }
+
   /** Returns the frame with its length. Its bytes are never written again. */
   finish() {
     const end = this.#at;

@@ -163,7 +163,7 @@ export function badClient(id) {
 }
 
 /** What is wrong with a name, or "". */
-function badName(s) {
+export function badName(s) {
   const bytes = byteLength(s);
   if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";
   if (CONTROL.test(s)) return "control characters are not allowed";

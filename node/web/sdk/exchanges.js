@@ -59,7 +59,7 @@ export class Exchanges {
       const s = this.#core.session();
       if (!s) throw new ImrouteError(codes.connection_lost, "no session at the moment");
       try {
-        s.form?.check?.(frame);
+        s.form?.check?.({ ...frame, id: String(this.#counter + 1) });
       } catch (err) {
         throw new ImrouteError(codes.bad_request, Object(err).message);
       }

@@ -4,6 +4,7 @@
 
 /** @import { Conversation, Environment, Payload, Stream, StreamOptions } from "../imroute.js" */
 /** @import { Frame, Link } from "./types.js" */
+import { badName } from "./checks.js";
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { number, payloadBytes, text } from "./frames.js";
@@ -21,7 +22,7 @@ const PASSING = new Set([codes.timeout, codes.unavailable, codes.unknown, codes.
  * @param {StreamOptions} options
  */
 export function openingOf({ exclusive, stoppableBy }) {
-  if (stoppableBy !== undefined && (typeof stoppableBy !== "string" || !stoppableBy)) {
+  if (stoppableBy !== undefined && stoppableBy !== "*" && (typeof stoppableBy !== "string" || badName(stoppableBy))) {
     throw new ImrouteError(codes.bad_request, 'stoppableBy: want a user, or "*" for all readers');
   }
   return { open: true, author: randomID(), exclusive: exclusive ? true : undefined, stoppable_by: stoppableBy };

@@ -21,6 +21,8 @@ export function fetchToken(core, s) {
   const take = (token) => {
     if (token && typeof token !== "string") throw new TypeError(`it returned a value of type ${typeof token}: want the token as a string`);
     s.token = text(token);
+    // This counts as a node's refusal. The node itself would end the connection, which a holder's other ids share.
+    if (byteLength(s.token) > MAX_TOKEN) core.sessions.end(s, ending(codes.bad_token, `token: want at most ${MAX_TOKEN} bytes`, { told: true }));
   };
   /** @param {unknown} err */
   const fail = (err) => {

@@ -221,6 +221,44 @@ test("only a large frame that has arrived in part makes the client wait for a si
   }
 });
 
+test("the fields of a frame take 8 KiB, and 32 KiB with a token", () => {
+  for (const [type, most] of Object.entries({ send: 8192, join: 8192, login: 32_768, renew: 32_768 })) {
+    const frame = (/** @type {number} */ size) => ({ type, token: "x".repeat(size - 5), payload: "beside" });
+    encodeFrame(frame(most));
+    assert.throws(() => encodeFrame(frame(most + 1)), { message: `${type}: the fields take ${most + 1} bytes: want at most ${most}` });
+  }
+});
+
+test("an overlong field fails only its call", async () => {
+  const { client, socket } = await connectBinary();
+  const long = "x".repeat(9000);
+  await assert.rejects(client.stream("ann", { stoppableBy: long }), { reason: "bad_request", message: /stoppableBy/ });
+  await assert.rejects(client.exchange({ type: "join", text: long }), { reason: "bad_request", message: /at most 8192/ });
+  assert.deepEqual([client.state.kind, framesIn(...socket.sent).map((f) => f.type)], ["connected", ["login"]]);
+  client.abandon();
+});
+
+test("an overlong token ends its client", { timeout: 10_000 }, async () => {
+  const { WebSocket, sockets } = playNode("imroute.v1.binary");
+  const client = new Client({ addrs: ["n1:1", "n2:1"], client: "bob", token: "x".repeat(24_577), environment: { WebSocket } });
+  await assert.rejects(client.connect(), { reason: "bad_token", message: /at most 24576 bytes/ });
+  assert.deepEqual(sockets.flatMap((s) => s.sent), []);
+});
+
+test("an overlong token fails only its held id", { timeout: 10_000 }, async () => {
+  const { WebSocket, sockets } = playNode("imroute.v1.binary");
+  const holder = new Holder({ addrs: ["n1:1"], WebSocket, tokenSource: (id) => "x".repeat(id === "ann" ? 24_577 : 24_576) });
+  const connected = holder.connect();
+  await settle();
+  sockets[0].say(encodeFrame({ ...welcome, slots: true, bundles: true }));
+  await connected;
+  const [ann] = ["ann", "bob"].map((id) => holder.hold(id, { onMessage() {} }));
+  await assert.rejects(ann.ready, { reason: "bad_token", message: /at most 24576 bytes/ });
+  await settle();
+  assert.deepEqual([sockets.length, framesIn(...sockets[0].sent).filter((f) => f.slot).map((f) => f.client)], [1, ["bob"]]);
+  await holder.close();
+});
+
 test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
   const { WebSocket, sockets } = playNode("imroute.v1.binary");
   const holder = new Holder({ addrs: ["n1:1"], WebSocket });
