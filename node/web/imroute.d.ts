@@ -872,7 +872,10 @@ export interface Events {
   unwatched: { ids: string[]; friends: boolean; group: string; error: ImrouteError };
   /** A message with ack `none` that failed. Without an id: see Sync.onReset. */
   refused: Result;
-  /** A frame of an unknown type. It is also an event with the name of that type. */
+  /**
+   * A frame of an unknown type. It is also an event with the name of that type. The binary form skips the types and
+   * fields that this SDK does not know: set `binary: false` to get them.
+   */
   frame: { type: string; [field: string]: unknown };
 }
 

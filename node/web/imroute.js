@@ -2748,6 +2748,8 @@ class Session {
   unheard = 0; // characters written since the node was heard
   held = []; // frames that arrived in phase arriving
   heldSize = 0;
+  /** @type {import("./types.js").Frame | null} waits for the application's listeners, with the rest of its message */
+  postponed = null;
   groups = [];
   epoch = "";
   node = "";
@@ -5458,6 +5460,9 @@ function closeSocket(ws) {
 
 const UNHEARD = "the node was not heard for too long";
 
+/** @type {(f: Frame) => boolean} whether a frame is a message, and neither an answer nor a call of a service */
+const isForListeners = (f) => f.type === "deliver" && !f.re && f.kind !== "service";
+
 /** @implements {Connector} */
 class Dialer {
   seen = new SeenMessages();
@@ -5720,6 +5725,7 @@ class Dialer {
       if (!s.up) this.#sessions.fail(s, codes.connection_lost, unanswered());
     };
     ws.onclose = (e) => {
+      this.#readPostponed(s, false);
       // From 4000 on: the code of a kick that may have been lost.
       if (e.code >= 4000 && e.code < 5000) this.#sessions.end(s, ending(e.code - 4000, e.reason, { told: true }));
       else this.#sessions.fail(s, codes.connection_lost, e.reason || (s.up ? "the connection broke" : unanswered()));
@@ -5749,16 +5755,39 @@ class Dialer {
 
   /** @type {(s: Session, data: unknown) => void} */
   #read(s, data) {
+    const hasRead = this.#readPostponed(s, false); // so that the client never falls behind by more than a message
     s.coming = 0;
+    if (!s.ended) this.#readFrames(s, () => s.form?.read(data), true, hasRead);
+  }
+
+  /** @type {(s: Session, mayPostpone: boolean) => boolean} reports whether a frame was waiting */
+  #readPostponed(s, mayPostpone) {
+    const f = s.postponed;
+    if (!f || s.ended) return false;
+    s.postponed = null;
+    this.#readFrames(s, () => f, mayPostpone, false);
+    this.#sessions.schedule();
+    return true;
+  }
+
+  /**
+   * Any frame may settle a promise, after which the application adds its listeners. So while there is none for
+   * `message`, a message that follows another kind of frame waits for a later task, as does all that follows welcome.
+   * @type {(s: Session, first: () => Frame | undefined, mayPostpone: boolean, mayHaveSettled: boolean) => void}
+   */
+  #readFrames(s, first, mayPostpone, mayHaveSettled) {
+    const wasUp = s.up;
     try {
-      for (let f = s.form?.read(data); f; f = s.nextFrame()) {
+      for (let f = first(); f; f = s.nextFrame()) {
+        const isUnheard = (isForListeners(f) || s.up !== wasUp) && !this.#core.events.has("message");
+        if (isUnheard && mayHaveSettled && mayPostpone) {
+          s.postponed = f;
+          return void this.#env.setTimeout(() => this.#readPostponed(s, true), 0);
+        }
+        mayHaveSettled ||= !isUnheard;
         if (f.type === "pong") hearPong(this.#core, s, f);
         else if (f.type === "goaway" && s.up) this.#goaway(s, f);
         else this.#sessions.receive(s, f);
-        if (f.type === "welcome" && s.phase === "current" && s.form?.hasRest && !this.#core.events.has("message")) {
-          // The application may add its listeners when connect has resolved.
-          return void this.#env.setTimeout(() => this.#heard(s, EMPTY_MESSAGE), 0);
-        }
       }
     } catch (err) {
       if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;

@@ -8,7 +8,7 @@ import { DEFAULT_IDLE, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from 
 export const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
 
 /** Reading it continues with the frames that are left of earlier messages. */
-export const EMPTY_MESSAGE = new ArrayBuffer(0);
+const EMPTY_MESSAGE = new ArrayBuffer(0);
 
 const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
 
@@ -66,6 +66,8 @@ export class Session {
   unheard = 0; // characters written since the node was heard
   held = []; // frames that arrived in phase arriving
   heldSize = 0;
+  /** @type {import("./types.js").Frame | null} waits for the application's listeners, with the rest of its message */
+  postponed = null;
   groups = [];
   epoch = "";
   node = "";

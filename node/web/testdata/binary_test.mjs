@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Holder } from "../holder/index.js";
-import { Client } from "../imroute.js";
+import { Client, codes } from "../imroute.js";
 import { FrameStream, encodeFrame } from "../sdk/binary.js";
 import { offerOf } from "../sdk/forms.js";
 import { Malformed } from "../sdk/frames.js";
@@ -257,6 +257,44 @@ test("an overlong token fails only its held id", { timeout: 10_000 }, async () =
   await settle();
   assert.deepEqual([sockets.length, framesIn(...sockets[0].sent).filter((f) => f.slot).map((f) => f.client)], [1, ["bob"]]);
   await holder.close();
+});
+
+/** @param {number} id */
+const okResult = (id) => encodeFrame({ type: "result", id: String(id), code: codes.ok });
+
+test("a listener that is added after a call or a message gets the messages that came together with it", { timeout: 10_000 }, async () => {
+  const { client, socket } = await connectBinary();
+  const nextID = () => new Promise((resolve) => {
+    const off = client.on("message", (m) => (off(), resolve(m.id)));
+  });
+  const joined = client.join("tea");
+  socket.say(okResult(1), deliver("01"), deliver("02"));
+  await joined;
+  assert.deepEqual([await nextID(), await nextID()], ["1", "2"]);
+  client.abandon();
+});
+
+test("frames that wait for a listener keep their order, and outlast the connection", async () => {
+  const { client, socket } = await connectBinary();
+  /** @type {string[]} */
+  const ids = [];
+  socket.say(encodeFrame({ type: "pong" }), deliver("01"), deliver("02"));
+  const off = client.on("message", (m) => ids.push(m.id));
+  socket.say(deliver("03"));
+  off();
+  socket.say(encodeFrame({ type: "pong" }), deliver("04"));
+  client.on("message", (m) => ids.push(m.id));
+  socket.onclose({ code: 4100, reason: "" });
+  assert.deepEqual(ids, ["1", "2", "3", "4"]);
+});
+
+test("results do not wait for a listener", async () => {
+  const { client, socket } = await connectBinary();
+  const sent = [client.send("ann", ""), client.send("ann", "")];
+  socket.say(okResult(1), okResult(2));
+  assert.equal(client.pending, 0);
+  await Promise.allSettled(sent);
+  client.abandon();
 });
 
 test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
