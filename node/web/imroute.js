@@ -2107,9 +2107,10 @@ class Cursor {
     return (this.#at += size) - size;
   }
 
-  /** @param {number} size */
+  /** @param {number} size of bytes that may be kept for long, so they share only memory of at most twice that size */
   take(size) {
-    return this.#bytes.subarray(this.skip(size), this.#at);
+    const start = this.skip(size);
+    return 2 * size < this.#bytes.buffer.byteLength ? this.#bytes.slice(start, this.#at) : this.#bytes.subarray(start, this.#at);
   }
 
   /** @param {number} size in bytes */
@@ -2491,7 +2492,7 @@ function readFrame(body) {
   return f;
 }
 
-/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Payloads share their memory. */
+/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Large payloads share their memory. */
 class FrameStream {
   /** @type {Uint8Array[]} */
   #chunks = [];

@@ -276,7 +276,7 @@ function readFrame(body) {
   return f;
 }
 
-/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Payloads share their memory. */
+/** Finds the frames of a node in binary messages, whose boundaries mean nothing. Large payloads share their memory. */
 export class FrameStream {
   /** @type {Uint8Array[]} */
   #chunks = [];

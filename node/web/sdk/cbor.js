@@ -139,9 +139,10 @@ export class Cursor {
     return (this.#at += size) - size;
   }
 
-  /** @param {number} size */
+  /** @param {number} size of bytes that may be kept for long, so they share only memory of at most twice that size */
   take(size) {
-    return this.#bytes.subarray(this.skip(size), this.#at);
+    const start = this.skip(size);
+    return 2 * size < this.#bytes.buffer.byteLength ? this.#bytes.slice(start, this.#at) : this.#bytes.subarray(start, this.#at);
   }
 
   /** @param {number} size in bytes */

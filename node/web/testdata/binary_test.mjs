@@ -297,6 +297,12 @@ test("results do not wait for a listener", async () => {
   client.abandon();
 });
 
+test("a small payload does not keep the memory of its message", () => {
+  const frames = [20, 8000].map((size) => encodeFrame({ type: "deliver", payload: "x".repeat(size) }));
+  const message = new Uint8Array(Buffer.concat(frames));
+  assert.deepEqual(framesIn(message).map((f) => f.payload.buffer.byteLength), [20, message.length]);
+});
+
 test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
   const { WebSocket, sockets } = playNode("imroute.v1.binary");
   const holder = new Holder({ addrs: ["n1:1"], WebSocket });
