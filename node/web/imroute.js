@@ -348,7 +348,7 @@ function compareTexts(a, b) {
 }
 
 // ---- frames.js ----
-// Reads and writes the fields of JSON frames.
+// Reads and writes the fields of frames.
 
 class Malformed extends Error {}
 
@@ -1457,20 +1457,18 @@ function withReaction(before, { kind, key, count, mine }) {
 class Content {
   #text;
   #bytes;
-  #shared; // bytes among those of other frames, or for many ids of a holder; the application gets a copy when it asks
+  #shared; // {bytes, text} of the frame, which many ids of a holder may have; the application gets a copy of the bytes
   constructor(f, fields) {
     if (fields) Object.assign(this, fields);
-    if (ArrayBuffer.isView(f.payload)) {
-      this.#shared = f.payload;
-      this.#text = f.decoded; // by a holder, once for all its ids
-    } else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    if (ArrayBuffer.isView(f.payload)) this.#shared = f.shared ?? { bytes: f.payload, text: undefined };
+    else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
   }
   get text() {
-    return (this.#text ??= decodeText(this.#shared ?? this.#bytes));
+    return (this.#text ??= this.#shared ? (this.#shared.text ??= decodeText(this.#shared.bytes)) : decodeText(this.#bytes));
   }
   get bytes() {
-    if (this.#shared) [this.#bytes, this.#shared] = [new Uint8Array(this.#shared), undefined];
+    if (this.#shared) [this.#bytes, this.#shared] = [new Uint8Array(this.#shared.bytes), undefined];
     return this.#bytes ?? encoder.encode(this.#text);
   }
 }

@@ -17,8 +17,6 @@ const FULL_FOR = 1_000; // at least, after a refusal for lack of capacity
 const PONG = { type: "pong" };
 const BROKEN = "the holder's connection has ended";
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 /**
  * What a connection needs of its holder.
  * @typedef {object} Owner
@@ -249,12 +247,12 @@ export class Connection {
     this.#slots.get(f.slot)?.receive(f);
   }
 
-  /** @param {Frame} f a deliver, which is decoded here once for all its slots */
+  /** @param {Frame} f a deliver, whose payload is decoded at most once for all its slots */
   #prepare(f) {
     if (f.ack === "client" && f.kind) this.acks.expect(f, f.to_slots?.length ?? 1);
     if (f.slot) return;
-    if (typeof f.payload_b64 === "string") f.payload = Buffer.from(f.payload_b64, "base64");
-    if (ArrayBuffer.isView(f.payload)) f.decoded = decoder.decode(f.payload);
+    if (typeof f.payload_b64 === "string") f.payload = new Uint8Array(Buffer.from(f.payload_b64, "base64")); // a copy, out of Buffer's pool
+    if (ArrayBuffer.isView(f.payload)) f.shared = { bytes: f.payload, text: undefined };
   }
 
   /** @param {Frame} f */

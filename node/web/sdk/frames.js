@@ -1,4 +1,4 @@
-// Reads and writes the fields of JSON frames.
+// Reads and writes the fields of frames.
 
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";

@@ -324,6 +324,25 @@ test("a holder speaks the binary form, and gives each id its own bytes of a bund
   await holder.close();
 });
 
+test("a holder decodes a bundle once, when an id asks for the text", async (t) => {
+  const { WebSocket, sockets } = playNode("imroute.v1.binary");
+  const holder = new Holder({ addrs: ["n1:1"], WebSocket });
+  const connected = holder.connect();
+  await settle();
+  sockets[0].say(encodeFrame({ ...welcome, slots: true, bundles: true }));
+  await connected;
+  /** @type {{text: string}[]} */
+  const received = [];
+  for (const id of ["ann", "bob"]) holder.hold(id, { onMessage: (m) => void received.push(m) });
+  await settle();
+  const { mock } = t.mock.method(TextDecoder.prototype, "decode");
+  const bundle = bytesOf("00000025 32 0002 00000001 00000002 05010002000100 0000000000000001 0000000000000005 61 c3a9");
+  sockets[0].say(encodeFrame({ ...welcome, slot: 1 }), encodeFrame({ ...welcome, slot: 2 }), bundle);
+  await settle();
+  assert.deepEqual([mock.callCount(), received.map((m) => m.text), mock.callCount()], [0, ["é", "é"], 1]);
+  await holder.close();
+});
+
 test("it speaks JSON with a proxy that declines the binary form", async () => {
   const { client, socket, connected } = await connect("imroute.v1.json");
   const payload = Uint8Array.of(0, 254);
