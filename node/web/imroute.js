@@ -5220,12 +5220,12 @@ function followPage(core) {
   };
   const hooks = new AbortController();
   // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
-  const leave = (/** @type {PageTransitionEvent} */ e) => {
-    if (e.persisted) core.saved?.suspend();
-    else if (document.visibilityState === "hidden") sessions.sayBye();
-    else document.addEventListener("visibilitychange", () => sessions.sayBye(), { once: true, signal: hooks.signal });
+  const leave = (/** @type {PageTransitionEvent} */ { persisted }) => {
+    const go = () => (persisted ? core.saved?.suspend() : sessions.sayBye());
+    if (document.visibilityState === "hidden") go();
+    else document.addEventListener("visibilitychange", go, { once: true, signal: hooks.signal });
   };
-  // The application's listeners for pagehide may send a last message, so bye comes after them: with the page's change
+  // The application's listeners for pagehide may send a last message, so the client goes after them: with the page's change
   // to hidden if that follows, or else from a listener that this change has moved to the end.
   const leaveLast = () => {
     globalThis.removeEventListener("pagehide", leave);
@@ -7984,9 +7984,9 @@ class ChannelLocks {
     this.#channel = channel;
     this.#env = env;
     this.#listener = listener;
-    channel.listen((notice) => (notice.type === "claim" || notice.type === "free") && this.#hear(notice));
-    if (!globalThis.document) return;
     const { signal } = this.#closed;
+    channel.listen((notice) => (notice.type === "claim" || notice.type === "free") && this.#hear(notice), signal);
+    if (!globalThis.document) return;
     globalThis.addEventListener?.("pagehide", () => this.#held.forEach((_, name) => channel.post({ type: "free", name })), { signal });
     globalThis.addEventListener?.("pageshow", () => this.#held.forEach((rank, name) => this.#claim(name, rank)), { signal });
   }
@@ -8448,8 +8448,8 @@ class TabChannel {
   #name;
   /** @type {BroadcastChannel | null} */
   #channel = null;
-  /** @type {((notice: TabNotice) => void)[]} */
-  #listeners = [];
+  /** @type {Set<(notice: TabNotice) => void>} */
+  #listeners = new Set();
 
   /** @param {string} name */
   constructor(name) {
@@ -8465,9 +8465,10 @@ class TabChannel {
     Object(this.#channel).unref?.(); // Node.js may exit
   }
 
-  /** @param {(notice: TabNotice) => void} listener */
-  listen(listener) {
-    this.#listeners.push(listener);
+  /** @type {(listener: (notice: TabNotice) => void, until?: AbortSignal) => void} */
+  listen(listener, until) {
+    this.#listeners.add(listener);
+    until?.addEventListener("abort", () => this.#listeners.delete(listener));
   }
 
   /** @param {TabNotice} notice is also sent after close */

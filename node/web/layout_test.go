@@ -96,13 +96,19 @@ func jsonOf(t *testing.T, f *wire.Frame) (fields map[string]any) {
 }
 
 // TestBinaryModule checks the client's binary form against the frozen frames, and against a played node.
-func TestBinaryModule(t *testing.T) {
+func TestBinaryModule(t *testing.T) { runInNode(t, "testdata/binary_test.mjs") }
+
+// TestPageModule checks how the client leaves with a played page.
+func TestPageModule(t *testing.T) { runInNode(t, "testdata/page_test.mjs") }
+
+func runInNode(t *testing.T, file string) {
+	t.Helper()
 	if _, err := exec.LookPath("node"); err != nil {
 		t.Skip("Node.js is not installed")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "testdata/binary_test.mjs")
+	cmd := exec.CommandContext(ctx, "node", "--no-warnings", file)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

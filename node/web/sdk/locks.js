@@ -118,9 +118,9 @@ class ChannelLocks {
     this.#channel = channel;
     this.#env = env;
     this.#listener = listener;
-    channel.listen((notice) => (notice.type === "claim" || notice.type === "free") && this.#hear(notice));
-    if (!globalThis.document) return;
     const { signal } = this.#closed;
+    channel.listen((notice) => (notice.type === "claim" || notice.type === "free") && this.#hear(notice), signal);
+    if (!globalThis.document) return;
     globalThis.addEventListener?.("pagehide", () => this.#held.forEach((_, name) => channel.post({ type: "free", name })), { signal });
     globalThis.addEventListener?.("pageshow", () => this.#held.forEach((rank, name) => this.#claim(name, rank)), { signal });
   }

@@ -34,12 +34,12 @@ export function followPage(core) {
   };
   const hooks = new AbortController();
   // The client does not end, because the application would take that for a logout. A cached page may return, and resume.
-  const leave = (/** @type {PageTransitionEvent} */ e) => {
-    if (e.persisted) core.saved?.suspend();
-    else if (document.visibilityState === "hidden") sessions.sayBye();
-    else document.addEventListener("visibilitychange", () => sessions.sayBye(), { once: true, signal: hooks.signal });
+  const leave = (/** @type {PageTransitionEvent} */ { persisted }) => {
+    const go = () => (persisted ? core.saved?.suspend() : sessions.sayBye());
+    if (document.visibilityState === "hidden") go();
+    else document.addEventListener("visibilitychange", go, { once: true, signal: hooks.signal });
   };
-  // The application's listeners for pagehide may send a last message, so bye comes after them: with the page's change
+  // The application's listeners for pagehide may send a last message, so the client goes after them: with the page's change
   // to hidden if that follows, or else from a listener that this change has moved to the end.
   const leaveLast = () => {
     globalThis.removeEventListener("pagehide", leave);

@@ -12,8 +12,8 @@ export class TabChannel {
   #name;
   /** @type {BroadcastChannel | null} */
   #channel = null;
-  /** @type {((notice: TabNotice) => void)[]} */
-  #listeners = [];
+  /** @type {Set<(notice: TabNotice) => void>} */
+  #listeners = new Set();
 
   /** @param {string} name */
   constructor(name) {
@@ -29,9 +29,10 @@ export class TabChannel {
     Object(this.#channel).unref?.(); // Node.js may exit
   }
 
-  /** @param {(notice: TabNotice) => void} listener */
-  listen(listener) {
-    this.#listeners.push(listener);
+  /** @type {(listener: (notice: TabNotice) => void, until?: AbortSignal) => void} */
+  listen(listener, until) {
+    this.#listeners.add(listener);
+    until?.addEventListener("abort", () => this.#listeners.delete(listener));
   }
 
   /** @param {TabNotice} notice is also sent after close */
