@@ -6,6 +6,7 @@
 /** @import { Connection } from "./connection.js" */
 /** @import { Holding } from "./holding.js" */
 /** @import { Frame } from "./types.js" */
+import { setImmediate } from "node:timers";
 import { ImrouteError, codes } from "../imroute.js";
 
 const CREDIT = 64; // messages
@@ -48,6 +49,7 @@ export class Slot {
   #cancel;
   /** @type {Frame[] | undefined} they wait for the end of the former slot, or for a turn */
   #held;
+  #awaitsListener = false; // a frame of this turn may have settled a promise, after which the application adds one
   #used = 0; // credit that was not returned yet
   #query = ""; // id of a query without a result
 
@@ -199,12 +201,25 @@ export class Slot {
    * @param {Frame} f
    */
   #mayRead(f) {
-    if (this.phase === "arriving") return false;
+    if (this.phase === "arriving" || (this.#awaitsListener && f.type === "deliver" && !this.#isHeard)) return false;
     const { turns } = this.#holding.context;
     if (!turns || f.type !== "deliver" || (this.#holding.hasHandler && f.kind !== "service")) return true;
     if (!turns.admit(this)) return false;
     turns.awaitMicrotasks();
     return true;
+  }
+
+  get #isHeard() {
+    return this.#holding.hasHandler || this.#core.events.has("message");
+  }
+
+  #awaitListener() {
+    if (this.#awaitsListener) return;
+    this.#awaitsListener = true;
+    setImmediate(() => {
+      this.#awaitsListener = false;
+      this.run();
+    });
   }
 
   /** @param {Frame} f */
@@ -217,8 +232,10 @@ export class Slot {
       if (f.to_slots) f.epoch = this.epoch;
       this.#holding.arriving = f;
     }
+    const maySettle = f.type !== "deliver" || f.re || this.#isHeard;
     this.#core.sessions.receive(this, f.to_slots && f.open ? { ...f } : f); // a client keeps the frame of an open message
     this.#holding.arriving = undefined;
+    if (maySettle && !this.#isHeard) this.#awaitListener();
     if (f.type === "welcome") {
       this.#core.sessions.schedule();
       if (this.#connection?.retired) this.move();

@@ -209,6 +209,18 @@ async function connectBinary(environment = {}) {
   return { client, socket };
 }
 
+/** @param {Partial<ConstructorParameters<typeof Holder>[0]>} [config] */
+async function connectHolder(config) {
+  const { WebSocket, sockets } = playNode("imroute.v1.binary");
+  const holder = new Holder({ addrs: ["n1:1"], WebSocket, ...config });
+  const connected = holder.connect();
+  await settle();
+  const [socket] = sockets;
+  socket.say(encodeFrame({ ...welcome, slots: true, bundles: true }));
+  await connected;
+  return { holder, socket };
+}
+
 test("only a large frame that has arrived in part makes the client wait for a silent node", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   for (const [size, seconds] of [[100, 4], [9000, 46]]) {
@@ -246,29 +258,27 @@ test("an overlong token ends its client", { timeout: 10_000 }, async () => {
 });
 
 test("an overlong token fails only its held id", { timeout: 10_000 }, async () => {
-  const { WebSocket, sockets } = playNode("imroute.v1.binary");
-  const holder = new Holder({ addrs: ["n1:1"], WebSocket, tokenSource: (id) => "x".repeat(id === "ann" ? 24_577 : 24_576) });
-  const connected = holder.connect();
-  await settle();
-  sockets[0].say(encodeFrame({ ...welcome, slots: true, bundles: true }));
-  await connected;
+  const { holder, socket } = await connectHolder({ tokenSource: (id) => "x".repeat(id === "ann" ? 24_577 : 24_576) });
   const [ann] = ["ann", "bob"].map((id) => holder.hold(id, { onMessage() {} }));
   await assert.rejects(ann.ready, { reason: "bad_token", message: /at most 24576 bytes/ });
   await settle();
-  assert.deepEqual([sockets.length, framesIn(...sockets[0].sent).filter((f) => f.slot).map((f) => f.client)], [1, ["bob"]]);
+  assert.deepEqual([holder.state.kind, framesIn(...socket.sent).filter((f) => f.slot).map((f) => f.client)], ["connected", ["bob"]]);
   await holder.close();
 });
 
 /** @param {number} id */
-const okResult = (id) => encodeFrame({ type: "result", id: String(id), code: codes.ok });
+const joinResult = (id) => encodeFrame({ type: "result", id: String(id), code: codes.joined });
 
 test("a listener that is added after a call or a message gets the messages that came together with it", { timeout: 10_000 }, async () => {
   const { client, socket } = await connectBinary();
   const nextID = () => new Promise((resolve) => {
-    const off = client.on("message", (m) => (off(), resolve(m.id)));
+    const off = client.on("message", (m) => {
+      off();
+      resolve(m.id);
+    });
   });
   const joined = client.join("tea");
-  socket.say(okResult(1), deliver("01"), deliver("02"));
+  socket.say(joinResult(1), deliver("01"), deliver("02"));
   await joined;
   assert.deepEqual([await nextID(), await nextID()], ["1", "2"]);
   client.abandon();
@@ -291,9 +301,9 @@ test("frames that wait for a listener keep their order, and outlast the connecti
 test("results do not wait for a listener", async () => {
   const { client, socket } = await connectBinary();
   const sent = [client.send("ann", ""), client.send("ann", "")];
-  socket.say(okResult(1), okResult(2));
+  socket.say(...["1", "2"].map((id) => encodeFrame({ type: "result", id, code: codes.delivered })));
   assert.equal(client.pending, 0);
-  await Promise.allSettled(sent);
+  await Promise.all(sent);
   client.abandon();
 });
 
@@ -304,13 +314,7 @@ test("a small payload does not keep the memory of its message", () => {
 });
 
 test("a holder speaks the binary form, and gives each id its own bytes of a bundle", async () => {
-  const { WebSocket, sockets } = playNode("imroute.v1.binary");
-  const holder = new Holder({ addrs: ["n1:1"], WebSocket });
-  const connected = holder.connect();
-  await settle();
-  const [socket] = sockets;
-  socket.say(encodeFrame({ ...welcome, slots: true, bundles: true }));
-  await connected;
+  const { holder, socket } = await connectHolder();
   /** @type {number[][]} */
   const received = [];
   for (const id of ["ann", "bob"]) holder.hold(id, { onMessage: ({ bytes }) => void (received.push([...bytes]), bytes.fill(0)) });
@@ -324,20 +328,30 @@ test("a holder speaks the binary form, and gives each id its own bytes of a bund
   await holder.close();
 });
 
-test("a holder decodes a bundle once, when an id asks for the text", async (t) => {
-  const { WebSocket, sockets } = playNode("imroute.v1.binary");
-  const holder = new Holder({ addrs: ["n1:1"], WebSocket });
-  const connected = holder.connect();
+test("a listener that is added after a call of a held id gets the message that came with the result", { timeout: 10_000 }, async () => {
+  const { holder, socket } = await connectHolder();
+  const ann = holder.hold("ann");
   await settle();
-  sockets[0].say(encodeFrame({ ...welcome, slots: true, bundles: true }));
-  await connected;
+  socket.say(encodeFrame({ ...welcome, slot: 1 }));
+  await ann.ready;
+  await settle();
+  const joined = ann.join("tea");
+  const message = bytesOf("00000025 2d 00000001 05030000000100 0000000000000001 0000000000000005 0000000000000001 61");
+  socket.say(encodeFrame({ type: "result", slot: 1, id: "1", code: codes.joined }), message);
+  await joined;
+  assert.equal(await new Promise((resolve) => ann.on("message", (m) => resolve(m.id))), "1");
+  await holder.close();
+});
+
+test("a holder decodes a bundle once, when an id asks for the text", async (t) => {
+  const { holder, socket } = await connectHolder();
   /** @type {{text: string}[]} */
   const received = [];
   for (const id of ["ann", "bob"]) holder.hold(id, { onMessage: (m) => void received.push(m) });
   await settle();
   const { mock } = t.mock.method(TextDecoder.prototype, "decode");
   const bundle = bytesOf("00000025 32 0002 00000001 00000002 05010002000100 0000000000000001 0000000000000005 61 c3a9");
-  sockets[0].say(encodeFrame({ ...welcome, slot: 1 }), encodeFrame({ ...welcome, slot: 2 }), bundle);
+  socket.say(encodeFrame({ ...welcome, slot: 1 }), encodeFrame({ ...welcome, slot: 2 }), bundle);
   await settle();
   assert.deepEqual([mock.callCount(), received.map((m) => m.text), mock.callCount()], [0, ["é", "é"], 1]);
   await holder.close();
