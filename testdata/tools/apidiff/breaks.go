@@ -45,7 +45,11 @@ func (m *module) packageBreaks(file txtar.File) (breaks []string) {
 	if old, err = moved.follow(&config, now.Path(), fset, source); err != nil {
 		return append(breaks, err.Error())
 	}
-	breaks = append(breaks, incompatible(old, now)...)
+	for _, b := range incompatible(old, now) {
+		if moved[subject.FindString(b)] == nil { // those are compared already
+			breaks = append(breaks, b)
+		}
+	}
 	slices.Sort(breaks)
 	return breaks
 }
