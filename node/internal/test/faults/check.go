@@ -16,7 +16,7 @@ type Evidence struct {
 	Journals map[string][]JournalLine // by node, in the order of writing
 	Timings  Timings
 
-	WithoutReceipts bool // some nodes ask for none, so only the ack client proves that a message has arrived
+	WithoutReceipts bool // some nodes ask for none, or recipients may lose a backlog: only the ack client proves an arrival
 }
 
 // Violation describes a broken guarantee.
@@ -242,7 +242,7 @@ func checkDelivered(e *Evidence) []string {
 			out = append(out, fmt.Sprintf("%v from %s to %s was reported as delivered, but no owner journal confirms that", s.ID, s.From, s.To))
 		}
 		if !had[r] && (s.Ack == wire.AckClient || !e.WithoutReceipts) {
-			out = append(out, fmt.Sprintf("%v from %s to %s was reported as delivered, but the client never received the message", s.ID, s.From, s.To))
+			out = append(out, fmt.Sprintf("%v from %s to %s with ack %s was reported as delivered, but the client never received the message", s.ID, s.From, s.To, s.Ack))
 		}
 	}
 	return out

@@ -30,26 +30,29 @@ const (
 // holderFaults strike servers in Node.js that hold ids in slots, or their nodes. The usual checkers judge the
 // messages to those ids.
 func holderFaults() (all []Fault) {
-	add := func(name string, strike func(t *testing.T, h *holders, victim int)) {
+	// The history has a message once its handler begins. With the default ack, delivered only says that the holder has
+	// it, so a fault that ends ids may take their backlog with them.
+	add := func(name string, endsIDs bool, strike func(t *testing.T, h *holders, victim int)) {
 		all = append(all, Fault{
 			Name: "holders with slots: " + name, Skip: needsNodeJS, Options: Options{Timings: CalmTimings()},
-			story: func(t *testing.T, c *Cluster) int { return holdersStory(t, c, strike) },
+			story: func(t *testing.T, c *Cluster) int { return holdersStory(t, c, endsIDs, strike) },
 		})
 	}
-	add("kill -9 a holder", func(t *testing.T, h *holders, victim int) {
+	add("kill -9 a holder", true, func(t *testing.T, h *holders, victim int) {
 		h.running[victim].stop()
 		h.start(t, victim)
 	})
 	for _, d := range []time.Duration{time.Second, beyondSlotLease} {
-		add(fmt.Sprint("SIGSTOP a holder, ", d), func(t *testing.T, h *holders, victim int) { h.pause(t, victim, d) })
-		add(fmt.Sprint("a holder cut off, ", d), func(t *testing.T, h *holders, victim int) { h.cut(t, victim, d) })
+		endsIDs := d == beyondSlotLease
+		add(fmt.Sprint("SIGSTOP a holder, ", d), endsIDs, func(t *testing.T, h *holders, victim int) { h.pause(t, victim, d) })
+		add(fmt.Sprint("a holder cut off, ", d), endsIDs, func(t *testing.T, h *holders, victim int) { h.cut(t, victim, d) })
 	}
-	add("kill -9 a node", func(t *testing.T, h *holders, victim int) {
+	add("kill -9 a node", true, func(t *testing.T, h *holders, victim int) {
 		h.c.Nodes[victim].Kill(t)
 		h.awaitServed(t)
 		h.c.Nodes[victim].comeBack(t)
 	})
-	add("stop a node, start it again", func(t *testing.T, h *holders, victim int) { stopAndStart(h.c.Nodes[victim], t) })
+	add("stop a node, start it again", false, func(t *testing.T, h *holders, victim int) { stopAndStart(h.c.Nodes[victim], t) })
 	return all
 }
 
@@ -60,8 +63,8 @@ func needsNodeJS() string {
 	return ""
 }
 
-func holdersStory(t *testing.T, c *Cluster, strike func(*testing.T, *holders, int)) (operations int) {
-	w := c.Load(t, LoadOptions{Clients: 3, Calm: true, Pause: 200 * time.Millisecond})
+func holdersStory(t *testing.T, c *Cluster, endsIDs bool, strike func(*testing.T, *holders, int)) (operations int) {
+	w := c.Load(t, LoadOptions{Clients: 3, Calm: true, Pause: 200 * time.Millisecond, withoutReceipts: endsIDs})
 	h := &holders{c: c, sdks: map[holdOf]int{}}
 	for i := range holderIDs {
 		h.ids = append(h.ids, fmt.Sprint("user-", i), fmt.Sprint("room-", i))
@@ -200,6 +203,23 @@ func (h *holders) call(w *Workload, i int) {
 		for n := a.random.IntN(8); n >= 0 && a.loggedIn(true); n-- {
 			_ = a.post(to, wire.AckMode(a.random.IntN(3)), w.o.Timeout, func(client.Result) {}) // the history has its outcome
 		}
+	}
+	h.awaitBacklogs(a)
+}
+
+// awaitBacklogs returns when the handlers have had the earlier messages of a caller, which precede these.
+func (h *holders) awaitBacklogs(a *actor) {
+	if a.now == nil {
+		return
+	}
+	results := make(chan client.Result, len(h.ids))
+	for _, id := range h.ids {
+		if a.post(id, wire.AckClient, a.w.o.Timeout, func(r client.Result) { results <- r }) != nil {
+			results <- client.Result{}
+		}
+	}
+	for range h.ids {
+		<-results
 	}
 }
 

@@ -40,7 +40,7 @@ type LoadOptions struct {
 	club      bool          // with MQTT: clients try the rules of private groups
 
 	live            liveMode
-	withoutReceipts bool // some nodes are of a release that has none
+	withoutReceipts bool // see Evidence.WithoutReceipts
 
 	sparse bool // with Writers: about three messages per second, to one device of each reader
 
