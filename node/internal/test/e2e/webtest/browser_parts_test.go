@@ -41,8 +41,8 @@ func TestBrowserParts(t *testing.T) {
 	n := startAlone(t).Nodes[0]
 	s := workerStory{calls: make(chan modelCall, 100), workers: map[string]*exec.Cmd{}}
 	model := s.startModel(t)
-	// The page must also show the parts of a successor, which the example's repeat=False rules out.
-	const repeatingAgent = "import imroute; W = imroute.Worker; imroute.Worker = lambda *args, repeat: W(*args); import agent"
+	// The page must also show the parts of a successor, which a worker has only with repeat=True.
+	const repeatingAgent = "import imroute; W = imroute.Worker; imroute.Worker = lambda *args: W(*args, repeat=True); import agent"
 	for _, name := range []string{"w1", "w2", "w3"} { // one is killed for each version
 		env := testpython.WorkerEnv(name, model, []string{n.AdminAddr})
 		s.workers[name] = testpython.Example(t, "../../../../..", env, "-c", repeatingAgent)
