@@ -51,7 +51,7 @@ func redirect(quoted []byte) []byte {
 }
 
 // upgradeSteps takes the steps of the changelog that nearly every story needs: no time-out above 60 s.
-var upgradeSteps = strings.NewReplacer("Timeout: wait.Patience", "Timeout: wait.Patience / 3")
+var upgradeSteps = strings.NewReplacer("Timeout: wait.Patience", "Timeout: wait.Patience / 3", "timeout: PATIENCE", "timeout: 60_000")
 
 // workspace returns a folder with the tests of a release, as releasedModule.
 func workspace(t *testing.T, commit string) string {
@@ -61,14 +61,17 @@ func workspace(t *testing.T, commit string) string {
 	check(t, err)
 
 	check(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" {
+		if ext := filepath.Ext(path); err != nil || ext != ".go" && ext != ".mjs" {
 			return err
 		}
 		source, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(path, []byte(upgradeSteps.Replace(string(releasedImport.ReplaceAllFunc(source, redirect)))), 0o644)
+		if filepath.Ext(path) == ".go" {
+			source = releasedImport.ReplaceAllFunc(source, redirect)
+		}
+		return os.WriteFile(path, []byte(upgradeSteps.Replace(string(source))), 0o644)
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
 	check(t, os.Remove(filepath.Join(dir, "node/web/browser_hints_test.go"))) // no story; it sets an internal part of a node
