@@ -122,7 +122,7 @@ func (r *chatRoom) say(ctx context.Context, text string, timeout time.Duration) 
 	r.mu.Lock()
 	payload := r.encode(chatFrame{Type: "say", Text: text}, r.node, r.addr)
 	r.mu.Unlock()
-	return r.c.SendTo(ctx, client.ToGroup(r.group()), payload, client.WithTimeout(timeout))
+	return r.c.SendTo(ctx, client.ToGroup(r.group()), payload, withinLimit(timeout, payload))
 }
 
 // connected notes the node of this client, and announces a move.

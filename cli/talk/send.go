@@ -148,7 +148,7 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 		seq, _ := strconv.ParseUint(part[3], 10, 64) // 19 digits fit
 		refs = append(refs, client.Ref{Kind: map[string]wire.Kind{"user": wire.ToClient, "group": wire.ToGroup}[part[1]], To: part[2], Seq: seq})
 	}
-	opts := []client.SendOption{client.PassOn(refs...), client.WithAck(ack), client.WithTimeout(o.Timeout)}
+	opts := []client.SendOption{client.PassOn(refs...), client.WithAck(ack)}
 	if o.keep {
 		if opts = append(opts, client.KeepOnce(o.key)); o.As == "" {
 			return kit.Usage("", "--keep needs --as: whose conversation is this?")
@@ -181,7 +181,7 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 	// Normally the message's own timeout ends the wait first.
 	sending, cancelSending := context.WithTimeout(ctx, o.Timeout+time.Second)
 	defer cancelSending()
-	r, sendErr := c.SendTo(sending, to, payload, opts...)
+	r, sendErr := c.SendTo(sending, to, payload, append(opts, withinLimit(o.Timeout, payload))...)
 	if err := kit.Close(ctx, c); err != nil && ack == wire.AckNone && sendErr == nil {
 		return kit.Fail("unknown", "ask for an answer with --ack owner", "the message may not have been sent: %w", err)
 	}
@@ -189,6 +189,14 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 		return interruptedCall("message", "the message may have arrived, or may still arrive")
 	}
 	return o.show(r, sendErr)
+}
+
+// withinLimit gives a message as much of --timeout as it may have. That flag also limits the login, so more is no error.
+func withinLimit(timeout time.Duration, payload []byte) client.SendOption {
+	if len(payload) <= wire.SlowUpload {
+		timeout = min(timeout, wire.MaxTimeout)
+	}
+	return client.WithTimeout(timeout)
 }
 
 // interruptedCall is the error of a call that Ctrl-C interrupted.

@@ -40,7 +40,7 @@ func (o *sendOptions) streamInput(ctx context.Context, to client.Address, text s
 
 // copyInput returns the number of the message. After an error, that is left to end as incomplete.
 func (o *sendOptions) copyInput(ctx context.Context, c *client.Client, to client.Address, opts []client.SendOption) (uint64, error) {
-	s, err := c.Stream(ctx, to, opts...)
+	s, err := c.Stream(ctx, to, append(opts, withinLimit(o.Timeout, nil))...)
 	if err != nil {
 		return 0, err
 	}
