@@ -64,6 +64,15 @@ type Event struct {
 	Publish *admin.PublishedMessage `json:"publish,omitempty"`
 }
 
+// Login describes the client in a request of the login webhook, as {"login":…}, and of the friends webhook, as
+// {"friends_of":…}.
+type Login struct {
+	Client string `json:"client"`
+	Tenant string `json:"tenant"`
+	User   string `json:"user"` // Client without its device
+	Node   string `json:"node"` // that the client connects to
+}
+
 // SignatureHeader carries "t=UNIX,v1=HEX": the second of sending, and the HMAC-SHA256 of that
 // number, a dot and the body, under the secret.
 const SignatureHeader = "Imroute-Signature"

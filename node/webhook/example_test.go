@@ -25,7 +25,7 @@ func ExampleVerify() {
 			err = json.Unmarshal(body, &batch)
 		}
 		if err != nil {
-			http.Error(w, err.Error(), http.StatusForbidden)
+			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}
 		for _, e := range batch.Events {

@@ -15,7 +15,6 @@ go.txt:
   "./node/webhook: ErrGivenUp: removed": "has only what a receiver needs"
   "./node/webhook: Friends: removed": "has only what a receiver needs"
   "./node/webhook: Lately: removed": "has only what a receiver needs"
-  "./node/webhook: Login: removed": "has only what a receiver needs"
   "./node/webhook: Message: removed": "has only what a receiver needs"
   "./node/webhook: New: removed": "has only what a receiver needs"
   "./node/webhook: NewAsker: removed": "has only what a receiver needs"

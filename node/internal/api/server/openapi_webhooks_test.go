@@ -13,12 +13,11 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/hooks/sender"
 	"imroute/node/webhook"
 )
 
 // webhookSources have the comments that describe the bodies of webhooks.
-var webhookSources = []string{"../../../auth/grants.go", "../../../webhook/event.go", "../../hooks/sender/events.go", "../../hooks/sender/ask.go", "openapi_webhooks_test.go"}
+var webhookSources = []string{"../../../auth/grants.go", "../../../webhook/event.go", "../../hooks/sender/events.go", "openapi_webhooks_test.go"}
 
 // The names and comments of the following types appear in openapi.yaml. Some repeat a type that
 // another package does not export, and TestOpenAPIWebhookFields compares them with it.
@@ -37,7 +36,7 @@ type (
 	// PendingLogin describes a client that logs in. With a password, client is only the id that it asks
 	// for, and tenant and user are empty.
 	pendingLogin struct {
-		sender.Login
+		webhook.Login
 		UserName    string  `json:"username,omitempty"`     // of an MQTT client that logs in with a password
 		Password    *string `json:"password,omitempty"`     // for the back end to check
 		PasswordB64 []byte  `json:"password_b64,omitempty"` // in place of password, if that is not UTF-8
@@ -55,7 +54,7 @@ type (
 		Of friendsOf `json:"friends_of"`
 	}
 	// FriendsOf names a client. Its node is empty.
-	friendsOf struct{ sender.Login }
+	friendsOf struct{ webhook.Login }
 	// FriendsHookAnswer names the friends of a client.
 	friendsHookAnswer struct {
 		Friends []string `json:"friends"` // client ids

@@ -15,6 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/base/quota"
+	"imroute/node/webhook"
 )
 
 // Asker asks a back end questions. Each is one signed POST, which is not repeated. Several
@@ -180,14 +181,6 @@ func (a *Asker) Close() {
 	}
 }
 
-// Login describes a client that logs in.
-type Login struct {
-	Client string `json:"client"`
-	Tenant string `json:"tenant"`
-	User   string `json:"user"` // Client without its device
-	Node   string `json:"node"` // that the client connects to
-}
-
 // allowed reads one member of the answer to a login.
 func allowed(to *auth.Lists, name string, value json.RawMessage) error {
 	known, err := to.Read(name, value)
@@ -211,7 +204,7 @@ func unknown(name, want string) error {
 // Allowed asks what a client may do.
 func (a *Asker) Allowed(ctx context.Context, client wire.ClientID, node string) (lists auth.Lists, err error) {
 	err = a.Ask(ctx, struct {
-		Login Login `json:"login"`
-	}{Login{Client: client.ID, Tenant: client.Tenant, User: client.User(), Node: node}}, func(name string, value json.RawMessage) error { return allowed(&lists, name, value) })
+		Login webhook.Login `json:"login"`
+	}{webhook.Login{Client: client.ID, Tenant: client.Tenant, User: client.User(), Node: node}}, func(name string, value json.RawMessage) error { return allowed(&lists, name, value) })
 	return lists, err
 }

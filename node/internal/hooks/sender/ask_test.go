@@ -165,7 +165,7 @@ func TestFriendsCache(t *testing.T) {
 	url := backEnd(t, func(q string) (int, string) {
 		asked.Add(1)
 		var of struct {
-			Of Login `json:"friends_of"`
+			Of webhook.Login `json:"friends_of"`
 		}
 		if err := json.Unmarshal([]byte(q), &of); err != nil || of.Of.User == "" {
 			t.Errorf("%s: %v", q, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/webhook"
 )
 
 // Friends asks a back end for the friends of a client. It is a source for the node's list
@@ -46,8 +47,8 @@ func (f *Friends) Friends(ctx context.Context, client wire.ClientID) ([]string, 
 	}
 	var friends []string // nil: no answer
 	err := f.asker.Ask(ctx, struct {
-		Of Login `json:"friends_of"`
-	}{Login{Client: client.ID, Tenant: client.Tenant, User: client.User()}}, func(name string, value json.RawMessage) (err error) {
+		Of webhook.Login `json:"friends_of"`
+	}{webhook.Login{Client: client.ID, Tenant: client.Tenant, User: client.User()}}, func(name string, value json.RawMessage) (err error) {
 		if name != "friends" {
 			return unknown(name, `{"friends":[…]}`)
 		}

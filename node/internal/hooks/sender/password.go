@@ -8,12 +8,13 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/webhook"
 )
 
 // passwordLogin describes a client that logs in with a password. Only the back end can say who it
 // is, so Client is just what it asks for, and Tenant and User are empty.
 type passwordLogin struct {
-	Login
+	webhook.Login
 	UserName string `json:"username"`
 
 	// A password is in base64 if it is not UTF-8. JSON would make different ones the same.
@@ -27,7 +28,7 @@ type passwordLogin struct {
 // The id is empty if the answer names none. Then the back end has not looked at the password, and
 // the caller must refuse the login. The status 401 is a *Denied here, because it means a wrong password.
 func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, node string) (id wire.ClientID, lists auth.Lists, err error) {
-	login := passwordLogin{Login: Login{Client: clientID, Node: node}, UserName: userName, Password: &password}
+	login := passwordLogin{Login: webhook.Login{Client: clientID, Node: node}, UserName: userName, Password: &password}
 	if !utf8.ValidString(password) {
 		login.Password, login.PasswordB64 = nil, []byte(password)
 	}

@@ -15,7 +15,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
-	"imroute/node/internal/hooks/sender"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/webhook"
 )
@@ -30,8 +29,8 @@ func newAsked(t *testing.T, c *testcluster.Cluster, down *atomic.Bool) (url stri
 			err = webhook.Verify(testcluster.HookSecret, r.Header.Get(webhook.SignatureHeader), raw, time.Now(), time.Minute)
 		}
 		var q struct {
-			Login *sender.Login `json:"login"`
-			Of    *sender.Login `json:"friends_of"`
+			Login *webhook.Login `json:"login"`
+			Of    *webhook.Login `json:"friends_of"`
 		}
 		if err == nil {
 			err = json.Unmarshal(raw, &q)
