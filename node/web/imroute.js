@@ -1219,13 +1219,22 @@ class Memberships {
     return this.#all?.get(name);
   }
 
-  /** @param {string} group */
-  async join(group) {
+  /**
+   * @param {string} group
+   * @param {AbortSignal} [signal] ends only the wait
+   */
+  async join(group, signal) {
     checkTo("group", group);
     this.#core.checkAlive();
     if (!this.get(group) && this.size >= MAX_GROUPS) throw new ImrouteError(codes.refused, `a client may be in ${MAX_GROUPS} groups at most`);
     const m = this.want(group);
-    if (!m.member) await this.joined(m);
+    if (m.member) return;
+    const done = withResolvers();
+    const abort = () => done.reject(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort);
+    this.joined(m).then(done.resolve, done.reject);
+    await done.promise.finally(() => signal?.removeEventListener("abort", abort));
   }
 
   /** @param {string} group */
@@ -9098,7 +9107,7 @@ class Client {
 
   async joinForGood(group, options) {
     await this.#core.stored.changeMembership("join", group, options);
-    if (!this.#core.stored.syncs) await this.join(group); // no sync puts the next session into the group
+    if (!this.#core.stored.syncs) await this.#core.groups.join(group, options?.signal); // no sync puts the next session into the group
   }
 
   async leaveForGood(group, options) {

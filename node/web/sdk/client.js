@@ -199,7 +199,7 @@ export class Client {
 
   async joinForGood(group, options) {
     await this.#core.stored.changeMembership("join", group, options);
-    if (!this.#core.stored.syncs) await this.join(group); // no sync puts the next session into the group
+    if (!this.#core.stored.syncs) await this.#core.groups.join(group, options?.signal); // no sync puts the next session into the group
   }
 
   async leaveForGood(group, options) {

@@ -1895,6 +1895,21 @@ const tests = {
     equal([no.error?.reason, yes.settled && !yes.error, open.error?.reason], ["forbidden", true, "bye"]);
   },
 
+  async "without sync, the signal of joinForGood also ends the wait for the session's own join"(m, w) {
+    const c = await w.up(m);
+    const call = new AbortController();
+    const joined = outcome(c.joinForGood("lobby", { signal: call.signal }));
+    w.last.say({ type: "result", id: w.last.take("join").id, code: m.codes.joined });
+    await w.clock.settle();
+    w.last.drop();
+    call.abort();
+    await w.clock.advance(1);
+    equal(joined.error?.reason, "timeout");
+    w.last.accept();
+    await w.clock.settle();
+    equal(w.last.take("login").groups, ["lobby"]);
+  },
+
   async "a token is renewed before it expires, also from a source that caches or fails"(m, w) {
     const answers = ["first", "first", new Error("the issuer is away"), "second"];
     const tokenSource = () => {
