@@ -6,6 +6,8 @@ import re
 import ssl
 from pathlib import Path
 
+_UTF16_MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+
 
 def as_text(content: str | bytes, name: str) -> str:
     """Returns the text without byte order marks, and with a line feed as the line end.
@@ -14,7 +16,7 @@ def as_text(content: str | bytes, name: str) -> str:
     ValueError that begins with `name`.
     """
     if isinstance(content, bytes):
-        is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        is_utf16 = content.startswith(_UTF16_MARKS)
         encoding = "UTF-16" if is_utf16 else "UTF-8"
         try:
             content = content.decode(encoding)
@@ -34,8 +36,12 @@ def trusting(ca: str | os.PathLike[str] | None) -> ssl.SSLContext:
     if not ca:
         return ssl.create_default_context()
     try:
+        content = Path(ca).read_bytes()
+        text = as_text(content, str(ca))
+        if not any(mark in content for mark in (codecs.BOM_UTF8, *_UTF16_MARKS)):
+            return ssl.create_default_context(cafile=ca)  # cadata skips a TRUSTED CERTIFICATE
         # cadata must be ASCII, which comments need not be. If empty, it means the system's list.
-        pem = as_text(Path(ca).read_bytes(), str(ca)).encode("ascii", "backslashreplace").decode()
+        pem = text.encode("ascii", "backslashreplace").decode()
         return ssl.create_default_context(cadata=pem + "\n")
     except OSError as error:
         error.add_note(f"ca is {ca}: want a file with certificates in PEM")

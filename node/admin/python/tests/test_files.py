@@ -35,6 +35,13 @@ def test_joined_authorities(encoding: str, mark: str, tmp_path: Path) -> None:
         trusting(file)
 
 
+def test_authority_in_openssls_trusted_form(tmp_path: Path) -> None:
+    der = trusting(certifi.where()).get_ca_certs(binary_form=True)[0]
+    file = tmp_path / "ca.crt"
+    file.write_text(ssl.DER_cert_to_PEM_cert(der).replace("CERTIFICATE", "TRUSTED CERTIFICATE"))
+    assert trusting(file).get_ca_certs(binary_form=True) == [der]
+
+
 @pytest.mark.parametrize(
     ("content", "why"),
     [
