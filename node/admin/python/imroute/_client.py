@@ -223,7 +223,14 @@ class AsyncClient:
         """Returns a room's settings, or the defaults if it has none."""
         call = Call("GET", f"/v1/groups/{segment(name)}", self._tenant, check=_check_room)
         raw = await self._nodes.do(call)
-        return Room(name, raw["access"], raw["history"], raw["announcements"], raw.get("data"))
+        return Room(
+            name,
+            raw["access"],
+            raw["history"],
+            raw["announcements"],
+            raw.get("data"),
+            raw.get("grants", False),
+        )
 
     async def set_room(
         self,

@@ -162,13 +162,18 @@ class Summary:
 
 @dataclass(frozen=True)
 class Room:
-    """The settings of a room."""
+    """The settings of a room.
+
+    With `grants`, no setting for its access applies. Beside its members, it then admits servers and
+    whom a token, the join hook or an ACL file allows.
+    """
 
     name: str
     access: Literal["open", "members"]
     history: Literal["joined", "all"]
     announcements: bool
     data: Any
+    grants: bool = False
 
 
 @dataclass(frozen=True)

@@ -117,6 +117,11 @@ def test_room(client, name):
     assert client.room(name).data is None
 
 
+def test_room_without_a_setting_admits_grants(client):
+    room = client.room("new")
+    assert (room.access, room.grants) == ("members", True)
+
+
 def test_pages(client, monkeypatch):
     monkeypatch.setattr("imroute._client._PAGE", 2)
     names = list("abcde")
