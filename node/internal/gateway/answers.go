@@ -33,77 +33,11 @@ func (s *Session) controlLocked(f *wire.Frame) {
 // frames are reused, because encoding would put a new one on the heap for each message.
 var frames = sync.Pool{New: func() any { return new(wire.Frame) }}
 
-// openMost limits the bytes of messages of one client that wait for their outcome. Without it, one
-// client could use up the room of all. A tenant with limits gets twice as much on each node.
-const (
-	openMost = 16 << 20
-	openCost = 256 // bytes that a message takes in addition to its payload
-
-	// All calls of a Go program share one session. Its SDK gives what is beyond openMost only to recipients with
-	// few open messages, so that a slow one holds up nobody else. The SDK stops at twice openMost. The node
-	// allows more than that, because openCost is higher than what the SDK counts for a message.
-	openTimesForProgram = 3
-)
-
-// underWay are the messages with one id that wait for their outcome. Usually there is one.
-type underWay struct {
-	bytes    int
-	messages int32
-	request  bool // the frame is no message, but waits like one
-}
-
-// mayWait notes that a message waits for its outcome. It returns false if too many do, and the
-// client has been told.
-func (s *Session) mayWait(f *wire.Frame) bool {
-	if f.Ack == wire.AckNone && s.openBytes.Load() == 0 {
-		return true
-	}
-	size := len(f.Payload) + len(f.Data) + wire.RefBytes(f.Refs) + openCost
-	s.mu.Lock()
-	now, again := s.open[f.ID]
-	if f.Ack == wire.AckNone && !again {
-		s.mu.Unlock()
-		return true
-	}
-	most := s.role.mostOpen
-	may := s.openBytes.Load()+int64(size) <= most && (s.tenant == nil || s.tenant.open.Load() <= 2*most)
-	if may {
-		if s.open == nil {
-			s.open = map[uint64]underWay{}
-		}
-		s.open[f.ID] = underWay{now.bytes + size, now.messages + 1, f.Type != wire.TypeSend}
-		s.waits(size)
-	}
-	s.mu.Unlock()
-	if !may {
-		s.refuse(f, wire.Frame{Code: wire.Overloaded, Text: "too many messages of this client wait for their outcome"})
-	}
-	return may
-}
-
-func (s *Session) waits(size int) {
-	s.openBytes.Add(int64(size))
-	if s.tenant != nil {
-		s.tenant.open.Add(int64(size))
-	}
-}
-
 // Ended tells the client how its message with that counter ended.
 func (s *Session) Ended(counter uint64, o wire.Outcome) {
 	what := refusal.Message
-	if s.openBytes.Load() > 0 {
-		s.mu.Lock()
-		now := s.open[counter]
-		if now.request {
-			what = refusal.Request
-		}
-		if now.messages--; now.messages > 0 {
-			s.open[counter] = now
-		} else if now.messages == 0 {
-			delete(s.open, counter)
-			s.waits(-now.bytes)
-		}
-		s.mu.Unlock()
+	if s.stopWaiting(counter).request {
+		what = refusal.Request
 	}
 	if streams := s.streams.Load(); streams != nil {
 		streams.Answered(counter, &o)

@@ -31,9 +31,10 @@ type dedupe struct {
 type peer struct {
 	generation int // of dedupe.peers, when that returned the peer last
 	instance   uint64
-	last       uint64 // highest counter accepted
-	lost       uint64 // highest counter whose result is forgotten
-	seen       []seen // by rising counter
+	last       uint64  // highest counter accepted
+	lost       uint64  // highest counter whose result is forgotten
+	seen       []seen  // by rising counter
+	one        [1]seen // the memory of seen, until a second message comes
 }
 
 // seen is an accepted message.
@@ -148,6 +149,7 @@ func (d *dedupe) passed(known *peer, instance, counter uint64) {
 func (d *dedupe) know(known *peer, instance uint64) *peer {
 	if known == nil {
 		known = &peer{instance: instance}
+		known.seen = known.one[:0]
 		d.peers.Put(instance, known)
 		known.generation = d.peers.Generation
 	}

@@ -109,7 +109,7 @@ type Session struct {
 	borrowed    int           // bytes taken from the reserve
 	unacked     map[wire.MessageID]*awaited
 	unconfirmed unconfirmed
-	open        map[uint64]underWay // by counter
+	open        openMessages
 	dedupe      dedupe
 	latest      latest
 	handover    handoverState

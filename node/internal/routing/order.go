@@ -14,13 +14,15 @@ import (
 // Order keeps the messages of one session in order while their recipients move between nodes. A
 // later message must not overtake an earlier one whose outcome on the old path is unknown.
 //
+// Invariant: it knows each recipient whose path is not resolved. The others are only a cache. So a session that waits
+// for each outcome needs one record, however many recipients it has.
+//
 // An Order belongs to the session's read goroutine. The zero value is ready.
 type Order struct {
-	recipients map[string]*recipient
-	// the last result of find, because one message needs it several times
-	last    *recipient
-	limit   int              // number of recipients before the resolved ones are removed
-	devices []raftfsm.Device // scratch memory of sendToUser
+	newest     *recipient            // the one that was added last
+	recipients map[string]*recipient // those that were not resolved when the next one was added
+	last       *recipient            // the last result of find, because one message needs it several times
+	limit      int                   // number of recipients before the resolved ones are removed
 }
 
 // recipient is an Order's knowledge of one recipient.
@@ -68,7 +70,10 @@ func (o *Order) find(id string) *recipient {
 	if o.last != nil && o.last.id == id {
 		return o.last
 	}
-	rec := o.recipients[id]
+	rec := o.newest
+	if rec != nil && rec.id != id {
+		rec = o.recipients[id]
+	}
 	if rec != nil {
 		o.last = rec
 	}
@@ -123,14 +128,7 @@ func (o *Order) use(r *Router, rec *recipient, id string, route *raftfsm.Route) 
 		return nil
 	}
 	if rec == nil {
-		if o.recipients == nil {
-			o.recipients, o.limit = map[string]*recipient{}, minKept
-		} else if len(o.recipients) >= o.limit {
-			o.forget(r)
-		}
-		rec = &recipient{id: strings.Clone(id)}
-		o.recipients[rec.id] = rec
-		o.last = rec
+		rec = o.add(r, id)
 	}
 	if rec.path.epoch != route.Epoch {
 		rec.path = path{epoch: route.Epoch, node: route.Node, inc: route.Incarnation}
@@ -139,10 +137,32 @@ func (o *Order) use(r *Router, rec *recipient, id string, route *raftfsm.Route) 
 	return rec
 }
 
+// add returns the record of a new recipient. That replaces the newest one, unless its path is unresolved.
+func (o *Order) add(r *Router, id string) *recipient {
+	if o.newest != nil && !o.newest.path.resolved(r) {
+		o.keep(r, o.newest)
+		o.newest = nil
+	}
+	if o.newest == nil {
+		o.newest = new(recipient)
+	}
+	*o.newest = recipient{id: strings.Clone(id)}
+	o.last = o.newest
+	return o.newest
+}
+
+func (o *Order) keep(r *Router, rec *recipient) {
+	if o.recipients == nil {
+		o.recipients, o.limit = map[string]*recipient{}, minKept
+	} else if len(o.recipients) >= o.limit {
+		o.forget(r)
+	}
+	o.recipients[rec.id] = rec
+}
+
 // forget removes the recipients without unresolved messages. A later message adds such a recipient
 // again.
 func (o *Order) forget(r *Router) {
-	o.last = nil
 	for id, rec := range o.recipients {
 		if rec.path.resolved(r) {
 			delete(o.recipients, id)
@@ -176,7 +196,7 @@ func (rec *recipient) sent(m *wire.Forward, l *lane.Session, seq uint64) {
 		return
 	}
 	if rec.path.lane, rec.path.seq = l, seq; l != nil && rec.path.pair.to == "" {
-		rec.path.pair = ownPair(m)
+		rec.path.pair = pair{m.Instance, strings.Clone(m.Tenant), rec.id}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,14 +38,11 @@ func (r *Router) sendToUser(s Sender, o *Order, m *wire.Forward, timeout time.Du
 			return
 		}
 	}
-	var devices []raftfsm.Device
-	if o != nil {
-		devices = o.devices[:0]
-	}
-	devices = allowed(s, r.devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, devices))
-	if o != nil {
-		o.devices = devices
-	}
+	list := deviceLists.Get().(*[]raftfsm.Device)
+	defer deviceLists.Put(list)
+	*list = r.devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, (*list)[:0])
+	defer clear(*list) // the ids share m's memory
+	devices := allowed(s, *list)
 	if len(devices) > 1 || len(devices) == 1 && (user && devices[0].Epoch != 0 || devices[0].ID != "") {
 		r.sendToDevices(s, o, m, timeout, devices, m.Ack != wire.AckNone)
 		return
@@ -54,6 +52,9 @@ func (r *Router) sendToUser(s Sender, o *Order, m *wire.Forward, timeout time.Du
 		rec.single = applied + 1
 	}
 }
+
+// deviceLists are the scratch memory of sendToUser.
+var deviceLists = sync.Pool{New: func() any { return new([]raftfsm.Device) }}
 
 // userMessage is a message to several devices of one user. It counts as delivered if any device got
 // it.

@@ -18,10 +18,10 @@ const (
 	typeLogin, typeWelcome, typeSend, typeDeliver, typeAck, typeResult = 1, 2, 4, 5, 6, 7
 	typeWaiting, typeKick, typeBye, typeSlot                           = 3, 10, 12, 45
 
-	keyClient, keyInstance, keyAttempt, keyVersion, keyIfFree, keySlots = 1, 5, 6, 18, 32, 120
+	keyClient, keyInstance, keyAttempt, keyVersion, keyIfFree, keySlots, keyReceipts = 1, 5, 6, 18, 32, 120, 134
 
 	flagInstance, flagCode = 1, 8
-	ackClient              = 2
+	ackOwner               = 1
 	emptyMap               = 0xa0
 	codeDelivered          = 1
 	idEnd                  = 15 // of the fixed header; the numbers of the flags follow
@@ -62,12 +62,12 @@ type login struct {
 	flag     byte // the key of a field that is true, or 0
 }
 
-// frame writes a CBOR map.
+// frame writes a CBOR map. Like the SDKs, it offers receipts.
 func (l login) frame() []byte {
 	const mapOf, textOf, byteFollows, eightBytesFollow = 0xa0, 0x60, 0x18, 0x1b
-	f := append([]byte{typeLogin, mapOf + 4, keyClient, textOf + byte(len(l.id))}, l.id...)
+	f := append([]byte{typeLogin, mapOf + 5, keyClient, textOf + byte(len(l.id))}, l.id...)
 	f = binary.BigEndian.AppendUint64(append(f, keyInstance, eightBytesFollow), l.instance|1<<63)
-	f = append(f, keyAttempt, l.attempt, keyVersion, 1)
+	f = append(f, keyAttempt, l.attempt, keyVersion, 1, byteFollows, keyReceipts, 1)
 	if l.flag != 0 {
 		f[1]++
 		f = append(f, byteFollows, l.flag, 1)
@@ -82,7 +82,7 @@ type holding struct {
 	attempt       byte   // 1, and one more for each reconnect
 }
 
-// holder is a connection with a slot for each id of one server. It acknowledges every message. Like the client of
+// holder is a connection with a slot for each id of one server. It sends a receipt for every message. Like the client of
 // NATS, it has one reader, and one writer that takes all frames that have gathered.
 type holder struct {
 	*client
@@ -152,10 +152,10 @@ func (c *client) readWelcomes(count int) error {
 	return nil
 }
 
-// send sends a message as a random id, and waits until its recipient has acknowledged it.
+// send sends a message as a random id, and waits for its recipient's receipt.
 func (h *holder) send(ctx context.Context, to string, payload []byte) error {
 	result := make(chan uint16, 1)
-	f := append(make([]byte, 0, idEnd+len(to)+len(payload)), typeSend, 0, ackClient, 0, byte(len(to)), 0, 0)
+	f := append(make([]byte, 0, idEnd+len(to)+len(payload)), typeSend, 0, ackOwner, 0, byte(len(to)), 0, 0)
 	h.mu.Lock()
 	h.counter++
 	h.results[h.counter] = result

@@ -18,11 +18,11 @@ const (
 	holdersSize   = 128
 )
 
-// holdersRow measures acknowledged messages between the ids of two servers. Each has one connection, to a node
+// holdersRow measures the default send between the ids of two servers. Each has one connection, to a node
 // of its own: with a slot for each id, or with a subscription.
 func holdersRow() row {
 	return row{
-		name: fmt.Sprintf("two holders with %s ids each, %s acknowledged messages at a time", thousands(*heldIDs), thousands(holdersWindow)), peerName: "NATS",
+		name: fmt.Sprintf("two holders with %s ids each, %s default sends at a time", thousands(*heldIDs), thousands(holdersWindow)), peerName: "NATS",
 		ours: measureHolders, peer: measureSubscribers,
 	}
 }

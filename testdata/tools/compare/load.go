@@ -91,7 +91,7 @@ func (r *run) prepare() error {
 		return r.group()
 	case r.ack == "stored":
 		return r.writers()
-	case r.ack == "client":
+	case r.ack == "owner", r.ack == "client":
 		return r.requesters()
 	}
 	return r.publishers()

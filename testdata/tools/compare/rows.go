@@ -10,7 +10,7 @@ import (
 // work is a load that both systems can carry. Its fields are flags of "imctl bench send", or with
 // members of "imctl bench group".
 type work struct {
-	ack                                string // none; client: NATS requests; stored: puts into JetStream
+	ack                                string // none; owner and client: NATS requests; stored: puts into JetStream
 	transport                          string
 	onlyJSON                           bool
 	pairs, members, size, window, rate int
@@ -18,13 +18,14 @@ type work struct {
 }
 
 var works = []work{
+	{ack: "owner", transport: "tcp", pairs: 100, size: 128, window: 1, set: setLone},
 	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327, set: setLone},
 	{ack: "none", transport: "ws", onlyJSON: true, pairs: 100, size: 128, window: 327},
 	{ack: "client", transport: "ws", pairs: 100, size: 128, window: 1},
 	{ack: "none", transport: "ws", members: 1000, size: 128, window: 32, set: setLone},
 	{ack: "none", transport: "ws", onlyJSON: true, members: 1000, size: 128, window: 32},
 	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327},
-	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1, set: setLone},
+	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1},
 	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1, set: setLone},
 	{ack: "none", transport: "tcp", pairs: 100, size: 1024, window: 64},
 	{ack: "none", transport: "tcp", pairs: 20, size: 16384, window: 32},

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -13,33 +14,33 @@ import (
 // DefaultTimeout applies to a message whose sender sets no time-out.
 const DefaultTimeout = 5 * time.Second
 
+// forwards are reused by all sessions, so they stay in the processor's cache. The router keeps no reference to one.
+var forwards = sync.Pool{New: func() any { return new(wire.Forward) }}
+
 func (c *Clients) Send(s *gateway.Session, f *wire.Frame) {
-	a := stateOf(s)
-	if a.m == nil {
-		a.m = new(wire.Forward)
-	}
-	// Only the session's read goroutine uses a.m. The router keeps no reference to it.
-	*a.m = wire.Forward{
+	a, m := stateOf(s), forwards.Get().(*wire.Forward)
+	*m = wire.Forward{
 		Tenant: s.Client().Tenant, To: f.To, From: s.Client().ID, Instance: a.sender, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Kind: f.Kind,
 		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace, Props: f.Props, Open: f.Open != 0,
 	}
 	if f.Request|f.Once != 0 {
-		a.m.Terms = &wire.Terms{Once: f.Once != 0, Request: f.Request != 0}
+		m.Terms = &wire.Terms{Once: f.Once != 0, Request: f.Request != 0}
 	}
-	c.send(s, a, f)
-	*a.m = wire.Forward{} // frees the memory that it shared with f
+	c.send(s, a, m, f)
+	*m = wire.Forward{} // frees the memory that it shared with f
+	forwards.Put(m)
 }
 
 func (c *Clients) ScreensMessages(s *gateway.Session) bool {
 	return c.Policy.ScreensMessages(s, wire.ToClient)
 }
 
-// send sends a.m, which is the message in f.
-func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
+// send sends m, which is the message in f.
+func (c *Clients) send(s *gateway.Session, a *state, m *wire.Forward, f *wire.Frame) {
 	now := clock.Now()
 	left, in := wire.TimeLeft(f.TimeoutMS, int64(now/time.Millisecond))
 	if !in { // it waited in the network, or in this node while that stood still
-		c.Router.Refuse(s, a.m, wire.Errorf(wire.Timeout, "the message arrived after its time-out"))
+		c.Router.Refuse(s, m, wire.Errorf(wire.Timeout, "the message arrived after its time-out"))
 		return
 	}
 	timeout := min(time.Duration(left)*time.Millisecond, wire.MaxTimeout) // the rest was for the upload
@@ -49,27 +50,27 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 	deadline := now + timeout
 	if !c.owns(a, now) {
 		if timeout = c.awaitLease(s, a, timeout); timeout <= 0 {
-			c.Router.Refuse(s, a.m, ErrNoLease)
+			c.Router.Refuse(s, m, ErrNoLease)
 			return
 		}
 	}
-	m := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs, Streamed: f.Open != 0}
+	asked := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs, Streamed: f.Open != 0}
 	if f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient {
-		m.Answer = a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
+		asked.Answer = a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
 	}
 	check := groupCheck{s: s, a: a, group: f.To}
-	why := c.Policy.MaySend(c.ctx, s, m, check.joined)
+	why := c.Policy.MaySend(c.ctx, s, asked, check.joined)
 	if why == nil && check.waited {
 		why = c.afterWait(&check, deadline)
 	}
 	if why != nil {
-		c.Router.Refuse(s, a.m, why)
+		c.Router.Refuse(s, m, why)
 		return
 	}
 	if f.Keep != 0 {
-		a.m.From, a.m.Terms = senderOf(s, f).ID, wire.TermsOf(f)
+		m.From, m.Terms = senderOf(s, f).ID, wire.TermsOf(f)
 		id := storedID(s, a.sender, f)
-		c.Coordinator.Send(c.Router.FollowStored(s, a.m, id), a.m, id, f.Refs, timeout)
+		c.Coordinator.Send(c.Router.FollowStored(s, m, id), m, id, f.Refs, timeout)
 		return
 	}
 	var from routing.Sender = s
@@ -77,9 +78,9 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 	case f.Kind == wire.ToGroup && !a.member.Has(groupOf(s, f.To)):
 		from = outsider{s}
 	case f.Kind == wire.ToService:
-		a.m.Instance = s.ID().Instance // see wire.MulticastSender
+		m.Instance = s.ID().Instance // see wire.MulticastSender
 	}
-	c.Router.Send(from, &a.order, a.m, timeout)
+	c.Router.Send(from, &a.order, m, timeout)
 }
 
 // groupCheck tells the policy whether a sender is in a group. If it is not, the policy may wait for

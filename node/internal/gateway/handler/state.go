@@ -3,7 +3,6 @@ package handler
 import (
 	"sync/atomic"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/hooks/admission"
@@ -43,7 +42,6 @@ type state struct {
 	// Owned by the session's read goroutine, or by the step of queue that runs. With MQTT, watcher
 	// belongs to the goroutine that changes subscriptions.
 	order   routing.Order
-	m       *wire.Forward     // reused for each message; nil until the first
 	watcher *presence.Watcher // nil until the client watches another client
 	queue   *admission.Queue  // nil until a frame waits for a hook
 
