@@ -70,7 +70,7 @@ func (sl *slot) wakeLocked() {
 		if own.closing {
 			return
 		}
-		if frame := sl.bundledHeadLocked(); frame != nil && s.ctl.empty() {
+		if frame := sl.bundledHeadLocked(); frame != nil && s.ctl.empty() && sl.follows <= sl.c.aheadTaken {
 			sl.c.bundler.joinLocked(frame, sl)
 		} else {
 			sl.c.ready = append(sl.c.ready, sl)
@@ -78,6 +78,29 @@ func (sl *slot) wakeLocked() {
 		own.out.wakeLocked()
 	}
 }
+
+// answerAtOnceLocked spares an idle slot a chunk and a turn for the result of a delivered message, which is the most
+// frequent frame. The results of all slots then share the connection's queue, unless that is long.
+//
+// Invariant: the slot's frames keep their order. Earlier answers are in a batch already, and follows holds later frames back.
+func (sl *slot) answerAtOnceLocked(f *wire.Frame) bool {
+	s, c := sl.s, sl.c
+	if f.Type != wire.TypeResult || f.Code != wire.Delivered || s.writing || !s.ctl.empty() {
+		return false
+	}
+	c.own.mu.Lock()
+	defer c.own.mu.Unlock()
+	if c.ahead.cost > largeChunk {
+		return false
+	}
+	f.Slot = sl.number
+	sl.credit -= int64(c.sayLocked(f)) * c.terms.creditPerByte
+	sl.followAheadLocked()
+	return true
+}
+
+// followAheadLocked makes the slot's next frames wait for all that are in carrier.ahead. It needs the lock of carrier.own.
+func (sl *slot) followAheadLocked() { sl.follows = sl.c.aheadTaken + len(sl.c.ahead.chunks) }
 
 func (sl *slot) unlockAndWrite(load) {
 	sl.wakeLocked()
@@ -131,7 +154,7 @@ func (sl *slot) finish() {
 // hasFramesLocked reports whether the writer has work for slots. Only the writer may call it, or anybody while
 // there is none.
 func (c *carrier) hasFramesLocked() bool {
-	return c != nil && (len(c.turn) > 0 || len(c.ready) > 0 || len(c.bundler.byAge) > 0 || !c.last.empty())
+	return c != nil && (len(c.turn) > 0 || len(c.ready) > 0 || len(c.bundler.byAge) > 0 || !c.ahead.empty())
 }
 
 // writeBatch writes one batch, if there is anything to write.
@@ -143,19 +166,19 @@ func (c *carrier) writeBatch() {
 		return
 	}
 	own.welcomed = true
-	last := c.last.take()
-	if last != nil {
-		c.last.cost -= last.cost()
-		c.answerBytes.Add(-int64(last.cost()))
-		c.lastTaken++
+	ahead := c.ahead.take()
+	if ahead != nil {
+		c.ahead.cost -= ahead.cost()
+		c.answerBytes.Add(-int64(ahead.cost()))
+		c.aheadTaken++
 	}
 	b := &batch{first: c.framesWritten, done: make(chan struct{}), writeClosed: own.writeClosed}
 	own.mu.Unlock()
 
 	b.chunk = newChunk(2 * largeChunk)
-	if last != nil {
-		b.buf, b.items = append(b.buf, last.buf...), append(b.items, last.items...)
-		last.release()
+	if ahead != nil {
+		b.buf, b.items = append(b.buf, ahead.buf...), append(b.items, ahead.items...)
+		ahead.release()
 	}
 	if len(c.turn) == 0 && c.bundler.share == 0 {
 		c.beginRound()
@@ -188,8 +211,8 @@ func (c *carrier) continueRound(b *batch) {
 	c.bundler.share += len(b.buf) - before
 }
 
-// beginRound gives the slots that are ready their turn. One that is newer than some frame in last waits for
-// that frame, which may be for the former slot with its number. So a flood of errors holds up only new slots.
+// beginRound gives the slots that are ready their turn. One that is newer than some frame in ahead waits for
+// that frame, which may be its own result, or for the former slot with its number. So a flood of errors holds up only new slots.
 func (c *carrier) beginRound() {
 	c.bundler.waking.Lock()
 	defer c.bundler.waking.Unlock()
@@ -198,7 +221,7 @@ func (c *carrier) beginRound() {
 	ready := c.ready
 	c.turn, c.ready = ready[:0], nil
 	for _, sl := range ready {
-		if sl.follows <= c.lastTaken {
+		if sl.follows <= c.aheadTaken {
 			c.turn = append(c.turn, sl)
 		} else {
 			c.ready = append(c.ready, sl)
@@ -322,14 +345,14 @@ func (sl *slot) placeLast(b *batch) {
 // addLastLocked queues the answers of a slot that has ended.
 func (c *carrier) addLastLocked(sl *slot, answers *chunk) {
 	const mostAdded = len(`,"slot":4294967295`)
-	to := c.last.room(len(answers.buf) + mostAdded*len(answers.items))
+	to := c.ahead.room(len(answers.buf) + mostAdded*len(answers.items))
 	before := to.cost()
 	start := 0
 	for _, it := range answers.items {
 		sl.appendFrame(to, answers.buf[start:it.end], nil)
 		start = it.end
 	}
-	c.last.cost += to.cost() - before
+	c.ahead.cost += to.cost() - before
 	c.answerBytes.Add(int64(to.cost() - before))
 }
 

@@ -54,17 +54,17 @@ type carrier struct {
 	framesWritten int64
 
 	// Guarded by own.mu.
-	slots     map[uint32]*slot
-	ready     []*slot // that have something to write, in order
-	last      queue   // the last frames of slots, and errors; they precede all frames of later slots
-	lastTaken int     // the chunks that the writer has taken from last
-	logins    []*slot // that wait for the gate
-	admitting bool    // a goroutine works through logins
-	leaving   bool    // the connection has been sent a goaway
-	sweeper   timer
-	lease     holderLease
-	kinds     map[string]*kind  // by prefix
-	starts    map[string]*start // by id
+	slots      map[uint32]*slot
+	ready      []*slot // that have something to write, in order
+	ahead      queue   // last frames of slots, errors, and results of idle slots: see slot.follows
+	aheadTaken int     // the chunks that the writer has taken from ahead
+	logins     []*slot // that wait for the gate
+	admitting  bool    // a goroutine works through logins
+	leaving    bool    // the connection has been sent a goaway
+	sweeper    timer
+	lease      holderLease
+	kinds      map[string]*kind  // by prefix
+	starts     map[string]*start // by id
 }
 
 // allowSlots makes s a carrier, if its login asks for that. The slots take their memory from room.
@@ -222,15 +222,16 @@ func (c *carrier) refuse(f *wire.Frame, why *wire.Error) {
 	c.sayLocked(&result)
 }
 
-// sayLocked queues a frame with its slot's number, ahead of all frames of later slots.
-func (c *carrier) sayLocked(f *wire.Frame) {
+// sayLocked queues a frame with its slot's number, ahead of all frames of later slots. It returns the frame's size.
+func (c *carrier) sayLocked(f *wire.Frame) (size int) {
 	if c.own.closing {
-		return
+		return 0
 	}
-	before := c.last.cost
-	_ = c.last.add(c.codec, f) // fails only for a type without a name
-	c.answerBytes.Add(int64(c.last.cost - before))
+	before := c.ahead.cost
+	_ = c.ahead.add(c.codec, f) // fails only for a type without a name
+	c.answerBytes.Add(int64(c.ahead.cost - before))
 	c.own.out.wakeLocked()
+	return c.ahead.cost - before - itemCost
 }
 
 // add begins a slot. The login waits in it as its first frame.
@@ -273,7 +274,7 @@ func (c *carrier) enter(sl *slot, login *wire.Frame, err error) *wire.Error {
 	opened := c.opens(login)
 	c.own.mu.Lock()
 	c.slots[sl.number], c.logins = sl, append(c.logins, sl)
-	sl.follows = c.lastTaken + len(c.last.chunks)
+	sl.followAheadLocked()
 	c.matchKindLocked(sl, opened)
 	closed = closed || c.own.closing
 	if !c.admitting {
@@ -353,7 +354,7 @@ func (c *carrier) end() {
 	own := c.own
 	own.mu.Lock()
 	c.sweeper.Stop()
-	for chunk := c.last.take(); chunk != nil; chunk = c.last.take() { // for flushFinal
+	for chunk := c.ahead.take(); chunk != nil; chunk = c.ahead.take() { // for flushFinal
 		own.ctl.push(chunk)
 	}
 	c.ready, c.turn = nil, nil

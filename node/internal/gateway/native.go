@@ -73,6 +73,10 @@ func (n *native) control(f *wire.Frame) bool {
 		s.Close(wire.SlowReader, "answers were not read in time")
 		return false
 	}
+	if s.out.answerAtOnceLocked(f) {
+		s.mu.Unlock()
+		return true
+	}
 	s.controlLocked(f)
 	switch {
 	case f.Type == wire.TypeResult, f.Type == wire.TypePong && s.g.tlsOf(s.conn.front) != nil:

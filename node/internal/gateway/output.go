@@ -37,6 +37,8 @@ type output interface {
 	recountLocked()
 	// chunkFor returns the chunk of q to which a frame of this size is to be appended.
 	chunkFor(q *queue, size int) *chunk
+	// answerAtOnceLocked reports whether it has queued a control frame outside Session.ctl. It may change f.
+	answerAtOnceLocked(f *wire.Frame) bool
 	// answersOvertake reports whether the answer to a request goes ahead of the messages that wait.
 	answersOvertake() bool
 

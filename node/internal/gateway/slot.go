@@ -59,7 +59,7 @@ type slot struct {
 	asleep       *wakeList // the last one that will wake it
 
 	// Guarded by the lock of carrier.own.
-	follows   int // the chunks of carrier.last that precede its frames, counted like carrier.lastTaken
+	follows   int // the chunks of carrier.ahead that precede its frames, counted like carrier.aheadTaken
 	kicked    bool
 	saidBye   bool
 	confirmed chan struct{} // see beforeFence; nil: nobody waits

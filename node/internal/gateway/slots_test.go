@@ -461,29 +461,69 @@ func TestHolderCountsAsItsSlots(t *testing.T) {
 	r.login(r.dial(), "late")
 }
 
-func TestErrorsHoldUpOnlyNewSlots(t *testing.T) {
-	const errors = 20_000
-	r := newRig(t, nil)
-	c := r.dial()
-	holder := r.loginHolder(c, 0)
-	bob := r.hold(c, slotLogin(1, "bob"))
-	wait.Until(t, "the writer to end", func() bool { // and the test takes its place
+// pauseWriter takes the place of a connection's writer, so that frames gather.
+func pauseWriter(t *testing.T, holder *Session) (resume func()) {
+	wait.Until(t, "the writer to end", func() bool {
 		holder.mu.Lock()
 		defer holder.mu.Unlock()
 		idle := !holder.writing
 		holder.writing = true
 		return idle
 	})
+	return func() {
+		holder.mu.Lock()
+		defer holder.mu.Unlock()
+		holder.writing = false
+		holder.out.wakeLocked()
+	}
+}
+
+// The results fill several chunks of the connection's queue, and then those of the slots.
+func TestResultsKeepTheirPlaceInTheirSlot(t *testing.T) {
+	const slots, results = 3, 2000
+	both(t, nil, func(t *testing.T, r *rig, dial func() client) {
+		c := dial()
+		holder := r.loginHolder(c, 0)
+		var held []*Session
+		for i := range slots {
+			held = append(held, r.hold(c, slotLogin(uint32(i+1), fmt.Sprint("user", i))))
+		}
+		resume := pauseWriter(t, holder)
+		for id := uint64(1); id <= results; id++ {
+			for i, s := range held {
+				code := wire.Delivered
+				if i > 0 && id == uint64(i*100) { // this one needs a turn
+					code = wire.Offline
+				}
+				s.Ended(id, wire.Outcome{Code: code})
+			}
+		}
+		resume()
+		last := map[uint32]uint64{}
+		for range slots * results {
+			var f wire.Frame
+			if err := c.recv(&f); err != nil || f.Type != wire.TypeResult || f.ID != last[f.Slot]+1 {
+				t.Fatalf("after result %d, slot %d got %v %d: %v", last[f.Slot], f.Slot, f.Type, f.ID, err)
+			}
+			last[f.Slot] = f.ID
+		}
+	})
+}
+
+func TestErrorsHoldUpOnlyNewSlots(t *testing.T) {
+	const errors = 20_000
+	r := newRig(t, nil)
+	c := r.dial()
+	holder := r.loginHolder(c, 0)
+	bob := r.hold(c, slotLogin(1, "bob"))
+	resume := pauseWriter(t, holder)
 	for range errors {
 		c.send(&wire.Frame{Type: wire.TypeCredit, Slot: 2, Credit: 1})
 	}
 	c.send(slotLogin(2, "carol"))
 	wait.Until(t, "carol's login", func() bool { return r.Count() == 3 })
 	accept(t, bob, message(1, wire.AckNone, "x"), nil)
-	holder.mu.Lock()
-	holder.writing = false
-	holder.out.wakeLocked()
-	holder.mu.Unlock()
+	resume()
 
 	at := map[wire.Type]int{}
 	for i := range errors + 2 {

@@ -33,6 +33,7 @@ func (*socket) hasRoomLocked(bool) bool                   { return true }
 func (*socket) reserveLocked(int, *wire.Shared)           {}
 func (*socket) recountLocked()                            {}
 func (*socket) chunkFor(q *queue, size int) *chunk        { return q.room(size) }
+func (*socket) answerAtOnceLocked(*wire.Frame) bool       { return false }
 func (*socket) answersOvertake() bool                     { return false }
 func (*socket) needsTimerLocked(time.Duration) bool       { return true }
 func (*socket) dropLocked(due []receipt) []receipt        { return due }

@@ -88,6 +88,22 @@ func TestOrderHoldsUntilAnAnswer(t *testing.T) {
 	alice.wants(t, "3 delivered n1")
 }
 
+func TestOrderKeepsAnOpenPathAmongOtherRecipients(t *testing.T) {
+	g, alice, bob := moving(t, wire.AckOwner)
+	for i := range uint64(3) {
+		id := fmt.Sprint("c", i)
+		g.login(id, wire.Epoch(100+i))
+		g.set(func() { g.routes[id] = route(id, rigSelf, wire.Epoch(100+i)) })
+		g.sendMsg(alice, id, 2+i, wire.AckOwner, patience)
+		alice.wants(t, fmt.Sprintf("%d delivered n1", 2+i))
+	}
+	g.sendMsg(alice, "bob", 5, wire.AckOwner, patience)
+	held(t, g, bob)
+	g.answered(2, wire.Status{Ref: sentTo(g.inFlight, 2).ref, Code: wire.NotOwner})
+	g.set(func() { g.over[2] = true })
+	delivered(t, bob, 1, 5)
+}
+
 func TestOrderHoldsBehindALane(t *testing.T) {
 	g, alice, bob := moving(t, wire.AckNone)
 	g.sendMsg(alice, "bob", 2, wire.AckNone, patience)
@@ -178,7 +194,7 @@ func TestTrackerForgetsWhatIsResolved(t *testing.T) {
 		g.sendMsg(alice, id, uint64(i+1), wire.AckOwner, patience)
 		alice.wants(t, fmt.Sprintf("%d delivered n1", i+1))
 	}
-	if n := len(alice.order.recipients); n > 2*minKept {
+	if n := len(alice.order.recipients); n > 0 {
 		t.Errorf("%d recipients are kept, all resolved", n)
 	}
 }
