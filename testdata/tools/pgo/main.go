@@ -22,6 +22,7 @@ var mix = []string{
 	"send",
 	"send --size 1024 --window 64 --tls",
 	"send --ack client",
+	"send --ack owner --spread --window 8",
 	"send --transport ws",
 	"send --transport ws --only-json",
 	"send --transport ws --only-json --tls --ack owner --window 4",
