@@ -20,7 +20,7 @@ WITHOUT_PROFILE = $(filter off,$(PGO))
 # out the data for debuggers, and collecting the compiler's garbage less often, saves a fifth of the time.
 QUICK_BUILD = -trimpath -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/kit/... ./testdata/tools/testall ./testdata/tools/pgo
+TEST_HELPERS = ./testdata/kit/... ./testdata/tools/testall ./testdata/tools/pgo ./testdata/tools/ranking
 
 # With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
@@ -191,7 +191,7 @@ lint-examples: ## check the examples in Python
 
 lint-python: ## check the Python package, and the types of the example that uses it
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else $(call missing,ruff is not installed); fi
-	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute docs/examples/assistant; \
+	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute $(PYTHON_PACKAGE)/tests/driver.py docs/examples/assistant; \
 		else $(call missing,mypy and the libraries are not installed: make tools-python); fi
 
 MAVEN ?= mvn
@@ -229,6 +229,9 @@ crowd: build ## run 100,000 chat clients on this machine and kill a node, for do
 
 compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/tools/compare . $(ARGS)
+
+costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows
+	$(GO) run -C testdata/tools/compare . -costs $(ARGS)
 
 RELEASE ?= ed10d6e5
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it

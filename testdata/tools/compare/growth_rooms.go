@@ -14,16 +14,22 @@ const (
 	roomMessages = 50_000
 )
 
-func importRoom(at node, room string, messages int) error {
-	page := make([]fields, 1000)
-	for range messages / len(page) {
-		for i := range page {
-			page[i] = fields{
-				"key": fresh(), "from": "ann", "kind": "group", "to": room,
-				"time": "2024-05-01T12:00:00Z", "payload": "an old message",
-			}
+// oldMessages returns the body of an import.
+func oldMessages(room string, messages int) fields {
+	page := make([]fields, messages)
+	for i := range page {
+		page[i] = fields{
+			"key": fresh(), "from": "ann", "kind": "group", "to": room,
+			"time": "2024-05-01T12:00:00Z", "payload": "an old message",
 		}
-		if err := at.call(http.MethodPost, "import", fields{"messages": page}); err != nil {
+	}
+	return fields{"messages": page}
+}
+
+func importRoom(at node, room string, messages int) error {
+	const page = 1000
+	for range messages / page {
+		if err := at.call(http.MethodPost, "import", oldMessages(room, page)); err != nil {
 			return err
 		}
 	}

@@ -16,12 +16,18 @@ func followerOfBoth(nodes []node) (node, error) {
 	if err := retain(nodes[0], 1); err != nil {
 		return node{}, err
 	}
+	leader, writer, err := awaitCopies(nodes)
+	return nodes[slices.IndexFunc(nodes, func(n node) bool { return n.name != leader && n.name != writer })], err
+}
+
+// awaitCopies waits until all nodes have a copy of the store.
+func awaitCopies(nodes []node) (leader, writer string, err error) {
 	var cluster struct{ Leader string }
 	var store struct {
 		Writer string
 		Nodes  []struct{ Copy bool }
 	}
-	err := eventually(func() error {
+	err = eventually(func() error {
 		settle()
 		if err := errors.Join(nodes[0].ask("cluster status", &cluster), nodes[0].ask("store status", &store)); err != nil {
 			return err
@@ -37,7 +43,7 @@ func followerOfBoth(nodes []node) (node, error) {
 		}
 		return nil
 	})
-	return nodes[slices.IndexFunc(nodes, func(n node) bool { return n.name != cluster.Leader && n.name != store.Writer })], err
+	return cluster.Leader, store.Writer, err
 }
 
 func roundTripScene() scene {

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
@@ -118,22 +117,6 @@ func growthOf(read counter, over time.Duration, scale float64, sides [2][]string
 	time.Sleep(over)
 	add(scale / over.Seconds())
 	return rates, err
-}
-
-// cpuNanos adds up the threads, because the figure of a whole process has steps of 10 ms.
-func cpuNanos(pid string) (sum float64, err error) {
-	threads, _ := filepath.Glob("/proc/" + pid + "/task/*/schedstat") // the pattern is valid
-	if len(threads) == 0 {
-		return 0, fmt.Errorf("process %s has no scheduler statistics", pid)
-	}
-	for _, path := range threads {
-		nanos, err := numberAfter("", path)
-		if err != nil {
-			return 0, err
-		}
-		sum += nanos
-	}
-	return sum, nil
 }
 
 func writtenBytes(pid string) (float64, error) {

@@ -12,7 +12,10 @@ import (
 )
 
 // rig owns the processes, folders and connections of a scene.
-type rig struct{ cleanups []func() }
+type rig struct {
+	cleanups []func()
+	servers  processes // that run has started
+}
 
 func (r *rig) atStop(cleanup func()) { r.cleanups = append(r.cleanups, cleanup) }
 
@@ -38,6 +41,7 @@ func (r *rig) run(cmd *exec.Cmd, end os.Signal) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	r.servers = append(r.servers, fmt.Sprint(cmd.Process.Pid))
 	r.atStop(func() {
 		_ = cmd.Process.Signal(end)
 		_ = cmd.Wait() // the signal is its error
@@ -45,8 +49,9 @@ func (r *rig) run(cmd *exec.Cmd, end os.Signal) error {
 	return nil
 }
 
-// lastPort stays below the ports that the system gives to outgoing connections.
-var lastPort = 19700
+// lastPort stays below the ports that the system gives to outgoing connections. Two runs at once
+// rarely begin at the same port.
+var lastPort = 19700 + os.Getpid()%31*300
 
 // freeAddr returns a loopback address that this process has not used, and at which no TCP server listens.
 func freeAddr() (addr string) {
@@ -100,6 +105,8 @@ func (r *rig) cluster(size int, roundTrip time.Duration, flags ...string) (nodes
 	})
 }
 
+const clientCertFlag = "--client-cert"
+
 func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, error) {
 	listen := freeAddr()
 	n := node{name: name, mesh: listen, tcp: freeAddr(), ws: freeAddr(), mqtt: freeAddr(), admin: freeAddr()}
@@ -118,5 +125,8 @@ func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, 
 		return n, err
 	}
 	n.pid = fmt.Sprint(cmd.Process.Pid)
+	if slices.Contains(flags, clientCertFlag) { // then MQTT has TLS too
+		return n, eventually(func() error { return n.call("GET", "cluster", nil) })
+	}
 	return n, eventually(func() error { return tryMQTT(n.mqtt) })
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 )
 
 // store names one in the rows.
@@ -20,6 +21,10 @@ const (
 
 // cluster starts nodes with a new store.
 func (s store) cluster(r *rig, size int, flags ...string) ([]node, error) {
+	return s.distantCluster(r, size, 0, flags...)
+}
+
+func (s store) distantCluster(r *rig, size int, roundTrip time.Duration, flags ...string) ([]node, error) {
 	if s == postgreSQL {
 		url, err := r.postgres()
 		if err != nil {
@@ -27,7 +32,7 @@ func (s store) cluster(r *rig, size int, flags ...string) ([]node, error) {
 		}
 		flags = append(flags, "--store", url)
 	}
-	return r.cluster(size, 0, flags...)
+	return r.cluster(size, roundTrip, flags...)
 }
 
 func (s store) node(r *rig, flags ...string) (node, error) {
@@ -44,23 +49,29 @@ var apiClient = &http.Client{Timeout: patience, Transport: &http.Transport{MaxId
 
 // call makes a request to the HTTP API. body may be nil.
 func (n node) call(method, path string, body fields) error {
+	_, err := n.fetch(method, path, body)
+	return err
+}
+
+// fetch is call with the answer.
+func (n node) fetch(method, path string, body fields) ([]byte, error) {
 	var content []byte
 	if body != nil {
 		content, _ = json.Marshal(body) // it has only texts and lists
 	}
 	request, err := http.NewRequest(method, "http://"+n.admin+"/v1/"+path, bytes.NewReader(content))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	answer, err := apiClient.Do(request)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	text, err := io.ReadAll(answer.Body)
 	if answer.StatusCode >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s %s: %.300s", method, path, text)
 	}
-	return errors.Join(err, answer.Body.Close())
+	return text, errors.Join(err, answer.Body.Close())
 }
 
 // storedRateScene has the inverse of the rate, so that a lower figure is better as in all other rows.

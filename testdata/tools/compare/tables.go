@@ -20,6 +20,9 @@ func tables() []table {
 	if *release != "" {
 		return []table{peersTable("release", releaseRows, releaseVersion), scenesTable("rest", restScenes())}
 	}
+	if *allCosts {
+		return []table{{"interfaces", printCosts}}
+	}
 	var holding []scene
 	if runtime.GOOS == "linux" { // which has the counters of processor time
 		holding = append(holding, holdingScene())
@@ -34,6 +37,7 @@ func tables() []table {
 		scenesTable("rest", restScenes()),
 		scenesTable("distance", []scene{roundTripScene()}),
 		scenesTable("stores", []scene{storedRateScene()}),
+		{"interfaces", printInterfaces},
 		scenesTable("growth", growthScenes()),
 	}
 }

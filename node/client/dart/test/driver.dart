@@ -19,12 +19,19 @@ extension type Command(Json _fields) {
   List<String> list(String name) => [...(_fields[name] as List<Object?>).cast()];
   Recipient get to => Recipient(RecipientKind.values.byName(text('kind') ?? 'client'), need('to'));
   BigInt get seq => big('seq') ?? BigInt.zero;
+
+  /// The copy of a repeated command that has this number.
+  Command numbered(int i) => Command({..._fields, 'to': need('to').replaceFirst('#', '$i')});
+
+  /// The descriptions of some items, or only their number if the command is brief.
+  Object listed<T>(Iterable<T> items, Json Function(T) describe) =>
+      flag('brief') ? items.length : items.map(describe).toList();
 }
 
 final class Driver {
   Driver(this._writeLine, {this.storageFor}) {
     _print({
-      'offers': ['core', 'inbox', 'views', 'app', 'tabs', 'if-free', 'resume', 'receipts'],
+      'offers': ['core', 'inbox', 'views', 'app', 'tabs', 'if-free', 'resume', 'receipts', 'costs'],
     });
   }
 
@@ -49,10 +56,16 @@ final class Driver {
     final fields = jsonDecode(line) as Json;
     final c = Command(fields);
     final who = c.need('who');
-    void report(String event, Json fields) => _print({...fields, 'who': who, 'event': event});
+    final every = c.integer('every') ?? 1;
+    final counts = <String, int>{};
+    void report(String event, Json fields) {
+      final count = counts.update(event, (count) => count + 1, ifAbsent: () => 1);
+      if (count % every == 0) _print({...fields, 'who': who, 'event': event});
+    }
+
     try {
       final user = _users[who] ??= User(c, report, _storageOf(c));
-      _print({...await user.run(c), 'id': fields['id']});
+      _print({...await user.repeat(c), 'id': fields['id']});
     } on Object catch (error) {
       _print({'id': fields['id'], 'error': error is ImrouteException ? error.code.name : '$error'});
     }
@@ -133,6 +146,13 @@ final class User {
     MessagesDeleted() || ConversationChanged() => null,
   };
 
+  Future<Json> repeat(Command c) async {
+    final times = c.integer('times');
+    if (times == null) return run(c);
+    await Future.wait([for (var i = 0; i < times; i++) run(c.numbered(i))]);
+    return {};
+  }
+
   Future<Json> run(Command c) async {
     final (to, text) = (c.need('to'), c.need('text'));
     switch (c.need('do')) {
@@ -166,9 +186,9 @@ final class User {
           before: c.big('before'),
           limit: c.integer('limit'),
         );
-        return {'messages': page.map(describe).toList()};
+        return {'messages': c.listed(page, describe)};
       case 'list':
-        return {'conversations': (await _list(c)).map(summarize).toList()};
+        return {'conversations': c.listed(await _list(c), summarize)};
       case 'unread':
         return {'count': await _client.unread()};
       case 'markRead':
@@ -191,7 +211,7 @@ final class User {
       case 'end':
         await _writer.close();
       case 'inbox':
-        _client.inbox.snapshots.listen(_showInbox);
+        _client.inbox.snapshots.listen((inbox) => _showInbox(c, inbox));
         _client.inbox.unsentSnapshots.listen(_showUnsent);
       case 'mute':
         await _client.setMuted(c.to, c.flag('on'));
@@ -284,12 +304,12 @@ final class User {
     return all;
   }
 
-  void _showInbox(InboxSnapshot inbox) => _report('inbox', {
+  void _showInbox(Command c, InboxSnapshot inbox) => _report('inbox', {
     'loading': inbox.isLoading,
     'stale': inbox.isStale,
     'error': inbox.error?.code.name,
     'more': inbox.hasMore,
-    'conversations': inbox.conversations.map(summarize).toList(),
+    'conversations': c.listed(inbox.conversations, summarize),
     'unread': inbox.unread,
   });
 
@@ -308,8 +328,8 @@ final class User {
     'error': thread.error?.code.name,
     'more': thread.hasMore,
     'moreNewer': thread.hasNewer,
-    'messages': thread.messages.map(describe).toList(),
-    'outbox': thread.outbox.map(describeOutgoing).toList(),
+    'messages': c.listed(thread.messages, describe),
+    'outbox': c.listed(thread.outbox, describeOutgoing),
     'unread': thread.conversation?.unread ?? 0,
     'seen': thread.conversation?.seen ?? 0,
   });

@@ -25,10 +25,6 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == bridgeCommand {
-		runBridge(os.Args[2], os.Args[3], os.Args[4])
-		return
-	}
 	_ = os.Setenv("DASH__SUPPRESS_ANALYTICS", "true") // the name is valid
 	os.Exit(faults.Main(m))
 }

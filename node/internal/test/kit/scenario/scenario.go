@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +18,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/driver"
 )
 
 const (
@@ -82,7 +86,7 @@ type Result struct {
 // runner holds what the scenarios of one Run share.
 type runner struct {
 	cfg    Config
-	driver *driver
+	driver *driver.Process
 	shared func() (*cluster, error)
 	runs   atomic.Int64 // numbers the tenants
 
@@ -101,14 +105,19 @@ func Run(ctx context.Context, cfg Config, report func(Result)) error {
 		cfg.Wait = defaultWait
 	}
 	r := &runner{cfg: cfg}
-	if r.driver, err = startDriver(ctx, cfg.Driver, cfg.Stderr); err != nil {
+	if len(cfg.Driver) == 0 {
+		return errors.New("name the command that starts the driver")
+	}
+	cmd := exec.Command(cfg.Driver[0], cfg.Driver[1:]...)
+	cmd.Stderr, cmd.SysProcAttr = cfg.Stderr, child.Attr()
+	if r.driver, err = driver.Start(ctx, cmd); err != nil {
 		return err
 	}
 	defer r.stop()
-	if !slices.ContainsFunc(scripts, func(s *script) bool { return len(r.driver.lacks(s.needs)) == 0 }) {
-		return fmt.Errorf("none of %d selected scenarios fits a driver that offers %v", len(scripts), r.driver.offers)
+	if !slices.ContainsFunc(scripts, func(s *script) bool { return len(r.driver.Lacks(s.needs)) == 0 }) {
+		return fmt.Errorf("none of %d selected scenarios fits a driver that offers %v", len(scripts), r.driver.Offers)
 	}
-	ctx = r.driver.broken
+	ctx = r.driver.Broken
 	r.shared = sync.OnceValues(func() (*cluster, error) {
 		c, err := startCluster(ctx, cfg.Imctl, longLease)
 		if err == nil {
@@ -171,7 +180,7 @@ func (r *runner) later(cleanUp func()) {
 }
 
 func (r *runner) stop() {
-	r.driver.stop()
+	r.driver.Stop()
 	for _, cleanUp := range slices.Backward(r.cleanUps) {
 		cleanUp()
 	}
@@ -188,7 +197,7 @@ func (r *runner) clusterFor(ctx context.Context, s *script) (*cluster, error) {
 }
 
 func (r *runner) run(ctx context.Context, s *script, wait time.Duration) Result {
-	result := Result{Name: s.name, Lacks: r.driver.lacks(s.needs)}
+	result := Result{Name: s.name, Lacks: r.driver.Lacks(s.needs)}
 	if len(result.Lacks) > 0 {
 		return result
 	}
@@ -224,7 +233,7 @@ func (r *runner) run(ctx context.Context, s *script, wait time.Duration) Result 
 	defer cancel()
 	e.closeClients(closing)
 	for _, c := range e.all {
-		r.driver.forget(c.handle)
+		r.driver.Forget(c.handle)
 		closeProxy := sync.OnceFunc(c.close)
 		r.later(closeProxy)
 		if r.generated() { // thousands of seeds would use up the ports

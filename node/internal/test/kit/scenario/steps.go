@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"imroute/testdata/kit/driver"
 )
 
 // execution is one run of one script, in a tenant of its own.
@@ -16,7 +18,7 @@ type execution struct {
 	script  *script
 	tenant  string
 	cluster *cluster
-	driver  *driver
+	driver  *driver.Process
 	journal *journal
 	ctx     context.Context // of the proxies
 	clients map[string]*client
@@ -68,7 +70,7 @@ func (e *execution) client(name string) (*client, error) {
 		return nil, err
 	}
 	c := &client{proxy: p, events: map[string][]fields{}, seen: map[string]int{}}
-	c.handle = e.driver.register("c", func(event fields) {
+	c.handle = e.driver.Register("c", func(event fields) {
 		kind := plain(event["event"])
 		delete(event, "who")
 		delete(event, "event")
@@ -192,7 +194,7 @@ func (e *execution) begin(c *client, name string, args fields) (*call, error) {
 		c.record(name, command, begun)
 		e.recordStorage(c, name)
 	})
-	return begun, e.driver.send(numbersAsText(command), func(answer fields) {
+	return begun, e.driver.Send(numbersAsText(command), func(answer fields) {
 		delete(answer, "id")
 		e.journal.update(func() {
 			begun.answer = answer

@@ -3,10 +3,10 @@
 // clients ask for the binary form only where a scenario says so.
 
 /** @import { Config, Conversation, Message, Outgoing, Store, Stream, Summary, Thread } from "../../../../../web/imroute.js" */
-import { createInterface } from "node:readline";
-import { setImmediate as settle } from "node:timers/promises";
+/** @import { HolderDriver } from "./holder_driver.mjs" */
 import { Client, ImrouteError } from "../../../../../web/imroute.js";
-import { HolderDriver } from "./holder_driver.mjs";
+
+const host = await (globalThis.process ? import("./driver_node.mjs") : import("./driver_page.mjs"));
 
 /**
  * @typedef {Record<string, any>} Command
@@ -30,13 +30,16 @@ const holders = new Map();
 const storages = new Map();
 
 /** @param {object} line */
-const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
+const print = (line) => host.writeLine(JSON.stringify(line));
 
 /** @param {string | undefined} text */
 const number = (text) => (text === undefined ? undefined : Number(text));
 
 /** @type {(c: Command) => Conversation} */
 const conversation = (c) => ({ kind: c.kind ?? "client", to: c.to ?? "" });
+
+/** @type {<T>(c: Command, items: readonly T[], describe: (item: T) => object) => object[] | number} */
+const listed = (c, items, describe) => (c.brief ? items.length : items.map(describe));
 
 /** @param {Message} m */
 function describe(m) {
@@ -57,7 +60,7 @@ const describeOutgoing = (m) => ({ ...m.with, text: m.text, status: m.status, wa
 async function connect(c, report) {
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
-  if (process.argv.includes("--json")) config.binary = c.binary === true;
+  if (host.args.includes("--json")) config.binary = c.binary === true;
   if (c.app) return startApp(c, { ...config, timeout: undefined }, report);
   if (c.sync) {
     config.sync = {
@@ -130,7 +133,7 @@ const core = {
   },
   async history({ client }, c) {
     const page = await client.history(conversation(c), { before: c.before, limit: number(c.limit) });
-    return { messages: page.map(describe) };
+    return { messages: listed(c, page, describe) };
   },
 };
 
@@ -141,10 +144,10 @@ const inbox = {
     let before = "";
     do {
       const page = await client.conversations({ before, limit: number(c.limit), only: c.to ? conversation(c) : undefined });
-      conversations.push(...page.conversations.map(summarize));
+      conversations.push(...page.conversations);
       before = page.next;
     } while (before);
-    return { conversations };
+    return { conversations: listed(c, conversations, summarize) };
   },
   unread: async ({ client }) => ({ count: await client.unread() }),
   markRead: ({ client }, c) => client.markRead(conversation(c), c.seq),
@@ -169,11 +172,11 @@ const keyOf = (user, c) => threadOf(user, c).getSnapshot().outbox.find((m) => m.
 
 /** @type {Record<string, Handler>} */
 const views = {
-  inbox({ client, report }) {
+  inbox({ client, report }, c) {
     observe(client.inbox, (s) => {
-      report("inbox", { ...s, conversations: s.conversations.map(summarize), error: s.error?.reason });
+      report("inbox", { ...s, conversations: listed(c, s.conversations, summarize), error: s.error?.reason });
     });
-    if (client.inbox.unsent) observe(client.inbox.unsent, (all) => report("unsent", { messages: all.map(describeOutgoing) }));
+    if (client.inbox.unsent) observe(client.inbox.unsent, (all) => report("unsent", { messages: listed(c, all, describeOutgoing) }));
   },
   thread(user, c) {
     const thread = (user.thread = threadOf(user, c));
@@ -181,8 +184,8 @@ const views = {
     user.observers.get(thread)?.();
     (c.seq ? thread.openAt(c.seq) : thread.openAtEnd()).catch(() => {}); // the snapshot has the error
     const stop = observe(thread, (s) => {
-      const outbox = s.outbox.map(describeOutgoing);
-      user.report("thread", { ...s, to: c.to, kind: c.kind, messages: s.messages.map(describe), outbox, error: s.error?.reason });
+      const outbox = listed(c, s.outbox, describeOutgoing);
+      user.report("thread", { ...s, to: c.to, kind: c.kind, messages: listed(c, s.messages, describe), outbox, error: s.error?.reason });
     });
     user.observers.set(thread, stop);
   },
@@ -192,7 +195,7 @@ const views = {
   read: (user, c) => threadOf(user, c).markRead(),
   async enqueue(user, c) {
     threadOf(user, c).enqueue(c.text);
-    await settle();
+    await host.settle();
   },
   cancel: (user, c) => ({ cancelled: threadOf(user, c).cancel(keyOf(user, c)) }),
   retry: (user, c) => threadOf(user, c).retry(keyOf(user, c)),
@@ -208,7 +211,7 @@ const views = {
   erase: ({ client }) => client.eraseSaved(),
   saved: ({ saved }) => ({ values: saved?.() }),
   async kill({ client, detach }) {
-    await settle(); // earlier commands may have come in the same read
+    await host.settle(); // earlier commands may have come in the same read
     detach?.();
     client.abandon();
   },
@@ -216,11 +219,20 @@ const views = {
 
 const handlers = { ...core, ...inbox, ...views };
 
+/** @type {(c: Command) => User["report"]} */
+function reporter(c) {
+  /** @type {Record<string, number>} */
+  const counts = {};
+  return (event, fields) => {
+    counts[event] = (counts[event] ?? 0) + 1;
+    if (counts[event] % Number(c.every ?? 1) === 0) print({ ...fields, who: c.who, event });
+  };
+}
+
 /** @param {Command} c */
 function carryOut(c) {
-  /** @type {User["report"]} */
-  const report = (event, fields) => print({ ...fields, who: c.who, event });
-  if (c.holder) holders.set(c.who, new HolderDriver(c, report, describe));
+  const report = reporter(c);
+  if (c.holder && host.HolderDriver) holders.set(c.who, new host.HolderDriver(c, report, describe));
   const holder = holders.get(c.who);
   if (holder?.commands[c.do]) return holder.commands[c.do](c);
   const user = holder ? { client: /** @type {any} */ (holder.held(c.as)), report } : users.get(c.who);
@@ -228,15 +240,21 @@ function carryOut(c) {
 }
 
 /** @param {Command} c */
+async function repeat(c) {
+  const copies = Array.from({ length: Number(c.times) }, (_, i) => ({ ...c, to: c.to?.replace("#", i), as: c.as?.replace("#", i) }));
+  await Promise.all(copies.map(carryOut));
+}
+
+/** @param {Command} c */
 async function answer(c) {
   try {
-    const found = await carryOut(c);
+    const found = await (c.times ? repeat(c) : carryOut(c));
     print({ ...Object(found), id: c.id });
   } catch (err) {
     print({ id: c.id, error: err instanceof ImrouteError ? err.reason : String(err) });
   }
 }
 
-print({ offers: ["core", "inbox", "views", "app", "tabs", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume", "receipts"] });
-for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
-process.exit();
+const ofHolders = host.HolderDriver ? ["holder", "fenced", "kinds", "bundles"] : [];
+print({ offers: ["core", "inbox", "views", "app", "tabs", "if-free", "binary", "resume", "receipts", "costs", ...ofHolders] });
+host.readLines((line) => answer(JSON.parse(line)));

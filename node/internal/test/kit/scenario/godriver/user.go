@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,15 +21,26 @@ type user struct {
 	dialed     chan struct{}  // closed when connect has ended
 	client     *client.Client // nil if that has failed
 	stream     atomic.Pointer[client.Stream]
+
+	every  int // of so many events with one name, only the last is reported
+	mu     sync.Mutex
+	events map[string]int
 }
 
-func newUser(who string) *user {
-	u := &user{who: who, dialed: make(chan struct{})}
+func newUser(who string, every int) *user {
+	u := &user{who: who, every: max(every, 1), events: map[string]int{}, dialed: make(chan struct{})}
 	u.dialing, u.stopDialer = context.WithCancel(context.Background())
 	return u
 }
 
 func (u *user) report(event string, fields object) {
+	u.mu.Lock()
+	u.events[event]++
+	due := u.events[event]%u.every == 0
+	u.mu.Unlock()
+	if !due {
+		return
+	}
 	fields["who"], fields["event"] = u.who, event
 	printLine(fields)
 }
@@ -110,11 +122,7 @@ func (u *user) do(ctx context.Context, c command) (object, error) {
 		return nil, u.watch(ctx, c.To)
 	case "history":
 		page, err := u.client.History(ctx, to, client.Page{Before: c.Before, Limit: c.Limit})
-		var messages []object
-		for i := range page {
-			messages = append(messages, describe(&page[i]))
-		}
-		return object{"messages": messages}, err
+		return object{"messages": listed(c, page, describe)}, err
 	}
 	return u.doInbox(ctx, c, to)
 }
@@ -122,7 +130,8 @@ func (u *user) do(ctx context.Context, c command) (object, error) {
 func (u *user) doInbox(ctx context.Context, c command, to client.Address) (object, error) {
 	switch c.Do {
 	case "list":
-		return u.list(ctx, client.ListPage{Limit: c.Limit, Only: to})
+		all, err := u.list(ctx, client.ListPage{Limit: c.Limit, Only: to})
+		return object{"conversations": listed(c, all, summarize)}, err
 	case "unread":
 		count, err := u.client.Unread(ctx)
 		return object{"count": count}, err
@@ -189,18 +198,19 @@ func (u *user) watch(ctx context.Context, id string) error {
 	return nil
 }
 
-func (u *user) list(ctx context.Context, page client.ListPage) (object, error) {
-	var conversations []object
+func (u *user) list(ctx context.Context, page client.ListPage) (all []client.Summary, _ error) {
 	for {
 		list, err := u.client.Conversations(ctx, page)
-		for _, s := range list.Conversations {
-			conversations = append(conversations, object{"to": s.With.Name(), "unread": s.Unread, "last": describe(s.LastMessage)})
-		}
+		all = append(all, list.Conversations...)
 		if err != nil || list.Next == 0 {
-			return object{"conversations": conversations}, err
+			return all, err
 		}
 		page.Before = list.Next
 	}
+}
+
+func summarize(s *client.Summary) object {
+	return object{"to": s.With.Name(), "unread": s.Unread, "last": describe(s.LastMessage)}
 }
 
 func describe(m *client.Message) object {

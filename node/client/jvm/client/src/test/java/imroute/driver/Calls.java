@@ -39,10 +39,11 @@ final class Calls {
       case "watch" -> empty(id.watch(List.of(name), state -> presence(command, state)));
       case "history" ->
           id.history(to, command.number("before"), (int) command.number("limit"))
-              .thenApply(page -> Map.of("messages", Reports.messages(page)));
+              .thenApply(page -> Map.of("messages", command.listed(page, Reports::message)));
       case "list" ->
           (name.isEmpty() ? pages(id, 0, (int) command.number("limit")) : one(id, to))
-              .thenApply(rows -> Map.of("conversations", Reports.conversations(rows)));
+              .thenApply(rows -> command.listed(rows, Reports::conversation))
+              .thenApply(rows -> Map.of("conversations", rows));
       case "unread" -> id.unread().thenApply(count -> Map.of("count", count));
       case "markRead" -> empty(id.markRead(to, seq));
       case "recall" -> empty(id.recall(to, seq));

@@ -93,7 +93,7 @@ final class ClientActor implements Driver.Actor, Listener {
       case "stream" -> client.stream(command.recipient()).thenApply(this::opened);
       case "write" -> atOnce(() -> requireNonNull(stream).write(text));
       case "end" -> empty(requireNonNull(stream).end());
-      case "inbox" -> atOnce(this::observeInbox);
+      case "inbox" -> atOnce(() -> observeInbox(command));
       case "thread", "closeThread", "loadMore", "loadOlder", "loadNewer" ->
           screen(command).run(command);
       case "enqueue", "cancel", "retry", "read" -> screen(command).run(command);
@@ -113,11 +113,14 @@ final class ClientActor implements Driver.Actor, Listener {
     return Map.of("seq", Reports.number(opened.getSeq()));
   }
 
-  private void observeInbox() {
-    client.inbox().observe(Runnable::run, state -> connect.report("inbox", Reports.inbox(state)));
+  private void observeInbox(Command command) {
     client
         .inbox()
-        .observeUnsent(Runnable::run, all -> connect.report("unsent", Reports.unsent(all)));
+        .observe(Runnable::run, state -> connect.report("inbox", Reports.inbox(command, state)));
+    client
+        .inbox()
+        .observeUnsent(
+            Runnable::run, all -> connect.report("unsent", Reports.unsent(command, all)));
   }
 
   private ThreadScreen screen(Command command) {

@@ -11,6 +11,7 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +48,7 @@ public final class Driver {
                 "resume",
                 "receipts",
                 "bundles",
+                "costs",
                 "app",
                 "tabs")));
     Map<String, Actor> actors = new HashMap<>();
@@ -60,7 +62,7 @@ public final class Driver {
                 command.text("who"),
                 who ->
                     command.flag("holder") ? new HolderActor(command) : new ClientActor(command));
-        answer = actor.run(command);
+        answer = command.number("times") == 0 ? actor.run(command) : repeat(actor, command);
       } catch (RuntimeException e) {
         answer = CompletableFuture.failedFuture(e);
       }
@@ -70,6 +72,12 @@ public final class Driver {
           .thenAccept(fields -> print(with(fields, id)));
     }
     System.exit(0);
+  }
+
+  private static CompletableFuture<Map<String, Object>> repeat(Actor actor, Command command) {
+    CompletableFuture<?>[] calls = new CompletableFuture<?>[(int) command.number("times")];
+    Arrays.setAll(calls, number -> actor.run(command.numbered(number)));
+    return empty(CompletableFuture.allOf(calls));
   }
 
   static String reason(Throwable error) {

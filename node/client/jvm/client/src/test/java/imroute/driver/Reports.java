@@ -38,19 +38,11 @@ final class Reports {
     return fields;
   }
 
-  static List<Map<String, Object>> messages(List<Message> messages) {
-    return messages.stream().map(Reports::message).toList();
-  }
-
   private static Map<String, Object> reaction(Reaction reaction) {
     return Map.of("key", reaction.getKey(), "count", reaction.getCount(), "own", reaction.isOwn());
   }
 
-  static List<Map<String, Object>> conversations(List<Conversation> rows) {
-    return rows.stream().map(Reports::conversation).toList();
-  }
-
-  private static Map<String, Object> conversation(Conversation row) {
+  static Map<String, Object> conversation(Conversation row) {
     Message last = row.getLast();
     Map<String, Object> fields =
         Map.of(
@@ -71,21 +63,21 @@ final class Reports {
     return last == null ? fields : Driver.with(fields, Map.of("last", message(last)));
   }
 
-  static Map<String, Object> inbox(InboxState state) {
+  static Map<String, Object> inbox(Command command, InboxState state) {
     return Map.of(
         "loading", state.isLoading(),
         "stale", state.isStale(),
         "error", reason(state.getError()),
         "more", state.hasMore(),
-        "conversations", conversations(state.getConversations()),
+        "conversations", command.listed(state.getConversations(), Reports::conversation),
         "unread", state.getUnread());
   }
 
-  static Map<String, Object> unsent(List<Outgoing> messages) {
-    return Map.of("messages", messages.stream().map(Reports::outgoing).toList());
+  static Map<String, Object> unsent(Command command, List<Outgoing> messages) {
+    return Map.of("messages", command.listed(messages, Reports::outgoing));
   }
 
-  static Map<String, Object> thread(ThreadState state) {
+  static Map<String, Object> thread(Command command, ThreadState state) {
     Conversation row = state.getConversation();
     return Map.of(
         "loading", state.isLoading(),
@@ -93,8 +85,8 @@ final class Reports {
         "error", reason(state.getError()),
         "more", state.hasMore(),
         "moreNewer", state.hasNewer(),
-        "messages", messages(state.getMessages()),
-        "outbox", state.getOutbox().stream().map(Reports::outgoing).toList(),
+        "messages", command.listed(state.getMessages(), Reports::message),
+        "outbox", command.listed(state.getOutbox(), Reports::outgoing),
         "unread", row == null ? 0 : row.getUnread(),
         "seen", number(row == null ? 0 : row.getSeen()));
   }

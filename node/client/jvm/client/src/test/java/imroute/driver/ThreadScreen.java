@@ -59,7 +59,7 @@ final class ThreadScreen {
   private synchronized void report(Command command, ThreadState state) {
     if (command == opened) {
       Map<String, Object> name = Map.of("to", command.text("to"), "kind", command.text("kind"));
-      command.report("thread", Driver.with(Reports.thread(state), name));
+      command.report("thread", Driver.with(Reports.thread(command, state), name));
     }
   }
 

@@ -1,0 +1,40 @@
+//go:build linux && long
+
+package ranking
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"imroute/testdata/kit/tier"
+)
+
+// TestCommandMeasuresRows is here because the command's module is outside the tiers of tests.
+func TestCommandMeasuresRows(t *testing.T) {
+	tier.Long(t, "builds the comparisons, and starts nodes")
+	run := func(args ...string) []byte {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Stderr = t.Output()
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
+		}
+		return out
+	}
+	imctl := os.Getenv("IMCTL")
+	if imctl == "" {
+		imctl = filepath.Join(t.TempDir(), "imctl")
+		run("build", "-o", imctl, "imroute/cli/imctl")
+	}
+	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$")
+	for _, row := range []string{"history, Go", "history, Go with TLS", "history, HTTP", "subscriptions, MQTT"} {
+		// The last cell has the round trips, of which each of these steps needs one at least.
+		if !regexp.MustCompile(`(?m)^\| ` + row + ` \|.*\| [1-9][0-9]* \|$`).Match(out) {
+			t.Errorf("no row %q with round trips in\n%s", row, out)
+		}
+	}
+}
