@@ -8373,6 +8373,13 @@ function itemsOf(items, sender, owner) {
 //
 // A client first takes over the threads that another tab has saved, and keeps them current from then on. So its
 // write loses none, and a recall reaches them after that tab has closed.
+//
+// Tabs get the same news, so they often save at the same moment, and neither has read the other's write. A lock would
+// not help, because a write to localStorage reaches other processes later than the lock does. So each tab also posts
+// its record to the others, and those that were saving too write again with the threads of both.
+
+/** @type {(views: Views) => string} */
+const threadNames = ({ threads }) => JSON.stringify(threads.map((t) => keyOf(t.with)).sort());
 
 class SavedViews {
   #core;
@@ -8381,6 +8388,7 @@ class SavedViews {
   #key;
   /** @type {string | null} */
   #written = null;
+  #writtenThreads = "";
   #existed = false; // when this client last read or wrote the record
 
   /**
@@ -8403,23 +8411,53 @@ class SavedViews {
       this.#existed = stored !== null;
       if (stored === this.#written) return null;
       this.#written = null;
-      const record = parseRecord(stored);
-      return record && { ...decodeViews(record, (f) => this.#core.message(f)), owner: text(record.owner) };
+      return this.#decode(stored);
     } catch {
       await this.drop();
       return null;
     }
   }
 
-  /** @param {() => string} owner */
+  /** @param {string | null} stored */
+  #decode(stored) {
+    const record = parseRecord(stored);
+    return record && { ...decodeViews(record, (f) => this.#core.message(f)), owner: text(record.owner) };
+  }
+
+  /**
+   * @param {() => string} owner
+   * @returns {Promise<string | null>} the record, if it was written
+   */
   async save(owner) {
     const other = await this.read();
     if (other?.owner === owner()) this.#inbox.restoreThreads(other.threads);
-    const record = encodeRecord(owner(), viewFields(this.#inbox.views()));
-    if (record === this.#written) return;
+    const views = this.#inbox.views();
+    const record = encodeRecord(owner(), viewFields(views));
+    if (record === this.#written) return null;
     this.#written = record;
+    this.#writtenThreads = threadNames(views);
     this.#existed = true;
     await this.#storage.write(this.#key, record).catch(() => this.drop()); // the former record may have recalled texts
+    return this.#written;
+  }
+
+  /**
+   * Takes over the threads of a record that another tab has written at about the same time as this one.
+   * @param {string} record
+   * @param {string} owner
+   * @returns {boolean} whether one of the two writes has threads that the other lacks
+   */
+  merge(record, owner) {
+    const other = this.#decode(record);
+    if (other?.owner !== owner || threadNames(other) === this.#writtenThreads) return false;
+    this.#inbox.restoreThreads(other.threads);
+    return true;
+  }
+
+  /** @param {() => string} owner writes even if the storage still shows this client's last record */
+  saveAgain(owner) {
+    this.#written = null;
+    return this.save(owner);
   }
 
   /** Whether another party has removed the record. */
@@ -8449,8 +8487,9 @@ class SavedViews {
 /**
  * @typedef {{type: "unsent", id: string, generation: string}} UnsentNotice the outbox of a tab is no longer empty
  * @typedef {{type: "erased", owner: string, generation: string}} ErasedNotice
+ * @typedef {{type: "views", record: string, changedAt: number, generation: string}} ViewsNotice a tab has saved its views
  * @typedef {{type: "claim", name: string, rank: number} | {type: "free", name: string}} LockNotice
- * @typedef {UnsentNotice | ErasedNotice | LockNotice} TabNotice
+ * @typedef {UnsentNotice | ErasedNotice | ViewsNotice | LockNotice} TabNotice
  */
 
 class TabChannel {
@@ -8514,6 +8553,7 @@ function openChannel(name) {
 // views, which have the erased texts, but it does save the messages that are enqueued afterwards.
 
 const SAVE_VIEWS_AFTER = 1_000;
+const WRITES_OVERLAP_WITHIN = 1_000; // a write takes a moment to reach other processes
 
 /** @type {Map<string, Promise<unknown>>} by the directory's key. A client that starts meanwhile belongs to the next login */
 const erasures = new Map();
@@ -8538,6 +8578,8 @@ class Saved {
   #isSuspended = false;
   /** @type {unknown} */
   #timer = null;
+  #viewsChangedAt = 0; // by the wall clock, which all tabs share
+  #viewsSavedAt = -Infinity;
 
   /**
    * @param {Core} core
@@ -8551,6 +8593,7 @@ class Saved {
     this.directory = new Directory(this.storage, tenant ?? "", core.user);
     this.channel = new TabChannel(this.directory.key);
     this.channel.listen((notice) => notice.type === "erased" && this.inTurn(() => this.#erasedElsewhere(notice)).catch(complain));
+    this.channel.listen((notice) => notice.type === "views" && this.inTurn(() => this.#savedElsewhere(notice)).catch(complain));
     this.#outbox = new SavedOutbox(core, inbox, this, Boolean(autoDevice));
     this.#views = new SavedViews(core, inbox, this.storage, this.directory.viewsKey);
     this.#savesViews = Boolean(saveViews);
@@ -8626,11 +8669,11 @@ class Saved {
 
   /**
    * Lets the page stay in the browser's back/forward cache, which evicts it if another page asks for its lock or
-   * posts to its channel. A page with unsent items is left to be evicted: another tab takes them over, and may cancel
+   * posts to its channel. A tab with unsent items is left to be evicted: another tab takes them over, and may cancel
    * one that this page would send on its return.
    */
   suspend() {
-    if (!this.#outbox.isTab || this.#inbox.unsent().length > 0) return;
+    if (this.#outbox.isTab && this.#inbox.unsent().length > 0) return;
     this.#isSuspended = true;
     this.#outbox.close();
     this.channel.close();
@@ -8641,7 +8684,7 @@ class Saved {
     if (!this.#isSuspended || this.#core.stopping()) return;
     this.#isSuspended = false;
     this.channel.open();
-    this.#outbox.joinTabs();
+    if (this.#outbox.isTab) this.#outbox.joinTabs();
     this.#adopted = this.inTurn(() => this.checkErased()).then(() => this.#outbox.watchOthers()).catch(complain);
   }
 
@@ -8659,6 +8702,7 @@ class Saved {
   /** Without a connection there is no news, and another tab may have saved later views or erased these. */
   viewsChanged() {
     if (!this.#writesViews || !this.#core.connected || this.#core.stopping()) return;
+    this.#viewsChangedAt = Date.now();
     this.#timer ??= this.#core.env.setTimeout(() => this.flush(), SAVE_VIEWS_AFTER);
   }
 
@@ -8669,8 +8713,26 @@ class Saved {
     return this.inTurn(async () => {
       this.#timer = null;
       if (this.#writesViews) await this.checkErased();
-      if (this.#writesViews && this.owner) await this.#views.save(() => this.owner);
+      const record = this.#writesViews && this.owner && (await this.#views.save(() => this.owner));
+      if (!record) return;
+      this.#viewsSavedAt = this.#core.env.now();
+      this.channel.post({ type: "views", record, changedAt: this.#viewsChangedAt, generation: this.directory.generation });
     }).catch(complain);
+  }
+
+  /**
+   * Restores the threads that overlapping writes have lost. That write is not posted, so that tabs with more open
+   * threads than the record takes do not answer each other forever.
+   * @param {ViewsNotice} notice
+   */
+  async #savedElsewhere({ record, changedAt, generation }) {
+    const hasJustSaved = this.#core.env.now() - this.#viewsSavedAt < WRITES_OVERLAP_WITHIN;
+    if (!this.#writesViews || this.#core.stopping() || (!hasJustSaved && this.#timer === null)) return;
+    await this.checkErased();
+    if (!this.#writesViews || generation !== this.directory.generation) return;
+    const differs = this.#views.merge(record, this.owner);
+    const mayLackRecall = !this.#core.connected && this.#viewsChangedAt < changedAt; // then the other tab writes again
+    if (differs && hasJustSaved && !mayLackRecall) await this.#views.saveAgain(() => this.owner);
   }
 
   erase() {

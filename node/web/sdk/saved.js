@@ -13,7 +13,7 @@
 /** @import { Core } from "./core.js" */
 /** @import { ImrouteError } from "./errors.js" */
 /** @import { InboxView } from "./inbox.js" */
-/** @import { ErasedNotice } from "./tab_channel.js" */
+/** @import { ErasedNotice, ViewsNotice } from "./tab_channel.js" */
 import { codes } from "./codes.js";
 import { Directory } from "./directory.js";
 import { withResolvers } from "./environment.js";
@@ -25,6 +25,7 @@ import { RecordStorage } from "./storage.js";
 import { TabChannel } from "./tab_channel.js";
 
 const SAVE_VIEWS_AFTER = 1_000;
+const WRITES_OVERLAP_WITHIN = 1_000; // a write takes a moment to reach other processes
 
 /** @type {Map<string, Promise<unknown>>} by the directory's key. A client that starts meanwhile belongs to the next login */
 const erasures = new Map();
@@ -49,6 +50,8 @@ export class Saved {
   #isSuspended = false;
   /** @type {unknown} */
   #timer = null;
+  #viewsChangedAt = 0; // by the wall clock, which all tabs share
+  #viewsSavedAt = -Infinity;
 
   /**
    * @param {Core} core
@@ -62,6 +65,7 @@ export class Saved {
     this.directory = new Directory(this.storage, tenant ?? "", core.user);
     this.channel = new TabChannel(this.directory.key);
     this.channel.listen((notice) => notice.type === "erased" && this.inTurn(() => this.#erasedElsewhere(notice)).catch(complain));
+    this.channel.listen((notice) => notice.type === "views" && this.inTurn(() => this.#savedElsewhere(notice)).catch(complain));
     this.#outbox = new SavedOutbox(core, inbox, this, Boolean(autoDevice));
     this.#views = new SavedViews(core, inbox, this.storage, this.directory.viewsKey);
     this.#savesViews = Boolean(saveViews);
@@ -137,11 +141,11 @@ export class Saved {
 
   /**
    * Lets the page stay in the browser's back/forward cache, which evicts it if another page asks for its lock or
-   * posts to its channel. A page with unsent items is left to be evicted: another tab takes them over, and may cancel
+   * posts to its channel. A tab with unsent items is left to be evicted: another tab takes them over, and may cancel
    * one that this page would send on its return.
    */
   suspend() {
-    if (!this.#outbox.isTab || this.#inbox.unsent().length > 0) return;
+    if (this.#outbox.isTab && this.#inbox.unsent().length > 0) return;
     this.#isSuspended = true;
     this.#outbox.close();
     this.channel.close();
@@ -152,7 +156,7 @@ export class Saved {
     if (!this.#isSuspended || this.#core.stopping()) return;
     this.#isSuspended = false;
     this.channel.open();
-    this.#outbox.joinTabs();
+    if (this.#outbox.isTab) this.#outbox.joinTabs();
     this.#adopted = this.inTurn(() => this.checkErased()).then(() => this.#outbox.watchOthers()).catch(complain);
   }
 
@@ -170,6 +174,7 @@ export class Saved {
   /** Without a connection there is no news, and another tab may have saved later views or erased these. */
   viewsChanged() {
     if (!this.#writesViews || !this.#core.connected || this.#core.stopping()) return;
+    this.#viewsChangedAt = Date.now();
     this.#timer ??= this.#core.env.setTimeout(() => this.flush(), SAVE_VIEWS_AFTER);
   }
 
@@ -180,8 +185,26 @@ export class Saved {
     return this.inTurn(async () => {
       this.#timer = null;
       if (this.#writesViews) await this.checkErased();
-      if (this.#writesViews && this.owner) await this.#views.save(() => this.owner);
+      const record = this.#writesViews && this.owner && (await this.#views.save(() => this.owner));
+      if (!record) return;
+      this.#viewsSavedAt = this.#core.env.now();
+      this.channel.post({ type: "views", record, changedAt: this.#viewsChangedAt, generation: this.directory.generation });
     }).catch(complain);
+  }
+
+  /**
+   * Restores the threads that overlapping writes have lost. That write is not posted, so that tabs with more open
+   * threads than the record takes do not answer each other forever.
+   * @param {ViewsNotice} notice
+   */
+  async #savedElsewhere({ record, changedAt, generation }) {
+    const hasJustSaved = this.#core.env.now() - this.#viewsSavedAt < WRITES_OVERLAP_WITHIN;
+    if (!this.#writesViews || this.#core.stopping() || (!hasJustSaved && this.#timer === null)) return;
+    await this.checkErased();
+    if (!this.#writesViews || generation !== this.directory.generation) return;
+    const differs = this.#views.merge(record, this.owner);
+    const mayLackRecall = !this.#core.connected && this.#viewsChangedAt < changedAt; // then the other tab writes again
+    if (differs && hasJustSaved && !mayLackRecall) await this.#views.saveAgain(() => this.owner);
   }
 
   erase() {

@@ -4,8 +4,9 @@
 /**
  * @typedef {{type: "unsent", id: string, generation: string}} UnsentNotice the outbox of a tab is no longer empty
  * @typedef {{type: "erased", owner: string, generation: string}} ErasedNotice
+ * @typedef {{type: "views", record: string, changedAt: number, generation: string}} ViewsNotice a tab has saved its views
  * @typedef {{type: "claim", name: string, rank: number} | {type: "free", name: string}} LockNotice
- * @typedef {UnsentNotice | ErasedNotice | LockNotice} TabNotice
+ * @typedef {UnsentNotice | ErasedNotice | ViewsNotice | LockNotice} TabNotice
  */
 
 export class TabChannel {

@@ -57,6 +57,9 @@ func unsentStory(a *savedApp) {
 	three.eval(`((save) => (Storage.prototype.setItem = function (key, value) {
 		if (!key.startsWith("imroute.views.")) save.call(this, key, value);
 	}))(Storage.prototype.setItem), ""`)
+	three.eval(`((post) => (BroadcastChannel.prototype.postMessage = function (notice) {
+		if (notice.type !== "views") post.call(this, notice);
+	}))(BroadcastChannel.prototype.postMessage), ""`)
 	one.eval(`(window.isDeaf = true), write("bob", "stored")`) // its result is lost
 	a.await(three, `texts("bob")`, "stored")
 	a.goOffline(one, two, three)
@@ -251,9 +254,6 @@ func (a *savedApp) openTab() page { return a.open(a.t, a.url) }
 
 func (a *savedApp) openTabsWithSecret() []page {
 	tabs := []page{a.openTab(), a.openTab(), a.openTab()}
-	for _, p := range tabs {
-		p.eval(`texts("bob")`) // all tabs save at the same moment, and the last write may replace the others
-	}
 	a.receive(tabs[0], "bob", "secret")
 	for _, p := range tabs {
 		a.await(p, `[texts("bob"), client.state.kind, /"threads".*secret/.test(saved())].join()`, "secret,connected,true")

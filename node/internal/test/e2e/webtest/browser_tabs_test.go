@@ -99,15 +99,17 @@ func TestBrowserLeaves(t *testing.T) {
 const cachedPage = `<!doctype html><script type="module">
 import { Client } from "/v1/imroute.js";
 const report = (text) => fetch("/report", { method: "POST", body: text });
-const client = new Client({ addrs: [%q], client: "ann", autoDevice: true, storage: localStorage, saveViews: true });
+const autoDevice = %t;
+const client = new Client({ addrs: [%q], client: autoDevice ? "ann" : "ann" + location.pathname, autoDevice, storage: localStorage, saveViews: true });
 const until = async (holds) => { while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 20)); };
-const hasLock = async () => (await navigator.locks.query()).held.some((lock) => lock.name.endsWith(client.id));
+const hasLock = async () => !autoDevice || (await navigator.locks.query()).held.some((lock) => lock.name.endsWith(client.id));
 const store = (text) => (client.inbox.thread("bob").enqueue(text), until(() => client.inbox.unsent.getSnapshot().length === 0));
 const [navigation] = performance.getEntriesByType("navigation");
 addEventListener("pageshow", (e) => e.persisted && until(hasLock).then(() => store("back")).then(() => report("restored")));
 await client.connect();
 await store(location.pathname);
-await until(() => !Object.keys(localStorage).some((key) => key.startsWith("imroute.outbox.")));
+await until(() => localStorage.getItem("imroute.views.:ann")?.includes(location.pathname));
+await until(() => !autoDevice || !Object.keys(localStorage).some((key) => key.startsWith("imroute.outbox.")));
 if (navigation.type === "back_forward") report("loaded again: " + JSON.stringify(navigation.notRestoredReasons));
 else if (location.pathname === "/first") location.href = "/second";
 else history.back();
@@ -115,11 +117,16 @@ else history.back();
 
 // TestBrowserBack checks that a page with a storage returns from the back/forward cache, and then works as before.
 func TestBrowserBack(t *testing.T) {
+	t.Run("tabs", func(t *testing.T) { backStory(t, true) })
+	t.Run("named devices", func(t *testing.T) { backStory(t, false) })
+}
+
+func backStory(t *testing.T, autoDevice bool) {
 	browser := startBrowser(t)
 	node, reports := startAlone(t).Nodes[0], make(chan string, 1)
 	mux := http.NewServeMux()
 	mux.Handle("GET "+web.PathModule, web.Handler(web.Config{}))
-	mux.HandleFunc("GET /{page}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, cachedPage, node.ClientWS) })
+	mux.HandleFunc("GET /{page}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, cachedPage, autoDevice, node.ClientWS) })
 	mux.HandleFunc("POST /report", func(_ http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body) // a part fails the test
 		reports <- string(text)

@@ -38,11 +38,16 @@ func TestInboxRaces(t *testing.T) {
 }
 
 // TestInboxOffline checks kept and saved views against a played node, and opens the frozen storage.
-func TestInboxOffline(t *testing.T) {
+func TestInboxOffline(t *testing.T) { runNodeTests(t, "testdata/offline_test.mjs") }
+
+// TestViewsOfTabs lets tabs save their views at the same moment.
+func TestViewsOfTabs(t *testing.T) { runNodeTests(t, "testdata/tabs_test.mjs") }
+
+func runNodeTests(t *testing.T, file string) {
 	needsNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "testdata/offline_test.mjs")
+	cmd := exec.CommandContext(ctx, "node", "--no-warnings", file)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

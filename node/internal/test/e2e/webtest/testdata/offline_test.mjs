@@ -2,99 +2,20 @@
 // Kept and saved views, and the saved outbox, against a played node.
 
 /** @import { TestContext } from "node:test" */
-/** @import { Config, Thread } from "../../../../../web/imroute.js" */
+/** @import { Client, Thread } from "../../../../../web/imroute.js" */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Client, ImrouteError, codes } from "../../../../../web/imroute.js";
-import { Line, settle } from "./fake_node.mjs";
+import { ImrouteError, codes } from "../../../../../web/imroute.js";
+import { Storage, entry, start, texts } from "./fake_app.mjs";
+import { settle } from "./fake_node.mjs";
 
 const [OUTBOX, VIEWS, DEVICES] = ["imroute.outbox.:ann/phone", "imroute.views.:ann", "imroute.devices.:ann"];
 
-/** Answers later, as AsyncStorage does. */
-class Storage {
-  capacity = Infinity;
-  /** @param {Record<string, string>} records */
-  constructor(records = {}) {
-    this.records = records;
-  }
-  /** @param {string} key */
-  async getItem(key) {
-    return this.records[key];
-  }
-  /** @type {(key: string, value: string) => Promise<void>} */
-  async setItem(key, value) {
-    if (Object.values({ ...this.records, [key]: value }).join("").length > this.capacity) throw new Error("quota");
-    this.records[key] = value;
-  }
-  /** @param {string} key */
-  async removeItem(key) {
-    delete this.records[key];
-  }
-}
-
 const sample = (name = "storage-1.json") => new Storage(JSON.parse(readFileSync(new URL(name, import.meta.url), "utf8")));
 
-/** @type {(seq: number, more?: object) => object} */
-const entry = (seq, more) => ({ type: "entry", from: "bob", to: "ann", seq: `${seq}`, at: `${seq}`, time: "5", payload: `m${seq}`, ...more });
-/** @type {(thread: Thread) => string[]} */
-const texts = (thread) => thread.getSnapshot().messages.map((m) => m.text);
 /** @type {(thread: Thread) => string[]} */
 const unsent = (thread) => thread.getSnapshot().outbox.map((m) => m.text);
-
-/**
- * Starts a client whose timers never fire.
- * @param {TestContext} t
- * @param {Partial<Config>} [config]
- * @param {Map<number, () => void>} [timers] gets the last one for each delay
- */
-async function start(t, config, timers = new Map()) {
-  /** @type {Line[]} */
-  const lines = [];
-  class WebSocket extends Line {
-    constructor() {
-      super();
-      lines.unshift(this);
-    }
-  }
-  /** @type {(fire: () => void, ms: number) => unknown} */
-  const setTimeout = (fire, ms) => timers.set(ms, fire);
-  const environment = { WebSocket, now: () => 0, random: () => 0, setTimeout, clearTimeout() {} };
-  const client = new Client({ client: "ann/phone", addrs: ["n1:1"], environment, ...config });
-  t.after(() => client.abandon());
-  const bob = client.inbox.thread("bob");
-  await settle();
-
-  async function login(tenant = "acme") {
-    lines[0]?.break();
-    client.connect();
-    await settle();
-    await lines[0].open({ tenant });
-    return lines[0];
-  }
-
-  /**
-   * Answers all queries, and returns their types and conversations.
-   * @param {Record<string, object[]>} [parts] by type
-   */
-  async function answer(parts = {}) {
-    const asked = [];
-    for (;;) {
-      await settle();
-      const [f] = ["sync", "list", "fetch", "mark"].flatMap((type) => lines[0].take(type));
-      if (!f) return asked;
-      asked.push(f.to ? `${f.type} ${f.to}` : f.type);
-      for (const part of parts[f.type] ?? []) lines[0].say({ type: "", id: f.id, ...part });
-      lines[0].say({ type: "result", id: f.id, code: codes.ok, at: "50" });
-    }
-  }
-
-  function stop() {
-    client.abandon();
-    return client.close();
-  }
-  return { client, bob, lines, login, answer, stop };
-}
 
 test("a restart shows the same list, messages and outbox", async (t) => {
   const config = { storage: new Storage(), saveViews: true };
