@@ -28,7 +28,7 @@ package wire
 // bad_request or too_large. Any other wrong frame closes the connection with kick protocol_error.
 const (
 	TypeLogin   Type = 1 // C → S  client, instance, attempt, version, [token, tenant, groups, if_free, keep, node]
-	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision]
+	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision, first]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
@@ -221,7 +221,7 @@ type Frame struct {
 	Limit  uint32 `cbor:"41,keyasint,omitempty"` // most messages of each conversation
 	Read   uint64 `cbor:"42,keyasint,omitempty"` // the client's user has read up to here
 	Seen   uint64 `cbor:"43,keyasint,omitempty"` // the other user has read up to here
-	First  uint64 `cbor:"44,keyasint,omitempty"` // first message that follows; earlier ones must be fetched
+	First  uint64 `cbor:"44,keyasint,omitempty"` // first message that follows; earlier ones must be fetched. welcome: lowest position after the login
 
 	Left  []string `cbor:"45,keyasint,omitempty"` // users who are no longer in the group
 	Trace string   `cbor:"46,keyasint,omitempty"` // trace context of the sender: a W3C traceparent

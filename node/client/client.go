@@ -61,6 +61,7 @@ type Client struct {
 	counter     uint64   // of the last message
 	token       string   // Config.Token, or that of the last Renew
 	maxPayload  int
+	syncStart   uint64 // firstStored of the session that has synced from now; 0: none
 	inFlight    inFlightList
 	late        recent.Map[uint64, struct{}] // ids of messages that timed out: see maxLate
 	controls    map[uint64]func(*wire.Frame) // by id: join, leave and watch frames without a result

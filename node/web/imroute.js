@@ -3880,6 +3880,7 @@ class Stored {
   #lastHeadAt = 0n; // of a head that is no answer, such as that of a new membership
   #void = 0n; // #at at the last reset that kept it
   #synced = false; // a catch-up has ended
+  #start = 0n; // the lowest position after the last login, if that syncs from now
   /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
   #reads;
   /** @type {(news: News) => void} */
@@ -4185,12 +4186,14 @@ class Stored {
   /**
    * Asks a new session for all that was stored while there was none, before any call of the application.
    * The views read everything again, so without a listener nobody needs that backlog.
-   * @param {{mayDelaySync: boolean}} login
+   * @param {{mayDelaySync: boolean, firstStored: bigint}} login
    */
-  welcomed({ mayDelaySync }) {
+  welcomed({ mayDelaySync, firstStored }) {
     this.#calls.restart(this.syncs);
     if (this.#sync) {
       if (!this.#link.wantsBacklog) [this.#at, this.#synced] = [0n, false];
+      else if (this.#start !== 0n && !this.#synced) this.#caughtUp(this.#start - 1n); // the sync from now got no result
+      this.#start = this.#sync.fromNow && this.#at === 0n && !this.#synced ? firstStored : 0n;
       if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
     }
     this.#calls.sendWaiting();
@@ -4768,7 +4771,7 @@ class Core {
     this.#watches?.welcomed();
     this.saved?.welcomed();
     // A session joins its persistent groups with its sync. During a move, their live messages must not pause.
-    this.#stored?.welcomed({ mayDelaySync: !this.connected });
+    this.#stored?.welcomed({ mayDelaySync: !this.connected, firstStored: BigInt(numeral(welcome, "first")) });
     this.sending?.resendAll();
   }
 

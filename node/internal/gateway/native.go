@@ -23,13 +23,17 @@ func (n *native) claimed(login *wire.Frame) wire.ClientID {
 	return wire.ClientID{Tenant: cmp.Or(n.client.Tenant, named.Tenant), ID: cmp.Or(n.client.ID, named.ID)}
 }
 
+// AnnounceFirstStored puts a position into the welcome, below which all stored changes precede the login. Only
+// Backend.Login may call it, before it opens the session.
+func (s *Session) AnnounceFirstStored(at uint64) { s.firstStored = at }
+
 func (n *native) welcome(epoch wire.Epoch) {
 	s := (*Session)(n)
 	f := wire.Frame{
 		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance), Tenant: s.client.Tenant,
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
 		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.NodeRevision,
-		Addr: s.g.advertised(s.Transport()), Addrs: s.g.alternatives(s.Transport()),
+		Addr: s.g.advertised(s.Transport()), Addrs: s.g.alternatives(s.Transport()), First: s.firstStored,
 	}
 	if s.HandsOver() {
 		f.Handover = handover.Offer

@@ -52,6 +52,8 @@ type Session struct {
 	carrier  *carrier      // nil unless the connection has slots; also set under mu
 	loginEnd time.Duration // when the client gives up its login, on the clock of Gateway.now; 0: it has not said so
 
+	firstStored uint64 // see AnnounceFirstStored
+
 	receipts     bool // see receipts.go
 	namedByToken bool // the login asked for another id than client, or for none
 

@@ -229,7 +229,7 @@ export class Core {
     this.#watches?.welcomed();
     this.saved?.welcomed();
     // A session joins its persistent groups with its sync. During a move, their live messages must not pause.
-    this.#stored?.welcomed({ mayDelaySync: !this.connected });
+    this.#stored?.welcomed({ mayDelaySync: !this.connected, firstStored: BigInt(numeral(welcome, "first")) });
     this.sending?.resendAll();
   }
 

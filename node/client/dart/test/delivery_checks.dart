@@ -16,6 +16,7 @@ final deliveryChecks = <String, Future<void> Function()>{
   'no receipt covers a message that was dropped': droppedUnread,
   'only the first sync of a new device has a limit': syncLimits,
   'a device that has found an empty store is not new': emptyStore,
+  'a restart continues a sync from now that got no result': unansweredSync,
   'resume follows a sync that waits for the views': resumeAfterViews,
   'a source of tokens can report a logout': logout,
   'a time-out above the limit is refused': longTimeout,
@@ -164,6 +165,21 @@ Future<void> emptyStore() async {
   await client.close();
   start();
   await expectAllToBeRequested();
+  await node.close();
+}
+
+Future<void> unansweredSync() async {
+  final (node, storage) = (await FakeNode.start(), MemoryStorage({}));
+  Imroute start() =>
+      connect('bob', at: node.url, catchUp: const CatchUp(fromNow: true), storage: storage);
+  node.firstStored = '8';
+  final client = start();
+  expect((await node.next('sync'))['from_now'], true);
+  await client.close();
+  node.firstStored = '20';
+  start();
+  final sync = await node.next('sync');
+  expect((sync['from_now'], sync['at']), (null, 7));
   await node.close();
 }
 

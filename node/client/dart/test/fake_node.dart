@@ -36,6 +36,7 @@ final class FakeNode {
   int handshakes = 0;
   int revision = 5;
   String tenant = '';
+  String? firstStored;
 
   String get url => 'ws://127.0.0.1:${_server.port}';
 
@@ -53,6 +54,7 @@ final class FakeNode {
           'resume': _received.current['resume'],
           'receipts': _received.current['receipts'],
           'tenant': tenant,
+          if (firstStored != null) 'first': firstStored,
         });
       }
       if (type == null || _received.current['type'] == type) break;

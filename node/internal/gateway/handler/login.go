@@ -47,7 +47,9 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	case s.OffersUnread():
 		a.replay.UseSync(c.Coordinator.ExpectUnread(s, lastingGroups{a.member, c, s}))
 	default:
-		a.replay.UseSync(c.Coordinator.Expect(s, lastingGroups{a.member, c, s}))
+		reader := c.Coordinator.Expect(s, lastingGroups{a.member, c, s})
+		a.replay.UseSync(reader)
+		s.AnnounceFirstStored(uint64(reader.BeforeLogin()) + 1)
 	}
 	if len(f.Groups) > 0 {
 		l.Gather() // until the registration

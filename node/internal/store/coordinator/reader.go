@@ -142,6 +142,9 @@ func (k *Coordinator) expect(s Session, groups Groups, awaitsReplay bool) *Reade
 	return r
 }
 
+// BeforeLogin returns a position before every change that was stored after the login.
+func (r *Reader) BeforeLogin() store.At { return r.began.Position() }
+
 // AwaitsGroups reports whether the session has yet to follow its user's groups, because its first sync has not read them.
 func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 

@@ -15,6 +15,9 @@ type Moment struct {
 	connection uint64        // to the writer whose clock that is
 }
 
+// Position returns a position before every change that was stored after m, without asking the writer.
+func (m Moment) Position() store.At { return m.position }
+
 // Now returns the present moment.
 func (l *Client) Now() Moment {
 	m := Moment{position: l.cfg.Receiver.Position()}

@@ -122,6 +122,15 @@ final class Sync {
     unawaited(
       _session.establish(fields, onSent: _onSent, onSuccess: _onResult, onRefused: _onRefused),
     );
+    if (fromNow) _beginAtLogin();
+  }
+
+  /// If the result gets lost, a second `sync` from now would skip what was stored in between.
+  void _beginAtLogin() {
+    final first = _session.welcome.big('first');
+    if (first == BigInt.zero) return;
+    _advance(first - BigInt.one, null);
+    _hasSynced = true;
   }
 
   void _onSent() {

@@ -198,7 +198,7 @@ final class Session {
       watches.restore();
     }
     if (sync != null) {
-      sync.loggedIn();
+      sync.loggedIn(welcome.getLong("first"));
     }
     calls.flush();
     if (resume != null) {

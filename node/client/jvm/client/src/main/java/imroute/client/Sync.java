@@ -78,7 +78,8 @@ final class Sync {
     return position == 0 && !hasSynced;
   }
 
-  void loggedIn() {
+  /** No change after this login has a position below firstStored, which is 0 if unknown. */
+  void loggedIn(long firstStored) {
     Channel channel = session.channel();
     if (!hasListener) {
       startOver(0);
@@ -86,8 +87,12 @@ final class Sync {
     }
     readAgain();
     // The sync also joins the persistent groups, which a move needs at once.
-    if (views == null || (fromNow && isNew()) || session.isMoving()) {
+    boolean beginsNow = fromNow && isNew();
+    if (views == null || beginsNow || session.isMoving()) {
       send();
+      if (beginsNow && hasListener && firstStored != 0) {
+        beginAt(firstStored - 1);
+      }
       return;
     }
     views.readEarly(() -> {
@@ -95,6 +100,13 @@ final class Sync {
         send();
       }
     });
+  }
+
+  /** If its result gets lost, a second sync from now would skip what was stored in between. */
+  private void beginAt(long at) {
+    position = at;
+    hasSynced = true;
+    tell(new Frame().putLong("at", at), listener -> {});
   }
 
   /** Sends sync, if there is a login. */

@@ -30,6 +30,7 @@ final class FakeNode implements AutoCloseable {
 
   volatile int leaseMillis = 600_000;
   volatile int revision = 5;
+  volatile long firstStored;
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
   volatile boolean confirmsReceipts = true;
@@ -81,6 +82,7 @@ final class FakeNode implements AutoCloseable {
                     .putLong("epoch", epochs.incrementAndGet())
                     .putInt("idle_ms", 3_600_000)
                     .putInt("revision", revision)
+                    .putLong("first", firstStored)
                     .put("node", url())
                     .put("tenant", tenant)
                     .put("bundles", frame.getBoolean("bundles"))

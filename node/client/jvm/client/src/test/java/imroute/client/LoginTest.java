@@ -137,17 +137,38 @@ final class LoginTest {
       first.cut();
       assertAsksForEverything(node.accept().read("sync"));
       Await.result(client.connected());
-      Await.until(
-          "the saved position",
-          () ->
-              Objects.requireNonNull(folder.list((dir, name) -> name.startsWith(Records.POSITION)))
-                      .length
-                  > 0);
+      awaitSavedPosition(folder);
     }
     try (Imroute restarted = builder().storage(storage).start()) {
       assertAsksForEverything(node.accept().read("sync"));
       Await.result(restarted.connected());
     }
+  }
+
+  @Test
+  void aRestartContinuesASyncFromNowThatGotNoResult(@TempDir File folder) throws Exception {
+    Storage storage = Storage.inFolder(folder);
+    node.answersSync = false;
+    node.firstStored = 8;
+    try (Imroute client = builder().storage(storage).start()) {
+      assertTrue(node.accept().read("sync").has("from_now"));
+      Await.result(client.connected());
+      awaitSavedPosition(folder);
+    }
+    node.firstStored = 20;
+    try (Imroute restarted = builder().storage(storage).start()) {
+      assertEquals(7, node.accept().read("sync").getLong("at"));
+      Await.result(restarted.connected());
+    }
+  }
+
+  private static void awaitSavedPosition(File folder) throws Exception {
+    Await.until(
+        "the saved position",
+        () ->
+            Objects.requireNonNull(folder.list((dir, name) -> name.startsWith(Records.POSITION)))
+                    .length
+                > 0);
   }
 
   private static void assertAsksForEverything(Frame sync) {
