@@ -33,7 +33,7 @@ const (
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
-	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client, or of one that wants a receipt
+	TypeAck     Type = 6 // C → S  instance, id, [code]: of a deliver with ack client, or of one that wants a receipt
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms, before]
 
 	TypePing   Type = 8  // C → S  [background or foreground]

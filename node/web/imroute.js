@@ -1677,6 +1677,9 @@ function sameMessage(a, b) {
 // ---- receipts.js ----
 // Tells the node which direct messages the client has read, so that their senders get `delivered`.
 
+/** @type {(f: Frame) => boolean} whether a frame is a message, and neither an answer nor a call of a service */
+const isForListeners = (f) => f.type === "deliver" && !f.re && f.kind !== "service";
+
 /** @type {(f: Frame) => boolean} */
 const wantsReceipt = (f) => f.ack === "owner" && (!f.kind || f.kind === "service");
 
@@ -1703,6 +1706,12 @@ class Receipts {
     this.#session = s;
     Promise.resolve().then(() => this.flush());
     this.#write(s, key);
+  }
+
+  /** @type {(s: AnySession, key: MessageKey) => void} nobody gets this message, so no later receipt may confirm it */
+  refuse(s, { instance, id }) {
+    this.flush();
+    if (this.#sessions.takesAcks(s)) this.#sessions.write(s, { type: "ack", instance, id, code: codes.refused });
   }
 
   /** Must precede a frame after which the node takes no receipt. */
@@ -1756,7 +1765,10 @@ class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (s.receipts && wantsReceipt(f)) this.receipts.confirm(s, key);
+    if (s.receipts && wantsReceipt(f)) {
+      if (isForListeners(f) && !f.at && !core.isHeard) return this.receipts.refuse(s, key);
+      this.receipts.confirm(s, key);
+    }
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
     if (isStored) return core.stored.deliver(f);
@@ -4631,6 +4643,11 @@ class Core {
   get sender() {
     return (this.sending ??= new Sender(this));
   }
+  /** Whether the application gets the messages that arrive now. */
+  get isHeard() {
+    return this.connector.hasHandler || this.events.has("message");
+  }
+
   /** @returns {Receiver} */
   get receiver() {
     return (this.#receiver ??= new Receiver(this));
@@ -5470,9 +5487,6 @@ function closeSocket(ws) {
 // The connector of a client with WebSockets of its own: where and when it logs in.
 
 const UNHEARD = "the node was not heard for too long";
-
-/** @type {(f: Frame) => boolean} whether a frame is a message, and neither an answer nor a call of a service */
-const isForListeners = (f) => f.type === "deliver" && !f.re && f.kind !== "service";
 
 /** @implements {Connector} */
 class Dialer {

@@ -60,6 +60,27 @@ func TestReceiptCoversEarlierMessages(t *testing.T) {
 	})
 }
 
+func TestRefusalConcernsOnlyItsMessage(t *testing.T) {
+	both(t, nil, func(t *testing.T, r *rig, dial func() client) {
+		c := dial()
+		s := r.loginWithReceipts(c)
+		var rc receipts
+		first, dropped, last := message(1, wire.AckOwner, ""), message(2, wire.AckOwner, ""), message(3, wire.AckOwner, "")
+		write(t, s, c, &rc, first, dropped, last)
+		c.send(&wire.Frame{Type: wire.TypeAck, Instance: 7, ID: 2, Code: wire.Refused})
+		rc.wait(t, 2, wire.Refused)
+		if got := rc.of(1); got != wire.None {
+			t.Errorf("the earlier message has the result %v", got)
+		}
+		acknowledge(t, c, 3)
+		rc.wait(t, 1, wire.Delivered)
+		rc.wait(t, 3, wire.Delivered)
+		if _, twice := rc.count(); twice != 0 {
+			t.Errorf("%d messages have two results", twice)
+		}
+	})
+}
+
 func TestWriteCountsWithoutReceipts(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dial()

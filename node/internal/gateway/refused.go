@@ -29,13 +29,7 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 	if s.g.cfg.Backend.ScreensMessages(s) { // no hook sees a refusal
 		text = ""
 	}
-	for _, r := range due {
-		if to, ok := r.to.(ownership.RefusalReceipt); ok {
-			to.Refusal(r.ref, text)
-		} else {
-			r.to.Receipt(r.by, r.ref, r.code)
-		}
-	}
+	sendRefusals(due, text)
 	if f.Ack != wire.AckNone {
 		s.Result(f.ID, wire.Delivered, "", "")
 	}
@@ -43,4 +37,45 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 		s.Close(end.Code, end.Text)
 	}
 	return true
+}
+
+// onAckFrame takes an acknowledgement or a receipt. With the code Refused, the client has dropped the message instead,
+// and no later receipt may confirm it.
+func (s *Session) onAckFrame(f *wire.Frame) {
+	id := wire.MessageID{Instance: f.Instance, Counter: f.ID}
+	if f.Code == wire.Refused {
+		s.onUnheard(id)
+	} else {
+		s.onAck(id)
+	}
+}
+
+func (s *Session) onUnheard(id wire.MessageID) {
+	var due []receipt
+	s.mu.Lock()
+	for p := s.unconfirmed.first; p != nil; p = p.next {
+		if p.id == id {
+			due = s.resolveLocked(p, wire.Refused, nil)
+			break
+		}
+	}
+	for s.unconfirmed.first != nil && s.unconfirmed.first.done {
+		s.unconfirmed.pop()
+	}
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
+	s.mu.Unlock()
+	sendRefusals(due, "the recipient has no listener for messages")
+	if last {
+		s.Close(end.Code, end.Text)
+	}
+}
+
+func sendRefusals(due []receipt, text string) {
+	for _, r := range due {
+		if to, ok := r.to.(ownership.RefusalReceipt); ok {
+			to.Refusal(r.ref, text)
+		} else {
+			r.to.Receipt(r.by, r.ref, r.code)
+		}
+	}
 }

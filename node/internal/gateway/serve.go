@@ -154,7 +154,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	}
 	switch f.Type {
 	case wire.TypeAck:
-		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
+		s.onAckFrame(f)
 	case wire.TypePing:
 		if f.Handover != 0 && s.HandsOver() {
 			return s.handoverStep(f)

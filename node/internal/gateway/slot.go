@@ -140,7 +140,7 @@ func (sl *slot) take(f *wire.Frame, err error) {
 		sl.addCredit(f.Credit)
 		return
 	case f.Type == wire.TypeAck && !sl.c.terms.acksInOrder && f.Validate(true) == nil: // its sender must not wait for this slot's backlog
-		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
+		s.onAckFrame(f)
 		return
 	case sl.isQuick(f) && sl.beginReading():
 		if why := s.serveFrom(f, nil); why != nil {

@@ -111,6 +111,10 @@ export class Logins {
     if (!sessions.current) sessions.reportClosed(e, true, after);
   }
 
+  get hasHandler() {
+    return this.#holding.hasHandler;
+  }
+
   /** @type {Connector["observe"]} */
   observe(type, event) {
     if (type === "message") this.#holding.received(/** @type {import("../imroute.js").Message} */ (event));

@@ -201,16 +201,12 @@ export class Slot {
    * @param {Frame} f
    */
   #mayRead(f) {
-    if (this.phase === "arriving" || (this.#awaitsListener && f.type === "deliver" && !this.#isHeard)) return false;
+    if (this.phase === "arriving" || (this.#awaitsListener && f.type === "deliver" && !this.#core.isHeard)) return false;
     const { turns } = this.#holding.context;
     if (!turns || f.type !== "deliver" || (this.#holding.hasHandler && f.kind !== "service")) return true;
     if (!turns.admit(this)) return false;
     turns.awaitMicrotasks();
     return true;
-  }
-
-  get #isHeard() {
-    return this.#holding.hasHandler || this.#core.events.has("message");
   }
 
   #awaitListener() {
@@ -232,10 +228,10 @@ export class Slot {
       if (f.to_slots) f.epoch = this.epoch;
       this.#holding.arriving = f;
     }
-    const maySettle = f.type !== "deliver" || f.re || this.#isHeard;
+    const maySettle = f.type !== "deliver" || f.re || this.#core.isHeard;
     this.#core.sessions.receive(this, f.to_slots && f.open ? { ...f } : f); // a client keeps the frame of an open message
     this.#holding.arriving = undefined;
-    if (maySettle && !this.#isHeard) this.#awaitListener();
+    if (maySettle && !this.#core.isHeard) this.#awaitListener();
     if (f.type === "welcome") {
       this.#core.sessions.schedule();
       if (this.#connection?.retired) this.move();

@@ -89,6 +89,11 @@ export class Core {
   get sender() {
     return (this.sending ??= new Sender(this));
   }
+  /** Whether the application gets the messages that arrive now. */
+  get isHeard() {
+    return this.connector.hasHandler || this.events.has("message");
+  }
+
   /** @returns {Receiver} */
   get receiver() {
     return (this.#receiver ??= new Receiver(this));

@@ -16,12 +16,10 @@ import { LoginTimes } from "./login_times.js";
 import { followPage } from "./page.js";
 import { Probes } from "./probes.js";
 import { Race, closeSocket } from "./race.js";
+import { isForListeners } from "./receipts.js";
 import { Session, ending, unanswered } from "./session.js";
 
 const UNHEARD = "the node was not heard for too long";
-
-/** @type {(f: Frame) => boolean} whether a frame is a message, and neither an answer nor a call of a service */
-const isForListeners = (f) => f.type === "deliver" && !f.re && f.kind !== "service";
 
 /** @implements {Connector} */
 export class Dialer {

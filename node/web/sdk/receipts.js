@@ -3,6 +3,10 @@
 
 /** @import { Sessions } from "./sessions.js" */
 /** @import { AnySession, Frame, MessageKey } from "./types.js" */
+import { codes } from "./codes.js";
+
+/** @type {(f: Frame) => boolean} whether a frame is a message, and neither an answer nor a call of a service */
+export const isForListeners = (f) => f.type === "deliver" && !f.re && f.kind !== "service";
 
 /** @type {(f: Frame) => boolean} */
 export const wantsReceipt = (f) => f.ack === "owner" && (!f.kind || f.kind === "service");
@@ -30,6 +34,12 @@ export class Receipts {
     this.#session = s;
     Promise.resolve().then(() => this.flush());
     this.#write(s, key);
+  }
+
+  /** @type {(s: AnySession, key: MessageKey) => void} nobody gets this message, so no later receipt may confirm it */
+  refuse(s, { instance, id }) {
+    this.flush();
+    if (this.#sessions.takesAcks(s)) this.#sessions.write(s, { type: "ack", instance, id, code: codes.refused });
   }
 
   /** Must precede a frame after which the node takes no receipt. */

@@ -6,7 +6,7 @@
 import { FAILED, isPromise } from "./errors.js";
 import { Malformed, isAfter, numeral, text } from "./frames.js";
 import { Message } from "./message.js";
-import { Receipts, wantsReceipt } from "./receipts.js";
+import { Receipts, isForListeners, wantsReceipt } from "./receipts.js";
 
 const TO_MANY = new Set(["group", "all", "others", "prefix"]);
 
@@ -43,7 +43,10 @@ export class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (s.receipts && wantsReceipt(f)) this.receipts.confirm(s, key);
+    if (s.receipts && wantsReceipt(f)) {
+      if (isForListeners(f) && !f.at && !core.isHeard) return this.receipts.refuse(s, key);
+      this.receipts.confirm(s, key);
+    }
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
     if (isStored) return core.stored.deliver(f);

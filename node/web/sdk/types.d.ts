@@ -113,6 +113,8 @@ export interface Connector {
   finish(error: Error): void;
   /** Gets each event before the application's listeners. */
   observe(type: string, event: unknown): void;
+  /** It gives messages to the application, also without a listener. */
+  readonly hasHandler?: boolean;
   readonly heartbeatAt?: number;
   heartbeat?(now: number): void;
   checkNow?(): void;

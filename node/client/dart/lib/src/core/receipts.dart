@@ -34,18 +34,28 @@ final class Receipts {
     _unconfirmed = deliver;
   }
 
-  /// An app that has never listened wants no messages, which must not disturb its requests.
+  /// An app that has never listened refuses the message, so that its requests keep their session.
   void onDropped(Frame deliver) {
-    if (!_needsReceipt(deliver) || !_events.mayBeWanted) return;
-    _withheldUntil = now + _longestTimeoutMillis;
+    if (!_needsReceipt(deliver)) return;
+    if (_events.mayBeWanted) {
+      _withheldUntil = now + _longestTimeoutMillis;
+    } else {
+      _link.send({..._ackOf(deliver), 'code': Code.refused.number});
+    }
   }
 
   void flush() {
     final deliver = _unconfirmed;
     if (deliver == null) return;
     _unconfirmed = null;
-    _link.send({'type': 'ack', 'id': deliver.text('id'), 'instance': deliver.text('instance')});
+    _link.send(_ackOf(deliver));
   }
+
+  static Fields _ackOf(Frame deliver) => {
+    'type': 'ack',
+    'id': deliver.text('id'),
+    'instance': deliver.text('instance'),
+  };
 
   /// It waits for the app, because the next session would otherwise find the queue full again.
   void _restart() {

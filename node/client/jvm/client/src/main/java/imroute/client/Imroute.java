@@ -62,7 +62,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     super(
         new Session(
             new Shared(builder, MAX_INCOMING), builder.id, builder.tokenSource, builder.listener));
-    if (builder.resume && builder.listener != NO_LISTENER) { // views need no replay
+    session.hasListener = builder.listener != NO_LISTENER;
+    if (builder.resume && session.hasListener) { // views need no replay
       session.resume = new Resume(session);
     }
     returnIfFree = builder.returnIfFree;
@@ -94,7 +95,6 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   private Sync sync() {
     Sync sync = session.sync();
     sync.limit = syncLimit;
-    sync.hasListener = session.receiver.listener != NO_LISTENER;
     sync.marks = marks;
     return sync;
   }

@@ -31,6 +31,17 @@ final class Receipts {
     lastRead.put(from, deliver);
   }
 
+  /** Returns whether a message is for the listener, and neither an answer nor for a service. */
+  static boolean isForListener(Frame deliver) {
+    return !deliver.has("re") && !deliver.getString("kind").equals("service");
+  }
+
+  /** Tells the node that nobody gets this message, so that no later receipt confirms it. */
+  void refuse(Channel from, Frame deliver) {
+    flush();
+    from.write(Delivery.ackOf(deliver).putInt("code", Code.REFUSED.getNumber()));
+  }
+
   void flush() {
     Map<Channel, Frame> due = lastRead;
     lastRead = new LinkedHashMap<>(); // clear() takes as long as the map once was

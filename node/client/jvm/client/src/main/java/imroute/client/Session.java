@@ -34,6 +34,8 @@ final class Session {
    */
   boolean sendsReceipts = true;
 
+  boolean hasListener = true;
+
   private volatile String id;
   private volatile long epoch;
   private volatile @Nullable ImrouteException endedBy;
@@ -314,7 +316,11 @@ final class Session {
         && from.wantsReceipts
         && Receipts.isNeededFor(frame)
         && !isOlderThan(from == channel ? epoch : handledEpoch, frame)) {
-      from.link.receipts.add(from, frame);
+      if (hasListener || !Receipts.isForListener(frame)) {
+        from.link.receipts.add(from, frame);
+      } else {
+        from.link.receipts.refuse(from, frame);
+      }
     }
   }
 

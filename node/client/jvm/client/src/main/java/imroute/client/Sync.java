@@ -27,7 +27,6 @@ final class Sync {
 
   boolean fromNow;
   boolean revisions;
-  boolean hasListener = true;
   @Nullable Records records;
   @Nullable Marks marks;
   @Nullable Views views;
@@ -81,7 +80,7 @@ final class Sync {
   /** No change after this login has a position below firstStored, which is 0 if unknown. */
   void loggedIn(long firstStored) {
     Channel channel = session.channel();
-    if (!hasListener) {
+    if (!session.hasListener) {
       startOver(0);
       fromNow = true;
     }
@@ -90,7 +89,7 @@ final class Sync {
     boolean beginsNow = fromNow && isNew();
     if (views == null || beginsNow || session.isMoving()) {
       send();
-      if (beginsNow && hasListener && firstStored != 0) {
+      if (beginsNow && session.hasListener && firstStored != 0) {
         beginAt(firstStored - 1);
       }
       return;
