@@ -90,6 +90,7 @@ func fakeNode(mode string, args []string) error {
 	answer("GET /readyz", admin.Readiness{Ready: true})
 	answer("POST /v1/tokens", admin.JoinToken{ID: "t", Token: "secret-token"})
 	answer("GET /v1/cluster", admin.ClusterStatus{ClusterID: filepath.Base(filepath.Dir(*data)), Voters: 3, NodesUp: 3, Quorum: 2, MayFail: 1, Settings: admin.Settings{TargetVoters: 3}})
+	answer("GET /v1/folder", filepath.Base(*data)) // tells the nodes apart
 	mux.HandleFunc("POST /crash", func(http.ResponseWriter, *http.Request) { os.Exit(7) })
 	s := &http.Server{Handler: mux}
 	fmt.Fprintf(os.Stderr, "level=INFO msg=up join=%v token=%s bootstrap=%v dev=%v\n", *join, token, *found, *dev)

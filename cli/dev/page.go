@@ -42,6 +42,7 @@ type page struct {
 	serving  sync.WaitGroup
 
 	nodes atomic.Pointer[[]Node] // copies; see publish
+	asked atomic.Int64           // index of the node that got the last request
 }
 
 // openPage listens on loopback, at a free port if the usual one is taken.
@@ -119,7 +120,7 @@ func onlyOwnPage(next http.Handler) http.Handler {
 func (p *page) forwarder() http.Handler {
 	transport := &http.Transport{DisableKeepAlives: true}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		n := firstWorking(*p.nodes.Load())
+		n := p.nodeToAsk()
 		if n == nil {
 			refuse(w, http.StatusServiceUnavailable, "no node is running")
 			return
@@ -141,11 +142,14 @@ func (p *page) forwarder() http.Handler {
 	})
 }
 
-// firstWorking prefers a node that has been ready. Without a majority, there may be none.
-func firstWorking(nodes []Node) *Node {
+// nodeToAsk prefers a node that has been ready. Without a majority, there may be none. It stays with a node while that
+// runs, because one that has just returned answers from its outdated table, and the page would report events twice.
+func (p *page) nodeToAsk() *Node {
+	nodes, last := *p.nodes.Load(), int(p.asked.Load())
 	for _, state := range []string{stateRunning, stateStarting} {
-		for i := range nodes {
-			if nodes[i].child.state() == state {
+		for step := range nodes {
+			if i := (last + step) % len(nodes); nodes[i].child.state() == state {
+				p.asked.Store(int64(i))
 				return &nodes[i]
 			}
 		}

@@ -87,6 +87,20 @@ func TestPausedNodeIsAvoidedAndStopsInOrder(t *testing.T) {
 	}
 }
 
+func TestPageDoesNotReturnToAResumedNode(t *testing.T) {
+	if !canPause {
+		t.Skip("this system cannot pause a process")
+	}
+	d := startDev(t, ports.Base(t), "ok")
+	d.ready(t, "")
+	d.expect(t, "GET", "/v1/folder", http.StatusOK, "n1")
+	for _, button := range []string{"pause", "resume"} {
+		d.expect(t, "POST", "/dev/nodes/n1/"+button, http.StatusOK, "n1")
+		d.expect(t, "GET", "/v1/folder", http.StatusOK, "n2")
+	}
+	d.end(t)
+}
+
 func TestNoOtherSitePressesAButton(t *testing.T) {
 	d := startDev(t, ports.Base(t), "ok")
 	d.ready(t, "")
