@@ -17,6 +17,7 @@ func blocksStory(t *testing.T, open opener) {
 	got := p.eval(`(async () => {
 		const { Client } = await import("/v1/imroute.js");
 		const [ann, bob] = [new Client({ client: "ann/web" }), new Client({ client: "bob" })];
+		ann.on("message", () => {});
 		await Promise.all([ann.connect(), bob.connect()]);
 		const log = [];
 		const reason = (call) => call.then((r) => r.reason, (err) => err.reason);
