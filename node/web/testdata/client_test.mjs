@@ -1501,12 +1501,22 @@ const tests = {
     equal(seen, []);
   },
 
+  async "presence: single watches leave together, as many as every node accepts"(m, w) {
+    const c = await w.up(m);
+    for (let i = 0; i < 100; i++) outcome(c.watch(`user${i}`, () => {}));
+    const sent = () => w.last.sent.filter((f) => f.type === "watch");
+    equal(sent().length, 60);
+    w.last.say({ type: "result", id: sent()[0].id, code: m.codes.ok });
+    await w.clock.settle();
+    equal(sent().length, 61);
+  },
+
   async "presence: many ids, friends, refusals"(m, w) {
     const c = await w.up(m);
     const ids = Array.from({ length: 1000 }, (_, i) => `user${i}`);
     const all = outcome(c.watch(ids, () => {}));
     const asked = [];
-    equal(w.last.sent.filter((f) => f.type === "watch").length, 8, "a node takes only so many at a time");
+    equal(w.last.sent.filter((f) => f.type === "watch").length, 16, "all frames leave at once");
     for (let f; (f = w.last.take("watch")); ) {
       asked.push(f);
       w.last.say({ type: "result", id: f.id, code: m.codes.ok });

@@ -1,10 +1,9 @@
 package presence
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -15,13 +14,11 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/base/work"
-	"imroute/raftfsm"
 )
 
 const (
-	maxRequests    = 64              // waiting requests of one watcher
+	maxWaiting     = 1 << 20         // the FrameSize of one watcher's waiting requests: enough to watch each id by itself
 	friendsTimeout = 5 * time.Second // for the friend source
-	watchTimeout   = time.Second     // for Config.Refresh, and again for Config.Ages
 )
 
 // Holder has the methods that a watcher needs of its holder. No method may block.
@@ -47,8 +44,9 @@ type Watcher struct {
 	p        *Presence
 	holder   Holder
 	policy   Policy
-	requests work.Queue[wire.Frame]
-	late     atomic.Bool // the watcher has entries in Presence.late; set under the mu of Presence
+	requests work.Queue[request]
+	waiting  atomic.Int64 // the weight of requests, which limits that queue
+	late     atomic.Bool  // the watcher has entries in Presence.late; set under the mu of Presence
 
 	groups map[wire.Topic]struct{} // guarded by the mu of rooms; nil once ended
 
@@ -58,10 +56,20 @@ type Watcher struct {
 	ended bool
 }
 
+// request has the fields of a watch or unwatch frame, or only the type renew.
+type request struct {
+	what   wire.Type
+	id     uint64
+	kind   wire.Kind
+	to     string
+	ids    []string
+	weight int64
+}
+
 // NewWatcher returns the watcher of a holder.
 func (p *Presence) NewWatcher(h Holder, policy Policy) *Watcher {
 	w := &Watcher{p: p, holder: h, policy: policy, groups: map[wire.Topic]struct{}{}}
-	w.requests = work.Queue[wire.Frame]{Group: &p.work, Limit: maxRequests, Batch: 1, Do: func(f []wire.Frame) { w.do(&f[0]) }}
+	w.requests = work.Queue[request]{Group: &p.work, Limit: math.MaxInt, Batch: wire.MaxWatches, Do: w.doAll}
 	return w
 }
 
@@ -72,41 +80,88 @@ func (p *Presence) NewWatcher(h Holder, policy Policy) *Watcher {
 // set. With kind group, f.To is a group, and the holder hears of its members. Unwatch ends that for
 // ids, for all ids that came from a list, for a group, or for all ids.
 func (w *Watcher) Watch(f *wire.Frame) {
-	if errors.Is(w.requests.Add(*f), work.ErrFull) {
+	if !w.enqueue(f) {
 		w.holder.Result(f.ID, wire.Overloaded, "", "wait for the results of earlier watches")
 	}
 }
 
 // Recheck ends the watches that the holder may no longer have, after all earlier requests. It does
 // not block, and returns false if too many requests wait.
-func (w *Watcher) Recheck() bool {
-	return !errors.Is(w.requests.Add(wire.Frame{Type: wire.TypeRenew}), work.ErrFull)
+func (w *Watcher) Recheck() bool { return w.enqueue(&wire.Frame{Type: wire.TypeRenew}) }
+
+// enqueue returns false if too many requests wait.
+func (w *Watcher) enqueue(f *wire.Frame) bool {
+	r := request{what: f.Type, id: f.ID, kind: f.Kind, to: f.To, ids: f.IDs, weight: int64(wire.FrameSize(f))}
+	if w.waiting.Add(r.weight) > maxWaiting {
+		w.waiting.Add(-r.weight)
+		return false
+	}
+	_ = w.requests.Add(r) // it fails only when the node stops
+	return true
 }
 
-func (w *Watcher) do(f *wire.Frame) {
+// doAll answers requests in their order. Consecutive ones share their round trips to other nodes.
+func (w *Watcher) doAll(requests []request) {
+	for len(requests) > 0 {
+		n, ids := w.sharing(requests)
+		shared := sync.OnceValue(func() lookups { return w.p.lookUp(ids) })
+		for _, r := range requests[:n] {
+			w.waiting.Add(-r.weight)
+			w.do(r, shared)
+		}
+		requests = requests[n:]
+	}
+}
+
+// sharing returns how many of the first requests can share one look-up, and the ids that they watch.
+// A request for a list or a group stands alone, because the look-up would age while it waits.
+func (w *Watcher) sharing(requests []request) (n int, ids []wire.ClientID) {
+	for _, r := range requests {
+		if r.to != "" || n > 0 && len(ids)+len(r.ids) > wire.MaxWatches {
+			break
+		}
+		if n++; r.what == wire.TypeWatch {
+			ids = append(ids, w.keysOf(r.ids)...)
+		}
+	}
+	return max(n, 1), ids
+}
+
+func (w *Watcher) keysOf(ids []string) []wire.ClientID {
+	keys := make([]wire.ClientID, 0, len(ids))
+	for _, id := range ids {
+		key := wire.ClientID{Tenant: w.holder.Client().Tenant, ID: id}
+		if key.Validate() == nil { // a friend source may return anything
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func (w *Watcher) do(r request, shared func() lookups) {
 	w.mu.Lock()
 	ended := w.ended
 	w.mu.Unlock()
 	if ended {
 		return
 	}
-	if f.Type == wire.TypeRenew {
+	if r.what == wire.TypeRenew {
 		w.recheck()
 		return
 	}
 	code, text := wire.OK, ""
-	switch stop := f.Type == wire.TypeUnwatch; {
-	case f.Kind == wire.ToGroup:
-		code, text = w.watchGroup(f.To, stop)
+	switch stop := r.what == wire.TypeUnwatch; {
+	case r.kind == wire.ToGroup:
+		code, text = w.watchGroup(r.to, stop)
 	case stop:
-		w.unwatch(f.IDs, f.To)
+		w.unwatch(r.ids, r.to)
 	default:
-		code, text = w.watch(f.IDs, f.To)
+		code, text = w.watch(r.ids, r.to, shared)
 	}
-	w.holder.Result(f.ID, code, "", text)
+	w.holder.Result(r.id, code, "", text)
 }
 
-func (w *Watcher) watch(ids []string, list string) (wire.Code, string) {
+func (w *Watcher) watch(ids []string, list string, shared func() lookups) (wire.Code, string) {
 	p := w.p
 	if list != "" {
 		if p.cfg.Friends == nil {
@@ -117,74 +172,32 @@ func (w *Watcher) watch(ids []string, list string) (wire.Code, string) {
 			return wire.Unavailable, "the friend source " + err.Error()
 		}
 	}
-	keys := make([]wire.ClientID, 0, len(ids))
+	permitted := make([]string, 0, len(ids))
 	for _, id := range ids {
-		if why := w.policy.MayWatch(wire.ToClient, id, list); why != nil {
-			if list != "" {
-				continue // the client sees those friends only that it may watch
-			}
+		if why := w.policy.MayWatch(wire.ToClient, id, list); why == nil {
+			permitted = append(permitted, id)
+		} else if list == "" { // of its friends, the client sees only those that it may watch
 			return why.Code, why.Text
 		}
-		key := wire.ClientID{Tenant: w.holder.Client().Tenant, ID: id}
-		if key.Validate() == nil { // a friend source may return anything
-			keys = append(keys, key)
-		}
 	}
+	keys := w.keysOf(permitted)
 	if !w.hasRoomFor(keys) {
 		return wire.Refused, fmt.Sprintf("a session may watch %d ids at most", wire.MaxWatches)
 	}
-	text := p.refresh()
-	began, seen := p.began(keys), p.storedLastSeen(keys)
+	var found lookups
+	if list == "" {
+		found = shared()
+	} else {
+		found = p.lookUp(keys)
+	}
 	for _, key := range keys {
-		p.watch(w, key, list, began, seen)
+		p.watch(w, key, list, found)
 	}
-	return wire.OK, text
-}
-
-// refresh makes the table current. It returns a text for the holder if that fails.
-func (p *Presence) refresh() string {
-	ctx, cancel := context.WithTimeout(p.ctx, watchTimeout)
-	defer cancel()
-	if p.cfg.Quorum.Refresh(ctx) != nil {
-		return "without a quorum: as far as this node knows"
-	}
-	return ""
-}
-
-// began returns the start times of sessions, by epoch. It asks only about sessions that no holder
-// on this node has watched before.
-func (p *Presence) began(ids []wire.ClientID) map[wire.Epoch]int64 {
-	var unknown []raftfsm.Route
-	for _, id := range ids {
-		r, online := p.newest(id)
-		if !online {
-			continue
-		}
-		sh := p.shard(id)
-		sh.mu.Lock()
-		s := sh.by[id]
-		known := s != nil && s.epoch == r.Epoch && s.since != 0
-		sh.mu.Unlock()
-		if !known {
-			unknown = append(unknown, r)
-		}
-	}
-	if len(unknown) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(p.ctx, watchTimeout)
-	defer cancel()
-	began := make(map[wire.Epoch]int64, len(unknown))
-	for i, age := range p.cfg.Owner.Ages(ctx, unknown) {
-		if age > 0 {
-			began[unknown[i].Epoch] = walltime.Read(p.cfg.Now).Add(-age).UnixMilli()
-		}
-	}
-	return began
+	return wire.OK, found.text
 }
 
 // watch gives w the state of id, and all later ones.
-func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wire.Epoch]int64, seen map[wire.ClientID]int64) {
+func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, found lookups) {
 	sh := p.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -204,9 +217,9 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 		p.lookLocked(s, 0)
 	}
 	if s.online && s.since == 0 {
-		s.since = began[s.epoch]
+		s.since = found.began[s.epoch]
 	}
-	s.takeLastSeenLocked(seen, walltime.Read(p.cfg.Now))
+	s.takeLastSeenLocked(found.seen, walltime.Read(p.cfg.Now))
 	switch _, wasHidden := s.hidden[w]; {
 	case !p.hides(id, w):
 		s.revealLocked(w)
