@@ -15,7 +15,10 @@ import (
 
 var allCosts = flag.Bool("costs", false, "print the cost of each feature through each interface, with the worst first")
 
-const largeFactor = 100
+const (
+	largeFactor = 100
+	mostIdle    = 0.8 // of the nodes' time in a step. What idle nodes use is only an estimate
+)
 
 // costTurns keeps a whole run short.
 func costTurns() int { return min(*turns, 3) }
@@ -71,6 +74,9 @@ func (i iface) measure(chosen []feature) (rows []ranking.Row, err error) {
 	s, err := i.start(&r)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", i.name, err)
+	}
+	if *verbose {
+		log.Printf("%s: idle nodes use %.0f µs per second", i.name, s.idleRate)
 	}
 	for _, f := range chosen {
 		began := time.Now()
@@ -130,11 +136,13 @@ func (s *stage) countTrips(f feature, size int) (trips float64, err error) {
 
 func (s *stage) cost(f feature, size int) (cost ranking.Cost, err error) {
 	err = s.try(f, size, s.nodes, func(all processes, step func() error) error {
-		client, nodes := s.clients.startMeter(), s.servers.startMeter()
+		client, nodes, began := s.clients.startMeter(), s.servers.startMeter(), time.Now()
 		err := step()
 		all.awaitRest(shortRest) // followers and savers finish after the answers
 		items := float64(f.itemsOf(size))
-		cost = ranking.Cost{Client: client() / items, Nodes: nodes() / items}
+		used := nodes()
+		idle := min(s.idleRate*time.Since(began).Seconds(), used*mostIdle)
+		cost = ranking.Cost{Client: client() / items, Nodes: (used - idle) / items}
 		return err
 	})
 	return cost, err

@@ -127,6 +127,7 @@ type stage struct {
 	gate             gate
 	process          *driver.Process // may be nil
 	clients, servers processes
+	idleRate         float64 // what the servers use without work, in µs per second
 }
 
 func (i iface) start(r *rig) (*stage, error) {
@@ -184,5 +185,6 @@ func (s *stage) startCluster(r *rig, certificate string) (err error) {
 	if s.store != postgreSQL {
 		_, _, err = awaitCopies(s.nodes)
 	}
+	s.idleRate = s.servers.lowestRate()
 	return err
 }

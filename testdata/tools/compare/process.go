@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,6 +72,17 @@ func (p processes) startMeter() func() float64 {
 		}
 		return micros
 	}
+}
+
+// lowestRate watches the processes for a while, and returns their microseconds per second.
+func (p processes) lowestRate() float64 {
+	rate := math.Inf(1)
+	for range 3 {
+		used, began := p.startMeter(), time.Now()
+		time.Sleep(time.Second / 2)
+		rate = min(rate, used()/time.Since(began).Seconds())
+	}
+	return rate
 }
 
 // idleTime returns for how much of a step the processes were all idle. Unlike the step's whole
