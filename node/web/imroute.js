@@ -218,6 +218,7 @@ const MAX_UPLOAD_TIMEOUT = 2 ** 31 - 1;
 const MAX_PAYLOAD = 1 << 20;
 const MAX_HEADER = 8 << 10;
 const MAX_NODE_MESSAGE = 8 << 10; // bytes after which a node cuts its binary frames, small ones too
+const SHARED_MESSAGE = 16 << 10; // bytes of the binary frames that a client joins into one message
 const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
 const COST = 64; // what a message counts for besides its payload and recipient
 const MAX_GROUPS = 1000;
@@ -2603,9 +2604,17 @@ function suitsBinary(WebSocket) {
 /** @type {(ws: WebSocket) => Form} the form that the handshake has chosen */
 const formOf = (ws) => (ws.protocol === BINARY_SUBPROTOCOL ? new BinaryForm(ws) : new JsonForm(ws));
 
-/** @implements {Form} */
+/**
+ * Each WebSocket message costs a system call, and in a browser a call to another process. So only the first frame of a
+ * burst leaves at once, and the others share messages, which leave in a microtask at the latest.
+ * @implements {Form}
+ */
 class BinaryForm {
   #ws;
+  #isInBurst = false;
+  /** @type {Uint8Array<ArrayBuffer>[]} */
+  #unsent = [];
+  #unsentBytes = 0;
   #stream = new FrameStream();
 
   /** @param {WebSocket} ws */
@@ -2629,9 +2638,28 @@ class BinaryForm {
 
   /** @param {Frame} f */
   send(f) {
-    const message = encodeFrame(f);
-    this.#ws.send(message);
-    return message.length;
+    const frame = encodeFrame(f);
+    if (this.#unsentBytes + frame.length > SHARED_MESSAGE) this.flush();
+    this.#unsent.push(frame);
+    this.#unsentBytes += frame.length;
+    if (!this.#isInBurst || frame.length > SHARED_MESSAGE) this.flush();
+    if (!this.#isInBurst) this.#beginBurst();
+    return frame.length;
+  }
+
+  async #beginBurst() {
+    this.#isInBurst = true;
+    await undefined;
+    this.#isInBurst = false;
+    this.flush();
+  }
+
+  flush() {
+    if (this.#unsent.length === 0) return;
+    const message = joinFrames(this.#unsent, this.#unsentBytes);
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (this.#ws.readyState === 1) this.#ws.send(message);
   }
 
   /** @param {ArrayBuffer | string} data */
@@ -2644,6 +2672,18 @@ class BinaryForm {
   next() {
     return this.#stream.next();
   }
+}
+
+/** @type {(frames: Uint8Array<ArrayBuffer>[], size: number) => Uint8Array<ArrayBuffer>} */
+function joinFrames(frames, size) {
+  if (frames.length === 1) return frames[0];
+  const message = new Uint8Array(size);
+  let at = 0;
+  for (const frame of frames) {
+    message.set(frame, at);
+    at += frame.length;
+  }
+  return message;
 }
 
 /** @implements {Form} */
@@ -5839,6 +5879,7 @@ class Dialer {
   /** @param {Session} s */
   close(s) {
     s.cancel.abort();
+    s.form?.flush?.();
     if (s.ws) closeSocket(s.ws);
     else this.#endRace(s);
   }

@@ -354,6 +354,7 @@ export class Connection {
     for (const slot of slots) slot.disconnected(why);
     this.acks.flushAcks();
     if (bye && welcomed) this.write({ type: "bye" });
+    this.#form?.flush?.();
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close(4116); // connection_lost: the node would take 1000 for a bye
     this.onclose?.({ code: 1006, reason: why.message });

@@ -372,6 +372,7 @@ export class Dialer {
   /** @param {Session} s */
   close(s) {
     s.cancel.abort();
+    s.form?.flush?.();
     if (s.ws) closeSocket(s.ws);
     else this.#endRace(s);
   }

@@ -4,7 +4,7 @@
 /** @import { Form, Frame } from "./types.js" */
 import { FrameStream, encodeFrame } from "./binary.js";
 import { Malformed, number, payloadBytes, toBase64 } from "./frames.js";
-import { BINARY_SUBPROTOCOL, MAX_FRAME, MAX_NODE_MESSAGE, SUBPROTOCOL } from "./limits.js";
+import { BINARY_SUBPROTOCOL, MAX_FRAME, MAX_NODE_MESSAGE, SHARED_MESSAGE, SUBPROTOCOL } from "./limits.js";
 import { byteLength, wellFormed } from "./utf8.js";
 
 /**
@@ -31,9 +31,17 @@ function suitsBinary(WebSocket) {
 /** @type {(ws: WebSocket) => Form} the form that the handshake has chosen */
 export const formOf = (ws) => (ws.protocol === BINARY_SUBPROTOCOL ? new BinaryForm(ws) : new JsonForm(ws));
 
-/** @implements {Form} */
+/**
+ * Each WebSocket message costs a system call, and in a browser a call to another process. So only the first frame of a
+ * burst leaves at once, and the others share messages, which leave in a microtask at the latest.
+ * @implements {Form}
+ */
 class BinaryForm {
   #ws;
+  #isInBurst = false;
+  /** @type {Uint8Array<ArrayBuffer>[]} */
+  #unsent = [];
+  #unsentBytes = 0;
   #stream = new FrameStream();
 
   /** @param {WebSocket} ws */
@@ -57,9 +65,28 @@ class BinaryForm {
 
   /** @param {Frame} f */
   send(f) {
-    const message = encodeFrame(f);
-    this.#ws.send(message);
-    return message.length;
+    const frame = encodeFrame(f);
+    if (this.#unsentBytes + frame.length > SHARED_MESSAGE) this.flush();
+    this.#unsent.push(frame);
+    this.#unsentBytes += frame.length;
+    if (!this.#isInBurst || frame.length > SHARED_MESSAGE) this.flush();
+    if (!this.#isInBurst) this.#beginBurst();
+    return frame.length;
+  }
+
+  async #beginBurst() {
+    this.#isInBurst = true;
+    await undefined;
+    this.#isInBurst = false;
+    this.flush();
+  }
+
+  flush() {
+    if (this.#unsent.length === 0) return;
+    const message = joinFrames(this.#unsent, this.#unsentBytes);
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (this.#ws.readyState === 1) this.#ws.send(message);
   }
 
   /** @param {ArrayBuffer | string} data */
@@ -72,6 +99,18 @@ class BinaryForm {
   next() {
     return this.#stream.next();
   }
+}
+
+/** @type {(frames: Uint8Array<ArrayBuffer>[], size: number) => Uint8Array<ArrayBuffer>} */
+function joinFrames(frames, size) {
+  if (frames.length === 1) return frames[0];
+  const message = new Uint8Array(size);
+  let at = 0;
+  for (const frame of frames) {
+    message.set(frame, at);
+    at += frame.length;
+  }
+  return message;
 }
 
 /** @implements {Form} */

@@ -45,6 +45,7 @@ export const MAX_UPLOAD_TIMEOUT = 2 ** 31 - 1;
 export const MAX_PAYLOAD = 1 << 20;
 export const MAX_HEADER = 8 << 10;
 export const MAX_NODE_MESSAGE = 8 << 10; // bytes after which a node cuts its binary frames, small ones too
+export const SHARED_MESSAGE = 16 << 10; // bytes of the binary frames that a client joins into one message
 export const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
 export const COST = 64; // what a message counts for besides its payload and recipient
 export const MAX_GROUPS = 1000;

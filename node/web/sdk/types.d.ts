@@ -16,8 +16,10 @@ export interface Form {
   readonly isInsideLargeFrame?: boolean;
   /** Throws if this form cannot express a frame. */
   check?(frame: Frame): void;
-  /** Returns the length of the message. */
+  /** Returns the length of the encoded frame, which may wait for a microtask. */
   send(frame: Frame): number;
+  /** Sends the frames that wait, before the WebSocket is closed. */
+  flush?(): void;
   /** Takes a message, and returns the first frame that it completes. */
   read(data: any): Frame | undefined;
   /** Returns a further one. */

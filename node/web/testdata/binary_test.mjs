@@ -158,7 +158,9 @@ function playNode(protocol) {
     say(...frames) {
       this.onmessage({ data: new Uint8Array(Buffer.concat(frames)).buffer });
     }
-    close() {}
+    close() {
+      this.readyState = 2;
+    }
   }
   return { WebSocket, sockets };
 }
@@ -220,6 +222,39 @@ async function connectHolder(config) {
   await connected;
   return { holder, socket };
 }
+
+/** @param {Uint8Array[]} messages */
+function framesOf(messages) {
+  const stream = new FrameStream();
+  stream.add(new Uint8Array(Buffer.concat(messages)));
+  const frames = [];
+  for (let f = stream.next(); f; f = stream.next()) frames.push(f);
+  return frames;
+}
+
+test("a burst of frames shares messages, in order, and only its first frame leaves alone", async () => {
+  const { client, socket } = await connectBinary();
+  await settle();
+  socket.sent.length = 0;
+  const recipients = Array.from({ length: 201 }, (_, i) => `user${i}`);
+  const written = recipients.map((to, i) => client.send(to, "x".repeat(i === 100 ? 20_000 : 10), { ack: "none" }));
+  await Promise.all(written);
+  assert.deepEqual(framesOf(socket.sent).map((f) => f.to), recipients);
+  assert.deepEqual(socket.sent.map((/** @type {Uint8Array} */ message) => framesOf([message]).length), [1, 99, 1, 100]);
+  client.abandon();
+});
+
+test("frames that wait for the end of their burst leave before the connection closes", async () => {
+  const { client, socket } = await connectBinary();
+  for (const to of ["ann", "carol"]) client.send(to, "hi", { ack: "none" }).catch(() => {});
+  client.abandon();
+  assert.equal(socket.readyState, 2);
+  assert.deepEqual(framesOf(socket.sent).filter((f) => f.type === "send").map((f) => f.to), ["ann", "carol"]);
+
+  const held = await connectHolder();
+  await held.holder.close();
+  assert.equal(framesOf(held.socket.sent).at(-1)?.type, "bye");
+});
 
 test("only a large frame that has arrived in part makes the client wait for a silent node", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
