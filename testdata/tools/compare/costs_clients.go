@@ -127,7 +127,7 @@ func viewFeatures() []feature {
 	return []feature{
 		// An outbox sends each message after the one before, to keep their order.
 		{name: "outbox", item: "message", needs: offersViews, small: 2, oneByOne: true, prepare: func(t *trial, size int) func() {
-			ann := t.user(0).observe("thread", fields{"to": fresh()})
+			ann := t.user(0).startApp().observe("thread", fields{"to": fresh()})
 			return func() {
 				ann.do("enqueue", fields{"text": usualText, "times": size})
 				ann.await("thread", fields{"messages": size, "outbox": 0})
@@ -138,23 +138,24 @@ func viewFeatures() []feature {
 			prepare: func(t *trial, size int) func() {
 				ann, bob := t.user(0), fresh()
 				t.store(size, bob, ann.id)
-				ann.observe("thread", fields{"to": bob})
+				ann.startApp().observe("thread", fields{"to": bob})
 				for range size / threadPage {
 					ann.do("loadOlder", nil)
 				}
-				return oneAfterAnother(t, size, bob, ann, "thread", "messages")
+				return oneAfterAnother(t, bob, ann, size)
 			},
 		},
 		{
 			name: "a message in a long list", item: "message", needs: offersViews, small: 5, items: always(fewCalls), oneByOne: true,
 			prepare: func(t *trial, size int) func() {
-				ann, others := t.user(0).observe("inbox", nil), freshSeries()
-				t.store(size, others, ann.id)
-				return oneAfterAnother(t, size, others, ann, "inbox", "unread")
+				ann, bob := t.user(0), fresh()
+				t.store(size, freshSeries(), ann.id)
+				ann.startApp().observe("inbox", nil).observe("thread", fields{"to": bob})
+				return oneAfterAnother(t, bob, ann, 0)
 			},
 		},
 		{name: "new conversations in the list", item: "conversation", needs: offersViews, small: 3, prepare: func(t *trial, size int) func() {
-			ann := t.user(0).observe("inbox", nil)
+			ann := t.user(0).startApp().observe("inbox", nil)
 			return func() {
 				t.store(size, freshSeries(), ann.id)
 				ann.await("inbox", fields{"unread": size})
@@ -166,22 +167,25 @@ func viewFeatures() []feature {
 // threadPage is the fewest messages that an SDK loads at a time.
 const threadPage = 30
 
-// observe starts an app, and waits until one of its views is current.
+func (u *actor) startApp() *actor {
+	return u.connect(fields{"app": true, "storage": fresh(), "saveViews": true})
+}
+
+// observe waits until a view is current.
 func (u *actor) observe(view string, arguments fields) *actor {
-	u.connect(fields{"app": true, "storage": fresh(), "saveViews": true})
 	u.do(view, arguments)
 	u.await(view, fields{"loading": false, "stale": false})
 	return u
 }
 
-// oneAfterAnother takes a view with so many messages, which its field count says. The step sends
-// some more, each after the view has shown the one before.
-func oneAfterAnother(t *trial, size int, from string, to *actor, view, count string) func() {
-	to.await(view, fields{count: size})
+// oneAfterAnother takes an app whose thread shows so many messages. The step sends some more, each
+// after the thread has shown the one before.
+func oneAfterAnother(t *trial, from string, to *actor, shown int) func() {
+	to.await("thread", fields{"messages": shown})
 	return func() {
 		for i := range fewCalls {
-			t.store(1, numbered(from, i%size), to.id)
-			to.await(view, fields{count: size + i + 1})
+			t.store(1, from, to.id)
+			to.await("thread", fields{"messages": shown + i + 1})
 		}
 	}
 }
