@@ -163,7 +163,7 @@ final class Connector implements Link.Events {
     this.addresses = new Addresses(settings.urls);
     this.retry = loop.noTimer;
     this.readers = Executors.newCachedThreadPool(task -> new Thread(task, "imroute-reader"));
-    OkHttpClient base = settings.http == null ? DefaultHttp.get() : settings.http;
+    OkHttpClient base = settings.http == null ? new OkHttpClient() : settings.http;
     this.hostAddresses = new HostAddresses(base.dns());
     this.http =
         base.newBuilder()
