@@ -30,6 +30,7 @@ func (r *Router) deliver(m *wire.Forward, to receipts, cork *ownership.Cork) wir
 		return wire.NotOwner
 	}
 	if m.Re != 0 {
+		r.services.waiting.answered(m.ReInstance)
 		m = r.unanswered.pass(m)
 	}
 	if isAhead(m) {

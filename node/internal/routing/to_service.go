@@ -14,7 +14,7 @@ import (
 
 // request is a message to a service, on the sender's node. The nodes with instances get the request
 // in turn, until one accepts it. A node refuses if it has no instance, no lease, or only busy
-// instances. After all nodes have refused, the next round follows after a pause.
+// instances. After all nodes have refused, the next round follows after a pause: see service_waiting.go.
 //
 // A request that an instance got is never given to another one. If the instance's node ends without
 // an answer, the sender is told "unknown".
@@ -37,9 +37,10 @@ type request struct {
 
 // services is the state that requests share.
 type services struct {
-	tasks atomic.Int64 // requests that wait for the next round
-	turn  turns        // of the nodes
-	start turns        // where the search among the instances here starts
+	tasks   atomic.Int64    // requests that wait for the next round
+	waiting waitingRequests // those of them that pause
+	turn    turns           // of the nodes
+	start   turns           // where the search among the instances here starts
 }
 
 func serviceOf(m *wire.Forward) wire.Topic {
@@ -172,7 +173,7 @@ func (q *request) wait() {
 		return
 	}
 	if q.pause > 0 {
-		clock.Sleep(r.ctx, min(q.pause, q.deadline-clock.Now()))
+		r.services.waiting.pause(r.ctx, q.m.Instance, q.pause, q.deadline-clock.Now()-q.slack)
 	}
 	// The longer a request waits, the longer are its pauses: thousands may wait for one instance.
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: max(100*time.Millisecond, (clock.Now()-q.began)/4)}

@@ -151,6 +151,36 @@ func TestServices(t *testing.T) {
 	})
 }
 
+// Each answer lets the next waiting request in, so the instance never waits for the end of a pause.
+func TestBurstKeepsAServiceBusy(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		const requests, atOnce, work = 100, 4, 20 * time.Millisecond
+		n1, n2, _ := c.Three()
+		c.Dial("worker", n2).Serves("slow", func(context.Context, client.Request) ([]byte, error) {
+			time.Sleep(work)
+			return nil, nil
+		}, client.WithConcurrency(atOnce))
+		for _, at := range []*node.Node{n1, n2} {
+			alice := c.Dial("asks-at-"+at.Name(), at)
+			alice.MustRequest(client.ToService("slow"), "first", "")
+			began := time.Now()
+			var callers sync.WaitGroup
+			for i := range requests {
+				callers.Go(func() {
+					if _, err := alice.TryRequest(client.ToService("slow"), fmt.Sprint(i), patience); err != nil {
+						t.Errorf("%d: %v", i, err)
+					}
+				})
+			}
+			callers.Wait()
+			if took, least := time.Since(began), requests/atOnce*work; took > least*5/4 {
+				t.Errorf("at %s, work of %v took %v", at.Name(), least, took)
+			}
+		}
+	})
+}
+
 // A busy instance leaves requests to others. If all are busy, the requester is told. A request is
 // not repeated if its instance took it and died.
 func TestServiceFailures(t *testing.T) {
