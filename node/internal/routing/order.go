@@ -20,7 +20,7 @@ import (
 // An Order belongs to the session's read goroutine. The zero value is ready.
 type Order struct {
 	newest     *recipient            // the one that was added last
-	recipients map[string]*recipient // those that were not resolved when the next one was added
+	recipients map[string]*recipient // those that were not settled when the next one was added
 	last       *recipient            // the last result of find, because one message needs it several times
 	limit      int                   // number of recipients before the resolved ones are removed
 }
@@ -113,7 +113,7 @@ func (rec *recipient) unresolved(r *Router, next wire.Epoch) *path {
 // owner's refusals, so a message that joins a retry queue waits for them even if the epoch seems unchanged. It does not
 // wait for answers, which the recipient's handler can delay.
 func (rec *recipient) stillInLane() *path {
-	if rec == nil || rec.path.lane == nil || rec.path.lane.Settled() >= rec.path.seq {
+	if rec == nil || !rec.path.inLane() {
 		return nil
 	}
 	inLane := rec.path
@@ -137,9 +137,10 @@ func (o *Order) use(r *Router, rec *recipient, id string, route *raftfsm.Route) 
 	return rec
 }
 
-// add returns the record of a new recipient. That replaces the newest one, unless its path is unresolved.
+// add returns the record of a new recipient. That replaces the newest one if its path is settled. It must not ask
+// resolved, which gives up on the messages in the lane to an ended incarnation.
 func (o *Order) add(r *Router, id string) *recipient {
-	if o.newest != nil && !o.newest.path.resolved(r) {
+	if o.newest != nil && !o.newest.path.settled() {
 		o.keep(r, o.newest)
 		o.newest = nil
 	}
@@ -200,16 +201,24 @@ func (rec *recipient) sent(m *wire.Forward, l *lane.Session, seq uint64) {
 	}
 }
 
+// awaitsOutcome tells whether a message on this path has no outcome and is in no retry queue.
+func (p *path) awaitsOutcome() bool { return p.open != nil && p.open.Load() > 0 }
+
+// inLane tells whether the lane may yet give back a message.
+func (p *path) inLane() bool { return p.lane != nil && p.lane.Settled() < p.seq }
+
+func (p *path) settled() bool { return !p.awaitsOutcome() && !p.inLane() }
+
 // resolved tells whether every message on this path has its outcome or is in a retry queue.
 //
 // Messages in the lane to an ended incarnation count as resolved, because that node refuses them
 // whenever they arrive. When the lane returns them, they must not follow later messages. The
 // overtaken list enforces this.
 func (p *path) resolved(r *Router) bool {
-	if p.open != nil && p.open.Load() > 0 {
+	if p.awaitsOutcome() {
 		return false
 	}
-	if p.lane == nil || p.lane.Settled() >= p.seq {
+	if !p.inLane() {
 		return true
 	}
 	if !r.incarnationOver(p.node, p.inc) {

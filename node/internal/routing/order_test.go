@@ -148,6 +148,16 @@ func TestOrderKeepsWhatNothingWentPast(t *testing.T) {
 	delivered(t, bob, 1, 2)
 }
 
+func TestOrderKeepsWhatOnlyOtherRecipientsWentPast(t *testing.T) {
+	g, alice, bob := moving(t, wire.AckNone)
+	carol := g.login("carol", 13)
+	g.set(func() { g.routes["carol"], g.over[2] = route("carol", rigSelf, 13), true })
+	g.sendMsg(alice, "carol", 2, wire.AckNone, patience)
+	delivered(t, carol, 2)
+	_ = g.lanes[2].Close()
+	delivered(t, bob, 1)
+}
+
 // Refusals return one by one. A new message must wait for the last, even if the table still has the old route.
 func TestOrderHoldsBetweenTwoRefusals(t *testing.T) {
 	g, alice, bob := moving(t, wire.AckNone)

@@ -22,7 +22,7 @@ import (
 // expected back. If the sender wants an outcome, a linearizable read
 // finds the ones that the table lacks. If the table has no device at all, the retry queue asks.
 //
-// An id without devices costs one more look-up after each change of the table, and no allocation.
+// An id without devices costs one more look-up, unless o still knows it and the table has not changed.
 func (r *Router) sendToUser(s Sender, o *Order, m *wire.Forward, timeout time.Duration) {
 	user := m.Kind == wire.ToUser
 	m.Kind = wire.ToClient // a forwarded message names a client
