@@ -211,8 +211,8 @@ func (c *carrier) continueRound(b *batch) {
 	c.bundler.share += len(b.buf) - before
 }
 
-// beginRound gives the slots that are ready their turn. One that is newer than some frame in ahead waits for
-// that frame, which may be its own result, or for the former slot with its number. So a flood of errors holds up only new slots.
+// beginRound gives the slots that are ready their turn. A slot waits while ahead has a result of its own, or a frame
+// from before its login, which may be for the former slot with its number. So a flood of errors holds up no other slot.
 func (c *carrier) beginRound() {
 	c.bundler.waking.Lock()
 	defer c.bundler.waking.Unlock()

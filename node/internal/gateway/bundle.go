@@ -219,7 +219,7 @@ func (c *carrier) takeBundle(f *wire.Frame) {
 		return
 	}
 	numbers := f.ToSlots
-	each := wire.Frame{Type: f.Type, Instance: f.Instance, ID: f.ID, Credit: f.Credit}
+	each := wire.Frame{Type: f.Type, Instance: f.Instance, ID: f.ID, Code: f.Code, Credit: f.Credit}
 	for _, number := range numbers {
 		c.own.mu.Lock()
 		sl := c.slots[number]

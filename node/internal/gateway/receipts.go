@@ -42,16 +42,21 @@ func (u *unconfirmed) pop() *awaited {
 	return p
 }
 
-// coveredBy returns how many messages a receipt confirms.
-func (u *unconfirmed) coveredBy(id wire.MessageID) int {
-	n := 1
-	for p := u.first; p != nil; p = p.next {
-		if p.id == id {
-			return n
-		}
-		n++
+// popResolved removes the oldest messages as far as they have a result, so that nobody waits for their receipts.
+func (u *unconfirmed) popResolved() {
+	for u.first != nil && u.first.done {
+		u.pop()
 	}
-	return 0
+}
+
+// find returns the message with this id or nil, and how many messages its receipt confirms.
+func (u *unconfirmed) find(id wire.MessageID) (_ *awaited, covered int) {
+	for p := u.first; p != nil; p = p.next {
+		if covered++; p.id == id {
+			return p, covered
+		}
+	}
+	return nil, 0
 }
 
 // acceptReceipts takes the offer of a login. The program around this node needs none, because no network lies in between.
@@ -70,13 +75,15 @@ func (s *Session) confirmOfDirect(m *wire.Forward) transport.Confirm {
 
 // confirmLocked gives a result to the messages that a receipt covers. With a journal, it also returns their ids.
 func (s *Session) confirmLocked(id wire.MessageID, code wire.Code, due []receipt) (_ []receipt, ids []wire.MessageID) {
-	for range s.unconfirmed.coveredBy(id) {
+	_, covered := s.unconfirmed.find(id)
+	for range covered {
 		p := s.unconfirmed.pop()
 		if s.g.cfg.Journal != nil && !p.done {
 			ids = append(ids, p.id)
 		}
 		due = s.resolveLocked(p, code, due)
 	}
+	s.unconfirmed.popResolved()
 	return due, ids
 }
 

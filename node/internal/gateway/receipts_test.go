@@ -81,6 +81,38 @@ func TestRefusalConcernsOnlyItsMessage(t *testing.T) {
 	})
 }
 
+// A session that is about to end waits for as long as it expects a receipt.
+func TestNoReceiptIsExpectedForARefusedMessage(t *testing.T) {
+	r := newRig(t, nil)
+	c := r.dial()
+	s := r.loginWithReceipts(c)
+	var rc receipts
+	write(t, s, c, &rc, message(1, wire.AckOwner, ""), message(2, wire.AckOwner, ""))
+	c.send(&wire.Frame{Type: wire.TypeAck, Instance: 7, ID: 2, Code: wire.Refused})
+	acknowledge(t, c, 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.expectsAckLocked() {
+		t.Error("the session expects a receipt, although both messages have their results")
+	}
+}
+
+func TestRefusalInABundle(t *testing.T) {
+	both(t, nil, func(t *testing.T, r *rig, dial func() client) {
+		c := dial()
+		holder := loginFrame("holder")
+		holder.Slots, holder.Bundles = 1, 1
+		c.send(holder)
+		expect(t, c, wire.TypeWelcome)
+		login := slotLogin(1, "bob")
+		login.Receipts = 1
+		var rc receipts
+		write(t, r.hold(c, login), c, &rc, message(1, wire.AckOwner, ""))
+		c.send(&wire.Frame{Type: wire.TypeAck, ToSlots: []uint32{1}, Instance: 7, ID: 1, Code: wire.Refused})
+		rc.wait(t, 1, wire.Refused)
+	})
+}
+
 func TestWriteCountsWithoutReceipts(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dial()

@@ -53,14 +53,9 @@ func (s *Session) onAckFrame(f *wire.Frame) {
 func (s *Session) onUnheard(id wire.MessageID) {
 	var due []receipt
 	s.mu.Lock()
-	for p := s.unconfirmed.first; p != nil; p = p.next {
-		if p.id == id {
-			due = s.resolveLocked(p, wire.Refused, nil)
-			break
-		}
-	}
-	for s.unconfirmed.first != nil && s.unconfirmed.first.done {
-		s.unconfirmed.pop()
+	if p, _ := s.unconfirmed.find(id); p != nil {
+		due = s.resolveLocked(p, wire.Refused, nil)
+		s.unconfirmed.popResolved()
 	}
 	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
 	s.mu.Unlock()
