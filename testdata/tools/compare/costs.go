@@ -4,13 +4,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"imroute/testdata/tools/ranking"
 	"io"
 	"log"
 	"math"
 	"runtime"
 	"slices"
 	"time"
+
+	"imroute/testdata/tools/ranking"
 )
 
 var allCosts = flag.Bool("costs", false, "print the cost of each feature through each interface, with the worst first")
@@ -82,7 +83,7 @@ func (i iface) measure(chosen []feature) (rows []ranking.Row, err error) {
 		began := time.Now()
 		row, failure := s.measure(f)
 		if *verbose {
-			log.Printf("%.1f s: %+v, error %v", time.Since(began).Seconds(), row, failure)
+			log.Printf("%s, %s: took %.1f s", f.name, i.name, time.Since(began).Seconds())
 		}
 		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("%s, %s: %w", f.name, i.name, failure))
