@@ -738,6 +738,11 @@ class SeenMessages {
     return before ?? "new";
   }
 
+  /** @type {import("./types.js").Seen["has"]} */
+  has({ instance, id }) {
+    return this.#senders.get(instance)?.has(id) ?? false;
+  }
+
   /** @type {import("./types.js").Seen["acknowledge"]} */
   acknowledge({ instance, id }) {
     const ids = this.#senders.get(instance);
@@ -1767,7 +1772,8 @@ class Receiver {
       core.sessions.epoch = numeral(f, "epoch");
     }
     if (s.receipts && wantsReceipt(f)) {
-      if (isForListeners(f) && !f.at && !core.isHeard) return this.receipts.refuse(s, key);
+      const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
+      if (isDropped) return this.receipts.refuse(s, key);
       this.receipts.confirm(s, key);
     }
     const isStored = numeral(f, "at") !== "";

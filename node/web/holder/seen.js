@@ -161,6 +161,11 @@ export class SeenByID {
   }
 
   /** @param {MessageKey} key */
+  has(key) {
+    return this.#mark(key, 0) !== 0;
+  }
+
+  /** @param {MessageKey} key */
   acknowledge(key) {
     this.#mark(key, ACKNOWLEDGED);
   }

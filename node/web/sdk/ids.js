@@ -102,6 +102,11 @@ export class SeenMessages {
     return before ?? "new";
   }
 
+  /** @type {import("./types.js").Seen["has"]} */
+  has({ instance, id }) {
+    return this.#senders.get(instance)?.has(id) ?? false;
+  }
+
   /** @type {import("./types.js").Seen["acknowledge"]} */
   acknowledge({ instance, id }) {
     const ids = this.#senders.get(instance);

@@ -44,7 +44,8 @@ export class Receiver {
       core.sessions.epoch = numeral(f, "epoch");
     }
     if (s.receipts && wantsReceipt(f)) {
-      if (isForListeners(f) && !f.at && !core.isHeard) return this.receipts.refuse(s, key);
+      const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
+      if (isDropped) return this.receipts.refuse(s, key);
       this.receipts.confirm(s, key);
     }
     const isStored = numeral(f, "at") !== "";

@@ -128,6 +128,7 @@ export type MessageKey = { instance: string; id: string; to: string; toMany: boo
 export interface Seen {
   /** Returns what the message was before. */
   add(key: MessageKey): "new" | "seen" | "acknowledged";
+  has(key: MessageKey): boolean;
   acknowledge(key: MessageKey): void;
 }
 

@@ -64,6 +64,18 @@ test("the last receipt of an id precedes its bye, and its step of a handover", a
   assert.deepEqual([written(1), written(2)], [["1", "3", "ping"], ["1", "3", "bye"]]);
 });
 
+test("an id without a listener confirms the repeat of a message that it has had", async (t) => {
+  const { holder, line, pass } = await startHolder(t);
+  const stop = holder.hold("bob").on("message", () => {});
+  await line.welcome();
+  line.deliver(1, "", { id: "1", ack: "owner" });
+  await settle();
+  stop();
+  for (const id of ["1", "2"]) line.deliver(1, "", { id, ack: "owner" });
+  await pass(100);
+  assert.deepEqual(line.take("ack").map((f) => [f.id, f.code]), [["1", undefined], ["1", undefined], ["2", codes.refused]]);
+});
+
 test("an id asks its token source again after an empty answer", async (t) => {
   const tokens = ["", "good"];
   const { holder, line, pass } = await startHolder(t);
