@@ -65,6 +65,7 @@ type Reader struct {
 	synced atomic.Bool       // the client used sync, and not only fetch
 	joined atomic.Bool       // see AwaitsGroups
 
+	fetched  atomic.Bool   // the client has asked for a page or a list, which have messages too
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
 	follows  atomic.Bool   // that sync asked for the revisions of messages
 	// upsets counts the events after which the rest of a backlog is in doubt: the user's groups or rights

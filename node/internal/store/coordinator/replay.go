@@ -78,6 +78,7 @@ func (r *Reader) askForPage(q store.Query) (store.Reply, error) {
 	return page, r.recordFailure(err)
 }
 
-// hasNoCopies reports whether the device has messages only from this session. After any login but its first,
-// a former session may still deliver some, although the sync had no position.
-func (r *Reader) hasNoCopies() bool { return r.fresh && r.s.ID().Attempt <= 1 }
+// hasNoCopies reports whether the device has messages only from this session's sync. After any login but its first,
+// a former session may still deliver some, although the sync had no position. A client may also have fetched some,
+// before its sync or while that waited for the store.
+func (r *Reader) hasNoCopies() bool { return r.fresh && r.s.ID().Attempt <= 1 && !r.fetched.Load() }

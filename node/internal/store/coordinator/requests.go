@@ -70,6 +70,9 @@ func (k *Coordinator) handleQuery(s Session, groups Groups, f *wire.Frame) {
 		s.Answer(f.ID, wire.Outcome{Code: wire.Overloaded, Text: "one sync, list or fetch at a time: wait for its result"})
 		return
 	}
+	if f.Type == wire.TypeFetch || f.Type == wire.TypeList {
+		r.fetched.Store(true)
+	}
 	f = f.Clone()
 	if !k.group.Go(func() { queries[f.Type](r, f) }) {
 		r.busy.Store(false)

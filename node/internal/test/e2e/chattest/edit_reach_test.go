@@ -5,6 +5,7 @@ package chattest
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ func TestEditReaches(t *testing.T) {
 	inEachStore(t, 2, testcluster.WithMQTT, stories{
 		"what waits for MQTT clients": editReachesMQTTQueues,
 		"a new device that has moved": editReachesMovedDevice,
+		"a new device with a page":    editReachesDeviceWithPage,
 	})
 }
 
@@ -69,19 +71,33 @@ func editReachesMQTTQueues(w *world) {
 // The device syncs without a position, while its former session may deliver the former texts. It would
 // drop the second copies.
 func editReachesMovedDevice(w *world) {
+	reviseForBob(w)
+	w.same("the changes in the sync", changesInFirstSync(w, 2), "[edit recall]")
+}
+
+// A page may have had the former texts, for example while the sync waited for the store.
+func editReachesDeviceWithPage(w *world) {
+	reviseForBob(w)
+	fetch := wire.Frame{Type: wire.TypeFetch, ID: 1, To: "ann"}
+	w.same("the changes in the sync", changesInFirstSync(w, 1, fetch), "[edit recall]")
+}
+
+func reviseForBob(w *world) {
 	ann := w.device("ann")
 	w.check(ann.edit("bob", ann.say("bob", "helo"), "hello"))
 	w.check(ann.Recall(w.ctx(), address("bob"), ann.say("bob", "oops")))
+}
+
+// changesInFirstSync logs bob in, asks the queries, and then syncs without a position.
+func changesInFirstSync(w *world, attempt uint64, queries ...wire.Frame) (changes []wire.Type) {
 	conn, err := net.Dial("tcp", w.Nodes[0].Addrs().ClientTCP)
 	w.check(err)
 	defer conn.Close()
 	w.check(conn.SetDeadline(time.Now().Add(wait.Patience)))
 	frames := wire.NewFrameReader(conn, 0)
-	var changes []wire.Type
-	for _, f := range []wire.Frame{
-		{Type: wire.TypeLogin, Version: wire.ProtocolVersion, Tenant: w.tenant, Client: "bob", Instance: 1, Attempt: 2, Keep: 1},
-		{Type: wire.TypeSync, ID: 1, Revision: wire.ChatRevision},
-	} {
+	login := wire.Frame{Type: wire.TypeLogin, Version: wire.ProtocolVersion, Tenant: w.tenant, Client: "bob", Instance: 1, Attempt: attempt, Keep: 1}
+	sync := wire.Frame{Type: wire.TypeSync, ID: 9, Revision: wire.ChatRevision}
+	for _, f := range slices.Concat([]wire.Frame{login}, queries, []wire.Frame{sync}) {
 		_, err := conn.Write(wire.AppendFrame(nil, &f))
 		w.check(err)
 		for f.Type != wire.TypeWelcome && f.Type != wire.TypeResult {
@@ -90,5 +106,5 @@ func editReachesMovedDevice(w *world) {
 			}
 		}
 	}
-	w.same("the changes in the sync", changes, "[edit recall]")
+	return changes
 }
