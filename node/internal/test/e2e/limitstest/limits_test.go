@@ -71,6 +71,8 @@ var elsewhere = map[string]string{
 
 	"changes of groups that a client has only joined, which wait while its sync catches up": "node/internal/test/e2e/replaytest TestVisitorBeyondItsLimitGetsAGap",
 
+	"`watch` and `unwatch` frames of a session that wait for their result": "node/internal/routing/presence TestWaitingWatchesAreLimited",
+
 	"messages in a replay list": "node/internal/routing/replay TestListIsCompleteOrSaysSo",
 
 	"memory of a node's replay lists and of the replays that it is writing": "node/internal/test/e2e/replaytest TestOneTenantCannotUseAllMemory",
