@@ -4,14 +4,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"imroute/testdata/tools/ranking"
 	"io"
 	"log"
 	"math"
 	"runtime"
 	"slices"
 	"time"
-
-	"imroute/testdata/tools/ranking"
 )
 
 var allCosts = flag.Bool("costs", false, "print the cost of each feature through each interface, with the worst first")
