@@ -240,7 +240,7 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
 	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" $(ARGS)
 
-figures: build ## measure the tables of docs/reference/performance.md, and write them there; about 40 minutes
+figures: build ## measure the tables of docs/reference/performance.md, and write them there; about an hour
 	$(GO) run -C testdata/tools/compare . -page ../../../docs/reference/performance.md $(ARGS)
 
 ##@ Release
