@@ -46,7 +46,10 @@ var suites = []suite{
 }
 
 // helpers are the packages with tests that "./..." leaves out.
-var helpers = []string{"./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/kit/pgrig", "./testdata/kit/ports", "./testdata/tools/testall", "./testdata/kit/tier", "./testdata/kit/wait"}
+var helpers = []string{
+	"./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/kit/pgrig", "./testdata/kit/ports",
+	"./testdata/tools/testall", "./testdata/kit/tier", "./testdata/kit/wait",
+}
 
 // raceInCI are the core's packages, whose quick tests the second tier repeats under the race detector.
 var raceInCI = []string{

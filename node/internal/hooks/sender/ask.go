@@ -205,6 +205,8 @@ func unknown(name, want string) error {
 func (a *Asker) Allowed(ctx context.Context, client wire.ClientID, node string) (lists auth.Lists, err error) {
 	err = a.Ask(ctx, struct {
 		Login webhook.Login `json:"login"`
-	}{webhook.Login{Client: client.ID, Tenant: client.Tenant, User: client.User(), Node: node}}, func(name string, value json.RawMessage) error { return allowed(&lists, name, value) })
+	}{webhook.Login{Client: client.ID, Tenant: client.Tenant, User: client.User(), Node: node}}, func(name string, value json.RawMessage) error {
+		return allowed(&lists, name, value)
+	})
 	return lists, err
 }
