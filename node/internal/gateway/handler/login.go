@@ -29,6 +29,9 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	if grants != nil {
 		s.Restrict(grants)
 	}
+	if f.Keep != 0 { // a sync from now begins at the position that the node knows at the login
+		c.Coordinator.AwaitFirstConnection(ctx)
+	}
 	l := c.Present.Load()
 	if l == nil || !c.Lease.Holds(clock.Now()) {
 		return 0, &wire.Error{Code: wire.NoQuorum, Text: "this node has no lease at the moment and may not take clients"}

@@ -288,7 +288,7 @@ func TestSkippedChangesAreAGapWithoutSync(t *testing.T) {
 // storeDown counts the waits for a store that never answers.
 type storeDown struct{ waits *int }
 
-func (storeDown) FollowsStore() bool { return false }
+func (storeDown) AwaitFirstConnection(context.Context) {}
 
 func (s storeDown) AwaitChanges(context.Context, uint64) error {
 	*s.waits++

@@ -25,8 +25,6 @@ const (
 	storeWait = 3 * time.Second
 	// staleTime follows a storeWait in vain. Batches are serial, so a second wait would cost a drain its live messages.
 	staleTime = moveHold
-	// lineWait is for a node that has just started.
-	lineWait = 2 * time.Second
 	// readTime is the longest time for which an SDK goes on sending although nothing reaches it.
 	readTime = 20 * time.Second
 	// maxRepeats is how many stored messages every SDK recognises when they come again.
@@ -76,7 +74,7 @@ func (c *Client) storedNeed() storedNeed {
 // askForStored adds what the session needs to a key, once its node gets all further stored messages or has had its time.
 func (c *Client) askForStored(ctx context.Context, k *listKey) {
 	if k.Stored = c.storedNeed(); k.Stored != 0 {
-		c.await(ctx, lineWait, c.sv.cfg.Store.FollowsStore)
+		c.sv.cfg.Store.AwaitFirstConnection(ctx)
 	}
 	if k.Stored == needsChanges {
 		k.NextAt = c.syncing().Position() + 1

@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/hooks/sender"
@@ -77,8 +78,11 @@ type Coordinator struct {
 	feeder        atomic.Pointer[feeder] // nil: this node posts no changes
 	position      atomic.Uint64          // the last change that the sessions here have got
 	flushed       atomic.Uint64          // likewise, once it has left gathered
-	followsStore  atomic.Bool            // see FollowsStore
 	replied       atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
+
+	// See AwaitFirstConnection.
+	followsStore       atomic.Bool
+	firstConnectionDue func() time.Duration
 
 	admission admission
 
@@ -95,6 +99,7 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.writerConn = k.newWriterConn()
+	k.firstConnectionDue = sync.OnceValue(func() time.Duration { return clock.Now() + firstConnectionWait })
 	k.reads = writerconn.NewReader(k.writerConn.Writer, k.callWriter)
 	k.admission = newAdmission()
 	k.prover.init(k)

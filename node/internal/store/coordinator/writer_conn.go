@@ -79,11 +79,21 @@ func (k *Coordinator) positionAt(m writerconn.Moment) store.At {
 	})
 }
 
-// FollowsStore reports whether this node gets the messages that are stored from now on. That is false between its start and its
-// first connection to the writer.
-func (k *Coordinator) FollowsStore() bool { return k.followsStore.Load() || !k.driver.Exists() }
+// firstConnectionWait outlasts the election of a writer.
+const firstConnectionWait = 3 * time.Second
 
 var changePauses = backoff.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
+
+// AwaitFirstConnection returns once this node has had a connection to the writer. Before that, it does not know the
+// store's position, and may never get the messages that are stored. All calls share one deadline, which the first one
+// sets, so a store that is down delays only the node's first clients.
+func (k *Coordinator) AwaitFirstConnection(ctx context.Context) {
+	for n := 0; !k.followsStore.Load() && k.driver.Exists(); n++ {
+		if clock.Now() >= k.firstConnectionDue() || !clock.Sleep(ctx, changePauses.Pause(n)) {
+			return
+		}
+	}
+}
 
 // AwaitChanges returns nil when the sessions here have got the changes up to a position. 0 stands for the last change
 // that any node answered before the call.
