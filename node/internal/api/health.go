@@ -153,6 +153,11 @@ func (s *Service) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) 
 			}
 			f.add(admin.HealthDegraded, "node %[1]s does not answer: restart it"+ifInVain, node.Name, node.Addrs.Mesh)
 			continue
+		case state == admin.StateDown && node.Incarnation == 0:
+			st.NodesDown++
+			f.add(admin.HealthDegraded, "node %[1]s has joined, but is not up yet. If it stays down, restart it, "+
+				"or remove it with `imctl node remove %[1]s`"+ifInVain, node.Name, node.Addrs.Mesh)
+			continue
 		case state == admin.StateDown && st.Generation > 0 && !slices.Contains(voters, node.ID): // the table does not say who was given up
 			st.NodesDown++
 			f.add(admin.HealthDegraded, "node %[1]s is down. If `imctl raft recover` gave it up, it cannot return with its data: "+
