@@ -59,6 +59,7 @@ func exportAndDelete(t *testing.T, c *testcluster.Cluster, at *node.Node, n int)
 
 // In virtual time only the network takes time, so a duration counts round trips.
 func TestRoundTripsOfAUserDoNotGrowWithTheRooms(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.Start(3, testcluster.KeepLease)[2]
 		populate(c, at, "founder", 1)

@@ -10,7 +10,8 @@ import (
 
 // TestHealthDuringJoin: the table has a new node before that node is up. Health does not call it down.
 func TestHealthDuringJoin(t *testing.T) {
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		n1 := c.Found("n1")
 		c.Net.SetAll(simnet.Path{Delay: 100 * time.Millisecond})
 		cfg, opened := c.Joining("n2", n1), make(chan error, 1)
