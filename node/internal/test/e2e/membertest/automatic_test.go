@@ -118,6 +118,11 @@ func TestWholeClusterStopsWithLeaveOnStop(t *testing.T) {
 	for name, atOnce := range map[string]int{"at once": 6, "in turn": 1} {
 		t.Run(name, func(t *testing.T) {
 			testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+				c.OnLog = func(line string) {
+					if strings.Contains(line, "stops without leaving") {
+						t.Log(line)
+					}
+				}
 				lan := &lanInMemory{}
 				var cfgs []node.Config
 				for i := range 6 {
