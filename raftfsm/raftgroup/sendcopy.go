@@ -17,7 +17,6 @@ import (
 //
 // A Copier sends the state on a side stream, and Raft's own request carries only the receipt. So the
 // follower's Raft keeps answering during a transfer of hours, and a broken transfer can be resumed.
-// A follower that knows no side streams gets the whole state inside Raft's request.
 
 // position names an entry of the log.
 type position struct{ index, term uint64 }

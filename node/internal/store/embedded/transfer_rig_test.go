@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"math"
@@ -35,7 +34,6 @@ type trio struct {
 	logBytes int // between two snapshots; 0: the default
 	payload  int // of each message
 	spare    atomic.Uint64
-	oldPeer  atomic.Bool // side streams end as they do at release 0.5.0
 
 	carried, written, installs atomic.Int64
 	// onLink precedes each write of a copy or a receipt to member 3. An error
@@ -357,9 +355,6 @@ func (c *linkConn) Write(b []byte) (int, error) {
 		c.kind = b[0]
 	}
 	c.busy = true
-	if c.kind >= sideCopy && c.trio.oldPeer.Load() {
-		return len(b), nil
-	}
 	if f := c.trio.onLink.Load(); f != nil && (c.kind == sideCopy || c.kind == raftInstall) {
 		if err := (*f)(b); err != nil {
 			return 0, errors.Join(err, c.Close())
@@ -371,8 +366,6 @@ func (c *linkConn) Write(b []byte) (int, error) {
 }
 
 func (c *linkConn) Read(b []byte) (int, error) {
-	if c.busy = false; c.kind >= sideCopy && c.trio.oldPeer.Load() {
-		return 0, io.EOF
-	}
+	c.busy = false
 	return c.Conn.Read(b)
 }

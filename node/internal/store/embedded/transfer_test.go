@@ -53,23 +53,18 @@ func (r *trio) storeDuringCopy() {
 }
 
 func TestOneCopyIsEnoughAndIsWrittenOnce(t *testing.T) {
-	for name, old := range map[string]bool{"transfer": false, "stream of 0.5.0": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := lagging(t)
-			r.oldPeer.Store(old)
-			r.storeDuringCopy()
-			r.start(3)
-			r.awaitSame()
-			r.expect("bytes stored meanwhile", r.storedBytes()-testStore, testStore/3, testStore/2)
-			r.expect("copies", r.installs.Load(), 1, 1)
-			r.expect("bytes on the link", r.carried.Load(), testStore, r.storedBytes()*11/10)
-			r.expect("bytes written of copies", r.written.Load(), testStore, testStore*11/10)
-			r.expect("bytes in snapshots", diskUse(filepath.Join(r.dirOf(3), logDir, "snapshots")), 1, 4<<10)
-			if beside, _ := filepath.Glob(filepath.Join(r.dirOf(3), stateDir+".*")); len(beside) > 0 {
-				t.Errorf("%v is left", beside)
-			}
-		})
+	t.Parallel()
+	r := lagging(t)
+	r.storeDuringCopy()
+	r.start(3)
+	r.awaitSame()
+	r.expect("bytes stored meanwhile", r.storedBytes()-testStore, testStore/3, testStore/2)
+	r.expect("copies", r.installs.Load(), 1, 1)
+	r.expect("bytes on the link", r.carried.Load(), testStore, r.storedBytes()*11/10)
+	r.expect("bytes written of copies", r.written.Load(), testStore, testStore*11/10)
+	r.expect("bytes in snapshots", diskUse(filepath.Join(r.dirOf(3), logDir, "snapshots")), 1, 4<<10)
+	if beside, _ := filepath.Glob(filepath.Join(r.dirOf(3), stateDir+".*")); len(beside) > 0 {
+		t.Errorf("%v is left", beside)
 	}
 }
 
