@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +26,10 @@ const (
 	Last = Format8
 )
 
+// ownJSON lists the releases whose JSON library does not compile against the package encoding/json/v2 of Go 1.27.
+// Without that package, the library uses its own code, as it did in the released binaries.
+var ownJSON = []string{Format2, Format3, Format4}
+
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
 // with a file imctl-COMMIT, that is the binary. Otherwise Binary builds it from the git history,
 // and skips the test if the history lacks the commit.
@@ -40,7 +45,11 @@ func Binary(t testing.TB, commit string) string {
 	}
 	path := filepath.Join(t.TempDir(), "imctl-"+commit)
 	// With -trimpath the build cache serves the packages that have not changed since.
-	run(t, Source(t, commit), "go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
+	build := exec.Command("go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
+	if slices.Contains(ownJSON, commit) {
+		build.Env = append(os.Environ(), "GOEXPERIMENT=nojsonv2")
+	}
+	run(t, Source(t, commit), build)
 	return path
 }
 
@@ -55,8 +64,8 @@ func Source(t testing.TB, commit string) string {
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
-	run(t, strings.TrimSpace(string(root)), "git", "archive", "-o", archive, commit)
-	run(t, dir, "tar", "-xf", archive)
+	run(t, strings.TrimSpace(string(root)), exec.Command("git", "archive", "-o", archive, commit))
+	run(t, dir, exec.Command("tar", "-xf", archive))
 	return dir
 }
 
@@ -76,11 +85,10 @@ func OnlyInReleaseCheck(t testing.TB) {
 	}
 }
 
-func run(t testing.TB, dir string, command ...string) {
+func run(t testing.TB, dir string, cmd *exec.Cmd) {
 	t.Helper()
-	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
 	}
 }
