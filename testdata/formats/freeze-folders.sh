@@ -13,7 +13,7 @@
 #
 # Run it once for a release, from the root of a clone. Never run it to make a test pass. The keys in
 # the samples protect nothing. It needs git, go, jq and zip. It builds the release's imctl, unless the
-# variable IMCTL names one.
+# variable IMCTL names one. The releases 0.2.0 to 0.4.0 need Go 1.26.
 set -euo pipefail
 commit=$1 out=$PWD/testdata/formats/$2
 shift 2

@@ -2,10 +2,11 @@
 package release
 
 import (
+	"bytes"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,10 +27,6 @@ const (
 	Last = Format8
 )
 
-// ownJSON lists the releases whose JSON library does not compile against the package encoding/json/v2 of Go 1.27.
-// Without that package, the library uses its own code, as it did in the released binaries.
-var ownJSON = []string{Format2, Format3, Format4}
-
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
 // with a file imctl-COMMIT, that is the binary. Otherwise Binary builds it from the git history,
 // and skips the test if the history lacks the commit.
@@ -44,13 +41,34 @@ func Binary(t testing.TB, commit string) string {
 		}
 	}
 	path := filepath.Join(t.TempDir(), "imctl-"+commit)
-	// With -trimpath the build cache serves the packages that have not changed since.
-	build := exec.Command("go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
-	if slices.Contains(ownJSON, commit) {
-		build.Env = append(os.Environ(), "GOEXPERIMENT=nojsonv2")
+	source := Source(t, commit)
+	if commit == Format2 || commit == Format3 || commit == Format4 {
+		useOwnJSON(t, source)
 	}
-	run(t, Source(t, commit), build)
+	// With -trimpath the build cache serves the packages that have not changed since.
+	run(t, source, "go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
 	return path
+}
+
+// useOwnJSON lets a release compile whose JSON library wraps an early form of encoding/json/v2 wherever Go has that
+// package. It changes the build constraints, so the library uses its own code, as it did with the Go of that release.
+func useOwnJSON(t testing.TB, source string) {
+	t.Helper()
+	run(t, source, "go", "mod", "vendor")
+	library := filepath.Join(source, "vendor", "github.com", "go-json-experiment")
+	err := filepath.WalkDir(library, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(path, bytes.ReplaceAll(text, []byte("goexperiment.jsonv2"), []byte("never")), 0o644)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Source returns a temporary folder with the files of a release. It skips the test if the git
@@ -64,8 +82,8 @@ func Source(t testing.TB, commit string) string {
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
-	run(t, strings.TrimSpace(string(root)), exec.Command("git", "archive", "-o", archive, commit))
-	run(t, dir, exec.Command("tar", "-xf", archive))
+	run(t, strings.TrimSpace(string(root)), "git", "archive", "-o", archive, commit)
+	run(t, dir, "tar", "-xf", archive)
 	return dir
 }
 
@@ -85,10 +103,11 @@ func OnlyInReleaseCheck(t testing.TB) {
 	}
 }
 
-func run(t testing.TB, dir string, cmd *exec.Cmd) {
+func run(t testing.TB, dir string, command ...string) {
 	t.Helper()
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
+		t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
 	}
 }
