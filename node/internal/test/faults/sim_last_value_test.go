@@ -252,6 +252,7 @@ func (r *trips) duringOutage(client *mqtttest.Client, subscriptions ...packet.Su
 
 // None of these subscriptions drops the live copy of a value that is older than its read.
 func TestOldValueAfterAReadIsCorrected(t *testing.T) {
+	t.Parallel() // or its subtests would change the clock too early: see virtualClock
 	ifNew := packet.Subscription{Filter: "lamp", RetainHandling: packet.SendRetainedIfNew}
 	for _, row := range []struct {
 		name      string
@@ -332,6 +333,7 @@ func TestRepeatsWithMixedQoSEndWithTheRetainedMessage(t *testing.T) {
 
 // The successor went live while the subscriber's node had no subscriber, so that node never gets it.
 func TestSuccessorThatNeverReachesTheNode(t *testing.T) {
+	t.Parallel() // or its subtests would change the clock too early: see virtualClock
 	for _, row := range []struct {
 		name      string
 		successor string
@@ -359,6 +361,7 @@ func TestSuccessorThatNeverReachesTheNode(t *testing.T) {
 }
 
 func TestReturningSessionEndsWithTheRetainedMessage(t *testing.T) {
+	t.Parallel() // or its subtests would change the clock too early: see virtualClock
 	for _, row := range []struct {
 		name          string
 		before, after []lampValue // the connection ends; the dashboard acknowledges none of the former

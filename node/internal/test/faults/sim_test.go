@@ -86,7 +86,8 @@ func simulateSeeds(t *testing.T, seeds float64, run scenario) {
 var simulating sync.Mutex
 
 // virtualClock changes the clock of this process permanently. Tests of real processes must share
-// the system's clock with their nodes, so t waits until those have run.
+// the system's clock with their nodes, so t waits until those have run. A subtest only waits for its
+// parent, so that must be parallel too.
 func virtualClock(t *testing.T) (now func() time.Duration) {
 	t.Parallel()
 	simulating.Lock()
