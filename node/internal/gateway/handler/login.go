@@ -29,7 +29,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	if grants != nil {
 		s.Restrict(grants)
 	}
-	if f.Keep != 0 { // a sync from now begins at the position that the node knows at the login
+	if f.Keep != 0 && !s.OffersUnread() { // a sync from now begins at the position that the node knows at the login
 		c.Coordinator.AwaitFirstConnection(ctx)
 	}
 	l := c.Present.Load()

@@ -16,7 +16,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/hooks/sender"
@@ -81,8 +80,9 @@ type Coordinator struct {
 	replied       atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
 
 	// See AwaitFirstConnection.
-	followsStore       atomic.Bool
-	firstConnectionDue func() time.Duration
+	followsStore  atomic.Bool
+	firstWait     sync.Once
+	firstWaitEnds time.Duration
 
 	admission admission
 
@@ -99,7 +99,6 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.writerConn = k.newWriterConn()
-	k.firstConnectionDue = sync.OnceValue(func() time.Duration { return clock.Now() + firstConnectionWait })
 	k.reads = writerconn.NewReader(k.writerConn.Writer, k.callWriter)
 	k.admission = newAdmission()
 	k.prover.init(k)

@@ -79,8 +79,8 @@ func (k *Coordinator) positionAt(m writerconn.Moment) store.At {
 	})
 }
 
-// firstConnectionWait outlasts the election of a writer.
-const firstConnectionWait = 3 * time.Second
+// firstConnectionWait leaves a returning session the time to fetch its replay afterwards.
+const firstConnectionWait = 2 * time.Second
 
 var changePauses = backoff.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
 
@@ -89,7 +89,8 @@ var changePauses = backoff.Policy{First: time.Millisecond, Max: 50 * time.Millis
 // sets, so a store that is down delays only the node's first clients.
 func (k *Coordinator) AwaitFirstConnection(ctx context.Context) {
 	for n := 0; !k.followsStore.Load() && k.driver.Exists(); n++ {
-		if clock.Now() >= k.firstConnectionDue() || !clock.Sleep(ctx, changePauses.Pause(n)) {
+		k.firstWait.Do(func() { k.firstWaitEnds = clock.Now() + firstConnectionWait })
+		if clock.Now() >= k.firstWaitEnds || !clock.Sleep(ctx, changePauses.Pause(n)) {
 			return
 		}
 	}
