@@ -23,6 +23,8 @@ func (g *Gateway) Withdraw(gone *purge.Set) {
 
 // withdrawLocked leaves alone the frames that are encoded already. Those are messages to one client that are
 // not stored, and answers to a sync or a fetch, which the notice of the removal follows.
+//
+// It reads s.client only if the session has messages or a hold. Before that, the login may still be writing it.
 func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
 	s, r := (*Session)(n), &n.replay
 	for _, c := range s.dlv.chunks {
@@ -56,7 +58,9 @@ func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
 	if r.holding && gone.HasTenant(s.client.Tenant) {
 		r.removals.add(gone)
 	}
-	r.inWrite.withdraw(s.client.Tenant, gone)
+	if r.inWrite.first != nil || r.inWrite.next != nil {
+		r.inWrite.withdraw(s.client.Tenant, gone)
+	}
 	s.giveBackLocked()
 	return due
 }

@@ -1,10 +1,14 @@
 package gateway
 
 import (
+	"context"
 	"math"
+	"sync"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/auth"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/routing/purge"
 	"imroute/testdata/kit/wait"
@@ -43,6 +47,29 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 			return s.dlv.cost == 0
 		})
 	})
+}
+
+// The race detector judges this test: a login writes its session's name without the lock.
+func TestSweepDuringALogin(t *testing.T) {
+	r := newRig(t, func(c *Config, _ *fakeNode) {
+		c.DevMode, c.Auth = false, auth.NewFinder(auth.Issued{}, func(string) (auth.Key, bool) {
+			time.Sleep(20 * time.Millisecond) // a channel would order the accesses, and so hide the race
+			return testKey, true
+		})
+	})
+	ctx, stop := context.WithCancel(t.Context())
+	var sweeps sync.WaitGroup
+	defer sweeps.Wait()
+	defer stop()
+	sweeps.Go(func() {
+		for ctx.Err() == nil {
+			r.Withdraw(purge.SetOf(purge.Notice{User: "eve"}))
+		}
+	})
+	c, login := r.dial(), loginFrame("bob")
+	login.Token = token(t, wire.ClientID{ID: "bob"}, time.Now(), time.Hour)
+	c.send(login)
+	expect(t, c, wire.TypeWelcome)
 }
 
 func groupMulticast(seq uint64) *ownership.Multicast {
