@@ -3,7 +3,9 @@ package gateway
 import (
 	"context"
 	"math"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,9 +53,13 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 
 // The race detector judges this test: a login writes its session's name without the lock.
 func TestSweepDuringALogin(t *testing.T) {
+	var swept atomic.Int64
 	r := newRig(t, func(c *Config, _ *fakeNode) {
 		c.DevMode, c.Auth = false, auth.NewFinder(auth.Issued{}, func(string) (auth.Key, bool) {
-			time.Sleep(20 * time.Millisecond) // a channel would order the accesses, and so hide the race
+			// Wait for a whole sweep. A channel would order it after the login's write, and so hide the race.
+			for before := swept.Load(); swept.Load() < before+2 && t.Context().Err() == nil; {
+				runtime.Gosched()
+			}
 			return testKey, true
 		})
 	})
@@ -64,6 +70,7 @@ func TestSweepDuringALogin(t *testing.T) {
 	sweeps.Go(func() {
 		for ctx.Err() == nil {
 			r.Withdraw(purge.SetOf(purge.Notice{User: "eve"}))
+			swept.Add(1)
 		}
 	})
 	c, login := r.dial(), loginFrame("bob")
