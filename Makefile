@@ -98,7 +98,7 @@ test: ## the first tier: units, clusters in virtual time and the main stories; n
 test-ci: ## the second tier: the long tests in virtual time, the SDKs' scenarios, the upgrade, and the core with the race detector
 	@$(WITH_IMCTL) $(TESTALL) ci
 
-test-long: ## the third tier, with the race detector and the programs of "make tools"; SUITE="web sdks" runs a part
+test-long: ## the third tier, with the race detector and the programs of "make tools"; SUITE="store mqtt" runs a part
 	@$(WITH_IMCTL) $(TESTALL) $(or $(SUITE),long)
 
 race: ## all tests with the race detector
@@ -233,7 +233,7 @@ compare: build ## measure in turns with etcd, NATS and Mosquitto, or with anothe
 costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows
 	$(GO) run -C testdata/tools/compare . -costs $(ARGS)
 
-RELEASE ?= ed10d6e5
+RELEASE ?= 1b6d03e1
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

@@ -3,7 +3,7 @@
 // (quick, ci or long) and names of suites.go, or the argument list of each run. Such a list may begin
 // with variables for the environment:
 //
-//	go run ./testdata/tools/testall [-strict] web sdks
+//	go run ./testdata/tools/testall [-strict] store mqtt
 //	go run ./testdata/tools/testall [-strict] "-race ./mesh/..." "CGO_ENABLED=0 ./cli"
 //
 // With -strict, no result comes from the cache, a skipped test fails unless skips.go lists its reason,
@@ -36,6 +36,7 @@ type event struct {
 type report struct {
 	strict bool
 	out    io.Writer
+	tags   string // of the current run
 
 	output  map[event]string // of tests that have not ended, by package and test
 	ended   map[string]int   // number of tests by their action: pass, fail or skip
@@ -116,6 +117,8 @@ func (r *report) details() string {
 	return b.String()
 }
 
+var tierTag = regexp.MustCompile(`-tags (ci|long)`)
+
 // run runs "go test" once.
 func (r *report) run(args []string) {
 	name := fmt.Sprintf("go test %.80s", strings.Join(args, " "))
@@ -129,6 +132,7 @@ func (r *report) run(args []string) {
 		cmd.Env, args = append(cmd.Environ(), args[0]), args[1:]
 	}
 	cmd.Args, cmd.Stderr = append(cmd.Args, args...), os.Stderr
+	r.tags = tierTag.FindString(strings.Join(args, " "))
 	passedBefore := r.ended["pass"]
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -195,6 +199,9 @@ func (r *report) read(line []byte) {
 func (r *report) skip(test event) {
 	why, isIntended := reason(r.output[test])
 	r.skipped.add(why, test.Test)
+	if r.tags != "" && strings.HasPrefix(why, "needs "+r.tags) {
+		r.failed = append(r.failed, fmt.Sprintf("%s %s was skipped although its tier ran", test.Package, test.Test))
+	}
 	if r.strict && !isIntended {
 		r.failed = append(r.failed, fmt.Sprintf("%s %s was skipped for a reason that testdata/tools/testall/skips.go does not list%s",
 			test.Package, test.Test, said(r.output[test])))

@@ -52,6 +52,7 @@ func TestVerdicts(t *testing.T) {
 		{"a skipped subtest, strict", []string{"-strict", "-run Inner"}, false, "TestInner/part was skipped"},
 		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, make faults runs it: TestFaults"},
 		{"a later tier, strict", []string{"-strict", "-run Passes|Long"}, true, "1 passed, 0 failed, 1 skipped"},
+		{"a tag that is not found", []string{"-tags long -run Passes|Long"}, false, "TestLong was skipped although its tier ran"},
 		{"a second skip, strict", []string{"-strict", "-run Passes|Tool", "-run Passes|Tool"}, false, "2 failed"},
 		{"an unknown suite", []string{"-strict", "nonsense"}, false, "there is no suite"},
 		{"a run without tests", []string{"-run Passes", "-run Renamed"}, false, "no test has passed"},

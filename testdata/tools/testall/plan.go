@@ -24,8 +24,7 @@ func plan(packages []testPackage, names []string) (runs []string, err error) {
 	for _, name := range names {
 		switch {
 		case name == "quick":
-			longestFirst := []string{"./cli", "./node/internal/test/faults", "./node/internal/gateway", "./raftfsm/raftgroup", "./mesh", "./..."}
-			runs = append(runs, run(plainFlags, longestFirst, helpers))
+			runs = append(runs, firstTier(packages))
 		case name == "ci":
 			runs = append(runs, secondTier(packages)...)
 		case name == "long":
@@ -41,12 +40,23 @@ func plan(packages []testPackage, names []string) (runs []string, err error) {
 	return append(runs, thirdTier(packages, chosen)...), nil
 }
 
-// secondTier leaves out the tests that the quick suite has run in full.
+// firstTier leaves out the packages that have no test in it, so that Go neither compiles nor links them.
+func firstTier(packages []testPackage) string {
+	dirs := slices.Clone(longestQuick)
+	for _, p := range packages {
+		if _, inSuite := placeOf(p.dir); inSuite && p.tier == 1 && !slices.Contains(dirs, p.dir) {
+			dirs = append(dirs, p.dir)
+		}
+	}
+	return run(plainFlags, dirs)
+}
+
+// secondTier leaves out the tests that the first tier has run in full.
 func secondTier(packages []testPackage) []string {
 	var dirs, tests []string
 	for _, p := range byRank(packages) {
-		if len(p.secondTier) > 0 {
-			dirs, tests = append(dirs, p.dir), append(tests, p.secondTier...)
+		if len(p.secondTier()) > 0 {
+			dirs, tests = append(dirs, p.dir), append(tests, p.secondTier()...)
 		}
 	}
 	only := "-run ^(" + strings.Join(tests, "|") + ")$"
@@ -103,6 +113,6 @@ func byRank(packages []testPackage) []testPackage {
 	})
 }
 
-func run(flags string, packages ...[]string) string {
-	return flags + " " + strings.Join(slices.Concat(packages...), " ")
+func run(flags string, packages []string) string {
+	return flags + " " + strings.Join(packages, " ")
 }

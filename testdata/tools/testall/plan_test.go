@@ -27,7 +27,7 @@ func mustScan(t *testing.T, root string) []testPackage {
 }
 
 // The third tier runs every package with the tag long, under which package tier skips nothing. So a
-// test is in a tier if a suite has its package and that tag compiles its file.
+// test is in a tier if a suite has its package and its file compiles. A build constraint must not choose the tier.
 func TestEachTestHasATier(t *testing.T) {
 	packages := mustScan(t, root)
 	runs, err := plan(packages, []string{"long"})
@@ -40,14 +40,14 @@ func TestEachTestHasATier(t *testing.T) {
 			t.Errorf("%s is in no tier: add it to testdata/tools/testall/suites.go", p.dir)
 		}
 		if runtime.GOOS == "linux" && len(p.unbuilt) > 0 {
-			t.Errorf("%s: no tier compiles the tests in %v", p.dir, p.unbuilt)
+			t.Errorf("%s: a build constraint hides the tests in %v; choose their tier with package tier", p.dir, p.unbuilt)
 		}
 	}
 }
 
 func TestEachPatternHasPackages(t *testing.T) {
 	packages := mustScan(t, root)
-	patterns := slices.Concat(raceInCI, bulkPackages)
+	patterns := slices.Concat(raceInCI, bulkPackages, longestQuick)
 	for _, s := range suites {
 		patterns = slices.Concat(patterns, s.plain, s.race)
 	}
@@ -82,21 +82,33 @@ func TestTestsInVirtualTimeAlsoRunWithoutTheRaceDetector(t *testing.T) {
 	}
 }
 
+func TestFirstTierLinksOnlyItsPackages(t *testing.T) {
+	dirs := strings.Fields(firstTier(mustScan(t, root)))
+	if !slices.Contains(dirs, e2e+"livetest") || slices.Contains(dirs, e2e+"slotstest") || slices.Contains(dirs, e2e+"restoretest") {
+		t.Error(dirs)
+	}
+}
+
 func TestScan(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"a/quick_test.go": "package a; func TestQuick() {}; func TestSlow() { tier.CI() }; func TestLong() { tier.Long() }",
-		"a/ci_test.go":    "//go:build ci || long\n\npackage a; func TestMain() {}; func FuzzIt() {}; func Testify() {}",
-		"a/long_test.go":  "//go:build long\n\npackage a; func TestTagged() { tier.CI() }",
-		"a/only_test.go":  "//go:build ci\n\npackage a; func TestNotInLong() {}",
-		"a/typo_test.go":  "//go:build lnog\n\npackage a; func TestLost() {}",
+		"a/tag_test.go":   "//go:build lnog\n\npackage a; func TestLost() {}",
+		"b/main_test.go":  "package b; func TestMain() { tier.PackageCI() }; func FuzzIt() {}; func Testify() {}",
+		"c/main_test.go":  "package c; func TestSlow() { tier.CI() }; func TestMain() { tier.PackageLong() }",
 	} {
 		if err := writeFile(filepath.Join(dir, name), text); err != nil {
 			t.Fatal(err)
 		}
 	}
-	a := mustScan(t, dir)[0]
-	if !slices.Equal(a.secondTier, []string{"FuzzIt", "TestSlow"}) || !slices.Equal(a.unbuilt, []string{"only_test.go", "typo_test.go"}) {
+	packages := mustScan(t, dir)
+	for i, want := range []string{"TestSlow", "FuzzIt", ""} {
+		if p := packages[i]; p.tier != i+1 || strings.Join(p.secondTier(), " ") != want {
+			t.Errorf("%+v", p)
+		}
+	}
+	a := packages[0]
+	if !slices.Equal(a.unbuilt, []string{"tag_test.go"}) {
 		t.Errorf("%+v", a)
 	}
 	if _, found := placeOf(a.dir); found {
@@ -113,11 +125,11 @@ func TestScan(t *testing.T) {
 
 func TestSuitesByName(t *testing.T) {
 	packages := mustScan(t, root)
-	runs, err := plan(packages, []string{"web", "processes"})
-	if err != nil || len(runs) != 1 || !strings.HasSuffix(runs[0], "-tags long ./node/internal/test/faults ./node/internal/test/fixedorder ./node/internal/test/e2e/webtest ./node/web ./node/web/internal/bundle") {
+	runs, err := plan(packages, []string{"sdks", "processes"})
+	if err != nil || len(runs) != 1 || !strings.Contains(runs[0], "-tags long ./node/internal/test/faults ") || !strings.Contains(runs[0], "upgradetest "+e2e+"webtest ") {
 		t.Errorf("%q, %v", runs, err)
 	}
-	if _, err := plan(packages, []string{"web", "wbe"}); err == nil || !strings.Contains(err.Error(), `no suite "wbe"; choose from: packages cli `) {
+	if _, err := plan(packages, []string{"sdks", "sdsk"}); err == nil || !strings.Contains(err.Error(), `no suite "sdsk"; choose from: cli processes `) {
 		t.Error(err)
 	}
 }

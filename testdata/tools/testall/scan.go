@@ -16,10 +16,23 @@ import (
 
 // testPackage is a folder with tests.
 type testPackage struct {
-	dir        string   // relative to the module's root, with "./"
-	secondTier []string // the tests of which the tag ci runs more than the quick suite does
-	unbuilt    []string // files with tests that the tag long does not compile on this system
-	virtual    bool     // some tests need virtual time, and so skip themselves under the race detector
+	dir      string   // relative to the module's root, with "./"
+	tier     int      // the first one in which tests of the package run
+	tests    []string // those that this system compiles
+	askForCI []string // the tests that call tier.CI or tier.RunsCI
+	unbuilt  []string // files with tests that this system does not compile
+	virtual  bool     // some tests need virtual time, and so skip themselves under the race detector
+}
+
+// secondTier returns the tests of which the second tier runs more than the first.
+func (p testPackage) secondTier() []string {
+	switch p.tier {
+	case 1:
+		return p.askForCI
+	case 2:
+		return p.tests
+	}
+	return nil
 }
 
 // scan finds all tests below the module's root, also where "./..." does not look.
@@ -39,7 +52,7 @@ func scan(root string) (packages []testPackage, err error) {
 		if err != nil {
 			return err
 		}
-		p := testPackage{dir: "./" + filepath.ToSlash(dir)}
+		p := testPackage{dir: "./" + filepath.ToSlash(dir), tier: 1}
 		for _, file := range files {
 			if err := p.add(path, file); err != nil {
 				return err
@@ -60,19 +73,26 @@ func (p *testPackage) add(dir, name string) error {
 	}
 	for _, decl := range file.Decls {
 		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Name.Name == "TestMain" {
+		if !ok {
 			continue
 		}
 		p.virtual = p.virtual || mentions(f, "testcluster", "NeedsVirtualTime")
 		asksForCI := mentions(f, "tier", "CI", "RunsCI")
-		switch isTest := f.Recv == nil && testName.MatchString(f.Name.Name); {
+		switch isTest := f.Recv == nil && f.Name.Name != "TestMain" && testName.MatchString(f.Name.Name); {
+		case f.Name.Name == "TestMain" && mentions(f, "tier", "PackageCI"):
+			p.tier = 2
+		case f.Name.Name == "TestMain" && mentions(f, "tier", "PackageLong"):
+			p.tier = 3
 		case !isTest && asksForCI:
 			return fmt.Errorf("%s: only a test itself may call tier.CI or tier.RunsCI, but %s does", filepath.Join(dir, name), f.Name)
 		case !isTest:
 		case !builds(dir, name, "long") && !builds(dir, name, "long", "race"):
 			p.unbuilt = append(p.unbuilt, name)
-		case builds(dir, name, "ci") && (asksForCI || !builds(dir, name)):
-			p.secondTier = append(p.secondTier, f.Name.Name)
+		case !builds(dir, name, "ci"):
+		case asksForCI || !builds(dir, name):
+			p.tests, p.askForCI = append(p.tests, f.Name.Name), append(p.askForCI, f.Name.Name)
+		default:
+			p.tests = append(p.tests, f.Name.Name)
 		}
 	}
 	p.unbuilt = slices.Compact(p.unbuilt)

@@ -21,35 +21,40 @@ const (
 // times as long with the race detector, and other tests run the same code under it. Virtual time may
 // also crash it (golang/go issue 78156).
 var suites = []suite{
-	{name: "packages", race: []string{"./cli/internal/dist", "./cli/deploy"}},
-	{name: "cli", plain: []string{"./cli"}, race: []string{"./cli/..."}},
-	{name: "processes", plain: []string{"./node/internal/test/faults", "./node/internal/test/fixedorder"}},
-	{name: "web", plain: []string{e2e + "webtest", "./node/web/..."}},
-	{name: "sdks", plain: []string{"./node/client/jvm/...", "./node/client/dart/...", e2e + "pythontest", e2e + "openapitest"}},
-	{name: "releases", plain: []string{e2e + "behaviourtest", e2e + "upgradetest"}},
+	{
+		name:  "cli",
+		plain: []string{"./cli", e2e + "examplestest", e2e + "guidestest"},
+		race:  []string{"./cli/internal/dist", "./cli/deploy", "./cli/...", e2e + "proxiestest"},
+	},
+	{
+		name:  "processes",
+		plain: []string{"./node/internal/test/faults", "./node/internal/test/fixedorder", e2e + "behaviourtest", e2e + "upgradetest"},
+	},
+	{
+		name:  "sdks",
+		plain: []string{e2e + "webtest", "./node/web/...", "./node/client/jvm/...", "./node/client/dart/...", e2e + "pythontest", e2e + "openapitest"},
+	},
 	{
 		name:  "store",
 		plain: []string{store + "/contracttest", e2e + "movetest", "./node/internal/base/nostore", store + "/drivers", store + "/mqttstate", store + "/embedded", store},
 		race:  []string{e2e + "storetest", e2e + "chattest", e2e + "restoretest", e2e + "disktest", e2e + "clocktest", store + "/..."},
 	},
-	{name: "guides", plain: []string{e2e + "examplestest", e2e + "guidestest"}, race: []string{e2e + "proxiestest"}},
 	{
 		name: "mqtt",
 		race: []string{e2e + "conformance", e2e + "mqttclienttest", e2e + "mqttclustertest", e2e + "mqttlogintest", "./node/internal/mqtt/..."},
 	},
-	{name: "policy", plain: []string{e2e + "limitstest", e2e + "doortest"}, race: []string{e2e + "accesstest", "./node/internal/access/...", "./node/auth"}},
 	{
-		name:  "core",
-		plain: append([]string{e2e + "replaytest", "./node/internal/test/model", "./node/internal/test/kit/testcluster"}, helpers...),
-		race:  []string{"./node/...", "./mesh/...", "./raftfsm/..."},
+		name: "core",
+		plain: []string{
+			e2e + "limitstest", e2e + "doortest", e2e + "replaytest", "./node/internal/test/model", "./node/internal/test/kit/testcluster",
+			"./testdata/kit/...", "./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/tools/testall",
+		},
+		race: []string{e2e + "accesstest", "./node/...", "./mesh/...", "./raftfsm/..."},
 	},
 }
 
-// helpers are the packages with tests that "./..." leaves out.
-var helpers = []string{
-	"./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/kit/pgrig", "./testdata/kit/ports",
-	"./testdata/tools/testall", "./testdata/kit/tier", "./testdata/kit/wait",
-}
+// longestQuick start first in the first tier, so that none of them runs alone at the end.
+var longestQuick = []string{"./cli", "./node/internal/test/faults", "./node/internal/gateway", "./raftfsm/raftgroup", "./mesh"}
 
 // raceInCI are the core's packages, whose quick tests the second tier repeats under the race detector.
 var raceInCI = []string{

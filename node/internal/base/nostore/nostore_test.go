@@ -1,5 +1,3 @@
-//go:build long
-
 package nostore_test
 
 import (
@@ -22,6 +20,7 @@ import (
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/pgrig"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
@@ -61,6 +60,7 @@ func refusesToStore(t *testing.T, at wire.Addrs, data string) {
 }
 
 func TestClusterThatStoresNothing(t *testing.T) {
+	tier.Long(t, "builds a program without the store")
 	t.Parallel()
 	at, api, data := found(t)
 	refusesToStore(t, at, data)
@@ -76,6 +76,7 @@ func TestClusterThatStoresNothing(t *testing.T) {
 }
 
 func TestSettingsOfStoreAreRefused(t *testing.T) {
+	tier.Long(t, "builds a program without the store")
 	t.Parallel()
 	for name, change := range map[string]func(*node.Config){
 		"Store":    func(c *node.Config) { c.Store = "postgres://127.0.0.1:1/none" },
@@ -89,6 +90,7 @@ func TestSettingsOfStoreAreRefused(t *testing.T) {
 }
 
 func TestFolderWithCopyIsRefused(t *testing.T) {
+	tier.Long(t, "builds a program without the store")
 	t.Parallel()
 	cfg := testcluster.Config(t)
 	n := testcluster.StartNode(t, cfg)
@@ -123,6 +125,7 @@ func receives(t *testing.T, c *client.Client, text string) {
 
 // TestAmongNodesWithStore: the node without a store founds the cluster, so it votes and leads.
 func TestAmongNodesWithStore(t *testing.T) {
+	tier.Long(t, "builds a program without the store")
 	t.Parallel()
 	t.Run("embedded", func(t *testing.T) { amongNodesWithStore(t, "") })
 	t.Run("postgres", func(t *testing.T) { amongNodesWithStore(t, pgrig.Start(t).URL("imroute")) })
@@ -194,6 +197,7 @@ func amongNodesWithStore(t *testing.T, database string) {
 
 // TestRecovery: a recovery gives every peer a vote in the store, but not one without a store.
 func TestRecovery(t *testing.T) {
+	tier.Long(t, "builds a program without the store")
 	t.Parallel()
 	full := testcluster.Config(t)
 	n1 := testcluster.StartNode(t, full)

@@ -1,5 +1,3 @@
-//go:build ci || long
-
 package main
 
 import (
@@ -13,6 +11,11 @@ import (
 
 	"imroute/testdata/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	m.Run()
+}
 
 //go:embed sample.txt
 var sample string

@@ -1,4 +1,4 @@
-//go:build linux && (ci || long)
+//go:build linux
 
 package darttest
 
@@ -25,6 +25,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	tier.PackageCI()
 	_ = os.Setenv("DASH__SUPPRESS_ANALYTICS", "true") // the name is valid
 	os.Exit(faults.Main(m))
 }

@@ -1,4 +1,4 @@
-//go:build linux && (ci || long)
+//go:build linux
 
 package jvmtest
 

@@ -1,4 +1,4 @@
-//go:build linux && (ci || long)
+//go:build linux
 
 package jvmtest
 
@@ -21,7 +21,10 @@ const (
 	root = jvm + "/../../.."
 )
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	os.Exit(faults.Main(m))
+}
 
 // build does nothing after "make lint", which is how CI needs only one run of Maven.
 var build = sync.OnceValues(func() ([]byte, error) {

@@ -1,4 +1,4 @@
-//go:build linux && long
+//go:build linux
 
 package examplestest
 
@@ -25,7 +25,10 @@ const (
 	patience = 2 * time.Minute // limits every wait
 )
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageLong()
+	os.Exit(faults.Main(m))
+}
 
 func needPrograms(t *testing.T, names ...string) {
 	t.Helper()

@@ -1,5 +1,3 @@
-//go:build long
-
 package guidestest
 
 import (
@@ -19,6 +17,7 @@ import (
 
 	"imroute/node/internal/test/faults"
 	"imroute/node/internal/test/kit/nameserver"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
@@ -28,7 +27,10 @@ const (
 	insideLab  = "IMROUTE_INSIDE_LAB"
 )
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageLong()
+	os.Exit(faults.Main(m))
+}
 
 func need(t *testing.T, programs ...string) {
 	t.Helper()

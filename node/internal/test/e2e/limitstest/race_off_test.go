@@ -1,4 +1,4 @@
-//go:build !race && (ci || long)
+//go:build !race
 
 package limitstest
 

@@ -1,5 +1,3 @@
-//go:build long
-
 package movetest
 
 import (
@@ -21,12 +19,16 @@ import (
 	"imroute/node/internal/test/faults"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/pgrig"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
 const repository = "../../../../../"
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageLong()
+	os.Exit(faults.Main(m))
+}
 
 // cluster is a cluster with the shell of its operator.
 type cluster struct {

@@ -1,14 +1,16 @@
-//go:build long
-
 package proxiestest
 
 import (
 	"testing"
 
 	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
 const patience = wait.Patience
 
-func TestMain(m *testing.M) { testcluster.Main(m) }
+func TestMain(m *testing.M) {
+	tier.PackageLong()
+	testcluster.Main(m)
+}

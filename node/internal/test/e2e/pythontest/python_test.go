@@ -1,5 +1,3 @@
-//go:build long
-
 package pythontest
 
 import (
@@ -17,6 +15,7 @@ import (
 	"imroute/node/internal/test/faults"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/testpython"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
@@ -25,7 +24,10 @@ const (
 	webhookSecret = "the secret of this test"
 )
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageLong()
+	os.Exit(faults.Main(m))
+}
 
 func TestPytest(t *testing.T) {
 	testpython.Interpreter(t)

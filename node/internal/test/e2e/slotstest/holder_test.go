@@ -1,5 +1,3 @@
-//go:build ci || long
-
 package slotstest
 
 import (
@@ -13,10 +11,14 @@ import (
 	"imroute/node"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/internal/transport/handover"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
-func TestMain(m *testing.M) { testcluster.Main(m) }
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	testcluster.Main(m)
+}
 
 // holder is a connection with slots. Several goroutines may send, and one may receive.
 type holder struct {

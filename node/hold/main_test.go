@@ -1,0 +1,12 @@
+package hold_test
+
+import (
+	"testing"
+
+	"imroute/testdata/kit/tier"
+)
+
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	m.Run()
+}
