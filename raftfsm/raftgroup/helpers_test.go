@@ -173,7 +173,7 @@ func tryOpen(t testing.TB, h *hub, id wire.NodeID, dir string, opts ...option) (
 		Dir: dir, Local: id, FSM: n.fsm, Layer: h.layer(id), Fatal: func(err error) { n.fatal <- err },
 		Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, CommitInterval: 5 * time.Millisecond, RPCTimeout: time.Second,
 	}
-	if os.Getenv("STORE_TEST_LOG") != "" {
+	if os.Getenv("IMROUTE_TEST_LOG") != "" {
 		cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", uint64(id))
 	}
 	for _, o := range opts {

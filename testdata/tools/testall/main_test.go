@@ -28,7 +28,7 @@ func TestLong(t *testing.T) {
 func TestFaults(t *testing.T) {
 	t.Log("before")
 	t.Cleanup(func() { t.Log("after") })
-	t.Skip("make faults runs it")
+	t.Skip("needs -manual: part of make faults")
 }
 `
 
@@ -50,7 +50,7 @@ func TestVerdicts(t *testing.T) {
 		{"a missing tool, strict", []string{"-strict", "-run Passes|Tool"}, false, "no PostgreSQL here"},
 		{"no reason, strict", []string{"-strict", "-run Passes|Silent"}, false, "TestSilent was skipped"},
 		{"a skipped subtest, strict", []string{"-strict", "-run Inner"}, false, "TestInner/part was skipped"},
-		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, make faults runs it: TestFaults"},
+		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, needs -manual: part of make faults: TestFaults"},
 		{"a later tier, strict", []string{"-strict", "-run Passes|Long"}, true, "1 passed, 0 failed, 1 skipped"},
 		{"a tag that is not found", []string{"-tags long -run Passes|Long"}, false, "TestLong was skipped although its tier ran"},
 		{"a second skip, strict", []string{"-strict", "-run Passes|Tool", "-run Passes|Tool"}, false, "2 failed"},
@@ -83,7 +83,7 @@ func TestMissingLinters(t *testing.T) {
 		t.Fatal(err)
 	}
 	absent := filepath.Join(empty, "node_modules")
-	for _, target := range []string{"lint-shell", "lint-js", "lint-python", "lint-examples"} {
+	for _, target := range []string{"lint-shell", "lint-js", "lint-python"} {
 		for _, strict := range []string{"", "1"} {
 			cmd := exec.Command(makeProgram, target, "STRICT="+strict, "PYTHON_TOOLS="+absent, "JS_TOOLS="+absent, "REACT=")
 			cmd.Dir, cmd.Env = "../../..", []string{"PATH=" + empty}

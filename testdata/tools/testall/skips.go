@@ -9,12 +9,10 @@ import (
 // intended matches the reasons for which a test may be skipped with -strict. Any other reason fails
 // the run, so a new kind of skip needs a decision here. Never add one that "make tools" can remove.
 var intended = regexp.MustCompile(strings.Join([]string{
-	// Another target or a variable runs the test.
+	// Another target runs the test.
 	`^needs -tags (ci|long): `,
-	`^make (faults|release-check) runs `,
-	`^part of make faults`,
-	`^set IMROUTE_\w+=`,
-	`^IMROUTE_IDLE_MESH=1 measures `,
+	`^needs -manual: `,
+	`^make release-check runs `,
 
 	// The test cannot run under the race detector.
 	`the race detector may crash in virtual time`,

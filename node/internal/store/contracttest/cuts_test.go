@@ -2,12 +2,11 @@ package contracttest
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"reflect"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -23,6 +22,8 @@ import (
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"
 )
+
+var powerCuts = flag.Int("cuts", 10, "the length of TestPowerCutsOfAll; 1000 takes some minutes")
 
 var errNoPower = errors.New("the power is gone")
 
@@ -158,10 +159,7 @@ func (f *logFile) Close() error { return nil }
 //
 // Terms, votes and marks are in files that the cuts spare: bbolt maps its file into memory.
 func TestPowerCutsOfAll(t *testing.T) {
-	cuts := 10 // IMROUTE_CUTS=1000 takes some minutes
-	if v, err := strconv.Atoi(os.Getenv("IMROUTE_CUTS")); err == nil {
-		cuts = v
-	}
+	cuts := *powerCuts
 	const atOnce = 10 // later cuts begin with a new group
 	for seed := seed.Of(t); cuts > 0; cuts, seed = cuts-atOnce, seed+1 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

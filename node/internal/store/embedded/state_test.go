@@ -3,13 +3,12 @@ package embedded
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"runtime"
-	"strconv"
 	"testing"
 	"time"
 
@@ -22,6 +21,8 @@ import (
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"
 )
+
+var powerCuts = flag.Int("cuts", 8, "the length of TestPowerCuts; 1000 takes some minutes")
 
 func openState(t testing.TB, fs vfs.FS) *State {
 	t.Helper()
@@ -60,10 +61,7 @@ type entry struct {
 // moments. After each cut that member goes on from its own index. In the end both must have given
 // the same answers, and have the same rows.
 func TestPowerCuts(t *testing.T) {
-	seeds := 8 // IMROUTE_CUTS=1000 takes some minutes without the race detector
-	if v, err := strconv.Atoi(os.Getenv("IMROUTE_CUTS")); err == nil {
-		seeds = v
-	}
+	seeds := *powerCuts
 	first := seed.Of(t)
 	for i := range uint64(seeds) {
 		seed := first + i

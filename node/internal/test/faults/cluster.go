@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/netip"
@@ -102,6 +103,8 @@ type Cluster struct {
 	changes atomic.Int64 // of the store that the readers do not see, at most
 }
 
+var keepIn = flag.String("keep", "", "keep the logs, journals and data of failed clusters in this `folder`, given by its absolute path")
+
 // startWait limits the time for a cluster or a node to start.
 const startWait = 3 * time.Minute
 
@@ -124,7 +127,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		o.Seed = seed.Of(t)
 	}
 	t.Logf("seed %d (IMROUTE_SEED=%d runs it again)", o.Seed, o.Seed)
-	dir, err := os.MkdirTemp("", "imroute-cluster-")
+	dir, err := os.MkdirTemp(*keepIn, "imroute-cluster-")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -357,7 +360,7 @@ func (c *Cluster) evidence() (Evidence, error) {
 
 // keep writes the history next to the journals if the test keeps its files.
 func (c *Cluster) keep(t testing.TB, e *Evidence) {
-	if os.Getenv("IMROUTE_KEEP") == "" {
+	if *keepIn == "" {
 		return
 	}
 	b, err := json.Marshal(e.History)
@@ -395,7 +398,7 @@ func (c *Cluster) end(t testing.TB) {
 		for _, n := range c.Nodes {
 			t.Logf("--- log of %s, its end ---\n%s", n.Name, strings.Join(n.logTail(60), "\n"))
 		}
-		if os.Getenv("IMROUTE_KEEP") != "" {
+		if *keepIn != "" {
 			t.Logf("logs, journals and data are kept in %s", c.dir)
 			return
 		}

@@ -189,9 +189,7 @@ func TestDiscoverLAN(t *testing.T) {
 // TestDiscoverSplitLAN: without an expected number of nodes, each part of a split LAN founds a
 // cluster. When the parts reconnect, the node of the younger one joins the older one, and so does a new node.
 func TestDiscoverSplitLAN(t *testing.T) {
-	if os.Getenv("IMROUTE_FAULTS") == "" {
-		t.Skip("part of make faults (IMROUTE_FAULTS=1): it takes half a minute")
-	}
+	onRequest(t, "part of make faults")
 	l := newLAN(t, 3)
 	a, b, late := l.nodes[0], l.nodes[1], l.nodes[2]
 	l.isolate(a)

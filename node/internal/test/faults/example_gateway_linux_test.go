@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,14 +45,9 @@ func TestExampleGatewayIsShortAndInItsGuide(t *testing.T) {
 }
 
 // Rolling restarts, kill -9 and pauses lose and reorder no acknowledged command, and no device has two sessions.
-// Each fault hits every instance in turn, and so the leader too. IMROUTE_GATEWAY_DEVICES sets the number of
-// devices (default 300).
+// Each fault hits every instance in turn, and so the leader too. The flag -size counts devices.
 func TestExampleGateway(t *testing.T) {
-	devices, err := strconv.Atoi(cmp.Or(os.Getenv("IMROUTE_GATEWAY_DEVICES"), "300"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := startGateway(t, devices)
+	g := startGateway(t, sizeOr(300))
 	defer g.check()
 	stopLoad := g.startLoad()
 	defer stopLoad()

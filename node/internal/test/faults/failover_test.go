@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -20,14 +18,14 @@ import (
 const failoverPromise = 3 * time.Second
 
 // After the leader dies, the other two nodes accept logins and deliver to each other's clients
-// within three seconds. IMROUTE_FAILOVERS sets the number of runs (default 1). With several
-// runs, the test prints the distribution of the times.
+// within three seconds. The flag -size counts runs. With it, the test expects a quiet machine, and prints
+// the distribution of the times.
 func TestLeaderFailover(t *testing.T) {
 	tier.Long(t, "real processes take seconds")
-	runs, _ := strconv.Atoi(os.Getenv("IMROUTE_FAILOVERS"))
+	runs := sizeOr(1)
 	c := Start(t, Options{Timings: DefaultTimings()})
 	var logins, sends []time.Duration
-	for run := range max(runs, 1) {
+	for run := range runs {
 		login, send := failOver(t, c, fmt.Sprintf("f%02d", run))
 		logins, sends = append(logins, login), append(sends, send)
 	}
@@ -69,7 +67,7 @@ func failOver(t *testing.T, c *Cluster, tag string) (login, send time.Duration) 
 		t.Fatalf("a login after the leader was killed: %v", err)
 	}
 	limit := failoverPromise
-	if os.Getenv("IMROUTE_FAILOVERS") == "" {
+	if *size == 0 {
 		limit += stall
 	}
 	if login > limit || send > limit {

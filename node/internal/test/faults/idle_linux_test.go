@@ -32,12 +32,9 @@ func (l *lan) sample(n *Node) (s idleSample) {
 }
 
 // TestIdleMesh, D6: a node's idle traffic must not grow faster than the number of its peers,
-// though n nodes have n(n−1)/2 links. IMROUTE_IDLE_MESH=1 prints the traffic for each number of
-// nodes.
+// though n nodes have n(n−1)/2 links. It prints the traffic for each number of nodes.
 func TestIdleMesh(t *testing.T) {
-	if os.Getenv("IMROUTE_IDLE_MESH") == "" {
-		t.Skip("IMROUTE_IDLE_MESH=1 measures what idle nodes cost each other, half a minute")
-	}
+	onRequest(t, "measures what idle nodes cost each other")
 	const rest, took = 2 * time.Second, 8 * time.Second
 	perPeer := map[int]float64{}
 	for _, n := range []int{2, 3, 5, 9} {

@@ -1,9 +1,9 @@
 package faults
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -13,6 +13,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/testdata/kit/seed"
+)
+
+var (
+	matrixShard    = flag.String("shard", "", "the `part` of the faults that TestFaultMatrix runs, such as 1/3")
+	repeatFaults   = flag.Duration("for", 0, "how long TestFaultMatrix repeats the faults")
+	clustersAtOnce = flag.Int("at-once", runtime.NumCPU()+1, "how many clusters TestFaultMatrix runs at once")
 )
 
 // matrixLine is the row of one fault in the table.
@@ -32,19 +38,17 @@ func matrixFaults() []Fault {
 }
 
 // TestFaultMatrix causes every fault once, each in a new cluster with its own seed. It writes
-// .results/faults.md. FAULTS.md explains the variables.
+// .results/faults.md. FAULTS.md explains the flags.
 func TestFaultMatrix(t *testing.T) {
-	if os.Getenv("IMROUTE_FAULTS") == "" {
-		t.Skip("make faults runs it")
-	}
+	onRequest(t, "part of make faults")
 	lines, file := chosenLines(t)
-	atOnce := max(countOf(t, "IMROUTE_FAULTS_AT_ONCE", runtime.NumCPU()+1), 1)
+	atOnce := max(*clustersAtOnce, 1)
 	if atOnce > 1 {
 		for _, l := range lines {
 			l.Fault = forBusyMachine(l.Fault)
 		}
 	}
-	until := Now() + time.Duration(envFloat(t, "IMROUTE_FAULTS_MINUTES", 0)*float64(time.Minute))
+	until := Now() + *repeatFaults
 	next := seed.Of(t)
 	seeds := rand.New(rand.NewPCG(next, 3))
 	var runs errgroup.Group // a cluster mostly waits for its fault to pass
@@ -82,19 +86,18 @@ func TestFaultMatrix(t *testing.T) {
 	table.publish(t)
 }
 
-// chosenLines returns the faults that the environment selects, and the file for their results. It builds
+// chosenLines returns the faults that the flags select, and the file for their results. It builds
 // the binaries first, because a compiler would starve the clusters.
 func chosenLines(t *testing.T) (lines []*matrixLine, file string) {
 	shard, shards, file := 1, 1, "faults.md"
-	if v := os.Getenv("IMROUTE_FAULTS_SHARD"); v != "" {
+	if v := *matrixShard; v != "" {
 		if _, err := fmt.Sscanf(v+"\n", "%d/%d\n", &shard, &shards); err != nil || shard < 1 || shard > shards {
 			t.Fatalf("the shard is %q: want its number and the count of all, such as 1/3", v)
 		}
 		file = fmt.Sprintf("faults-%d-of-%d.md", shard, shards)
 	}
-	only := os.Getenv("IMROUTE_FAULTS_ONLY")
 	for i, f := range matrixFaults() {
-		if i%shards != shard-1 || !strings.Contains(f.Name, only) {
+		if i%shards != shard-1 || !strings.Contains(f.Name, *only) {
 			continue
 		}
 		l := &matrixLine{Fault: f}
@@ -107,7 +110,7 @@ func chosenLines(t *testing.T) (lines []*matrixLine, file string) {
 		lines = append(lines, l)
 	}
 	if len(lines) == 0 {
-		t.Fatalf("no fault of this shard has %q in its name", only)
+		t.Fatalf("no fault of this shard has %q in its name", *only)
 	}
 	Binary(t)
 	return lines, file

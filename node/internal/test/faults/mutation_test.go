@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,30 +19,21 @@ import (
 )
 
 // TestMutations disables the rules of the program one by one. The test fails for each rule that
-// no checker misses. The test writes .results/mutations.md:
+// no checker misses. The test writes .results/mutations.md.
 //
-//	IMROUTE_MUTATIONS=1 go test -tags long -timeout 30m -run TestMutations -v ./node/internal/test/faults
-//
-// Each mutation runs until a checker detects it, at most IMROUTE_MUTATIONS_RUNS times (default
-// 5). Each run has a new cluster and its own seed. IMROUTE_MUTATIONS_ONLY selects mutations by a
-// part of their name. IMROUTE_SEED seeds the first run.
-//
-// Every trouble also runs without a mutation, IMROUTE_MUTATIONS_CONTROLS times (default 1).
-// Those runs must pass all checks.
+// Each mutation runs until a checker detects it, at most five times. Each run has a new cluster and its own
+// seed. Every trouble also runs once without a mutation, and must then pass all checks.
 func TestMutations(t *testing.T) {
-	if os.Getenv("IMROUTE_MUTATIONS") == "" {
-		t.Skip("set IMROUTE_MUTATIONS=1: it takes some minutes")
-	}
+	onRequest(t, "make mutations runs it")
 	checkSwitches(t)
-	runs, controls := countOf(t, "IMROUTE_MUTATIONS_RUNS", 5), countOf(t, "IMROUTE_MUTATIONS_CONTROLS", 1)
+	const runs = 5
 	binary := binary(t, mutated)
-	only := os.Getenv("IMROUTE_MUTATIONS_ONLY")
 	seeds := rand.New(rand.NewPCG(seed.Of(t), 4))
 	table := results{file: "mutations.md", title: "Rules taken out of the program, and who noticed", command: "make mutations"}
 	table.row("mutation", "without the rule that", "trouble", "caught by", "after runs")
-	clean := map[string]bool{} // by trouble: all runs without a mutation passed
+	clean := map[string]bool{} // by trouble: the run without a mutation passed
 	for _, m := range mutations() {
-		if !strings.Contains(m.name, only) {
+		if !strings.Contains(m.name, *only) {
 			continue
 		}
 		if m.standIn[0] != "" {
@@ -56,11 +46,9 @@ func TestMutations(t *testing.T) {
 		tr := m.trouble
 		if _, known := clean[tr.name]; !known {
 			clean[tr.name] = t.Run("none/"+tr.name, func(t *testing.T) {
-				for range controls {
-					seed := seeds.Uint64()>>32 + 1
-					if v := tr.try(t, binary, "", seed); v.check != "" {
-						t.Errorf("without a mutation, seed %d: %s: %s", seed, v.check, v.text)
-					}
+				seed := seeds.Uint64()>>32 + 1
+				if v := tr.try(t, binary, "", seed); v.check != "" {
+					t.Errorf("without a mutation, seed %d: %s: %s", seed, v.check, v.text)
 				}
 			})
 		}
@@ -83,19 +71,6 @@ func TestMutations(t *testing.T) {
 		})
 	}
 	table.publish(t)
-}
-
-// countOf reads a number of runs from the environment.
-func countOf(t *testing.T, name string, otherwise int) int {
-	v := os.Getenv(name)
-	if v == "" {
-		return otherwise
-	}
-	n, err := strconv.Atoi(v)
-	if err != nil || n < 0 {
-		t.Fatalf("%s=%q: want a positive number", name, v)
-	}
-	return n
 }
 
 // testStandIn checks that the stand-in test passes, and fails under the mutation.

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,8 +28,9 @@ const (
 
 // TestOverloadPasses gives nodes with little processor time far more work than they can do at once.
 func TestOverloadPasses(t *testing.T) {
-	if os.Getenv("IMROUTE_FAULTS") == "" || raceEnabled {
-		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes some minutes")
+	onRequest(t, "part of make faults")
+	if raceEnabled {
+		t.Skip("under the race detector the nodes are too slow")
 	}
 	t.Run("TLS", func(t *testing.T) {
 		c := limitedCrowd(t, measureSlowdown(t), true)

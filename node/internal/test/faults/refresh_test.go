@@ -27,10 +27,10 @@ import (
 // TestRefreshOfProcesses replaces all three processes of a cluster under load, one by one, as an autoscaling group does.
 // Each is killed 45 s after its SIGTERM, and its folder is deleted. The log has what a spare copy costs.
 //
-//	IMROUTE_REFRESH_MB=2000  size of the store; default 20. The disk needs about six times that
+// The flag -size counts the megabytes of the store. The disk needs about six times as many.
 func TestRefreshOfProcesses(t *testing.T) {
 	tier.Long(t, "six processes, and three copies of the store")
-	megabytes := envFloat(t, "IMROUTE_REFRESH_MB", 20)
+	megabytes := float64(sizeOr(20))
 	copyWait := startWait + time.Duration(megabytes)*time.Second
 	c := Start(t, Options{
 		Spare: 3, BySecret: true, Zones: true, Timings: DefaultTimings(),

@@ -28,7 +28,7 @@ import (
 //   - with one wrong clock, no ban or message expires early, and no expired message is delivered;
 //   - the clients' history keeps the guarantees.
 //
-// It reads the variables of TestSimulation. make faults runs 200 seeds.
+// It has the flag -seeds of TestSimulation. make faults runs 200 seeds.
 func TestCombinations(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector may crash in virtual time")

@@ -20,16 +20,14 @@ import (
 // TestFleet lets 3 to 15 whole nodes in three zones come and go under load, in virtual time. Besides the usual checks,
 // a stopping node must leave, no outage may outlast an election, and nothing may remain of former nodes.
 // sim_fleet_replace_test.go adds refreshes with a slow copy, crash loops and reused addresses.
-// Even seeds join with a token, and odd ones with a secret. TestSimulation describes the other variables.
-//
-//	IMROUTE_SIM_EVENTS=500  events for each seed (make sim-fleet); default 25
+// Even seeds join with a token, and odd ones with a secret. The flag -size counts the events of each seed.
 func TestFleet(t *testing.T) {
 	tier.CI(t, "a simulated cluster of up to 15 nodes")
 	if raceEnabled {
 		t.Skip("the race detector may crash in virtual time")
 	}
 	now := virtualClock(t)
-	events := int(envFloat(t, "IMROUTE_SIM_EVENTS", 25))
+	events := sizeOr(25)
 	simulateSeeds(t, 1, func(t *testing.T, seed uint64) (*simulation, func() []Violation) {
 		s := newSimulationOf(t, 18, seed, now)
 		s.c.Timings.Idle = 10 * time.Second

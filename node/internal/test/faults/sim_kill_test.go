@@ -2,7 +2,6 @@ package faults
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -16,14 +15,14 @@ import (
 // ordinary node. Each time, all clients must be served again within the promised time. A busy
 // machine does not matter here, so a rare slow election cannot hide behind one.
 //
-//	IMROUTE_SIM_KILLS=200   number of kills; default 10
+// The flag -size counts kills.
 func TestSimulatedKills(t *testing.T) {
 	tier.CI(t, "ten simulated failovers")
 	now := virtualClock(t)
-	if raceEnabled && os.Getenv("IMROUTE_SIM_KILLS") == "" {
+	if raceEnabled && *size == 0 {
 		t.Skip("the race detector may crash in virtual time: make test-ci runs this without it")
 	}
-	kills, seed := int(envFloat(t, "IMROUTE_SIM_KILLS", 10)), seed.Of(t)
+	kills, seed := sizeOr(10), seed.Of(t)
 	pauses := rand.New(rand.NewPCG(seed, 0))
 	var took []time.Duration
 	simnet.Run(t, func(t *testing.T) {

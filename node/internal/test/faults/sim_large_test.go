@@ -2,7 +2,6 @@ package faults
 
 import (
 	"context"
-	"os"
 	"runtime"
 	"slices"
 	"testing"
@@ -21,16 +20,16 @@ import (
 //
 // Processors are infinitely fast in virtual time, so this shows protocols and counts, and no rates.
 //
-//	IMROUTE_SIM_NODES=100   number of nodes (make sim-large); default 8
+// The flag -size counts nodes.
 func TestLargeCluster(t *testing.T) {
 	tier.CI(t, "a simulated cluster with more nodes than voters")
 	if raceEnabled {
 		t.Skip("the race detector may crash in virtual time")
 	}
 	now := virtualClock(t)
-	size := int(envFloat(t, "IMROUTE_SIM_NODES", 8))
+	size := sizeOr(8)
 	if size <= raftfsm.DefaultVoters+1 || size > maxSimNodes {
-		t.Fatalf("IMROUTE_SIM_NODES is %d: want %d to %d", size, raftfsm.DefaultVoters+2, maxSimNodes)
+		t.Fatalf("-size is %d: want %d to %d", size, raftfsm.DefaultVoters+2, maxSimNodes)
 	}
 	var s *simulation
 	var e Evidence
@@ -137,7 +136,7 @@ func (s *simulation) incarnations() map[string]uint64 {
 }
 
 func (s *simulation) logIfFailed() {
-	if s.t.Failed() && os.Getenv("IMROUTE_SIM_LOG") != "" {
+	if s.t.Failed() && *simLogs {
 		for _, n := range s.nodes {
 			s.t.Logf("--- log of %s, its end ---\n%s", n.name, n.log.tail())
 		}

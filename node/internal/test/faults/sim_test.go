@@ -1,13 +1,13 @@
 package faults
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -28,49 +28,40 @@ import (
 // A seed sets the faults, the clients' operations and the losses and delays of the network. Under
 // node/internal/test/fixedorder, as in make sim, it also decides the order of goroutines and all random numbers.
 //
-//	IMROUTE_SIM_SEED=7      only this seed
-//	IMROUTE_SIM_SEEDS=500   number of seeds, starting at IMROUTE_SEED; default 4, and 1 in the quick suite
-//	IMROUTE_SIM_SECONDS=60  virtual time under faults for each seed; default 30, with race detector 12
+// The flag -seeds sets the number of seeds (default 4, and 1 in the first tier), and -size the virtual seconds
+// under faults for each (default 30, and 10 in the first tier).
 //
-// Under the race detector, the test runs only if one of these variables is set. The detector
-// itself may crash with virtual time (golang/go issue 78156). The suites of e2e find the
-// same data races.
+// Under the race detector, the test runs only with -seeds. The detector itself may crash with virtual time
+// (golang/go issue 78156). The suites of e2e find the same data races.
 func TestSimulation(t *testing.T) {
 	now := virtualClock(t)
-	length, seeds := 30.0, 4.0
+	var seconds, seeds uint = 30, 4
 	if !tier.RunsCI() {
-		length, seeds = 10, 1
+		seconds, seeds = 10, 1
 	}
 	if raceEnabled { // ten times slower
-		length = 12
-		if os.Getenv("IMROUTE_SIM_SEED")+os.Getenv("IMROUTE_SIM_SEEDS") == "" {
+		seconds = 12
+		if *simSeeds == 0 {
 			t.Skip("the race detector may crash in virtual time: make test runs this without it")
 		}
 	}
-	seconds := envFloat(t, "IMROUTE_SIM_SECONDS", length)
+	length := time.Duration(sizeOr(seconds)) * time.Second
 	simulateSeeds(t, seeds, func(t *testing.T, seed uint64) (*simulation, func() []Violation) {
 		s := newSimulation(t, seed, now)
-		return s, func() []Violation { return s.underRandomFaults(time.Duration(seconds*float64(time.Second)), now) }
+		return s, func() []Violation { return s.underRandomFaults(length, now) }
 	})
 }
 
 // scenario makes the cluster of a seed. play starts it, and returns what it has found beside the history's checks.
 type scenario func(t *testing.T, seed uint64) (s *simulation, play func() []Violation)
 
-// simulateSeeds runs a scenario with the seeds that the environment asks for, or with so many.
-func simulateSeeds(t *testing.T, seeds float64, run scenario) {
+// simulateSeeds runs a scenario with so many consecutive seeds, unless the flag -seeds has another number.
+func simulateSeeds(t *testing.T, seeds uint, run scenario) {
 	seed := seed.Of(t)
-	if v := os.Getenv("IMROUTE_SIM_SEED"); v != "" {
-		var err error
-		if seed, err = strconv.ParseUint(v, 10, 64); err != nil {
-			t.Fatalf("IMROUTE_SIM_SEED %q: %v", v, err)
-		}
-		seeds = 1
-	}
 	if simnet.Searched() {
 		seeds = 1
 	}
-	count := int(envFloat(t, "IMROUTE_SIM_SEEDS", seeds))
+	count := int(cmp.Or(*simSeeds, seeds))
 	total := simOutcome{results: map[wire.Code]int{}}
 	began := time.Now()
 	ran := 0
@@ -173,38 +164,25 @@ func simulate(t *testing.T, seed uint64, run scenario, total *simOutcome) {
 		for _, n := range s.nodes {
 			fmt.Fprintf(&logs, "--- log of %s, its end ---\n%s", n.name, n.log.tail())
 		}
-		if os.Getenv("IMROUTE_SIM_LOG") == "" {
+		if !*simLogs {
 			logs.Reset()
-			logs.WriteString("(IMROUTE_SIM_LOG=1 shows the nodes' logs)")
+			logs.WriteString("(the flag -logs shows the nodes' logs)")
 		}
-		t.Errorf("IMROUTE_SIM_SEED=%d failed:\n%s\n%s", seed, strings.Join(s.story, "\n"), logs.String())
+		t.Errorf("IMROUTE_SEED=%d failed:\n%s\n%s", seed, strings.Join(s.story, "\n"), logs.String())
 	}
 }
 
-// keepEvidence writes the evidence of a run to the folder that IMROUTE_SIM_KEEP names.
+// keepEvidence writes the evidence of a run to the folder that the flag -keep names.
 func keepEvidence(t *testing.T, seed uint64, e *Evidence) {
-	dir := os.Getenv("IMROUTE_SIM_KEEP")
-	if dir == "" {
+	if *keepIn == "" {
 		return
 	}
-	path := filepath.Join(dir, fmt.Sprintf("seed-%d.json", seed))
+	path := filepath.Join(*keepIn, fmt.Sprintf("seed-%d.json", seed))
 	b, err := json.Marshal(e)
 	if err == nil {
 		err = os.WriteFile(path, b, 0o600)
 	}
 	t.Logf("the evidence is in %s (%v)", path, err)
-}
-
-func envFloat(t *testing.T, name string, otherwise float64) float64 {
-	v := os.Getenv(name)
-	if v == "" {
-		return otherwise
-	}
-	f, err := strconv.ParseFloat(v, 64)
-	if err != nil || f <= 0 {
-		t.Fatalf("%s is %q: want a positive number", name, v)
-	}
-	return f
 }
 
 // operations counts all operations, and adds the results of acknowledged sends to results.

@@ -6,10 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -38,24 +38,23 @@ var stages = []string{stageStarted, stageLink, stageUp, stageReady, stageLogin, 
 // logged maps messages of a node's log to stages.
 var logged = map[string]string{"starting": stageStarted, "connected": stageLink, "up": stageUp, "ready": stageReady}
 
+var (
+	stagesDefaults = flag.Bool("default-timings", false, "TestRecoveryStages uses a node's default timings instead of short ones")
+	stagesDown     = flag.Duration("down", 0, "how long a node of TestRecoveryStages stays down")
+)
+
 // TestRecoveryStages kills a node and restarts it at once, many times, under a light workload.
 // The test prints the median, the 90th percentile and the maximum of the time to each stage.
 //
-//		IMROUTE_STAGES=30 go test -tags long -count=1 -run TestRecoveryStages -v -timeout 10m ./node/internal/test/faults
+//	go test -tags long -count=1 -run TestRecoveryStages -v ./node/internal/test/faults -manual
 //
-//	  - IMROUTE_STAGES is the number of runs for a follower and for the leader.
-//	  - IMROUTE_STAGES_TIMINGS=default selects the default timings instead of the short ones.
-//	  - IMROUTE_STAGES_DOWN is the time before the restart. The clients move to other nodes meanwhile.
+// The flag -size counts the runs for a follower and for the leader.
 func TestRecoveryStages(t *testing.T) {
-	runs, _ := strconv.Atoi(os.Getenv("IMROUTE_STAGES"))
-	if runs == 0 {
-		t.Skip("set IMROUTE_STAGES=30: it takes some minutes")
-	}
-	timings := FastTimings()
-	if os.Getenv("IMROUTE_STAGES_TIMINGS") == "default" {
+	onRequest(t, "measures the stages of a restart")
+	runs, down, timings := sizeOr(30), *stagesDown, FastTimings()
+	if *stagesDefaults {
 		timings = DefaultTimings()
 	}
-	down, _ := time.ParseDuration(os.Getenv("IMROUTE_STAGES_DOWN"))
 	for _, who := range []struct {
 		name string
 		pick func(*Cluster, testing.TB) *Node

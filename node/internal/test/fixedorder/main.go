@@ -1,7 +1,7 @@
 // Command fixedorder runs a test in virtual time so that a seed decides all of it, and searches for a seed that fails.
 // README.md explains how.
 //
-//	go run ./node/internal/test/fixedorder [flags] PACKAGE TEST
+//	go run ./node/internal/test/fixedorder [flags] PACKAGE TEST [-args FLAGS OF THE TEST]
 package main
 
 import (
@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"syscall"
 )
 
@@ -29,7 +30,7 @@ func main() {
 
 func run(ctx context.Context, args []string, out io.Writer) error {
 	s := search{out: out}
-	flags := flag.NewFlagSet("go run ./node/internal/test/fixedorder [flags] PACKAGE TEST", flag.ContinueOnError)
+	flags := flag.NewFlagSet("go run ./node/internal/test/fixedorder [flags] PACKAGE TEST [-args FLAGS OF THE TEST]", flag.ContinueOnError)
 	flags.Uint64Var(&s.first, "seed", 0, "the first seed; default: a random one")
 	flags.Uint64Var(&s.seeds, "seeds", 0, "how many seeds to try; default: one, or as many as -for allows")
 	flags.DurationVar(&s.length, "for", 0, "start no further seed after this time")
@@ -42,7 +43,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if flags.NArg() != 2 {
+	names := flags.Args()
+	if i := slices.Index(names, "-args"); i >= 0 {
+		names, s.testFlags = names[:i], names[i+1:]
+	}
+	if len(names) != 2 {
 		flags.Usage()
 		return errors.New("want the flags first, and then a package and a pattern for its tests")
 	}
@@ -52,7 +57,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if s.first == 0 && isGiven(flags, "seed") {
 		return errors.New("seeds begin at 1; leave out -seed for a random one")
 	}
-	s.pkg, s.test = flags.Arg(0), flags.Arg(1)
+	s.pkg, s.test = names[0], names[1]
 	if s.first == 0 {
 		s.first = uint64(rand.Uint32()) + 1
 	}

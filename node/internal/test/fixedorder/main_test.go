@@ -128,11 +128,17 @@ func TestWholeClustersRepeat(t *testing.T) {
 	tier.Long(t, "compiles the nodes a second time")
 	needsOverlay(t)
 	t.Chdir("../../../..")
-	t.Setenv("IMROUTE_SIM_EVENTS", "10")
-	for _, test := range []string{"^TestSimulation$", "^TestCombinations$", "^TestFleet$"} {
+	for _, test := range []string{"^TestSimulation$", "^TestCombinations$", "^TestFleet$ -args -size 10"} {
 		if out, err := command(t, "-seed 1 -seeds 2 -runs 2 ./node/internal/test/faults "+test); err != nil {
 			t.Errorf("%s: %v\n%s", test, err, out)
 		}
+	}
+}
+
+func TestCommandRepeatsTheFlagsOfTheTest(t *testing.T) {
+	s := search{pkg: "./faults", test: "^TestFleet$", testFlags: []string{"-size", "500"}, stalls: true, memoryMiB: defaultMemoryMiB}
+	if got := s.command(7); !strings.HasSuffix(got, "-seed 7 ./faults '^TestFleet$' -args '-size' '500'") {
+		t.Error(got)
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *search) runOnce(ctx context.Context, seed uint64, events io.Writer) (ou
 	}
 	defer os.RemoveAll(temp)
 	cmd := exec.CommandContext(ctx, s.binary.path, "-test.run="+s.test, "-test.v", "-test.parallel=1", "-test.timeout=0")
-	cmd.Dir = s.binary.dir
+	cmd.Args, cmd.Dir = append(cmd.Args, s.testFlags...), s.binary.dir
 	cmd.Env = append(inherited(), "TMPDIR="+temp, fmt.Sprint("IMROUTE_SEED=", seed), fmt.Sprint("IMROUTE_ORDER=", seed))
 	if s.binary.fixed {
 		cmd.Env = append(cmd.Env, "GOMAXPROCS=1")

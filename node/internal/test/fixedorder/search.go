@@ -16,6 +16,7 @@ import (
 // search tries consecutive seeds.
 type search struct {
 	pkg, test    string
+	testFlags    []string
 	binary       binary
 	first, seeds uint64
 	length       time.Duration
@@ -116,15 +117,19 @@ func (s *search) command(seed uint64) string {
 	if s.runs > 1 {
 		words = append(words, fmt.Sprint("-runs ", s.runs))
 	}
-	return strings.Join(append(words, s.pkg, quote(s.test)), " ")
+	words = append(words, s.pkg, quote(s.test))
+	if len(s.testFlags) > 0 {
+		words = append(words, "-args")
+	}
+	for _, word := range s.testFlags {
+		words = append(words, quote(word))
+	}
+	return strings.Join(words, " ")
 }
 
 func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-// inherited is the environment without the variables that choose seeds.
+// inherited is the environment without the variable that chooses the seed.
 func inherited() []string {
-	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
-		name, _, _ := strings.Cut(variable, "=")
-		return slices.Contains([]string{"IMROUTE_SEED", "IMROUTE_SIM_SEED", "IMROUTE_SIM_SEEDS", "IMROUTE_SIM_MINUTES", "IMROUTE_SIM_WORKERS"}, name)
-	})
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "IMROUTE_SEED=") })
 }

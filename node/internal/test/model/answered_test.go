@@ -1,6 +1,7 @@
 package model
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -10,16 +11,18 @@ import (
 	"imroute/raftfsm"
 )
 
+var update = flag.Bool("update", false, "write the file that TestAnswered compares with")
+
 // answeredFile holds every small batch with its result. Package ownership runs the real code on the same
 // file. So the model, which imitates the steps of ownership.Incarnation.answered, cannot differ from it.
 const answeredFile = "../../routing/ownership/testdata/answered.txt"
 
 // TestAnswered tries all batches of registrations of three sessions. It includes an open session
-// before the batch, a Revoke that arrives in between, and a session that ends in between. UPDATE=1
+// before the batch, a Revoke that arrives in between, and a session that ends in between. -update
 // writes the file anew.
 func TestAnswered(t *testing.T) {
 	var all strings.Builder
-	all.WriteString(`# Every small batch of registrations, and how it ends. Written by TestAnswered with UPDATE=1.
+	all.WriteString(`# Every small batch of registrations, and how it ends. Written by TestAnswered with -update.
 #
 # open    session 1 is open under epoch 1 before the batch
 # revoke  while the batch is in flight, a Revoke gives up all epochs to this one; 0: there is none
@@ -48,7 +51,7 @@ func TestAnswered(t *testing.T) {
 			}
 		}
 	}
-	if os.Getenv("UPDATE") != "" {
+	if *update {
 		if err := os.WriteFile(answeredFile, []byte(all.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +68,7 @@ func TestAnswered(t *testing.T) {
 	}
 }
 
-// expectedOwner states who owns the id after a batch, so that UPDATE=1 cannot record another owner. It is the session
+// expectedOwner states who owns the id after a batch, so that -update cannot record another owner. It is the session
 // with the last epoch, unless that epoch was revoked or the session has ended. The form is that of owners.
 func expectedOwner(before bool, revoked uint8, ended sid, batch string) []string {
 	session, epoch := strings.LastIndex(batch, "o")+1, 1+strings.Count(batch, "o")

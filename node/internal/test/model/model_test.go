@@ -8,15 +8,14 @@
 package model
 
 import (
-	"os"
+	"flag"
 	"testing"
 	"time"
 
 	"imroute/testdata/kit/tier"
 )
 
-// IMROUTE_MODEL=large explores more states. It takes some minutes instead of some seconds.
-var large = os.Getenv("IMROUTE_MODEL") == "large"
+var large = flag.Bool("large", false, "explore more states, which takes minutes instead of seconds")
 
 const (
 	nodeA = 0
@@ -131,7 +130,7 @@ var worlds = []config{
 // nothing to find in a single goroutine, so its limit is lower.
 func limit() int {
 	switch {
-	case large:
+	case *large:
 		return 3_000_000
 	case raceDetector:
 		return 4_000

@@ -5,6 +5,7 @@ package examplestest
 import (
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -153,10 +154,12 @@ func (p *tab) setHidden(hidden bool) {
 	}
 }
 
-// screenshot writes a picture if IMROUTE_SCREENSHOT names a file. suffix goes before its .png.
+var screenshotFile = flag.String("screenshot", "", "write pictures of the pages, with names derived from this `file`.png")
+
+// screenshot writes a picture if the flag -screenshot names a file. suffix goes before its .png.
 func (p *tab) screenshot(suffix string, width, height int64) {
 	p.t.Helper()
-	file := os.Getenv("IMROUTE_SCREENSHOT")
+	file := *screenshotFile
 	if file == "" {
 		return
 	}

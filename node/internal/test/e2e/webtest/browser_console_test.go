@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -64,7 +63,7 @@ func (p *tab) click(selector string) {
 // pictures takes screenshots of a view: on a phone and on wide screens, light and dark.
 func (p *tab) pictures(name string) {
 	p.t.Helper()
-	if os.Getenv("IMROUTE_SCREENSHOT") == "" {
+	if *screenshotFile == "" {
 		return
 	}
 	for _, screen := range []struct {

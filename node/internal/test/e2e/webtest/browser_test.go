@@ -5,6 +5,7 @@ package webtest_test
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -219,11 +220,13 @@ func (p *tab) enter() {
 	p.sees("#status", "connected to ")
 }
 
-// screenshot writes a picture of the tab. IMROUTE_SCREENSHOT names the file, and suffix is added
+var screenshotFile = flag.String("screenshot", "", "write pictures of the pages, with names derived from this `file`.png")
+
+// screenshot writes a picture of the tab. The flag -screenshot names the file, and suffix is added
 // before its ending .png.
 func (p *tab) screenshot(suffix string) {
 	p.t.Helper()
-	file := os.Getenv("IMROUTE_SCREENSHOT")
+	file := *screenshotFile
 	if file == "" {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -36,8 +37,10 @@ func TestFirefox(t *testing.T) {
 	t.Run("outage", func(t *testing.T) { outageStory(t, open) })
 }
 
+var leastOutage = flag.Duration("outage", 0, "the least time for which the node of outageStory stays away")
+
 // outageStory counts the WebSockets that fail while the node is away, because Firefox delays the next one
-// for each. IMROUTE_OUTAGE=3m makes the outage that long, and also checks the time of the return.
+// for each. The flag -outage=3m makes the outage that long, and also checks the time of the return.
 func outageStory(t *testing.T, open opener) {
 	c := startAlone(t)
 	n := c.Nodes[0]
@@ -64,7 +67,7 @@ func outageStory(t *testing.T, open opener) {
 	})`, n.ClientWS))
 
 	n.Kill(t)
-	outage, _ := time.ParseDuration(os.Getenv("IMROUTE_OUTAGE"))
+	outage := *leastOutage
 	c.Wait(outage)
 	wait.Until(t, "seven logins", func() bool { return p.eval("String(logins >= 7)") == "true" })
 	if dials, _ := strconv.Atoi(p.eval("String(dials)")); dials > 2+int(outage/time.Minute) {

@@ -1,0 +1,24 @@
+##@ Measure (testdata/tools/measure.mk)
+
+bench: export GOFLAGS += -tags=long
+bench: ## run the Go benchmarks
+	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
+	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
+
+compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
+	$(GO) run -C testdata/tools/compare . $(ARGS)
+
+costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows
+	$(GO) run -C testdata/tools/compare . -costs $(ARGS)
+
+RELEASE ?= 1b6d03e1
+compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
+	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
+	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" $(ARGS)
+
+figures: build ## measure the tables of docs/reference/performance.md, and write them there; about an hour
+	$(GO) run -C testdata/tools/compare . -page ../../../docs/reference/performance.md $(ARGS)
