@@ -64,10 +64,8 @@ func (l *lan) data(n *Node) string { return filepath.Join(l.dir, n.Name) }
 func (l *lan) log(n *Node) string  { return filepath.Join(l.dir, n.Name+".log") }
 
 func (l *lan) command(ctx context.Context, n *Node, args ...string) *exec.Cmd {
-	all := l.spaces.within(n, append([]string{l.binary}, args...))
-	cmd := exec.CommandContext(ctx, all[0], all[1:]...)
-	cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+l.data(n)+".json", "TMPDIR="+l.data(n)+".tmp") // each machine has its own files
-	return cmd
+	ownFiles := []string{"IMCTL_CONTEXT=" + l.data(n) + ".json", "TMPDIR=" + l.data(n) + ".tmp"}
+	return child.Imctl{Path: l.binary, Dir: l.dir, Wrapper: l.spaces.within(n, nil), Env: ownFiles}.Command(ctx, args...)
 }
 
 // start runs a node with the same arguments on every machine.

@@ -15,7 +15,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +25,7 @@ import (
 	"imroute/node/internal/test/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 // buildExample builds a program of docs/examples, and returns its path.
@@ -48,57 +48,45 @@ func instances(t *testing.T, program string, n int, args func(i int) []string) (
 	for range n {
 		meshes = append(meshes, ports.Free(t))
 	}
-	var ready sync.WaitGroup
 	for i, mesh := range meshes {
 		data := filepath.Join(t.TempDir(), "data")
 		flags := append(args(i), "-mesh", mesh, "-join", strings.Join(meshes, ","), "-data", data, "-secret", "correct horse battery")
-		all = append(all, instance{data, mesh, start(t, &ready, "ready", path, flags...)})
+		all = append(all, instance{start(t, path, flags...), data, mesh})
 	}
-	ready.Wait()
+	for _, in := range all {
+		awaitLine(t, in.Process, "ready")
+	}
 	return all
 }
 
 type instance struct {
+	*child.Process
 	data string
 	mesh string
-	kill func()
 }
 
-// start runs a program until the end of the test. ready is done when the program has written a line
-// that begins with says.
-func start(t *testing.T, ready *sync.WaitGroup, says, path string, args ...string) (kill func()) {
+// start runs a program until the end of the test.
+func start(t *testing.T, path string, args ...string) *child.Process {
 	t.Helper()
-	cmd := exec.Command(path, args...)
-	cmd.SysProcAttr = child.Attr()
-	out, err := cmd.StdoutPipe()
+	p, err := child.Start(exec.Command(path, args...), filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	var problems strings.Builder
-	cmd.Stderr = &problems
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	var reads sync.WaitGroup
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		reads.Wait()
-		_ = cmd.Wait()
-		if problems.Len() > 0 {
-			t.Logf("%s %v:\n%s", path, args, problems.String())
+		p.Kill()
+		if t.Failed() {
+			t.Log(p.Report())
 		}
 	})
-	ready.Add(1)
-	reads.Go(func() {
-		defer sync.OnceFunc(ready.Done)()
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if strings.HasPrefix(lines.Text(), says) {
-				return
-			}
-		}
-		t.Errorf("%s %v ended before it was ready", path, args)
-	})
-	return func() { _ = cmd.Process.Kill() }
+	return p
+}
+
+// awaitLine waits until a program has written a line that begins with prefix.
+func awaitLine(t *testing.T, p *child.Process, prefix string) {
+	t.Helper()
+	if err := p.Await(t.Context(), wait.True(func() bool { return strings.Contains("\n"+p.Output(), "\n"+prefix) })); err != nil {
+		t.Fatalf("waiting for %q from %s: %v", prefix, p.Cmd, err)
+	}
 }
 
 // person talks to the chat server.
@@ -156,15 +144,7 @@ func TestExampleTunnel(t *testing.T) {
 	defer web.Close()
 	agents, public := []string{ports.Free(t), ports.Free(t)}, []string{ports.Free(t), ports.Free(t)}
 	instances(t, "tunnel", 2, func(i int) []string { return []string{"-agents", agents[i], "-public", public[i]} })
-	agent := exec.Command(buildExample(t, "tunnel"), "-agent", "shop", "-to", strings.TrimPrefix(web.URL, "http://"), "-dial", agents[0])
-	agent.SysProcAttr = child.Attr()
-	if err := agent.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = agent.Process.Kill()
-		_ = agent.Wait()
-	}()
+	start(t, buildExample(t, "tunnel"), "-agent", "shop", "-to", strings.TrimPrefix(web.URL, "http://"), "-dial", agents[0])
 	for _, at := range public {
 		if err := awaitErr(startWait, func(ctx context.Context) error {
 			q, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+at+"/shoes", nil)
@@ -270,7 +250,7 @@ func TestExampleDocuments(t *testing.T) {
 	var acknowledged []string
 	for i := 0; i < 40; {
 		if i == 20 {
-			all[holder].kill()
+			all[holder].Kill()
 		}
 		edit := fmt.Sprintf("#bob-%d edit", i)
 		err := errors.New("not connected")

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/test/kit/child"
 )
 
 // A mutation disables one rule of the program. Under the mutation's trouble, the checkers must
@@ -208,7 +209,7 @@ const mutationsPatch = "testdata/mutations.patch"
 // overlay returns the go build flag that adds the switches to the program. IMROUTE_MUTATION
 // names the active switch.
 var overlay = sync.OnceValues(func() (string, error) {
-	dir, err := builtDir()
+	dir, err := child.BuildDir()
 	if err != nil {
 		return "", err
 	}
@@ -222,7 +223,7 @@ var mutated = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return build("imctl-mutated", flag)
+	return child.Build("imctl-mutated", flag)
 })
 
 // writeOverlay patches copies of the source files and lists them for go build.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/test/kit/child"
 	"imroute/testdata/kit/seed"
 )
 
@@ -76,7 +77,7 @@ func TestMutations(t *testing.T) {
 // testStandIn checks that the stand-in test passes, and fails under the mutation.
 func testStandIn(t *testing.T, m mutation) {
 	for _, with := range []string{"", m.name} {
-		ctx, cancel := context.WithTimeout(context.Background(), buildTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), child.BuildTimeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "go", "test", "-vet=off", "-count=1", "-tags=long", binary(t, overlay), "-run", "^("+m.standIn[1]+")$", strings.Replace(m.standIn[0], ".", "imroute", 1))
 		cmd.Env = append(os.Environ(), "IMROUTE_MUTATION="+with)

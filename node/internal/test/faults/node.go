@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -94,31 +93,31 @@ func (n *Node) begin(t testing.TB, args ...string) {
 		t.Fatalf("%s is already running", n.Name)
 	}
 	ti := n.c.Timings
-	all := []string{
-		"node", "start", "--name", n.Name, "--data", n.data, "--dev", "--no-context", "--output", "json", "--log-level", "info", "--log-format", "json",
-		"--mesh", n.mesh, "--advertise-mesh", n.Mesh(), "--client", n.ClientTCP, "--client-ws", n.ClientWS, "--admin", n.AdminAddr,
+	flags := []string{
+		"--dev", "--no-context", "--output", "json", "--log-level", "info", "--log-format", "json", "--advertise-mesh", n.Mesh(),
 		"--heartbeat", ti.Heartbeat.String(), "--election", ti.Election.String(), "--lease", ti.Lease.String(), "--margin", ti.Margin.String(),
 		"--renew", ti.Renew.String(), "--quiet", ti.Quiet.String(), "--idle", ti.Idle.String(), "--journal", n.c.journal(n.identity()),
 		"--takeover-burst", "1000000", // the workload causes constant takeovers
 	}
 	if n.MQTT != "" {
-		all = append(all, "--mqtt", n.MQTT)
+		flags = append(flags, "--mqtt", n.MQTT)
 	}
-	all = slices.Concat(all, args, n.c.args, n.args)
-	all = append([]string{n.binary}, all...)
+	imctl := child.Imctl{
+		Path: n.binary, Dir: n.c.dir,
+		Env: append([]string{"IMROUTE_STALL=" + n.stallFile(), "CLOCK_OFFSET_FILE=" + n.clockFile()}, n.c.env...),
+	}
 	if n.c.Spaces != nil {
-		all = n.c.Spaces.within(n, all)
+		imctl.Wrapper = n.c.Spaces.within(n, nil)
 	}
-	cmd := exec.Command(all[0], all[1:]...)
-	cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(n.c.dir, "context.json"), "GORACE=halt_on_error=1", "IMROUTE_STALL="+n.stallFile())
-	cmd.Env = append(cmd.Env, "CLOCK_OFFSET_FILE="+n.clockFile())
-	cmd.Env = append(cmd.Env, n.c.env...)
+	started := &child.Node{
+		Name: n.Name, Data: n.data, Mesh: n.mesh, Client: n.ClientTCP, ClientWS: n.ClientWS, Admin: n.AdminAddr,
+		Flags: slices.Concat(flags, args, n.c.args, n.args),
+	}
 	n.c.history.process(n.identity(), ProcessStart) // the entry must precede every event of the process
-	p, err := child.Start(cmd, n.logFile())
-	if err != nil {
+	if err := imctl.Start(started); err != nil {
 		t.Fatalf("starting %s: %v", n.Name, err)
 	}
-	n.run, n.paused, n.wanted = p, false, false
+	n.run, n.paused, n.wanted = started.Process, false, false
 	n.starts++
 }
 
@@ -278,7 +277,7 @@ func (n *Node) AwaitStop(t testing.TB, timeout time.Duration, says ...string) ti
 			t.Errorf("%s exited without the message %q; end of its log: %s", n.Name, want, strings.Join(lines[max(0, len(lines)-5):], "\n"))
 		}
 	}
-	return n.run.Ended
+	return Now() - time.Since(n.run.Ended)
 }
 
 // AwaitLeft waits until the node has left the cluster and exited.

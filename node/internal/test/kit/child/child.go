@@ -1,5 +1,5 @@
-// Package child starts, watches and stops the processes of tests, and forms clusters of any release from them.
-// It needs no testing.T. node/internal/test/faults adds faults and journals.
+// Package child is the launcher of tests and measurements. It builds imctl, starts, watches and stops processes,
+// and forms clusters of any release. It needs no testing.T. node/internal/test/faults adds faults and journals.
 package child
 
 import (
@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"imroute/node/internal/base/clock"
 	"imroute/testdata/kit/wait"
 )
 
@@ -22,7 +21,7 @@ type Process struct {
 	Cmd    *exec.Cmd
 	Exited chan struct{}
 	Err    error
-	Ended  time.Duration // by clock.Now
+	Ended  time.Time
 
 	log     string
 	logFrom int64
@@ -47,7 +46,7 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 		defer close(p.Exited)
 		started <- cmd.Start()
 		p.Err = cmd.Wait()
-		p.Ended = clock.Now()
+		p.Ended = time.Now()
 	}()
 	if err := <-started; err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package child
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,16 +18,24 @@ import (
 )
 
 // Imctl is the program of any release. It runs in Dir, which gets its context file and its nodes' data and logs.
-type Imctl struct{ Path, Dir string }
+type Imctl struct {
+	Path, Dir string
+
+	Wrapper []string // a command that runs the program, such as "ip netns exec NAME"
+	Env     []string // more variables, as "name=value"
+}
 
 // Command leaves out the variables that set flags, because they could name the user's own cluster or database.
 func (c Imctl) Command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, c.Path, args...)
-	if path, err := filepath.Abs(cmd.Path); err == nil {
-		cmd.Path = path // or it would be looked for in Dir
+	path := c.Path
+	if found, err := exec.LookPath(path); err == nil {
+		path, _ = filepath.Abs(found) // or it would be looked for in Dir; an empty path fails at the start
 	}
+	line := slices.Concat(c.Wrapper, []string{path}, args)
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "IMROUTE_") || strings.HasPrefix(v, "IMCTL_") })
-	cmd.Env = append(cmd.Env, "IMCTL_CONTEXT="+filepath.Join(c.Dir, "context.json"))
+	cmd.Env = append(cmd.Env, "IMCTL_CONTEXT="+filepath.Join(c.Dir, "context.json"), "GORACE=halt_on_error=1")
+	cmd.Env = append(cmd.Env, c.Env...)
 	cmd.Dir, cmd.SysProcAttr = c.Dir, Attr()
 	return cmd
 }
@@ -45,6 +54,7 @@ type Node struct {
 	*Process // the latest run; nil before the first
 
 	Name, Mesh, Client, ClientWS, Admin string
+	Data                                string   // default: the folder Name in Imctl.Dir
 	Flags                               []string // a supervisor repeats them at each start
 
 	releases []func() // of ports
@@ -77,13 +87,14 @@ func (n *Node) Close() {
 // Start runs a node, and does not wait until it is ready.
 func (c Imctl) Start(n *Node) (err error) {
 	args := []string{
-		"node", "start", "--name", n.Name, "--data", n.Name, "--mesh", n.Mesh, "--client", n.Client, "--client-ws", n.ClientWS, "--admin", n.Admin,
+		"node", "start", "--name", n.Name, "--data", cmp.Or(n.Data, n.Name),
+		"--mesh", n.Mesh, "--client", n.Client, "--client-ws", n.ClientWS, "--admin", n.Admin,
 	}
 	n.Process, err = Start(c.Command(context.Background(), append(args, n.Flags...)...), filepath.Join(c.Dir, n.Name+".log"))
 	return err
 }
 
-// Form starts new nodes, of which the first founds the cluster. It returns the admin token when all are
+// Form starts new nodes without Data, of which the first founds the cluster. It returns the admin token when all are
 // ready, and that many vote.
 func (c Imctl) Form(ctx context.Context, voters int, nodes ...*Node) (adminToken string, err error) {
 	first := nodes[0]
