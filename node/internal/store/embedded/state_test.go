@@ -22,7 +22,7 @@ import (
 	"imroute/testdata/kit/wait"
 )
 
-var powerCuts = flag.Int("cuts", 8, "the length of TestPowerCuts; 1000 takes some minutes")
+var cutSeeds = flag.Int("cuts", 8, "the length of TestPowerCuts; 1000 takes some minutes")
 
 func openState(t testing.TB, fs vfs.FS) *State {
 	t.Helper()
@@ -61,7 +61,7 @@ type entry struct {
 // moments. After each cut that member goes on from its own index. In the end both must have given
 // the same answers, and have the same rows.
 func TestPowerCuts(t *testing.T) {
-	seeds := *powerCuts
+	seeds := *cutSeeds
 	first := seed.Of(t)
 	for i := range uint64(seeds) {
 		seed := first + i
