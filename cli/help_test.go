@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,6 +45,23 @@ func TestHelpGroupsEveryFlagOfANode(t *testing.T) {
 	if last := sections[len(sections)-1]; last.Title == "" {
 		t.Errorf("--%s has no group: add it to flagGroups in serve/help.go", last.Flags[0].Name)
 	}
+}
+
+func TestManualMentionsEachVisibleFlagOfANode(t *testing.T) {
+	pages, _ := filepath.Glob("../docs/*/*.md") // the pattern is valid
+	var manual []byte
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		manual = append(manual, text...)
+	}
+	commandAt(t, compatRoot(t), "node start").LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && f.Name != "help" && !regexp.MustCompile("(--|`|\n)"+f.Name+`[^-\w]`).Match(manual) {
+			t.Errorf("no page mentions --%s: describe it, or add it to hiddenFlags in serve/help.go", f.Name)
+		}
+	})
 }
 
 func TestHelpFitsTheScreenAndLosesNothing(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"imroute/raftfsm"
 )
 
-// BindProblems returns the entries of Config.BindProblems that degrade health. Once the node is ready, they lack the
+// bindProblems returns the entries of internalConfig.BindProblems that degrade health. Once the node is ready, they lack the
 // ports that another member has taken over, because clients still reach the cluster there. Any goroutine may call it.
-func (n *Node) BindProblems() map[int]string {
+func (n *Node) bindProblems() map[int]string {
 	if left := n.lostPorts.Load(); left != nil {
 		return maps.Clone(*left)
 	}
@@ -20,7 +20,7 @@ func (n *Node) BindProblems() map[int]string {
 
 // yieldPorts needs a current table.
 func (n *Node) yieldPorts() {
-	left, own := n.BindProblems(), n.Addrs()
+	left, own := n.bindProblems(), n.Addrs()
 	maps.DeleteFunc(left, func(port int, _ string) bool {
 		at := func(addr string) string {
 			host, _, _ := net.SplitHostPort(addr) // a URL has no port of this machine, and matches nothing

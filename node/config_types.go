@@ -96,7 +96,6 @@ type LimitSet = gateway.Limits
 //	Streams    string        // "whole" (default): the pieces of a streamed message and its whole text; or "pieces"
 //	Timeout    time.Duration // of one decision; default 2 s
 //	OnFailure  string        // "refuse" (default) or "allow"
-//	On401      string        // what a webhook's status 401 means: "failure" (default) or "refusal"
 type Hooks = hooks.Hooks
 
 // PendingMessage is a message that no recipient has seen yet: see Hooks.

@@ -26,7 +26,7 @@ func (c *Config) comparedFlags() []settings.Group {
 	)
 	add("hooks",
 		value("message-webhook", w.MessageURL), set("message-webhook-kinds", c.Hooks.Kinds), on("message-webhook-stored", c.Hooks.StoredOnly),
-		value("message-webhook-streams", c.Hooks.Streams, "whole"), value("hook-401", c.Hooks.On401, "failure"),
+		value("message-webhook-streams", c.Hooks.Streams, "whole"),
 		value("join-webhook", w.JoinURL), duration("hook-timeout", c.Hooks.Timeout, 2*time.Second), value("hook-failure", c.Hooks.OnFailure, "refuse"),
 		on("no-client-edits", c.NoClientEdits), on("no-client-streams", c.NoClientStreams),
 	)

@@ -47,8 +47,8 @@ type meta struct {
 	// HashKey decides where rows lie in memory. 0: the cluster was founded before
 	// TrustFeatureLevel.
 	HashKey wire.HashKey `cbor:"7,keyasint,omitempty"`
-	// FoundedAt is the feature level of KindInit. 0: below RevisionFeatureLevel. Nodes of 0.8.0 accept other
-	// applications' tokens if it is 0.
+	// FoundedAt is the feature level of KindInit. 0: below RevisionFeatureLevel. Nothing reads it, but it is part
+	// of the state that nodes compare.
 	FoundedAt uint32 `cbor:"8,keyasint,omitempty"`
 	// Automatic lists those ids in Table.removed that no operator has removed, oldest first. Views share the slice.
 	Automatic []wire.NodeID `cbor:"9,keyasint,omitempty"`

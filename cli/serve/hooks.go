@@ -26,9 +26,6 @@ func (s *settings) hookFlags(f *pflag.FlagSet) {
 	f.DurationVar(&s.Hooks.Timeout, "hook-timeout", 0, "time for one answer of --message-webhook or --join-webhook (default 2s)")
 	flagkind.Text(f, &s.Hooks.OnFailure, "hook-failure", "",
 		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse)")
-	flagkind.Text(f, &s.Hooks.On401, "hook-401", "",
-		"what a webhook's status 401 means: failure, so that a wrong --webhook-secret loses nothing, "+
-			"or refusal, for a back end that cannot refuse with 403 (default failure)")
 	f.BoolVar(&s.NoClientEdits, "no-client-edits", false, "refuse edits from clients; back ends can still edit messages")
 	f.BoolVar(&s.NoClientStreams, "no-client-streams", false, "refuse streamed messages from clients; back ends can still stream")
 	f.Uint32Var(&s.MaxOpenStreams, "max-open-streams", 0,

@@ -41,8 +41,12 @@ func startNode(s settings, log *slog.Logger) (server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n, nil
+	return nodeServer{n}, nil
 }
+
+type nodeServer struct{ *node.Node }
+
+func (s nodeServer) BindProblems() map[int]string { return s.Node.BindProblems() }
 
 // ballast delays garbage collection. Its 32 MiB are never written, so they use no RAM. The
 // collector runs when the heap has doubled. A small heap doubles several times while the clients of

@@ -113,7 +113,6 @@ other machines need --client-cert and --client-key. The default data folder is .
 	c.Flags().Uint8Var(&o.removedExit, "removed-exit-code", kit.ExitError,
 		"exit code of a node that was removed, or is started after it has left, so that a supervisor can stop restarting it")
 	c.Flags().BoolVar(&o.parentPipe, "parent-pipe", false, "stop when the standard input ends")
-	_ = c.Flags().MarkHidden("parent-pipe") // the flag exists
 	markProtective(c.Flags())
 	describeFlags(c)
 	return c

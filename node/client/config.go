@@ -85,8 +85,8 @@ type Config struct {
 	OnLeft func(group string, why *wire.Error)
 	// A Client resumes: it gets the messages to groups, to all and to prefixes that it misses while its connection
 	// is broken for up to 30 s. They arrive once and in order, even after their time-outs. DisableResume turns that
-	// off, for messages that are worthless once they are late. So does DisableReconnect, unless Resume is set.
-	Resume, DisableResume bool
+	// off, for messages that are worthless once they are late. So does DisableReconnect.
+	DisableResume bool
 	// OnResume is called after each reconnect, and when the node has had to drop a message. If gap is true, messages
 	// may be missing, so the application should reload its state. It must return soon. Default: a gap is logged as a
 	// warning, by slog.Default if there is no Logger.
@@ -98,9 +98,9 @@ type Config struct {
 	// IfFree, the newer login takes the id over.
 	IfFree bool
 	// After its first session, a Client returns only if the id is free: one that was offline while another program
-	// logged in ends with wire.AlreadyOnline. Its own former session is no obstacle. ReturnIfFree states that default.
+	// logged in ends with wire.AlreadyOnline. Its own former session is no obstacle.
 	// With EvictOnReturn, the Client takes the id back instead.
-	ReturnIfFree, EvictOnReturn bool
+	EvictOnReturn bool
 	// ManualAck leaves acknowledgements to Message.Ack. Without ManualAck, a message is
 	// acknowledged when OnMessage has returned, or when Receive returns it.
 	ManualAck bool
@@ -206,8 +206,8 @@ func (cfg *Config) setDefaults() {
 	if cfg.DialContext == nil {
 		cfg.DialContext = (&net.Dialer{KeepAlive: -1}).DialContext // the protocol has its own pings
 	}
-	cfg.Resume = cfg.Resume || !cfg.DisableResume && !cfg.DisableReconnect
-	if cfg.Resume && cfg.OnResume == nil {
+	cfg.DisableResume = cfg.DisableResume || cfg.DisableReconnect
+	if !cfg.DisableResume && cfg.OnResume == nil {
 		cfg.OnResume = logGaps(cmp.Or(cfg.Logger, slog.Default()), cfg.Client)
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
@@ -226,11 +226,8 @@ func (cfg *Config) validate() error {
 	if err := (wire.ClientID{Tenant: cfg.Tenant, ID: cfg.Client}).Validate(); err != nil {
 		return fmt.Errorf("client config: Client or Tenant: %w", err)
 	}
-	if cfg.Resume && cfg.DisableResume {
-		return errors.New("client config: Resume and DisableResume exclude each other")
-	}
-	if cfg.EvictOnReturn && (cfg.ReturnIfFree || cfg.IfFree) {
-		return errors.New("client config: EvictOnReturn excludes ReturnIfFree and IfFree")
+	if cfg.EvictOnReturn && cfg.IfFree {
+		return errors.New("client config: EvictOnReturn excludes IfFree")
 	}
 	if len(cfg.Groups) > wire.MaxGroups {
 		return fmt.Errorf("client config: Groups has %d entries: at most %d", len(cfg.Groups), wire.MaxGroups)

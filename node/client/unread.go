@@ -32,20 +32,15 @@ type waitingMessage struct {
 }
 
 // syncUnread implements handover.Session.Sync.
-func (c *Client) syncUnread(maxAge time.Duration) error {
+func (c *Client) syncUnread(maxAge time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.cur
-	if s != nil && !s.offersUnread {
-		return wire.Errorf(wire.Refused, "node %s is too old for Handler.Sync: upgrade it to 0.9.0 or later", s.node)
-	}
 	c.unread.Store(&unread{maxAge: maxAge, marks: marks{c: c}})
-	if s != nil { // otherwise the id is lost already
+	if s := c.cur; s != nil { // otherwise the id is lost already
 		c.counter++
 		s.out.append(&wire.Frame{Type: wire.TypeSync, ID: c.counter, Handover: handover.Unread})
 		s.kickLocked()
 	}
-	return nil
 }
 
 // begin follows the node's reset frame.

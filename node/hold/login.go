@@ -68,11 +68,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
-	if err := h.beginSync(&handler); err != nil {
-		h.change(func() { h.stopped = true })
-		_ = h.Close(ctx) // err is the reason
-		return nil, fmt.Errorf("holding %q: %w", id, err)
-	}
+	h.beginSync(&handler)
 	h.epoch = h.State().Epoch
 	h.adoptConn()
 	p.track(h)

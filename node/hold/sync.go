@@ -34,11 +34,10 @@ func (s *Sync) validate() error {
 }
 
 // beginSync asks the node for the stored messages that have waited, if the handler wants them.
-func (h *Held) beginSync(handler *Handler) error {
-	if handler.Sync == nil {
-		return nil
+func (h *Held) beginSync(handler *Handler) {
+	if handler.Sync != nil {
+		h.link.Sync(handler.Sync.MaxAge)
 	}
-	return h.link.Sync(handler.Sync.MaxAge)
 }
 
 // leavesStored reports whether the remaining stored messages are left to the next holder, so that no backlog delays a

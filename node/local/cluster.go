@@ -14,6 +14,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/api"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/cluster"
 )
 
@@ -64,7 +65,7 @@ func newMachine(name, data string, changes []func(*node.Config)) *machine {
 	m := &machine{}
 	m.cfg = node.Config{
 		Name: name, Data: data, MinFreeDisk: 1, Mesh: node.Bind{Bind: "127.0.0.1:0"}, Timings: timings,
-		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: clusterName, Secret: secret}, Host: &node.Host{ListenPacket: m.listen},
+		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: clusterName, Secret: secret}, Host: &system.Host{ListenPacket: m.listen},
 	}
 	for _, change := range changes {
 		change(&m.cfg)

@@ -26,7 +26,7 @@ func modeOf(flags raftfsm.GroupFlags, unset Mode) Mode {
 	return unset
 }
 
-// UnsetAt returns the mode of the groups without a setting, in a cluster at a feature level.
+// UnsetAt returns the mode that the groups without a setting had at the feature level of a backup.
 func (r TableRules) UnsetAt(level uint32) Mode {
 	if r.Dev || level < raftfsm.PrivateFeatureLevel {
 		return Open
@@ -34,12 +34,15 @@ func (r TableRules) UnsetAt(level uint32) Mode {
 	return Granted
 }
 
+// Unset returns the mode of the groups without a setting.
+func (r TableRules) Unset() Mode { return r.UnsetAt(raftfsm.MinFeatureLevel) }
+
 // PrivateByDefault reports whether a group without a setting admits only members and clients with a grant.
-func (r TableRules) PrivateByDefault() bool { return r.UnsetAt(r.Table.FeatureLevel()) == Granted }
+func (r TableRules) PrivateByDefault() bool { return r.Unset() == Granted }
 
 // ModeOf returns the mode of a group. Without a group, it returns the tenant's default.
 func (r TableRules) ModeOf(tenant, group string) Mode {
-	return modeOf(r.Table.GroupRules().Of(tenant, group), r.UnsetAt(r.Table.FeatureLevel()))
+	return modeOf(r.Table.GroupRules().Of(tenant, group), r.Unset())
 }
 
 // ForMembersOnly reports whether a group has the mode Members.

@@ -101,7 +101,7 @@ func (s *Service) unsetModes(ctx context.Context, h *backupHead) (access.Unset, 
 	}
 	changes, _, err := s.storeHas(ctx)
 	if changes {
-		unset.Table = rules.UnsetAt(s.Table.FeatureLevel())
+		unset.Table = rules.Unset()
 	}
 	return unset, err
 }

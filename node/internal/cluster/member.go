@@ -52,7 +52,7 @@ type Parts struct {
 	AdminNames   []string
 	Zone         string        // may be empty
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
-	BeforeWrite  func() error  // see node.Host; may be nil
+	BeforeWrite  func() error  // see system.Host; may be nil
 
 	// DelayLeave is for tests, and may be nil. While it returns true, a node that has lost its vote does not remove itself.
 	DelayLeave func() bool

@@ -67,11 +67,11 @@ type Backends struct {
 	droppedUntil  atomic.Int64  // Problems names them up to this time, by clock.Now
 }
 
-// New checks the configuration and sends nothing yet. on401 is Hooks.On401. node returns the name
-// of this node, for events; it is called only for clients that log in.
-func New(cfg Config, on401 string, node func() string, log *slog.Logger) (*Backends, error) {
+// New checks the configuration and sends nothing yet. node returns the name of this node, for events;
+// it is called only for clients that log in.
+func New(cfg Config, node func() string, log *slog.Logger) (*Backends, error) {
 	b := &Backends{node: node, now: cfg.Now, log: log, loginURL: sender.Shown(cfg.LoginURL)}
-	options := sender.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext, Now: cfg.Now, SeparateWait: true, Denies401: on401 == "refusal"}
+	options := sender.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext, Now: cfg.Now, SeparateWait: true}
 	var err error
 	switch {
 	case cfg.FriendsURL == "" && cfg.FriendsTTL != 0:

@@ -18,7 +18,7 @@ func TestProblems(t *testing.T) {
 		w.WriteHeader(http.StatusBadRequest)
 	}))
 	defer s.Close()
-	b, err := New(Config{URL: s.URL, Secret: "a secret of enough characters"}, "", func() string { return "n1" }, slog.New(slog.DiscardHandler))
+	b, err := New(Config{URL: s.URL, Secret: "a secret of enough characters"}, func() string { return "n1" }, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,9 +34,6 @@ type Hooks struct {
 
 	Timeout   time.Duration // of one decision; default 2 s
 	OnFailure string        // "refuse" (default) or "allow"
-	// On401 is what the status 401 of the webhooks for messages, joins, logins and friends means: "failure"
-	// (default), as for a wrong secret, so that the client tries again, or "refusal".
-	On401 string
 }
 
 // PendingMessage is a message that no recipient has seen yet.

@@ -14,20 +14,18 @@ func TestLoginWebhookAnswers401(t *testing.T) {
 		http.Error(w, `{"error":"Authentication failed"}`, http.StatusUnauthorized)
 	}))
 	defer server.Close()
-	for on401, want := range map[string]wire.Code{"": wire.Busy, "refusal": wire.Forbidden} {
-		cfg := Config{LoginURL: server.URL, Secret: "0123456789abcdef"}
-		b, err := New(cfg, on401, func() string { return "n1" }, slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := b.Permit(t.Context(), wire.ClientID{ID: "ann"}); wire.ErrorOf(err, wire.None).Code != want {
-			t.Errorf("with %q, a token gets %v, want %v", on401, err, want)
-		}
-		if _, err := b.Authenticate(t.Context(), "lamp", "ann", "wrong"); wire.ErrorOf(err, wire.None).Code != wire.BadToken {
-			t.Errorf("with %q, a password gets %v, want bad_token", on401, err)
-		}
-		if err := b.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+	cfg := Config{LoginURL: server.URL, Secret: "0123456789abcdef"}
+	b, err := New(cfg, func() string { return "n1" }, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.Permit(t.Context(), wire.ClientID{ID: "ann"}); wire.ErrorOf(err, wire.None).Code != wire.Busy {
+		t.Errorf("a token gets %v, want busy", err)
+	}
+	if _, err := b.Authenticate(t.Context(), "lamp", "ann", "wrong"); wire.ErrorOf(err, wire.None).Code != wire.BadToken {
+		t.Errorf("a password gets %v, want bad_token", err)
+	}
+	if err := b.Close(t.Context()); err != nil {
+		t.Error(err)
 	}
 }

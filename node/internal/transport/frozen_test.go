@@ -28,7 +28,7 @@ func (s *frozen) bytes(t testing.TB) []byte {
 }
 
 func readFrozen(t testing.TB) (all []frozen) {
-	b, err := os.ReadFile("../../../testdata/formats/8/client-frames.jsonl")
+	b, err := os.ReadFile("../../../testdata/formats/9/client-frames.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}

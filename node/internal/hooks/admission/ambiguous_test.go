@@ -9,23 +9,16 @@ import (
 
 func TestMeaningOf401(t *testing.T) {
 	for _, c := range []struct {
-		status        int
-		reason, on401 string
-		refuses       bool
+		status  int
+		reason  string
+		refuses bool
 	}{
-		{401, "Authentication failed", "", false},
-		{401, "签名错误", "", false},
-		{401, "no links", "failure", false},
-		{401, "no links", "refusal", true},
-		{401, "wrong signature", "refusal", true},
-		{403, "wrong signature", "", true},
+		{401, "Authentication failed", false},
+		{401, "签名错误", false},
+		{401, "no links", false},
+		{403, "wrong signature", true},
 	} {
 		h, _ := serve(t, c.status, `{"error":"`+c.reason+`"}`, "allow")
-		h.Close()
-		h.cfg.On401 = c.on401
-		if err := h.useWebhooks(); err != nil {
-			t.Fatal(err)
-		}
 		_, revocable := h.Message(t.Context(), messageOf("hi"))
 		ctx := Irrevocable(t.Context())
 		_, irrevocable := h.Message(ctx, messageOf("hi"))

@@ -105,8 +105,6 @@ func (c *Config) validate() error {
 		return fmt.Errorf("hook-timeout is %v: want 1ms to %v", c.Timeout, maxTimeout)
 	case c.OnFailure != "" && c.OnFailure != "refuse" && c.OnFailure != "allow":
 		return fmt.Errorf("hook-failure is %q: want refuse or allow", c.OnFailure)
-	case c.On401 != "" && c.On401 != "refusal" && c.On401 != "failure":
-		return fmt.Errorf("hook-401 is %q: want refusal or failure", c.On401)
 	}
 	return nil
 }

@@ -192,7 +192,6 @@ func TestConfigErrors(t *testing.T) {
 		"message-webhook-kinds without":   {Kinds: []string{"group"}},
 		"message-webhook-stored without":  {StoredOnly: true},
 		"message-webhook-streams without": {Streams: "pieces"},
-		"want refusal or failure":         {On401: "allow"},
 		"hook-failure without":            {OnFailure: "allow"},
 		"groups":                          {BeforeMessage: allow, Kinds: []string{"groups"}},
 		"want refuse or allow":            {BeforeMessage: allow, OnFailure: "open"},

@@ -81,7 +81,6 @@ func (h *Hooks) useWebhooks() error {
 	options := sender.Options{
 		PlainHTTP: to.PlainHTTP, DialContext: to.DialContext, Now: to.Now, Timeout: h.cfg.Timeout, AtOnce: atOnce,
 		MaxAnswer: mostEscaped*h.cfg.MaxPayload + wire.MaxHeader, EmptyAnswer: true, Idempotent: true,
-		Denies401: h.cfg.On401 == "refusal",
 	}
 	if to.MessageURL != "" {
 		asker, err := options.NewAsker(to.MessageURL, to.Secret)

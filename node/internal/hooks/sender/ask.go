@@ -28,7 +28,6 @@ type Asker struct {
 	maxAnswer    int // bytes
 	emptyAnswer  bool
 	separateWait bool
-	denies401    bool
 	answers      *quota.Budget
 }
 
@@ -67,7 +66,7 @@ func NewAsker(url, secret string) (*Asker, error) {
 // time, 401, 408, 425, 429, 5xx or a malformed answer.
 func (a *Asker) Ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
 	err := a.ask(ctx, question, read)
-	if denied, ok := errors.AsType[*Denied](err); ok && denied.Status == http.StatusUnauthorized && !a.denies401 {
+	if denied, ok := errors.AsType[*Denied](err); ok && denied.Status == http.StatusUnauthorized {
 		return fmt.Errorf("%w: %s", ErrUnauthorized, denied.Error())
 	}
 	return err

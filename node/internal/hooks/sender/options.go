@@ -27,8 +27,6 @@ type Options struct {
 	EmptyAnswer bool          // an answer 2xx without a body counts as {}
 	// Idempotent sends a question again if the back end has closed an idle connection just then.
 	Idempotent bool
-	// Denies401 makes the status 401 a *Denied instead of ErrUnauthorized.
-	Denies401 bool
 
 	// SeparateWait allows Timeout once for the wait behind AtOnce other requests, and again for the request. Otherwise
 	// a long queue leaves each request too little time, and the back end works on questions that all fail.
@@ -42,7 +40,6 @@ func (o Options) NewAsker(url, secret string) (*Asker, error) {
 	return &Asker{
 		target: to, timeout: cmp.Or(o.Timeout, 3*time.Second), slots: make(chan struct{}, atOnce),
 		maxAnswer: cmp.Or(o.MaxAnswer, maxAnswer), emptyAnswer: o.EmptyAnswer, separateWait: o.SeparateWait, answers: quota.NewBudget(allAnswers),
-		denies401: o.Denies401,
 	}, err
 }
 

@@ -191,7 +191,7 @@ func TestLowerTargetNeedsTheFeatureLevel(t *testing.T) {
 	}
 }
 
-// A node of 0.8.0 knows no spares.
+// The leader also plans while the nodes still wait for the minimum level.
 func TestSparesNeedTheFeatureLevel(t *testing.T) {
 	m := parseCluster("X X X x", raftfsm.Settings{Voters: 3, History: []wire.NodeID{1}})
 	m.level = raftfsm.SpareFeatureLevel - 1

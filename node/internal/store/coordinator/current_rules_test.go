@@ -76,7 +76,7 @@ type lateWriter struct {
 func withLateWriter(t *testing.T, hasLease bool, test func(*testing.T, *lateWriter)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &lateWriter{}
-		w.ctx, w.cfg = t.Context(), atLevel(t, raftfsm.MembershipFeatureLevel)
+		w.ctx, w.cfg = t.Context(), atLevel(t, raftfsm.MinFeatureLevel)
 		w.cluster = lateRules{table: w.cfg.Table, rules: []raftfsm.GroupRule{
 			{Group: "club", Flags: raftfsm.GroupPrivate}, {Group: "lobby", User: "eve", Flags: raftfsm.GroupMuted},
 		}}

@@ -23,7 +23,7 @@ func atLevel(t *testing.T, level uint32) Config {
 	return cfg
 }
 
-// The copies apply a batch without these decisions as its writer did before level 15, also those of 0.8.0.
+// The copies apply a batch without these decisions as its writer did before level 15.
 func TestBatchHasAllDecisions(t *testing.T) {
 	want := mqttstate.Decisions{Indexed: true, WholeStreams: true, OpensOnce: true}
 	k := Coordinator{cfg: atLevel(t, raftfsm.MinFeatureLevel)}

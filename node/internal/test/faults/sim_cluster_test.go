@@ -20,6 +20,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/test/kit/child"
 	"imroute/node/internal/test/kit/simnet"
@@ -89,8 +90,8 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 }
 
 // host returns the network of one machine.
-func (s *simulation) host(i int) *node.Host {
-	return &node.Host{ListenPacket: s.net.Host(i).ListenPacket, Listen: s.net.Host(i).Listen}
+func (s *simulation) host(i int) *system.Host {
+	return &system.Host{ListenPacket: s.net.Host(i).ListenPacket, Listen: s.net.Host(i).Listen}
 }
 
 func (n *simNode) addr(port int) string {

@@ -17,6 +17,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/test/kit/simnet"
 )
 
@@ -39,7 +40,7 @@ const (
 // diskPoll is how soon a write notices that the disk no longer hangs.
 const diskPoll = 100 * time.Millisecond
 
-func (h *hardware) fit(host *node.Host) *node.Host {
+func (h *hardware) fit(host *system.Host) *system.Host {
 	host.Now = func() time.Time { return time.Now().Add(time.Duration(h.skipped.Load() + h.ahead.Load())) }
 	host.BeforeWrite = func() error {
 		for h.disk.Load() == diskHangs {

@@ -25,7 +25,7 @@ func TestRollingUpgrade(t *testing.T) {
 func rollingUpgrade(t *testing.T, old string, args ...string) {
 	current := Binary(t)
 	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: true, Args: args})
-	load := LoadOptions{Clients: 6, Writers: 2, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second, withoutReceipts: true}
+	load := LoadOptions{Clients: 6, Writers: 2, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
 	if raceEnabled {
 		// Pebble then records a stack trace for each read from a file, and a restart moves all rows into
 		// files. Under the full load, reads of the store would time out for as long as the load lasts.

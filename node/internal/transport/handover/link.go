@@ -53,7 +53,7 @@ type Session interface {
 	// Waiting counts the live messages that have arrived and not begun.
 	Waiting() int
 	// Sync asks for the unread stored messages: see hold.Sync. It may be called once.
-	Sync(maxAge time.Duration) error
+	Sync(maxAge time.Duration)
 	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
 	Owed() (waiting int, begun uint64)
 	// Return gives back the waiting messages whose senders wait for the handler, and lets no such message begin any

@@ -18,7 +18,7 @@ func (c *clusterClock) heard(pong *wire.Frame) {
 	}
 }
 
-// ClusterTime returns the time of day by which the cluster stamps stored messages. At a node of 0.8.0, it returns
+// ClusterTime returns the time of day by which the cluster stamps stored messages. Before the first pong, it returns
 // the time of this machine.
 func (c *Conn) ClusterTime() time.Time {
 	m := c.carrier.mux

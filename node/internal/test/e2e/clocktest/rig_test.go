@@ -15,6 +15,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/wait"
@@ -35,7 +36,7 @@ func newMachine(t *testing.T, store string) *machine {
 	m := &machine{t: t, cfg: testcluster.Config(t)}
 	testcluster.WithMQTT(&m.cfg)
 	m.cfg.Store = store
-	m.cfg.Host = &node.Host{Now: func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }}
+	m.cfg.Host = &system.Host{Now: func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }}
 	return m
 }
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/cluster"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/wait"
@@ -122,7 +122,7 @@ func TestNodeWithoutAWorkingCopyLeaves(t *testing.T) {
 	n1, n3 := all[0], all[2]
 	n3.stop()
 	n3.remove("history/raft")
-	n3.cfg.MinFreeDisk, n3.cfg.Host = 64<<20, &node.Host{FreeDisk: func() (uint64, error) { return 200 << 20, nil }}
+	n3.cfg.MinFreeDisk, n3.cfg.Host = 64<<20, &system.Host{FreeDisk: func() (uint64, error) { return 200 << 20, nil }}
 	n3.start()
 	n1.awaitHealth("n3: its copy is damaged", "free some")
 	n1.add("n4")

@@ -23,7 +23,7 @@ func toReplay(s *scene) func(...string) bool {
 	token.Store(&first)
 	rita, err := client.Dial(s.ctx(), client.Config{
 		Addrs: []string{at.Addrs().ClientTCP}, Tenant: s.tenant, Client: "rita", Groups: []string{lobby, room},
-		DialContext: line.DialContext, BackoffMax: 200 * time.Millisecond, Resume: true, OnResume: func(bool) { back.Store(true) },
+		DialContext: line.DialContext, BackoffMax: 200 * time.Millisecond, OnResume: func(bool) { back.Store(true) },
 		TokenSource: func(context.Context) (string, error) {
 			if next := token.Load(); next != nil {
 				return *next, nil

@@ -358,12 +358,12 @@ func TestEachRuleAtEachDoorOfACluster(t *testing.T) {
 
 // noDoors has the policy's methods and the MQTT state's commands that carry no message to anybody, with the reason.
 var noDoors = map[string]string{
-	"ScreensJoins ScreensMessages ScreensPublishes":  "they tell whether there is a hook",
-	"Private ForMembers Restricts HasBlocks Fences":  "they tell whether a check is needed",
-	"ModeOf UnsetAt ForMembersOnly PrivateByDefault": "likewise",
-	"MayServe MayStay MayNotify EitherBlocks":        "services, renewals, pushes and read marks: see package access",
-	"QueueGrant SendsAsMember":                       "the ledger applies their answers to queues and wills",
-	"Epoch Release Discard Purge":                    "they only delete",
+	"ScreensJoins ScreensMessages ScreensPublishes":        "they tell whether there is a hook",
+	"Private ForMembers Restricts HasBlocks Fences":        "they tell whether a check is needed",
+	"ModeOf Unset UnsetAt ForMembersOnly PrivateByDefault": "likewise",
+	"MayServe MayStay MayNotify EitherBlocks":              "services, renewals, pushes and read marks: see package access",
+	"QueueGrant SendsAsMember":                             "the ledger applies their answers to queues and wills",
+	"Epoch Release Discard Purge":                          "they only delete",
 }
 
 // TestTableIsComplete fails for a row without some door, for a way into the policy or the MQTT state that no door

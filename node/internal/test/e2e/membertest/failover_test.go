@@ -13,6 +13,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/raftfsm"
 	"imroute/testdata/kit/seed"
@@ -186,7 +187,7 @@ func TestFailoverOfBrokenDisks(t *testing.T) {
 		forEachRole(t, name, func(t *testing.T, c *testcluster.Cluster, role string, bound time.Duration) {
 			var broken atomic.Value // the name of a node
 			o := newOutage(c, 3, role, func(cfg *node.Config) {
-				cfg.Host = &node.Host{BeforeWrite: func() error {
+				cfg.Host = &system.Host{BeforeWrite: func() error {
 					if broken.Load() != cfg.Name {
 						return nil
 					}

@@ -17,6 +17,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/datadir"
 	"imroute/node/hold"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
@@ -294,7 +295,7 @@ func image(c *testcluster.Cluster) (install func(node.Config) node.Config) {
 	return func(cfg node.Config) node.Config {
 		c.Must(os.CopyFS(cfg.Data, os.DirFS(image)))
 		at := c.Net.Host(c.Host(cfg.Name))
-		cfg.Name, cfg.Host = "", &node.Host{Listen: at.Listen, ListenPacket: at.ListenPacket}
+		cfg.Name, cfg.Host = "", &system.Host{Listen: at.Listen, ListenPacket: at.ListenPacket}
 		return cfg
 	}
 }

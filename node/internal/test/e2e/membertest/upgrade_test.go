@@ -53,12 +53,12 @@ func TestFeatureLevel(t *testing.T) {
 		if testcluster.IsError(refusal, "n3") != nil {
 			t.Errorf("a level that not all nodes support was agreed on: %v", refusal)
 		}
-		u, err := n2.Parts().RaiseFeatureLevel(c.Ctx, "")
+		u, err := n2.Parts().RaiseFeatureLevel(c.Ctx)
 		if err != nil || u.From != base || u.Level != base+1 || !slices.Equal(u.HeldBackBy, []string{"n3"}) {
 			t.Errorf("%+v, %v", u, err)
 		}
 		status(n1, base+1, base+1, "n3")
-		if _, err := n1.Parts().RaiseFeatureLevel(c.Ctx, ""); !admin.IsConflict(err) || testcluster.IsError(err, "n3") != nil {
+		if _, err := n1.Parts().RaiseFeatureLevel(c.Ctx); !admin.IsConflict(err) || testcluster.IsError(err, "n3") != nil {
 			t.Errorf("nothing to raise: %v", err)
 		}
 		t.Log("a node with a lower level can neither join nor return")
@@ -83,7 +83,7 @@ func TestFeatureLevel(t *testing.T) {
 		status(n1, base+1, base+2)
 		n3 = c.StartNode(with(c.Config("n3"), knows(base+3)))
 		c.Until("raised", func() error {
-			u, err := n3.Parts().RaiseFeatureLevel(c.Ctx, "")
+			u, err := n3.Parts().RaiseFeatureLevel(c.Ctx)
 			if err != nil || u.Level != base+2 || !slices.Equal(u.HeldBackBy, []string{"n1", "n2"}) {
 				return fmt.Errorf("%+v, %w", u, err)
 			}

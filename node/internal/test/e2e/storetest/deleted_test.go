@@ -13,6 +13,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/tier"
 )
@@ -144,7 +145,7 @@ func cutOff(t *testing.T, c *testcluster.Cluster, store func(*node.Config), writ
 	cut := map[string]*atomic.Bool{"n1": {}, "n2": {}, "n3": {}}
 	c.Three(store, testcluster.KeepLease, func(cfg *node.Config) {
 		flag := cut[cfg.Name]
-		cfg.Host = &node.Host{ListenPacket: func(bind string) (net.PacketConn, error) {
+		cfg.Host = &system.Host{ListenPacket: func(bind string) (net.PacketConn, error) {
 			conn, err := c.ListenPacket(bind)
 			return severable{conn, flag}, err
 		}}

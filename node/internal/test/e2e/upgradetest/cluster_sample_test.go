@@ -14,6 +14,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/test/kit/simnet"
@@ -58,7 +59,7 @@ func (s *sample) startCluster() (nodes []*running) {
 		cfg := config(filepath.Join(s.dir, n.Name))
 		cfg.Name, cfg.Mesh.Bind, cfg.Timings = n.Name, n.Addrs.Mesh, node.Timings{}
 		cfg.ClientWS.Bind, cfg.MQTT.Bind = "127.0.0.1:0", "127.0.0.1:0"
-		cfg.Host = &node.Host{ListenPacket: network.Host(i).ListenPacket}
+		cfg.Host = &system.Host{ListenPacket: network.Host(i).ListenPacket}
 		configs = append(configs, cfg)
 	}
 	for _, n := range testcluster.New(s.t).StartAll(configs...) {
@@ -71,7 +72,7 @@ func (r *running) answersLike(s *sample) {
 	t := r.t
 	t.Helper()
 	check(t, r.login())
-	r.hasLevel15(r.admin)
+	r.hasMinimumLevel(r.admin)
 	api := r.as(s.read("api.key"))
 	status, err := api.ClusterStatus(t.Context())
 	check(t, err)

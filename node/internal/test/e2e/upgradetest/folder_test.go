@@ -88,7 +88,7 @@ func (r *running) accepts(s *sample) {
 	t := r.t
 	t.Helper()
 	check(t, r.login())
-	r.hasLevel15(r.admin)
+	r.hasMinimumLevel(r.admin)
 	status, err := r.admin.ClusterStatus(t.Context())
 	check(t, err)
 	same(t, "cluster", status.ClusterID, s.Status.ClusterID)
@@ -108,11 +108,11 @@ func refused(err error) bool {
 	return ok && e.Status == admin.StatusUnauthorized
 }
 
-func (r *running) hasLevel15(api *admin.Client) {
+func (r *running) hasMinimumLevel(api *admin.Client) {
 	r.t.Helper()
 	status, err := api.ClusterStatus(r.t.Context())
 	check(r.t, err)
-	if status.FeatureLevel < raftfsm.MembershipFeatureLevel {
+	if status.FeatureLevel < raftfsm.MinFeatureLevel {
 		r.t.Errorf("%s serves at feature level %d", r.Name(), status.FeatureLevel)
 	}
 }

@@ -25,11 +25,11 @@ import (
 // eachMQTTSample runs a test that opens the files in a folder of samples, and then checks the story
 // of testdata/formats/freeze-mqtt.sh.
 func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *running) {
-	for _, format := range []int{3, 4, 5, 6, 7, 8} {
+	for _, format := range []int{3, 4, 5, 6, 7, 8, 9} {
 		t.Run(fmt.Sprint("format", format), func(t *testing.T) {
 			t.Parallel()
 			r := open(t, fmt.Sprintf("%s%d/mqtt/", formats, format))
-			r.hasLevel15(r.as(""))
+			r.hasMinimumLevel(r.as(""))
 			r.hasMQTTStory()
 			if format >= 4 {
 				r.hasRevisions()

@@ -35,7 +35,7 @@ type sample struct {
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 15
+const lastFrozenLevel = 16
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {

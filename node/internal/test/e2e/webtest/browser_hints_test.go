@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/node"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/telemetry/trace"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/testcert"
@@ -24,8 +25,8 @@ func TestBrowserConsoleAnnouncesACertificate(t *testing.T) {
 	}
 	env := map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "https://127.0.0.1:1", "OTEL_EXPORTER_OTLP_CERTIFICATE": file}
 	c := testcluster.Start(t, 1, func(cfg *node.Config) {
-		cfg.Spans = trace.ExportFrom(func(name string) string { return env[name] })            // no span is ever sent
-		cfg.Host = &node.Host{Now: func() time.Time { return time.Now().Add(22 * time.Hour) }} // of the certificate's 24
+		cfg.Spans = trace.ExportFrom(func(name string) string { return env[name] })              // no span is ever sent
+		cfg.Host = &system.Host{Now: func() time.Time { return time.Now().Add(22 * time.Hour) }} // of the certificate's 24
 	})
 	p := openTab(t, browser, "hints", "http://"+c.Nodes[0].Addrs().Admin+"/")
 	p.sees("#hints", `"CN=collector" of OTEL_EXPORTER_OTLP_CERTIFICATE on node n1 expires`)

@@ -71,7 +71,7 @@ func (n *Net) Unplug(host int) {
 	}
 }
 
-// Host has the calls of one host, in the forms that node.Host and the clients take.
+// Host has the calls of one host, in the forms that system.Host and the clients take.
 type Host struct {
 	net *Net
 	id  int

@@ -10,6 +10,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/base/system"
 	"imroute/testdata/kit/wait"
 )
 
@@ -30,7 +31,7 @@ func (c *Cluster) Attach(cfg node.Config) node.Config {
 		return cfg
 	}
 	at := c.Net.Host(c.Host(cfg.Name))
-	host := *cmp.Or(cfg.Host, &node.Host{})
+	host := *cmp.Or(cfg.Host, &system.Host{})
 	if host.ListenPacket == nil {
 		host.ListenPacket = at.ListenPacket
 	}
