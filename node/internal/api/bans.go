@@ -11,6 +11,8 @@ import (
 	"imroute/raftfsm"
 )
 
+// Ban returns once every login of the client is refused, and waits a moment for the end of its sessions. ttl 0
+// means until Unban.
 func (s *Service) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
@@ -63,6 +65,7 @@ func (s *Service) Unban(ctx context.Context, client wire.ClientID) error {
 	return err
 }
 
+// Bans lists the bans of one tenant, or of all if tenant is nil.
 func (s *Service) Bans(ctx context.Context, tenant *string) ([]admin.Ban, error) {
 	if err := s.fresh(ctx, "who is banned"); err != nil {
 		return nil, err

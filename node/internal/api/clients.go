@@ -16,6 +16,7 @@ import (
 const kicksAtOnce = 32
 
 // Kick closes the session of a device, or those of all devices of a user.
+// It returns once nothing more is delivered to them. A client that comes back is kicked again by a second call.
 func (s *Service) Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error) {
 	if err := s.Quorum.Refresh(ctx); err != nil {
 		return admin.KickResult{}, err
@@ -46,6 +47,7 @@ func (s *Service) Kick(ctx context.Context, client wire.ClientID, reason string)
 	}, nil
 }
 
+// ClientToken signs a login token with the cluster's key, if it has one.
 func (s *Service) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
 	t := &s.LoginTokens
 	switch {

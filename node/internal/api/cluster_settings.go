@@ -23,6 +23,7 @@ func (s *Service) settings() admin.Settings {
 
 func (s *Service) Settings(context.Context) (admin.Settings, error) { return s.settings(), nil }
 
+// ChangeSettings changes the fields that are not nil. The server has checked the values. The call may be repeated.
 func (s *Service) ChangeSettings(ctx context.Context, c admin.SettingsChange) (admin.Settings, error) {
 	change := raftfsm.SettingsChange{OnePerClass: c.OnePerClass, Voters: c.TargetVoters, AutoRebalance: c.AutoRebalance}
 	if c.RemoveAfterSeconds != nil {

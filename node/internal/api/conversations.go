@@ -9,6 +9,7 @@ import (
 	"imroute/node/internal/store"
 )
 
+// Conversations lists what changed after since. It includes everything that was stored before the call.
 func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
 	out := admin.ConversationList{User: user.ID, Tenant: user.Tenant}
 	r, err := s.read(ctx, store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: store.At(since), Groups: since > 0})
@@ -31,6 +32,7 @@ func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since u
 	return out, err
 }
 
+// Messages includes everything that was stored before the call.
 func (s *Service) Messages(ctx context.Context, of admin.ConversationRef, q admin.MessageQuery) (admin.MessagePage, error) {
 	out := admin.MessagePage{User: of.User, Tenant: of.Tenant, Kind: of.Kind, With: of.With}
 	if q.Former {
@@ -59,6 +61,7 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) store.Query {
 	}
 }
 
+// Recall deletes the payload of a message that of.User has sent. The call may be repeated.
 func (s *Service) Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error {
 	op := store.Op{Kind: store.Recall, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)}
 	answer, err := s.Coordinator.Recall(ctx, storeWait, op)
@@ -71,6 +74,7 @@ func (s *Service) Recall(ctx context.Context, of admin.ConversationRef, seq uint
 	return err
 }
 
+// MarkRead notes that of.User has read everything up to a message. The call may be repeated.
 func (s *Service) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64) error {
 	return s.doAll(ctx, store.Op{Kind: store.Read, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)})
 }

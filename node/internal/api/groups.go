@@ -48,6 +48,7 @@ func (s *Service) groupSettings(group wire.Topic) admin.GroupSettings {
 	return out
 }
 
+// SetGroup returns once the change is in effect on all nodes.
 func (s *Service) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
 	rule := raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name}
 	if change.Announcements != nil {
@@ -57,10 +58,12 @@ func (s *Service) SetGroup(ctx context.Context, group wire.Topic, change admin.G
 	return s.groupSettings(group), err
 }
 
+// SetMuted returns once the change is in effect on all nodes.
 func (s *Service) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
 	return s.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
 }
 
+// SetWriter returns once the change is in effect on all nodes.
 func (s *Service) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
 	return s.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
 }
@@ -81,6 +84,7 @@ func (s *Service) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error
 	return out, nil
 }
 
+// SetGroupDefault returns once the change is in effect on all nodes.
 func (s *Service) SetGroupDefault(ctx context.Context, tenant, value string) error {
 	return s.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
 }

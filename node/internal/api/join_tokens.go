@@ -9,6 +9,7 @@ import (
 	"imroute/raftfsm"
 )
 
+// CreateToken makes another join token with each call.
 func (s *Service) CreateToken(ctx context.Context, q NewJoinToken) (admin.JoinToken, error) {
 	for _, old := range s.Table.Tokens() { // the table has no clock, and room for raftfsm.MaxTokens
 		if s.now().Sub(time.Unix(old.ExpiresUnix, 0)) > keepExpired {
@@ -41,6 +42,7 @@ func (s *Service) Tokens(context.Context) ([]admin.JoinTokenInfo, error) {
 	return out, nil
 }
 
+// RevokeToken ends a join token. Nodes that joined with it stay.
 func (s *Service) RevokeToken(ctx context.Context, id string) error {
 	if _, ok := s.Table.Token(id); !ok {
 		return admin.Errorf(admin.StatusNotFound, "there is no join token %q", id).WithHint("`imctl cluster token list` shows them")

@@ -122,6 +122,7 @@ func (s *Service) keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
 	return info
 }
 
+// CreateAPIKey makes another key with each call, and chooses its id. With ttl 0 the key never expires.
 func (s *Service) CreateAPIKey(ctx context.Context, q Key, ttl time.Duration) (admin.APIKey, error) {
 	id, key, hash := newKey()
 	k := raftfsm.APIKey{ID: id, Hash: hash, Scopes: q.Scopes, Name: q.Name, Tenant: q.Tenant, OneTenant: q.OneTenant}
@@ -149,6 +150,8 @@ func (s *Service) APIKeys(context.Context) ([]admin.APIKeyInfo, error) {
 	return out, nil
 }
 
+// RevokeAPIKey returns once every node refuses the key. Otherwise the result names the nodes that did not confirm
+// the refusal.
 func (s *Service) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked, error) {
 	out := admin.APIKeyRevoked{ID: id, Revoked: true}
 	if err := s.Quorum.Refresh(ctx); err != nil {

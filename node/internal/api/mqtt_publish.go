@@ -10,6 +10,7 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
+// PublishMQTT checks the topic and the properties itself.
 func (s *Service) PublishMQTT(ctx context.Context, p Publication) (admin.PublishResult, error) {
 	props, err := propertiesFrom(p.Properties)
 	if err != nil {

@@ -77,6 +77,7 @@ func (s *Service) DeleteRetained(ctx context.Context, tenant, topic string) erro
 	return err
 }
 
+// DeleteRetainedMatching returns how many it has deleted, also after an error.
 func (s *Service) DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error) {
 	if err := packet.CheckFilter(filter); err != nil {
 		return 0, badRequest("filter: %v", err)

@@ -82,12 +82,14 @@ func (s *Service) canServe() admin.Readiness {
 	return admin.Readiness{Ready: len(why) == 0, Reasons: why}
 }
 
+// Version does not block.
 func (s *Service) Version() admin.VersionInfo {
 	v := s.Build
 	v.Node = s.Name
 	return v
 }
 
+// Nodes lists the members by name. It needs no quorum.
 func (s *Service) Nodes(context.Context) ([]admin.Node, error) {
 	if err := s.caughtUp(); err != nil {
 		return nil, err
@@ -149,6 +151,7 @@ func (s *Service) again(node raftfsm.Node) admin.Node {
 	return s.describe(node, slices.Contains(s.voters(), node.ID), leader)
 }
 
+// DrainNode returns once the cluster has agreed. The clients move afterwards. The call may be repeated.
 func (s *Service) DrainNode(ctx context.Context, ref string, q admin.DrainRequest) (admin.Node, error) {
 	node, err := s.find(ref)
 	if err != nil {
@@ -170,6 +173,8 @@ func (s *Service) drainTimeHere(_ context.Context, _ wire.NodeID, q *drainTimeCa
 	return &nothing{}, nil
 }
 
+// LeaveNode returns once the node has begun to leave. The call may be repeated until the node is gone. The last
+// node cannot leave.
 func (s *Service) LeaveNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := s.find(ref)
 	if err != nil {
@@ -210,6 +215,8 @@ func (s *Service) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*
 	return &nothing{}, s.Member.Leave(from)
 }
 
+// RestartNode returns once the node has begun to move its clients. Then its process ends. The call may be repeated
+// until that.
 func (s *Service) RestartNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := s.find(ref)
 	if err != nil {
@@ -232,10 +239,12 @@ func (s *Service) restartHere(ctx context.Context, from wire.NodeID, q *stopCall
 	return &nothing{}, s.Member.Restart(from)
 }
 
+// PromoteNode waits until the node is a voter. The call may be repeated.
 func (s *Service) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
 	return s.setRole(ctx, ref, raftfsm.RoleVoter, false)
 }
 
+// DemoteNode waits until the node is no voter. The call may be repeated. The last voter cannot be demoted.
 func (s *Service) DemoteNode(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	return s.setRole(ctx, ref, raftfsm.RoleNonVoter, force)
 }
@@ -281,6 +290,8 @@ func (s *Service) isLastVoter(id wire.NodeID) bool {
 
 // RemoveNode records the removal. The leader then no longer renews the node's lease, and removes
 // the node after the end of that lease. This happens even if this call has ended.
+// The id is never used again. Without force the node must be down. Of a node that has gone, it revokes the login
+// tokens.
 func (s *Service) RemoveNode(ctx context.Context, ref string, force bool) error {
 	// The table must be up to date before it decides whether a node is down.
 	if err := s.Quorum.Refresh(ctx); err != nil {

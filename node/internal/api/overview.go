@@ -22,6 +22,7 @@ type overview struct {
 	voters []wire.NodeID // at that time
 }
 
+// Overview asks all nodes. It works without a quorum.
 func (s *Service) Overview(ctx context.Context) (admin.Overview, error) {
 	v := &s.overview
 	select {

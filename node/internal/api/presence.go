@@ -12,6 +12,7 @@ import (
 const presenceWait = 5 * time.Second
 
 // Presence returns which clients are online. One question to the leader covers all ids.
+// The answers are linearizable, and in the order asked.
 func (s *Service) Presence(ctx context.Context, clients []wire.ClientID) ([]admin.Presence, error) {
 	ctx, cancel := context.WithTimeout(ctx, presenceWait)
 	defer cancel()
@@ -40,6 +41,7 @@ func (s *Service) Presence(ctx context.Context, clients []wire.ClientID) ([]admi
 }
 
 // PresenceCount counts in this node's table, once the table has caught up.
+// A nil tenant means all. With millions of routes the answer may be some seconds old.
 func (s *Service) PresenceCount(ctx context.Context, tenant *string) (admin.PresenceCount, error) {
 	if err := s.caughtUp(); err != nil {
 		return admin.PresenceCount{}, err

@@ -15,6 +15,7 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
+// RaftPeers needs no quorum.
 func (s *Service) RaftPeers(context.Context) (admin.RaftPeers, error) {
 	members, index, err := s.Store.Members()
 	if err != nil {
@@ -36,6 +37,7 @@ func (s *Service) RaftPeers(context.Context) (admin.RaftPeers, error) {
 	return p, nil
 }
 
+// TransferLeadership waits for the new leader. If to is empty, the leader chooses. The call may be repeated.
 func (s *Service) TransferLeadership(ctx context.Context, to string) (admin.TransferResult, error) {
 	var target wire.NodeID
 	if to != "" {
@@ -133,6 +135,7 @@ func (s *Service) hash(ctx context.Context, _ wire.NodeID, q *hashCall) (*hashRe
 	return &hashReply{Hash: view.Hash()}, nil
 }
 
+// TakeSnapshot writes a snapshot on this node and waits for it.
 func (s *Service) TakeSnapshot(ctx context.Context) (admin.SnapshotResult, error) {
 	if err := s.Store.Snapshot(ctx); err != nil {
 		return admin.SnapshotResult{}, err

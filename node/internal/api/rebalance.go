@@ -43,6 +43,7 @@ type rebalance struct {
 }
 
 // Rebalance computes each node's share and starts moving clients. Rate 0 only reports.
+// Each node moves at most rate clients per second, and a second call continues with its own rate.
 func (s *Service) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, error) {
 	check := s.caughtUp
 	if rate > 0 { // without a quorum, the operator learns this at once

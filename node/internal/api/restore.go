@@ -24,6 +24,7 @@ import (
 
 // Restore brings a backup into this cluster. Its private groups are closed before its conversations take effect.
 // Their writer checks them completely, and takes all or none. The rest of the table follows.
+// Without replace, the cluster must be empty. Restore returns once a majority has everything.
 func (s *Service) Restore(ctx context.Context, backup io.Reader, replace bool) error {
 	return s.RestoreAfter(ctx, backup, replace, func() error { return nil })
 }

@@ -13,6 +13,7 @@ import (
 )
 
 // Route looks a client up. A linearizable look-up also asks the owner whether it serves the client.
+// If there is no route, Found is false, and there is no error.
 func (s *Service) Route(ctx context.Context, q RouteQuery) (admin.Route, error) {
 	out := admin.Route{
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Consistency: q.Consistency, OwnerCheck: admin.OwnerSkipped,
@@ -171,6 +172,7 @@ func (s *Service) view(_ context.Context, _ wire.NodeID, q *viewCall) (*viewRepl
 	return v, nil
 }
 
+// Routes reads this node's own table.
 func (s *Service) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePage, error) {
 	if err := s.caughtUp(); err != nil {
 		return admin.RoutePage{}, err
@@ -226,6 +228,7 @@ func (s *Service) stale() *admin.Stale {
 	return out
 }
 
+// RouteStats reads this node's own table.
 func (s *Service) RouteStats(context.Context) (admin.RouteStats, error) {
 	st := s.Table.Stats()
 	view := s.Table.Grab()
@@ -239,6 +242,7 @@ func (s *Service) RouteStats(context.Context) (admin.RouteStats, error) {
 	return out, nil
 }
 
+// CheckRoutes makes every node compare its sessions with its rows in the table. The call may be repeated.
 func (s *Service) CheckRoutes(ctx context.Context, fix bool) (admin.CheckResult, error) {
 	nodes := s.upNodes() // a node that is down owns nothing
 	checks, errs := allnodes.Call[admin.NodeCheck](ctx, s.ask, nodes, wire.CallCheck, admin.CheckRequest{Fix: fix})
@@ -282,6 +286,9 @@ func (s *Service) checkHere(ctx context.Context, _ wire.NodeID, q *admin.CheckRe
 // dropped.
 const watchBuffer = 4096
 
+// WatchRoutes calls emit for each change of this node's table, in order and from one goroutine. The first event is
+// EventResync. If emit blocks for long, events are dropped and EventResync follows. WatchRoutes returns nil when
+// ctx ends, and the error of emit if there is one.
 func (s *Service) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 	sub := s.Table.Subscribe(watchBuffer)
 	defer sub.Close()

@@ -26,6 +26,8 @@ type Message struct {
 
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.
 // terms may be nil.
+// It waits at most m.Timeout, and keeps m.Payload. An outcome such as offline is a result, and an error means that
+// the message was never tried.
 func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *wire.Terms) (admin.SendResult, error) {
 	one := s.newSend(m, terms)
 	one.forward.Open = open

@@ -11,6 +11,7 @@ import (
 	"imroute/node/internal/store"
 )
 
+// StoreStatus asks all nodes. It needs no writer.
 func (s *Service) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 	if err := s.caughtUp(); err != nil {
 		return admin.StoreStatus{}, err
@@ -20,6 +21,7 @@ func (s *Service) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 	return out, nil
 }
 
+// VerifyStore reads all copies of the stored conversations, which may take minutes.
 func (s *Service) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
 	copies, err := s.Coordinator.Verify(ctx)
 	out := admin.StoreCheck{Agree: err == nil, Nodes: []admin.StoreCheckNode{}}
@@ -54,6 +56,7 @@ func (s *Service) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
 	return out, err
 }
 
+// SetStoreRule replaces the rule of that tenant and group. The call may be repeated.
 func (s *Service) SetStoreRule(ctx context.Context, r admin.StoreRule) error {
 	rules, err := wire.Marshal(store.Rules{Age: time.Duration(r.AgeSeconds) * time.Second, Count: uint64(r.Count), Bytes: uint64(r.Bytes)})
 	if err != nil {
@@ -62,6 +65,7 @@ func (s *Service) SetStoreRule(ctx context.Context, r admin.StoreRule) error {
 	return s.setRules(ctx, r.Tenant, r.Group, rules)
 }
 
+// RemoveStoreRule may be repeated.
 func (s *Service) RemoveStoreRule(ctx context.Context, tenant, group string) error {
 	return s.setRules(ctx, tenant, group, nil)
 }

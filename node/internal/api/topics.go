@@ -92,6 +92,7 @@ func (s *Service) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*
 	return out, nil
 }
 
+// Groups includes every join that was acknowledged before the call.
 func (s *Service) Groups(ctx context.Context, q admin.GroupQuery) (page admin.GroupPage, err error) {
 	page.Next, page.Errors, err = s.topicPage(ctx, q, wire.TopicGroup, func(t wire.Topic, nodes []string, members, _ uint32) {
 		page.Groups = append(page.Groups, admin.GroupRow{Group: t.Name, Tenant: t.Tenant, Nodes: nodes, Members: members})
@@ -99,6 +100,7 @@ func (s *Service) Groups(ctx context.Context, q admin.GroupQuery) (page admin.Gr
 	return page, err
 }
 
+// Services includes every join that was acknowledged before the call.
 func (s *Service) Services(ctx context.Context, q admin.GroupQuery) (page admin.ServicePage, err error) {
 	page.Next, page.Errors, err = s.topicPage(ctx, q, wire.TopicService, func(t wire.Topic, nodes []string, members, open uint32) {
 		page.Services = append(page.Services, admin.ServiceRow{
@@ -117,6 +119,7 @@ func (s *Service) holdersOf(ctx context.Context, t wire.Topic) ([]raftfsm.Node, 
 	return s.nodesOf(s.Table.Holders(t, nil)), nil
 }
 
+// GroupMembers includes every join that was acknowledged before the call.
 func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
 	if q.Lasting {
 		return s.persistentMembers(ctx, t, q)
@@ -154,6 +157,7 @@ func (s *Service) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) 
 	return &membersReply{Count: uint32(total), Clients: ids}, nil
 }
 
+// CloseGroup removes all but lasting members. Clients may join again. It may be repeated.
 func (s *Service) CloseGroup(ctx context.Context, t wire.Topic, reason string) (admin.GroupClosed, error) {
 	out := admin.GroupClosed{Group: t.Name, Tenant: t.Tenant}
 	nodes, err := s.holdersOf(ctx, t)

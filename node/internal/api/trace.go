@@ -39,6 +39,7 @@ type placed struct {
 
 // Trace asks all nodes again and again. Only that keeps the client traced, so tracing ends a few
 // seconds after the last question.
+// It calls emit for each step from one goroutine, and returns when ctx ends or emit fails.
 func (s *Service) Trace(ctx context.Context, client wire.ClientID, emit func(admin.TraceStep) error) error {
 	after, behind := map[wire.NodeID]uint64{}, map[wire.NodeID]time.Duration{}
 	silent := map[wire.NodeID]bool{}

@@ -128,7 +128,7 @@ type Moves interface {
 	ReportStuck(wire.ClientID)
 }
 
-// Blocks keeps whom users block; *api.Ops implements it.
+// Blocks keeps whom users block; *api.Service implements it.
 type Blocks interface {
 	// SetBlocked carries out the frames block and unblock in the order that ctx has: see idempotency.With.
 	SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error

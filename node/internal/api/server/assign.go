@@ -8,6 +8,8 @@ import (
 	"imroute/node/internal/api"
 )
 
+const assignParams = "!client tenant transport"
+
 // assignQuery reads the parameters of a call to admin.AssignPath.
 func (r *request) assignQuery(transport string) (q api.AssignQuery, err error) {
 	if q.Client, err = r.client(r.in); err != nil {
@@ -23,12 +25,12 @@ func (r *request) assignQuery(transport string) (q api.AssignQuery, err error) {
 	return q, nil
 }
 
-func assign(r *request) (any, error) {
+func assign(r *request) (admin.Assignment, error) {
 	q, err := r.assignQuery("tcp")
 	if err != nil {
-		return nil, err
+		return admin.Assignment{}, err
 	}
-	return r.s.backend.Assign(r.ctx, q)
+	return r.service.Assign(r.ctx, q)
 }
 
 // assignedTo is the answer for a client without a token. It hides the load of the nodes.
@@ -44,11 +46,13 @@ type assignedTo struct {
 // AssignHandler tells clients without a token where to connect: GET admin.AssignPath. The default
 // transport is ws. With anyOrigin, web pages of any origin may read the answer.
 func AssignHandler(assign func(context.Context, api.AssignQuery) (admin.Assignment, error), anyOrigin bool) http.Handler {
+	rt := &route{query: assignParams}
+	rt.parse()
 	answer := func(hr *http.Request) (any, error) {
 		if hr.Method != http.MethodGet && hr.Method != http.MethodHead {
 			return nil, admin.Errorf(admin.StatusMethod, "%s is not possible here", hr.Method).WithHint("use GET")
 		}
-		r := &request{Request: hr, rt: &route{query: assignParams}}
+		r := &request{Request: hr, rt: rt}
 		if err := r.readQuery(); err != nil {
 			return nil, err
 		}

@@ -47,13 +47,13 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout(r, KeyWait))
 	defer cancel()
-	if err := s.backend.ConfirmCaller(ctx, token); err != nil {
+	if err := s.cfg.gate.ConfirmCaller(ctx, token); err != nil {
 		return who, asError(err)
 	}
 	if who, ok := s.lookUp(token); ok {
 		return who, nil
 	}
-	if err := s.backend.KeyCatchUp(ctx, token); err != nil {
+	if err := s.cfg.gate.KeyCatchUp(ctx, token); err != nil {
 		return who, asError(err)
 	}
 	if who, ok := s.lookUp(token); ok {
@@ -71,9 +71,9 @@ func isKey(secret string) bool { return strings.HasPrefix(secret, admin.KeyPrefi
 // lookUp returns the caller that an API key or an admin token stands for.
 func (s *Server) lookUp(secret string) (who caller, ok bool) {
 	if !isKey(secret) {
-		return caller{secret: secret}, s.backend.CheckToken(secret)
+		return caller{secret: secret}, s.cfg.gate.CheckToken(secret)
 	}
-	key, ok := s.backend.CheckKey(secret)
+	key, ok := s.cfg.gate.CheckKey(secret)
 	return caller{key: &key, secret: secret}, ok
 }
 
@@ -141,7 +141,7 @@ func (s *Server) recheck(ctx context.Context, who caller) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, KeyWait)
 	defer cancel()
-	if err := s.backend.ConfirmCaller(ctx, who.secret); err != nil {
+	if err := s.cfg.gate.ConfirmCaller(ctx, who.secret); err != nil {
 		return asError(err)
 	}
 	switch _, ok := s.lookUp(who.secret); {

@@ -19,7 +19,7 @@ import (
 
 func TestBearer(t *testing.T) {
 	var log logBuffer
-	b := &fake{}
+	b := &stub{}
 	s := start(t, b, func(c *config) { c.Logger = log.logger() })
 	for _, tt := range []struct {
 		header string
@@ -44,7 +44,7 @@ func TestBearer(t *testing.T) {
 		}
 	}
 	if n := b.count(); n != 2 {
-		t.Errorf("the backend was called %d times", n)
+		t.Errorf("the service was called %d times", n)
 	}
 	// Every path except health and the console's files requires the token, also a path without an
 	// endpoint.
@@ -69,7 +69,7 @@ func TestBearer(t *testing.T) {
 // TestDevelopmentMode: no token is needed, but requests that a web page could have sent are
 // refused.
 func TestDevelopmentMode(t *testing.T) {
-	b := &fake{}
+	b := &stub{}
 	s := start(t, b, func(c *config) { c.DevMode = true })
 	_, port, _ := net.SplitHostPort(s.Addr())
 	for _, tt := range []struct {
@@ -99,13 +99,13 @@ func TestDevelopmentMode(t *testing.T) {
 			t.Errorf("%s: %d %s", tt.name, code, body)
 		}
 		if reached := b.count() > before; reached != (tt.want == 200) {
-			t.Errorf("%s: reached the backend: %v", tt.name, reached)
+			t.Errorf("%s: reached the service: %v", tt.name, reached)
 		}
 	}
 }
 
 func TestNewRefuses(t *testing.T) {
-	ok := withLimits(testConfig(&fake{}))
+	ok := withLimits(testConfig(nil))
 	for _, tt := range []struct {
 		change func(*config)
 		want   string
@@ -147,7 +147,7 @@ func TestReach(t *testing.T) {
 		if tt.bind == "127.9.9.9:0" && !canListen(tt.bind) {
 			continue // only 127.0.0.1 is configured here
 		}
-		cfg := testConfig(&fake{})
+		cfg := testConfig(nil)
 		cfg.Bind, cfg.DevMode, cfg.TLS = tt.bind, tt.dev, tt.tls
 		s, err := New(cfg)
 		if err != nil {
@@ -164,8 +164,8 @@ func TestReach(t *testing.T) {
 		}
 	}
 	// The error says that the port is taken.
-	s := start(t, &fake{}, nil)
-	cfg := testConfig(&fake{})
+	s := start(t, &stub{}, nil)
+	cfg := testConfig(nil)
 	cfg.Bind = s.Addr()
 	second, err := New(cfg)
 	if err != nil {
@@ -207,7 +207,7 @@ func selfSigned(t *testing.T) tls.Certificate {
 
 func TestTLS(t *testing.T) {
 	cert := selfSigned(t)
-	s := start(t, filled(&fake{}), func(c *config) { c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}} })
+	s := start(t, filled(&stub{}), func(c *config) { c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}} })
 	pool := x509.NewCertPool()
 	pool.AddCert(cert.Leaf)
 	try := func(addr string, conf *tls.Config) error {
@@ -228,7 +228,7 @@ func TestTLS(t *testing.T) {
 	if err := try("http://"+s.Addr(), nil); err == nil || !strings.Contains(err.Error(), "https") {
 		t.Errorf("http to a TLS port: %v", err)
 	}
-	plain := start(t, &fake{}, nil)
+	plain := start(t, &stub{}, nil)
 	if err := try("https://"+plain.Addr(), nil); !admin.IsUnreachable(err) || !strings.Contains(err.Error(), "does not speak TLS") {
 		t.Errorf("https to a plain port: %v", err)
 	}

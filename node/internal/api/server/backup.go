@@ -2,24 +2,33 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"net/http"
 	"strconv"
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 )
 
 // Handlers for backups of the cluster.
 
+// backupSource opens a backup, and returns its size.
+type backupSource func(*api.Service, context.Context) (io.ReadCloser, int64, error)
+
+func download(open backupSource) handler {
+	return content(octetStream, func(s *Server, r *request, w http.ResponseWriter) { s.backup(r, w, open) })
+}
+
 // backup streams a backup. An early end breaks the connection, so the caller notices.
-func (s *Server) backup(r *request, w http.ResponseWriter) {
+func (s *Server) backup(r *request, w http.ResponseWriter, open backupSource) {
 	start, size := time.Now(), int64(0)
 	var backup io.ReadCloser
 	err := cmp.Or(r.readQuery(), r.body(&struct{}{}))
 	r.bodyRoom.Release()
 	if err == nil {
-		backup, size, err = s.backend.Backup(r.ctx)
+		backup, size, err = open(r.service, r.ctx)
 	}
 	if err != nil {
 		e := asError(err)
@@ -55,13 +64,18 @@ func (w slowWriter) Write(b []byte) (int, error) {
 	return w.w.Write(b)
 }
 
-func restore(r *request) (any, error) {
-	replace, err := r.flag("replace")
-	if err != nil {
-		return nil, err
-	}
-	r.note("replace", replace)
-	return done{}, r.s.backend.Restore(r.ctx, slowReader{r}, replace)
+// upload returns the handler whose body is a backup.
+func upload(restore func(*api.Service, context.Context, io.Reader, bool) error) handler {
+	h := result(func(r *request) (done, error) {
+		replace, err := r.flag("replace")
+		if err != nil {
+			return done{}, err
+		}
+		r.note("replace", replace)
+		return done{}, restore(r.service, r.ctx, slowReader{r}, replace)
+	})
+	h.takesFile = true
+	return h
 }
 
 // slowReader gives each piece of a body its own deadline.

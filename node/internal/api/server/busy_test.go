@@ -14,7 +14,7 @@ import (
 func TestBusyBackEnd(t *testing.T) {
 	const places = 40
 	for _, count := range []int{places, 3 * places} {
-		s := start(t, &fake{}, func(c *config) { c.MaxConns, c.HeaderTimeout = places, patience })
+		s := start(t, &stub{}, func(c *config) { c.MaxConns, c.HeaderTimeout = places, patience })
 		var pool []net.Conn
 		for range count {
 			c, err := net.Dial("tcp", s.Addr())

@@ -15,17 +15,17 @@ import (
 // clients.
 var changePolls = backoff.Policy{First: 10 * time.Millisecond, Max: 160 * time.Millisecond}
 
-func changes(r *request) (any, error) {
+func changes(r *request) (admin.ChangePage, error) {
 	q, err := r.changeQuery()
 	if err != nil {
-		return nil, err
+		return admin.ChangePage{}, err
 	}
-	page, err := r.s.backend.Changes(r.ctx, q)
+	page, err := r.service.Changes(r.ctx, q)
 	if err != nil || len(page.Changes) > 0 || q.Wait == 0 {
 		return page, err
 	}
 	if !r.s.watches.TryTake(r.who.holder(), 1) {
-		return nil, admin.Errorf(admin.StatusOverloaded, "too many streams and requests wait at this node").WithHint("try again in a moment")
+		return admin.ChangePage{}, admin.Errorf(admin.StatusOverloaded, "too many streams and requests wait at this node").WithHint("try again in a moment")
 	}
 	defer r.s.watches.Give(r.who.holder(), 1)
 	return r.awaitChanges(q, page)
@@ -51,7 +51,7 @@ func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admi
 			continue
 		}
 		q.Since, q.Now = page.Next, false
-		next, err := r.s.backend.Changes(ctx, q)
+		next, err := r.service.Changes(ctx, q)
 		switch refused := r.s.recheck(r.Context(), r.who); {
 		case refused != nil:
 			return page, refused

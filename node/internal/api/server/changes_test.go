@@ -1,43 +1,47 @@
 package server
 
 import (
-	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
-var someChanges = admin.ChangePage{Next: 1 << 60, Changes: []admin.Change{
-	{At: 1 << 60, Type: admin.ChangeMessage, Time: time.Unix(7, 0).UTC(), Kind: wire.ToGroup, To: "lobby", From: "bob", Seq: 7, Payload: new("hi")},
-}}
-
-// quietSince is a position after which the fake has no change.
-const quietSince = 99
-
-func (f *fake) Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error) {
-	if q.Since == quietSince {
-		return admin.ChangePage{Next: quietSince}, f.called(ctx, "Changes", q)
+// storeInTenants stores one message in each tenant.
+func storeInTenants(t *testing.T, c *admin.Client, tenants ...string) {
+	for _, tenant := range tenants {
+		checker{t}.get(c.Send(t.Context(), admin.SendRequest{Tenant: tenant, Kind: "user", To: "bob", Payload: new("hi"), Keep: true}))
 	}
-	return someChanges, f.called(ctx, "Changes", q)
+}
+
+func tenantsOf(page admin.ChangePage) (tenants []string) {
+	for _, change := range page.Changes {
+		tenants = append(tenants, change.Tenant)
+	}
+	return tenants
 }
 
 func TestChangeCalls(t *testing.T) {
-	b := filled(&fake{})
-	s, c := pair(t, b)
-	for _, q := range []admin.ChangeQuery{
-		{Limit: 5}, {Limit: 1000, Since: 1 << 60, Wait: 1500 * time.Millisecond}, {Limit: 5, Now: true, Tenant: new("")}, {Limit: 5, Tenant: new("acme")},
+	s, c := pair(t, withService(t))
+	must := checker{t}
+	storeInTenants(t, c, "acme", "", "other")
+	first := must.get(c.Changes(t.Context(), admin.ChangeQuery{Limit: 1}))
+	must.equal(tenantsOf(first), []string{"acme"})
+	for _, tt := range []struct {
+		q    admin.ChangeQuery
+		want []string
+	}{
+		{admin.ChangeQuery{Limit: 1000, Since: first.Next, Wait: admin.MaxChangeWait}, []string{"", "other"}},
+		{admin.ChangeQuery{Tenant: new("")}, []string{""}},
+		{admin.ChangeQuery{Tenant: new("acme")}, []string{"acme"}},
+		{admin.ChangeQuery{Now: true}, nil},
 	} {
-		got, err := c.Changes(t.Context(), q)
-		_, args := b.last()
-		if diff := cmp.Diff(someChanges, got) + cmp.Diff([]any{q}, args); err != nil || diff != "" {
-			t.Errorf("%+v: %v\n%s", q, err, diff)
-		}
+		must.equal(tenantsOf(must.get(c.Changes(t.Context(), tt.q))), tt.want)
 	}
+	last := must.get(c.Changes(t.Context(), admin.ChangeQuery{Now: true})).Next
 	for _, query := range []string{"since=-1", "since=soon", "wait=61", "wait=-1", "wait=NaN", "wait=1h", "limit=1001", "tenant=a:b"} {
 		name, _, _ := strings.Cut(query, "=")
 		if code, out, _ := raw(t, s, "GET", "/v1/changes?"+query, ""); code != 400 || !strings.Contains(out, name) {
@@ -47,26 +51,27 @@ func TestChangeCalls(t *testing.T) {
 	if _, out, _ := raw(t, s, "GET", "/v1/changes?since=abc", ""); !strings.Contains(out, "0 or now") {
 		t.Errorf("the error does not name every form of since: %s", out)
 	}
-	if code, out, _ := raw(t, s, "GET", "/v1/changes?since=99&wait=0.05", ""); code != 200 || out != `{"changes":[],"next":"99","more":false}`+"\n" {
+	if code, out, _ := raw(t, s, "GET", "/v1/changes?since=now&wait=0.05", ""); code != 200 ||
+		out != fmt.Sprintf(`{"changes":[],"next":"%d","more":false}`+"\n", last) {
 		t.Errorf("after the wait: %d %s", code, out)
 	}
 	s.watches.TryTake(anOperator, s.cfg.MaxWatches)
-	if code, out, _ := raw(t, s, "GET", "/v1/changes?since=99&wait=60", ""); code != 429 {
+	if code, out, _ := raw(t, s, "GET", "/v1/changes?since=now&wait=60", ""); code != 429 {
 		t.Errorf("without room to wait: %d %s", code, out)
 	}
 }
 
 // TestChangesOfOneTenant: a key of one tenant never gets the feed of all.
 func TestChangesOfOneTenant(t *testing.T) {
-	b := filled(&fake{})
-	s := keyed(t, b)
+	s := keyed(t, withService(t))
+	storeInTenants(t, dial(t, s.Addr()), "acme", "", "other")
 	for _, tenant := range []string{"acme", ""} {
 		key := "Bearer " + admin.KeyPrefix + "history@" + tenant
 		for _, query := range []string{"", "?tenant=", "?tenant=" + tenant} {
 			code, out, _ := raw(t, s, "GET", "/v1/changes"+query, "", "Authorization", key)
-			_, args := b.last()
-			if diff := cmp.Diff([]any{admin.ChangeQuery{Tenant: &tenant, Limit: admin.DefaultPage}}, args); code != 200 || diff != "" {
-				t.Errorf("%q: %d %s\n%s", query, code, out, diff)
+			var page admin.ChangePage
+			if err := json.Unmarshal([]byte(out), &page); err != nil || !slices.Equal(tenantsOf(page), []string{tenant}) {
+				t.Errorf("%q: %d %s", query, code, out)
 			}
 		}
 		if code, out, _ := raw(t, s, "GET", "/v1/changes?tenant=other", "", "Authorization", key); code != 403 {

@@ -23,43 +23,43 @@ func checkReason(reason string) error {
 	return nil
 }
 
-func kick(r *request, q *admin.KickRequest) (any, error) {
+func kick(r *request, q *admin.KickRequest) (admin.KickResult, error) {
 	r.note("reason", q.Reason)
 	id, err := r.client(r.in)
 	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
-		return nil, err
+		return admin.KickResult{}, err
 	}
-	res, err := r.s.backend.Kick(r.ctx, id, q.Reason)
+	res, err := r.service.Kick(r.ctx, id, q.Reason)
 	if err == nil {
 		r.note("node", res.Node, "epoch", uint64(res.Epoch))
 	}
 	return res, err
 }
 
-func ban(r *request, q *admin.BanRequest) (any, error) {
+func ban(r *request, q *admin.BanRequest) (admin.Ban, error) {
 	r.note("reason", q.Reason, "ttl_seconds", q.TTLSeconds)
 	id, err := r.client(r.in)
 	if err != nil {
-		return nil, err
+		return admin.Ban{}, err
 	}
-	return r.s.backend.Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
+	return r.service.Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
 }
 
-func unban(r *request) (any, error) {
+func unban(r *request) (done, error) {
 	r.note("tenant", r.in)
 	id, err := r.client(r.in)
 	if err != nil {
-		return nil, err
+		return done{}, err
 	}
-	return done{}, r.s.backend.Unban(r.ctx, id)
+	return done{}, r.service.Unban(r.ctx, id)
 }
 
-func listBans(r *request) (any, error) {
+func listBans(r *request) ([]admin.Ban, error) {
 	tenant := r.optionalTenant()
 	if r.who.key != nil && r.who.key.OneTenant {
 		tenant = &r.in
 	}
-	return r.s.backend.Bans(r.ctx, tenant)
+	return r.service.Bans(r.ctx, tenant)
 }
 
 // page reads the parameters of a page of groups, members or services.
@@ -80,62 +80,62 @@ func (r *request) group(tenant string) (wire.Topic, error) {
 	return t, nil
 }
 
-func groupMembers(r *request) (any, error) {
+func groupMembers(r *request) (admin.GroupMembers, error) {
 	q, err := r.page()
 	t, errGroup := r.group(q.Tenant)
 	lasting, errLasting := r.flag("lasting")
 	if err := cmp.Or(err, errGroup, errLasting); err != nil {
-		return nil, err
+		return admin.GroupMembers{}, err
 	}
 	q.Lasting = lasting
-	return r.s.backend.GroupMembers(r.ctx, t, q)
+	return r.service.GroupMembers(r.ctx, t, q)
 }
 
-func closeGroup(r *request, q *admin.GroupCloseRequest) (any, error) {
+func closeGroup(r *request, q *admin.GroupCloseRequest) (admin.GroupClosed, error) {
 	r.note("reason", q.Reason)
 	t, err := r.group(r.in)
 	if err := cmp.Or(err, checkReason(q.Reason)); err != nil {
-		return nil, err
+		return admin.GroupClosed{}, err
 	}
-	res, err := r.s.backend.CloseGroup(r.ctx, t, q.Reason)
+	res, err := r.service.CloseGroup(r.ctx, t, q.Reason)
 	if err == nil {
 		r.note("members", res.Count)
 	}
 	return res, err
 }
 
-func presenceOne(r *request) (any, error) {
+func presenceOne(r *request) (admin.Presence, error) {
 	id, err := r.client(r.in)
 	if err != nil {
-		return nil, err
+		return admin.Presence{}, err
 	}
-	all, err := r.s.backend.Presence(r.ctx, []wire.ClientID{id})
+	all, err := r.service.Presence(r.ctx, []wire.ClientID{id})
 	if err != nil {
-		return nil, err
+		return admin.Presence{}, err
 	}
-	r.s.backend.AddLastSeen(r.ctx, all)
+	r.service.AddLastSeen(r.ctx, all)
 	return all[0], nil
 }
 
-func presenceMany(r *request, q *admin.PresenceRequest) (any, error) {
+func presenceMany(r *request, q *admin.PresenceRequest) (admin.PresenceList, error) {
 	ids, err := clientIDs("clients", r.in, q.Clients, admin.MaxPresence)
 	if err != nil {
-		return nil, err
+		return admin.PresenceList{}, err
 	}
-	all, err := r.s.backend.Presence(r.ctx, ids)
-	r.s.backend.AddLastSeen(r.ctx, all)
+	all, err := r.service.Presence(r.ctx, ids)
+	r.service.AddLastSeen(r.ctx, all)
 	return admin.PresenceList{Clients: all}, err
 }
 
-func clientToken(r *request, q *admin.ClientTokenRequest) (any, error) {
+func clientToken(r *request, q *admin.ClientTokenRequest) (admin.ClientToken, error) {
 	r.note("client", q.Client)
 	if q.Client == "" {
-		return nil, badRequest(`field "client" is missing`).WithHint("name the client that is to log in with the token")
+		return admin.ClientToken{}, badRequest(`field "client" is missing`).WithHint("name the client that is to log in with the token")
 	}
 	id, err := clientID(`field "client"`, r.in, q.Client)
 	d, errTTL := ttl(q.TTLSeconds)
 	if err := cmp.Or(err, errTTL); err != nil {
-		return nil, err
+		return admin.ClientToken{}, err
 	}
 	r.note("ttl_seconds", d.Seconds())
 	if q.Send != nil {
@@ -147,24 +147,24 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (any, error) {
 	if q.Watch != nil {
 		r.note("watch", strings.Join(*q.Watch, " "))
 	}
-	return r.s.backend.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
+	return r.service.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
 }
 
 // sendGrace is how long a send may take beyond the message's own time-out.
 const sendGrace = 2 * time.Second
 
-func sendMessage(r *request, q *admin.SendRequest) (any, error) {
+func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 	r.note("from", q.From, "to", q.To)
 	if q.Kind != "" {
 		r.note("kind", q.Kind)
 	}
 	m, err := checkMessage(r, q)
 	if err != nil {
-		return nil, err
+		return admin.SendResult{}, err
 	}
 	terms, err := termsOf(q, m.Refs)
 	if err != nil {
-		return nil, err
+		return admin.SendResult{}, err
 	}
 	r.note("id", m.ID.String(), "bytes", len(m.Payload))
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
@@ -172,9 +172,9 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	if !m.Keep {
 		terms = nil
 	}
-	res, err := r.s.backend.SendMessage(ctx, m, q.Open, terms)
+	res, err := r.service.SendMessage(ctx, m, q.Open, terms)
 	if err != nil {
-		return nil, err
+		return admin.SendResult{}, err
 	}
 	r.note("outcome", res.Result)
 	switch {
@@ -188,22 +188,22 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	return res, nil
 }
 
-func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
+func sendMany(r *request, q *admin.SendManyRequest) (admin.SendManyResult, error) {
 	ids, err := clientIDs("to", r.in, q.To, admin.MaxRecipients)
 	if err != nil {
-		return nil, err
+		return admin.SendManyResult{}, err
 	}
 	m, err := checkMessage(r, &admin.SendRequest{
 		From: q.From, To: ids[0].ID, Payload: q.Payload, PayloadB64: q.PayloadB64,
 		Ack: q.Ack, TimeoutMS: q.TimeoutMS, ID: q.ID,
 	})
 	if err != nil {
-		return nil, err
+		return admin.SendManyResult{}, err
 	}
 	r.note("from", q.From, "recipients", len(ids), "id", m.ID.String(), "bytes", len(m.Payload))
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
 	defer cancel()
-	out := admin.SendManyResult{ID: m.ID.String(), Results: r.s.backend.SendToEach(ctx, m, ids)}
+	out := admin.SendManyResult{ID: m.ID.String(), Results: r.service.SendToEach(ctx, m, ids)}
 	for _, one := range out.Results {
 		if one.Code == wire.Delivered {
 			out.Delivered++

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 )
 
 // Config configures a Server. Fields are required unless their comment says otherwise.
@@ -25,7 +26,7 @@ type Config struct {
 	// have caused are refused. Bind must be loopback.
 	DevMode bool
 	Cluster string // id of the node's cluster
-	Backend Backend
+	Service *api.Service
 	Metrics http.Handler // serves /metrics
 	Console http.Handler // serves the console's files, which anybody may read
 	Logger  *slog.Logger
@@ -34,13 +35,15 @@ type Config struct {
 	MaxPayload int
 }
 
-// KeyWait is how long a call waits for Backend.ConfirmCaller and Backend.KeyCatchUp.
+// KeyWait is how long a call waits for api.Service.ConfirmCaller and KeyCatchUp.
 const KeyWait = time.Second
 
-// config is a Config with the limits of the server. Tests change the limits.
+// config is a Config with the limits and the gate of the server, which tests change.
 type config struct {
 	Config
-	CallTimeout   time.Duration // of a Backend's call, except sends and the watch
+	gate gate
+
+	CallTimeout   time.Duration // of a call of the service, except sends and the watch
 	HeaderTimeout time.Duration // of reading a request's head and, anew, its body
 	IdleTimeout   time.Duration // of an unused connection
 	WriteTimeout  time.Duration // of one write to a slow reader
@@ -53,7 +56,8 @@ type config struct {
 
 func withLimits(cfg Config) config {
 	return config{
-		Config: cfg, CallTimeout: 30 * time.Second, HeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute,
+		Config: cfg, gate: cfg.Service,
+		CallTimeout: 30 * time.Second, HeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute,
 		RoomWait: 10 * time.Second, WriteTimeout: 10 * time.Second,
 		Heartbeat: admin.MaxSilence / 4, MaxConns: 1024, MaxCalls: 256, MaxWatches: 64,
 	}

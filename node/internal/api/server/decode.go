@@ -36,7 +36,7 @@ func (r *request) body(v any) error {
 	r.raw = raw
 	err = decodeBody(raw, v)
 	if e, ok := errors.AsType[*admin.Error](err); ok && e.Hint == noFields && r.rt.query != "" {
-		return e.WithHint("%s; the query takes %s", noFields, strings.Join(strings.Fields(r.rt.query), ", "))
+		return e.WithHint("%s; the query takes %s", noFields, strings.Join(r.rt.queryNames, ", "))
 	}
 	return err
 }
@@ -50,9 +50,8 @@ func (r *request) readQuery() (err error) {
 	if r.rt.open {
 		return nil
 	}
-	allowed := strings.Fields(r.rt.query)
 	for name, values := range r.q {
-		if !slices.Contains(allowed, name) {
+		if !slices.Contains(r.rt.queryNames, name) {
 			return badRequest("parameter %q is not known here", name).WithHint("%s", r.rt.queryHint())
 		}
 		if len(values) > 1 {
@@ -67,7 +66,7 @@ func (r *request) readQuery() (err error) {
 func (rt *route) queryHint() string {
 	switch {
 	case rt.query != "":
-		return "known are " + strings.Join(strings.Fields(rt.query), ", ")
+		return "known are " + strings.Join(rt.queryNames, ", ")
 	case rt.method == http.MethodPut || rt.method == http.MethodPost:
 		return `this call takes no parameters: give its fields in the JSON body, as in {"tenant":"acme"}`
 	}

@@ -14,15 +14,15 @@ import (
 // TestBodyTypes: decodeBody can name and describe each field of every body.
 func TestBodyTypes(t *testing.T) {
 	n := 0
-	for path, e := range endpoints {
-		if e.in == nil {
+	for _, rt := range table() {
+		if rt.in == nil {
 			continue
 		}
 		n++
-		typ := reflect.TypeOf(e.in)
+		typ := rt.in
 		for i := range typ.NumField() {
 			if f := typ.Field(i); fieldWants(f.Type) == "" || f.Tag.Get("json") == "" || f.Anonymous {
-				t.Errorf("%s: field %s", path, f.Name)
+				t.Errorf("%s: field %s", rt.endpoint, f.Name)
 			}
 		}
 	}

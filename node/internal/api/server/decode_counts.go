@@ -34,7 +34,7 @@ func (rt *route) bodyLimit(maxPayload int) int64 {
 	const escaped, otherFields = 6, 64 << 10
 	const ids = maxItems * (escaped*wire.MaxClientID + len(`"", `))
 	limit := otherFields + ids
-	if strings.HasPrefix(rt.path, "/v1/messages") || rt.path == publishPath || rt.path == importPath {
+	if rt.payloads {
 		limit += escaped * maxPayload
 	}
 	return int64(limit)

@@ -48,7 +48,7 @@ var hints = map[wire.Code]string{
 // outcome is never unknown.
 const readHint = "nothing was changed: try again, or give more time with --timeout"
 
-// asError turns any error of a backend into an *admin.Error. The text of an unknown error is shown,
+// asError turns any error of the service into an *admin.Error. The text of an unknown error is shown,
 // because only callers with a key or token see it.
 func asError(err error) *admin.Error {
 	e := admin.Error{Code: wire.Internal, Text: err.Error(), Err: err}

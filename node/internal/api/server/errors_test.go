@@ -36,10 +36,10 @@ func deadAddr(t testing.TB) string {
 	return ln.Addr().String()
 }
 
-// TestErrorsCrossTheWire: the client gets the backend's error with the same status, code, text and
+// TestErrorsCrossTheWire: the client gets the service's error with the same status, code, text and
 // hint.
 func TestErrorsCrossTheWire(t *testing.T) {
-	b := &fake{}
+	b := &stub{}
 	s, c := pair(t, b)
 	for _, tt := range []struct {
 		err    error
@@ -158,7 +158,7 @@ func TestNetworkErrorsSayWhatToDo(t *testing.T) {
 }
 
 func TestClientGivesUpByContext(t *testing.T) {
-	b := &fake{onCall: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}
+	b := &stub{onCall: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}
 	_, c := pair(t, b)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -175,7 +175,7 @@ func TestClientGivesUpByContext(t *testing.T) {
 // TestSeveralAddresses: some failures make the client ask the next node, depending on the call.
 func TestSeveralAddresses(t *testing.T) {
 	tier.Long(t, "waits in real time")
-	good := filled(&fake{})
+	good := filled(&stub{})
 	gs := start(t, good, nil)
 
 	t.Run("dead first", func(t *testing.T) {
@@ -209,14 +209,14 @@ func TestSeveralAddresses(t *testing.T) {
 		}
 	})
 	t.Run("unavailable first", func(t *testing.T) {
-		bad := start(t, &fake{err: wire.Errorf(wire.NoQuorum, "cut off")}, nil)
+		bad := start(t, &stub{err: wire.Errorf(wire.NoQuorum, "cut off")}, nil)
 		c := dial(t, bad.Addr(), gs.Addr())
 		if _, err := c.Kick(t.Context(), wire.ClientID{ID: "bob"}, ""); err != nil {
 			t.Error(err)
 		}
 	})
 	t.Run("an answer counts more than silence", func(t *testing.T) {
-		bad := start(t, &fake{err: wire.Errorf(wire.NoQuorum, "cut off")}, nil)
+		bad := start(t, &stub{err: wire.Errorf(wire.NoQuorum, "cut off")}, nil)
 		for _, addrs := range [][]string{{bad.Addr(), deadAddr(t)}, {deadAddr(t), bad.Addr()}} {
 			if _, err := dial(t, addrs...).Nodes(t.Context()); !admin.IsUnavailable(err) {
 				t.Error(err)
@@ -224,7 +224,7 @@ func TestSeveralAddresses(t *testing.T) {
 		}
 	})
 	t.Run("refusals are final", func(t *testing.T) {
-		bad := start(t, &fake{err: admin.Errorf(admin.StatusConflict, "no")}, nil)
+		bad := start(t, &stub{err: admin.Errorf(admin.StatusConflict, "no")}, nil)
 		before := good.count()
 		if _, err := dial(t, bad.Addr(), gs.Addr()).Promote(t.Context(), "n1"); !admin.IsConflict(err) || good.count() != before {
 			t.Error(err)
@@ -252,8 +252,8 @@ func TestSeveralAddresses(t *testing.T) {
 		}
 	})
 	t.Run("another cluster", func(t *testing.T) {
-		other := start(t, &fake{}, func(c *config) { c.Cluster = "b" })
-		ours := start(t, &fake{}, func(c *config) { c.Cluster = "a" })
+		other := start(t, &stub{}, func(c *config) { c.Cluster = "b" })
+		ours := start(t, &stub{}, func(c *config) { c.Cluster = "a" })
 		c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{other.Addr(), ours.Addr()}, Token: testToken, Cluster: "a"})
 		if err != nil {
 			t.Fatal(err)
@@ -262,7 +262,7 @@ func TestSeveralAddresses(t *testing.T) {
 		if _, err := c.CreateToken(t.Context(), admin.JoinTokenRequest{}); err != nil {
 			t.Errorf("the second address is a node of the cluster: %v", err)
 		}
-		if got := other.cfg.Backend.(*fake).count(); got != 0 {
+		if got := other.cfg.stub().count(); got != 0 {
 			t.Errorf("the other cluster got %d calls", got)
 		}
 	})

@@ -47,7 +47,7 @@ func (s *Server) writeExport(r *request, lines *eventLines) error {
 			WithHint("try again when one has ended")
 	}
 	defer s.exports.Give(r.who.holder(), 1)
-	return r.s.backend.ExportUser(r.Context(), user, func(line admin.ExportLine) error {
+	return r.service.ExportUser(r.Context(), user, func(line admin.ExportLine) error {
 		if err := lines.add(line); err != nil || line.Type != admin.ExportTypeUser {
 			return err
 		}

@@ -1,21 +1,23 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
-	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/api"
 )
 
-// FuzzRequest sends any request to the whole server. The answer is JSON of this API or the
-// backend's answer. Every argument that reaches the backend is valid.
+// FuzzRequest sends any request to the whole server and a real node. The answer is JSON of this API, and
+// no internal error. Every message that passes the server's checks is valid.
 func FuzzRequest(f *testing.F) {
 	f.Add("POST", "/v1/messages", []byte(`{"to":"bob","payload":"hi","ack":"client","timeout_ms":5,"id":"00000000000000ff.7"}`))
 	f.Add("POST", "/v1/messages", []byte(`{"to":"bob/x","payload_b64":"AP8="}`))
@@ -32,23 +34,27 @@ func FuzzRequest(f *testing.F) {
 	f.Add("GET", "/v1/routes/%73tats?tenant=t&consistency=local&all_nodes=1", []byte{})
 	f.Add("GET", "/v1/routes?limit=5&prefix=%ff&cursor=c&node=n", []byte("{}"))
 	f.Add("DELETE", "/v1/nodes/%2e%2e?force=", []byte(nil))
-	b := &fake{present: make([]admin.Presence, admin.MaxPresence)}
-	cfg := testConfig(b)
-	cfg.MaxPayload = 1 << 10
-	s, err := New(cfg)
-	if err != nil {
-		f.Fatal(err)
+	b := withService(f)
+	b.handlers = map[string]handler{"sendMessage": body(checkedSend)}
+	for _, id := range []string{"leaveCluster", "restartNode", "demoteNode"} { // the node has to stay
+		b.handlers[id] = forcible(func(*api.Service, context.Context, string, bool) (admin.Node, error) { return admin.Node{}, nil })
 	}
+	b.handlers["removeNode"] = b.handlers["leaveCluster"]
+	s := unopened(f, b, func(c *config) { c.MaxPayload = 1 << 10 })
 	f.Fuzz(func(t *testing.T, method, target string, body []byte) {
 		u, err := url.ParseRequestURI(target)
-		if err != nil || u.Host != "" || strings.Contains(u.Path, "/debug/") || strings.HasSuffix(u.EscapedPath(), "/watch") || u.EscapedPath() == "/v1/openapi.yaml" {
+		if err != nil || u.Host != "" {
 			return
 		}
-		req := httptest.NewRequest(http.MethodPost, "http://x/", strings.NewReader(string(body)))
+		if rt, _, _ := s.find(method, u.EscapedPath()); rt != nil && rt.stream != nil {
+			return // its answer is not one JSON value
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // a request may ask to wait
+		defer cancel()
+		req := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://x/", strings.NewReader(string(body)))
 		req.Method, req.URL, req.RequestURI = method, u, target
 		req.Header.Set("Authorization", "Bearer "+testToken)
 		w := httptest.NewRecorder()
-		before := b.count()
 		s.ServeHTTP(w, req)
 		if !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("%d %q", w.Code, w.Body)
@@ -61,51 +67,23 @@ func FuzzRequest(f *testing.F) {
 		if w.Code == http.StatusInternalServerError {
 			t.Fatalf("%s", w.Body)
 		}
-		if b.count() == before {
-			return
-		}
-		if isError {
-			t.Fatalf("the request was refused, but reached the backend: %s", w.Body)
-		}
-		name, args := b.last()
-		for _, arg := range args {
-			if err := checkArg(arg); err != nil {
-				t.Fatalf("%s got %+v: %v", name, arg, err)
-			}
-		}
 	})
 }
 
-// checkArg checks the promises that the server makes to a Backend.
-func checkArg(arg any) error {
-	switch v := arg.(type) {
-	case api.Message:
-		if v.Timeout <= 0 || v.Timeout > admin.MaxSendTimeout || v.ID.Instance == 0 || v.ID.Counter == 0 || len(v.Payload) > 1<<10 || v.Ack > wire.AckClient {
-			return errors.New("out of bounds")
-		}
-		if v.From != "" {
-			if err := (wire.ClientID{Tenant: v.To.Tenant, ID: v.From}).Validate(); err != nil {
-				return err
-			}
-		}
-		return v.To.Validate()
-	case api.RouteQuery:
-		if v.Consistency != admin.Linearizable && v.Consistency != admin.Local {
-			return errors.New("consistency")
-		}
-		return v.Client.Validate()
-	case admin.RouteListQuery:
-		if v.Limit < 1 || v.Limit > admin.MaxPage || len(v.Prefix) > wire.MaxClientID {
-			return errors.New("out of bounds")
-		}
-	case wire.ClientID:
-		return v.Validate()
-	case admin.SettingsChange:
-		if v == (admin.SettingsChange{}) {
-			return errors.New("empty")
-		}
+// checkedSend is sendMessage, but it answers an internal error if the service would get a message that breaks
+// the promises of api.Message.
+func checkedSend(r *request, q *admin.SendRequest) (admin.SendResult, error) {
+	m, err := checkMessage(r, q)
+	if err != nil {
+		return admin.SendResult{}, err
 	}
-	return nil
+	inBounds := m.Timeout > 0 && m.Timeout <= admin.MaxSendTimeout && len(m.Payload) <= r.s.cfg.MaxPayload && m.Ack <= wire.AckClient
+	named := m.ID.Instance != 0 && m.ID.Counter != 0
+	validFrom := m.From == "" || wire.ClientID{Tenant: m.To.Tenant, ID: m.From}.Validate() == nil
+	if !inBounds || !named || !validFrom || m.Kind == wire.ToClient && m.To.Validate() != nil {
+		return admin.SendResult{}, fmt.Errorf("the checks passed %+v", m)
+	}
+	return sendMessage(r, q)
 }
 
 // FuzzClientID: the encoding by Client and the router keep each valid id unchanged.
@@ -113,18 +91,14 @@ func FuzzClientID(f *testing.F) {
 	for _, id := range []string{"alice", "stats", ".", "..", "a/b", "%2F", "é", "a b+c", "#?&;"} {
 		f.Add(id)
 	}
-	b := &fake{route: admin.Route{Found: true}}
-	_, c := pair(f, b)
+	_, c := pair(f, withService(f))
 	f.Fuzz(func(t *testing.T, id string) {
 		client := wire.ClientID{ID: id}
 		if client.Validate() != nil {
 			return
 		}
-		if _, err := c.Route(t.Context(), client, admin.Local, false); err != nil {
-			t.Fatalf("%q: %v", id, err)
-		}
-		if _, args := b.last(); args[0].(api.RouteQuery).Client != client {
-			t.Fatalf("%q: the backend saw %+v", id, args)
+		if got, err := c.Route(t.Context(), client, admin.Local, false); err != nil || got.Client != id {
+			t.Fatalf("%q: %+v, %v", id, got, err)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 )
 
 func checkAccess(access string) error {
@@ -20,12 +21,12 @@ func checkAccess(access string) error {
 	return badRequest(`access is %.40q: want "members", "open" or "default"`, access)
 }
 
-func showGroup(r *request) (any, error) {
+func showGroup(r *request) (admin.GroupSettings, error) {
 	group, err := r.group(r.in)
 	if err != nil {
-		return nil, err
+		return admin.GroupSettings{}, err
 	}
-	settings, err := r.s.backend.Group(r.ctx, group)
+	settings, err := r.service.Group(r.ctx, group)
 	if err == nil {
 		tryRoom(r, group, &settings)
 	}
@@ -40,18 +41,18 @@ const roomWait = 2 * time.Second
 func tryRoom(r *request, group wire.Topic, to *admin.GroupSettings) {
 	ctx, cancel := context.WithTimeout(r.ctx, roomWait)
 	defer cancel()
-	_ = r.s.backend.AddRoom(ctx, group, to) // the answer shows the failure: it has no history
+	_ = r.service.AddRoom(ctx, group, to) // the answer shows the failure: it has no history
 }
 
-func listGroups(r *request) (any, error) {
+func listGroups(r *request) (admin.GroupPage, error) {
 	q, err := r.page()
 	all, errAll := r.flag("all")
 	if err := cmp.Or(err, errAll); err != nil {
-		return nil, err
+		return admin.GroupPage{}, err
 	}
-	page, err := r.s.backend.Groups(r.ctx, q)
+	page, err := r.service.Groups(r.ctx, q)
 	if err == nil && all {
-		err = r.s.backend.AddStoredGroups(r.ctx, q, &page)
+		err = r.service.AddStoredGroups(r.ctx, q, &page)
 	}
 	return page, err
 }
@@ -102,73 +103,69 @@ func looksLikeFilter(group string) bool {
 }
 
 // setGroup changes the access first, so that a group is private before its history opens.
-func setGroup(r *request, q *admin.GroupChange) (any, error) {
+func setGroup(r *request, q *admin.GroupChange) (admin.GroupSettings, error) {
 	group, errGroup := r.group(r.in)
 	err := cmp.Or(checkGroupChange(r, q), errGroup)
 	if err != nil {
-		return nil, err
+		return admin.GroupSettings{}, err
 	}
 	if setsRule(q) && looksLikeFilter(group.Name) {
-		return nil, badRequest("+ and # are not wildcards here, so a setting for %q would apply to no topic that it matches", group.Name).
+		return admin.GroupSettings{}, badRequest("+ and # are not wildcards here, so a setting for %q would apply to no topic that it matches", group.Name).
 			WithHint("set each topic by its name, or confine clients by their tokens' lists or an ACL file")
 	}
 	var settings admin.GroupSettings
 	if q.Access != "" || q.Announcements != nil {
-		settings, err = r.s.backend.SetGroup(r.ctx, group, *q)
+		settings, err = r.service.SetGroup(r.ctx, group, *q)
 	} else {
-		settings, err = r.s.backend.Group(r.ctx, group)
+		settings, err = r.service.Group(r.ctx, group)
 	}
 	if err != nil {
-		return nil, err
+		return admin.GroupSettings{}, err
 	}
 	if q.History == "" && q.Data == "" {
 		tryRoom(r, group, &settings)
 		return settings, nil
 	}
-	if err := r.s.backend.SetRoom(r.ctx, group, *q); err != nil {
-		return nil, err
+	if err := r.service.SetRoom(r.ctx, group, *q); err != nil {
+		return admin.GroupSettings{}, err
 	}
-	err = r.s.backend.AddRoom(r.ctx, group, &settings)
+	err = r.service.AddRoom(r.ctx, group, &settings)
 	return settings, err
 }
 
-func deleteGroup(r *request) (any, error) {
+func deleteGroup(r *request) (done, error) {
 	r.note("tenant", r.in)
 	group, err := r.group(r.in)
 	if err != nil {
-		return nil, err
+		return done{}, err
 	}
-	return done{}, r.s.backend.DeleteGroup(r.ctx, group)
+	return done{}, r.service.DeleteGroup(r.ctx, group)
 }
 
-// setListed turns a change of a group's muted users or writers into a handler.
-func setListed(set func(Backend, context.Context, wire.Topic, string, bool) error, listed bool) handler {
-	return ofUser(func(r *request, user wire.ClientID) (any, error) {
+// setListed turns a change of a group's members, muted users or writers into a handler.
+func setListed(set func(*api.Service, context.Context, wire.Topic, string, bool) error, listed bool) handler {
+	return ofUser(func(r *request, user wire.ClientID) (done, error) {
 		group, err := r.group(user.Tenant)
 		if err != nil {
-			return nil, err
+			return done{}, err
 		}
-		return done{}, set(r.s.backend, r.ctx, group, user.ID, listed)
+		return done{}, set(r.service, r.ctx, group, user.ID, listed)
 	})
 }
 
-func groupDefaults(r *request) (any, error) {
-	return r.s.backend.GroupDefaults(r.ctx)
-}
-
-func setGroupDefault(r *request, q *admin.GroupDefault) (any, error) {
+func setGroupDefault(r *request, q *admin.GroupDefault) (done, error) {
 	if q.Tenant == nil {
-		return nil, badRequest("tenant is missing").WithHint(`name a tenant, "" for the default tenant, or "*" for the whole cluster`)
+		return done{}, badRequest("tenant is missing").WithHint(`name a tenant, "" for the default tenant, or "*" for the whole cluster`)
 	}
 	r.note("tenant", *q.Tenant)
 	if *q.Tenant != admin.EveryTenant {
 		if err := checkTenant(*q.Tenant); err != nil {
-			return nil, err
+			return done{}, err
 		}
 	}
 	if err := checkAccess(q.Access); err != nil {
-		return nil, err
+		return done{}, err
 	}
 	r.note("access", q.Access)
-	return done{}, r.s.backend.SetGroupDefault(r.ctx, *q.Tenant, q.Access)
+	return done{}, r.service.SetGroupDefault(r.ctx, *q.Tenant, q.Access)
 }

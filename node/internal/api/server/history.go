@@ -7,17 +7,18 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 )
 
 // Handlers for stored conversations.
 
 // ofUser turns a call about the user in the path into a handler. The tenant is the one that the
 // caller means.
-func ofUser(f func(*request, wire.ClientID) (any, error)) handler {
-	return noBody(func(r *request) (any, error) {
+func ofUser[R any](f func(*request, wire.ClientID) (R, error)) handler {
+	return noBody(func(r *request) (none R, _ error) {
 		id, err := r.user()
 		if err != nil {
-			return nil, err
+			return none, err
 		}
 		return f(r, id)
 	})
@@ -45,15 +46,15 @@ func (r *request) conversation(user wire.ClientID) (c admin.ConversationRef, err
 	return admin.ConversationRef{Tenant: user.Tenant, User: user.ID, Kind: kind, With: r.params["with"]}, nil
 }
 
-func conversations(r *request, user wire.ClientID) (any, error) {
+func conversations(r *request, user wire.ClientID) (admin.ConversationList, error) {
 	since, err := r.number("since", 0, 0, math.MaxUint64)
 	if err != nil {
-		return nil, err
+		return admin.ConversationList{}, err
 	}
-	return r.s.backend.Conversations(r.ctx, user, since)
+	return r.service.Conversations(r.ctx, user, since)
 }
 
-func messages(r *request, user wire.ClientID) (any, error) {
+func messages(r *request, user wire.ClientID) (admin.MessagePage, error) {
 	c, err := r.conversation(user)
 	before, errBefore := r.number("before", 0, 0, math.MaxUint64)
 	after, errAfter := r.number("after", 0, 0, math.MaxUint64)
@@ -61,35 +62,25 @@ func messages(r *request, user wire.ClientID) (any, error) {
 	former, errFormer := r.flag("former")
 	limit, errLimit := r.limit()
 	if err := cmp.Or(err, errBefore, errAfter, errRefs, errFormer, errLimit); err != nil {
-		return nil, err
+		return admin.MessagePage{}, err
 	}
 	forward := r.q.Has("after")
 	if before != 0 && forward {
-		return nil, badRequest(`parameters "before" and "after" are both given`).WithHint("give one of them")
+		return admin.MessagePage{}, badRequest(`parameters "before" and "after" are both given`).WithHint("give one of them")
 	}
 	if former && (c.Kind != wire.ToGroup || refsOf != 0) {
-		return nil, badRequest(`parameter "former" is only for pages of a group`)
+		return admin.MessagePage{}, badRequest(`parameter "former" is only for pages of a group`)
 	}
-	return r.s.backend.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Forward: forward, RefsOf: refsOf, Former: former, Limit: limit})
+	return r.service.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Forward: forward, RefsOf: refsOf, Former: former, Limit: limit})
 }
 
 // ofMessage turns a change of the message in the path into a handler.
-func ofMessage(f func(Backend, context.Context, admin.ConversationRef, uint64) error) handler {
-	return ofStored(func(r *request, m storedMessage, _ *struct{}) (any, error) {
-		return done{}, f(r.s.backend, r.ctx, m.of, m.seq)
+func ofMessage(f func(*api.Service, context.Context, admin.ConversationRef, uint64) error) handler {
+	return ofStored(func(r *request, m storedMessage, _ *struct{}) (done, error) {
+		return done{}, f(r.service, r.ctx, m.of, m.seq)
 	})
 }
 
-func setMember(member bool) handler {
-	return ofUser(func(r *request, user wire.ClientID) (any, error) {
-		group, err := r.group(user.Tenant)
-		if err != nil {
-			return nil, err
-		}
-		return done{}, r.s.backend.SetMember(r.ctx, group, user.ID, member)
-	})
-}
-
-func forgetUser(r *request, user wire.ClientID) (any, error) {
-	return r.s.backend.ForgetUser(r.ctx, user)
+func forgetUser(r *request, user wire.ClientID) (admin.UserForgotten, error) {
+	return r.service.ForgetUser(r.ctx, user)
 }

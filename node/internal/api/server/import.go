@@ -11,34 +11,33 @@ import (
 )
 
 const (
-	importPath   = "/v1/import"
 	maxImportKey = 255
 	// importSkew is how far the clock of the other system may be ahead.
 	importSkew = time.Hour
 )
 
 // importMessages checks all messages before it stores any.
-func importMessages(r *request, q *admin.ImportRequest) (any, error) {
+func importMessages(r *request, q *admin.ImportRequest) (admin.ImportResult, error) {
 	r.note("messages", len(q.Messages))
 	if len(q.Messages) == 0 || len(q.Messages) > admin.MaxImport {
-		return nil, badRequest(`field "messages" has %d entries: want 1 to %d`, len(q.Messages), admin.MaxImport)
+		return admin.ImportResult{}, badRequest(`field "messages" has %d entries: want 1 to %d`, len(q.Messages), admin.MaxImport)
 	}
 	all := make([]api.Imported, len(q.Messages))
 	for i := range q.Messages {
 		m := &q.Messages[i]
 		if err := checkImported(m); err != nil {
-			return nil, badRequest("messages[%d]: %v", i, err)
+			return admin.ImportResult{}, badRequest("messages[%d]: %v", i, err)
 		}
 		text, err := payload(m.Payload, m.PayloadB64, min(r.s.cfg.MaxPayload, wire.MaxPayload))
 		if e, wrong := errors.AsType[*admin.Error](err); wrong {
 			e.Text = fmt.Sprintf("messages[%d]: %s", i, e.Text)
 		}
 		if err != nil {
-			return nil, err
+			return admin.ImportResult{}, err
 		}
 		all[i] = api.Imported{Key: m.Key, From: m.From, Kind: m.Kind, To: m.To, Time: m.Time, Payload: text}
 	}
-	return r.s.backend.Import(r.ctx, r.in, all)
+	return r.service.Import(r.ctx, r.in, all)
 }
 
 func checkImported(m *admin.ImportedMessage) error {

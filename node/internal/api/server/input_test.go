@@ -9,10 +9,9 @@ import (
 )
 
 // TestBadInput: each wrong request is refused with the name of the wrong part, and never reaches
-// the backend.
+// the service.
 func TestBadInput(t *testing.T) {
-	b := &fake{}
-	s := start(t, b, func(c *config) { c.MaxPayload = 64 })
+	s := start(t, withoutService(), func(c *config) { c.MaxPayload = 64 })
 	long := strings.Repeat("x", 300)
 	for _, tt := range []struct {
 		method, path, body string
@@ -140,6 +139,38 @@ func TestBadInput(t *testing.T) {
 		{"POST", "/v1/nodes/n1/drain", `{"cancel":"yes"}`, 400, `field "cancel": want true or false, not text`},
 		{"POST", "/v1/nodes/n1/leave", `{"now":true}`, 400, `no fields are known here`},
 		{"DELETE", "/v1/nodes/n1?force=please", ``, 400, `parameter "force"`},
+		{"POST", "/v1/api-keys", `{"scopes":[]}`, 400, `no scope is given`},
+		{"POST", "/v1/api-keys", `{"scopes":["root"]}`, 400, `scope "root" is not known`},
+		{"POST", "/v1/api-keys", `{"scopes":["admin"],"tenant":"acme"}`, 400, `cannot be bound to a tenant`},
+		{"POST", "/v1/api-keys", `{"scopes":["send","metrics"],"tenant":"acme"}`, 400, `the scope metrics is for the whole cluster`},
+		{"POST", "/v1/api-keys", `{"scopes":["send"],"ttl_seconds":4000000000}`, 400, `ttl_seconds`},
+		{"POST", "/v1/cluster/rebalance", `{"rate":100001}`, 400, `rate`},
+		// Clients.
+		{"GET", "/v1/assign", ``, 400, `"client" is missing`},
+		{"GET", "/v1/assign?client=a*", ``, 400, `client`},
+		{"GET", "/v1/assign?client=a&transport=udp", ``, 400, `want tcp or ws`},
+		{"POST", "/v1/presence", `{}`, 400, `names 0 clients`},
+		{"POST", "/v1/presence", `{"clients":["a","a"]}`, 400, `twice`},
+		{"POST", "/v1/presence", `{"clients":[""]}`, 400, `clients`},
+		{"POST", "/v1/messages/many", `{"to":[],"payload":"x"}`, 400, `names 0 clients`},
+		{"POST", "/v1/messages/many", `{"to":["a"]}`, 400, `"payload" is missing`},
+		// Groups.
+		{"PUT", "/v1/groups/g", `{}`, 400, `access`},
+		{"PUT", "/v1/groups/g", `{"access":"private"}`, 400, `members`},
+		{"PUT", "/v1/groups/g?tenant=acme", `{"access":"open"}`, 400, `in the JSON body`},
+		{"PUT", "/v1/group-defaults?tenant=acme", `{"access":"open"}`, 400, `in the JSON body`},
+		{"PUT", "/v1/groups/g/muted/bob", `{"tenant":"acme"}`, 400, `the query takes tenant`},
+		{"PUT", "/v1/groups/a*", `{"access":"open"}`, 400, `group`},
+		{"PUT", "/v1/groups/g/muted/bob%2Fphone", ``, 400, `device`},
+		{"PUT", "/v1/group-defaults", `{"access":"members"}`, 400, `tenant`},
+		{"PUT", "/v1/group-defaults", `{"tenant":"*"}`, 400, `access`},
+		// A missing field of a quota must not pass for "every tenant" or "no limit".
+		{"PUT", "/v1/store/quotas", `{"max_bytes":"1"}`, 400, `tenant is missing`},
+		{"PUT", "/v1/store/quotas", `{"tenant":"acme"}`, 400, `max_bytes is missing`},
+		{"PUT", "/v1/store/quotas", `{"tenant":"a/b","max_bytes":"1"}`, 400, `tenant`},
+		{"PUT", "/v1/store/quotas", `{"tenant":"a","max_bytes":"-1"}`, 400, `max_bytes`},
+		{"PUT", "/v1/store/quotas?tenant=acme", `{}`, 400, `in the JSON body`},
+		{"DELETE", "/v1/store/quotas", ``, 400, `tenant is missing`},
 		// Paths and methods.
 		{"GET", "/console", ``, 404, `no endpoint /console`},
 		{"GET", "/v1", ``, 404, `no endpoint`},
@@ -162,14 +193,10 @@ func TestBadInput(t *testing.T) {
 			t.Errorf("%s %.80s %.80s:\n got %d %q %q\nwant %d %q", tt.method, tt.path, tt.body, code, e.Error.Message, e.Error.Hint, tt.code, tt.want)
 		}
 	}
-	if n := b.count(); n != 0 {
-		name, args := b.last()
-		t.Errorf("%d bad requests reached the backend, the last was %s %v", n, name, args)
-	}
 }
 
 func TestNoKeyIsNoEmptyKey(t *testing.T) {
-	s, _ := pair(t, filled(&fake{}))
+	s, _ := pair(t, withService(t))
 	for _, body := range []string{`{"to":"key","payload":"key"}`, `{"to":"a","payload":{"key":""}}`, `{"to":"a","payload":"","key":null}`} {
 		if code, out, _ := raw(t, s, "POST", "/v1/messages", body); code != 200 {
 			t.Errorf("%s: %d %s", body, code, out)

@@ -16,10 +16,10 @@ import (
 )
 
 // revocable is a server with one API key of every scope. The test can revoke the key.
-func revocable(t *testing.T, b Backend) (s *Server, revoked *atomic.Bool) {
+func revocable(t *testing.T, b *stub) (s *Server, revoked *atomic.Bool) {
 	revoked = new(atomic.Bool)
 	return start(t, b, func(c *config) {
-		c.fake().checkKey = func(key string) (api.Key, bool) {
+		c.stub().checkKey = func(key string) (api.Key, bool) {
 			return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, key == admin.KeyPrefix+"x" && !revoked.Load()
 		}
 	}), revoked
@@ -30,7 +30,7 @@ func revocable(t *testing.T, b Backend) (s *Server, revoked *atomic.Bool) {
 func TestStreamEndsWithItsKey(t *testing.T) {
 	for name, busy := range map[string]bool{"quiet": false, "busy": true} {
 		t.Run(name, func(t *testing.T) {
-			b := &fake{}
+			b := &stub{}
 			b.watch = func(ctx context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 				if err := emit(admin.RouteEvent{Event: admin.EventResync}); err != nil {
 					return err
@@ -78,7 +78,7 @@ func TestStreamEndsWithItsKey(t *testing.T) {
 		})
 	}
 	t.Run("client", func(t *testing.T) {
-		b := &fake{}
+		b := &stub{}
 		b.watch = func(ctx context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 			_ = emit(admin.RouteEvent{Event: admin.EventResync})
 			<-ctx.Done()
@@ -97,8 +97,8 @@ func TestStreamEndsWithItsKey(t *testing.T) {
 	})
 	t.Run("profile", func(t *testing.T) {
 		var looks atomic.Int32
-		s := start(t, &fake{}, func(c *config) { // the key is revoked after the first check
-			c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, looks.Add(1) == 1 }
+		s := start(t, &stub{}, func(c *config) { // the key is revoked after the first check
+			c.stub().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, looks.Add(1) == 1 }
 		})
 		done := make(chan struct{})
 		go func() {
@@ -119,9 +119,9 @@ func TestStreamEndsWithItsKey(t *testing.T) {
 func TestKeyCatchUp(t *testing.T) {
 	var known atomic.Bool
 	var asked atomic.Int32
-	s := start(t, &fake{}, func(c *config) {
-		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, known.Load() }
-		c.fake().catchUp = func(_ context.Context, key string) error {
+	s := start(t, &stub{}, func(c *config) {
+		c.stub().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeAdmin}, known.Load() }
+		c.stub().catchUp = func(_ context.Context, key string) error {
 			asked.Add(1)
 			known.Store(key == admin.KeyPrefix+"new")
 			if key == admin.KeyPrefix+"alone" {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestWaitingNodeOnlyReportsItsState(t *testing.T) {
-	b := &fake{levelErr: admin.Errorf(admin.StatusUnavailable, "this node waits for feature level 15")}
+	b := &stub{levelErr: admin.Errorf(admin.StatusUnavailable, "this node waits for feature level 15")}
 	s := start(t, b, nil)
 	for _, path := range []string{"/healthz", "/v1/version", "/v1/cluster", "/v1/nodes"} {
 		if code, body, _ := raw(t, s, http.MethodGet, path, ""); code != http.StatusOK {
@@ -26,6 +26,6 @@ func TestWaitingNodeOnlyReportsItsState(t *testing.T) {
 		}
 	}
 	if b.count() != reported {
-		t.Error("a refused call has reached the backend")
+		t.Error("a refused call has reached the service")
 	}
 }

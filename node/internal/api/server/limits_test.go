@@ -15,17 +15,17 @@ import (
 )
 
 // TestCallsInFlight: a server takes as many calls as the manual says from operators, and as many
-// again from back ends. The back end holds each call until the test ends, so no time-out frees a place.
+// again from back ends. The stub holds each call until the test ends, so no time-out frees a place.
 func TestCallsInFlight(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
-	b := &fake{onSend: func(context.Context, api.Message) (admin.SendResult, error) {
+	b := &stub{onCall: func(context.Context) error {
 		entered <- struct{}{}
 		<-release
-		return admin.SendResult{}, nil
+		return nil
 	}}
 	s := start(t, b, func(c *config) {
 		c.HeaderTimeout = patience
-		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
+		c.stub().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "k", Scopes: wire.ScopeSend}, true }
 	})
 	manual, err := os.ReadFile("../../../../docs/reference/limits.md")
 	row := fmt.Sprintf("| calls in flight at a node | %d of operators, and as many of back ends |", s.cfg.MaxCalls)
@@ -37,7 +37,7 @@ func TestCallsInFlight(t *testing.T) {
 	defer calls.Wait()
 	defer close(release)
 	for _, token := range []string{testToken, admin.KeyPrefix + "x"} {
-		// send returns the status of a call, or 0 once the back end holds it.
+		// send returns the status of a call, or 0 once the stub holds it.
 		send := func() int {
 			answered := make(chan int, 1)
 			calls.Go(func() {

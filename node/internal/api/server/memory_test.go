@@ -31,7 +31,7 @@ func useUp(t *testing.T, b *quota.Budget, size int) (release func()) {
 }
 
 func TestLargeCallsWaitForRoom(t *testing.T) {
-	s := start(t, filled(&fake{}), func(c *config) { c.RoomWait = time.Millisecond })
+	s := start(t, filled(&stub{}), func(c *config) { c.RoomWait = time.Millisecond })
 	send := func(size int) string { return `{"to":"a","payload":"` + strings.Repeat("x", size) + `"}` }
 	for _, c := range []struct {
 		method, path, body string
@@ -58,9 +58,9 @@ func TestLargeCallsWaitForRoom(t *testing.T) {
 
 // TestSlowTenantLeavesRoom lets the keys of one tenant hold all that they can get at a node.
 func TestSlowTenantLeavesRoom(t *testing.T) {
-	s := start(t, filled(&fake{}), func(c *config) {
+	s := start(t, filled(&stub{}), func(c *config) {
 		c.RoomWait = time.Millisecond
-		c.fake().checkKey = func(token string) (api.Key, bool) {
+		c.stub().checkKey = func(token string) (api.Key, bool) {
 			tenant := strings.TrimPrefix(token, admin.KeyPrefix)
 			return api.Key{ID: tenant, Scopes: wire.ScopeSend | wire.ScopeHistory, Tenant: tenant, OneTenant: true}, true
 		}

@@ -39,9 +39,9 @@ func TestNullIsAnAbsentField(t *testing.T) {
 			}
 		}
 	}
-	for _, e := range endpoints {
-		if e.in != nil {
-			check(reflect.TypeOf(e.in))
+	for _, rt := range table() {
+		if rt.in != nil {
+			check(rt.in)
 		}
 	}
 	slices.Sort(keepNull)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"go/ast"
 	"go/parser"
@@ -20,6 +21,12 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
+
+// generator makes schemas of Go types, with their comments as descriptions.
+type generator struct {
+	schemas  map[string]any
+	comments map[string]string // "Type" and "Type.Field"
+}
 
 func readComments(t *testing.T) map[string]string {
 	out := map[string]string{}
@@ -193,85 +200,88 @@ func scopeOf(rt *route) string {
 	return rt.scope.String()
 }
 
+func statusesOf(rt *route) []int {
+	if rt.statuses == nil {
+		return serviceStatuses
+	}
+	return rt.statuses
+}
+
+// operation describes a route.
+func (g *generator) operation(rt *route) map[string]any {
+	op := map[string]any{"operationId": rt.id, "summary": rt.summary, "x-scope": scopeOf(rt)}
+	if rt.open {
+		op["security"] = []any{}
+	}
+	if params := parameters(rt); params != nil {
+		op["parameters"] = params
+	}
+	if rt.in != nil {
+		_, example := sampleRequest(rt)
+		required := append([]string{}, strings.Fields(rt.required)...) // nil would stand for the fields of a result
+		op["requestBody"] = map[string]any{"required": example != "", "content": jsonContent(g.schema(rt.in, required))}
+	}
+	if rt.takesFile {
+		op["requestBody"] = map[string]any{"required": true, "content": map[string]any{octetStream: map[string]any{"schema": textOrBytes(octetStream)}}}
+	}
+	responses := map[string]any{}
+	for _, code := range statusesOf(rt) {
+		responses[strconv.Itoa(code)] = g.response(rt, code)
+	}
+	op["responses"] = responses
+	return op
+}
+
+func parameters(rt *route) (params []any) {
+	for _, p := range rt.parts {
+		if strings.HasPrefix(p, "{") {
+			params = append(params, map[string]any{"name": strings.Trim(p, "{}"), "in": "path", "required": true, "schema": map[string]any{"type": "string"}})
+		}
+	}
+	for i, q := range strings.Fields(rt.query) {
+		_, typ, _ := strings.Cut(q, ":")
+		p := map[string]any{"name": rt.queryNames[i], "in": "query", "schema": map[string]any{"type": cmp.Or(typ, "string")}}
+		if strings.HasPrefix(q, "!") {
+			p["required"] = true
+		}
+		params = append(params, p)
+	}
+	return params
+}
+
+func (g *generator) response(rt *route, code int) map[string]any {
+	switch {
+	case code == 200 && rt.stream != nil:
+		body := map[string]any{"schema": textOrBytes(rt.contentType)}
+		if rt.out != nil {
+			body["x-itemSchema"] = g.schema(rt.out, nil) // OpenAPI 3.1 has no word for a stream's lines
+		}
+		return map[string]any{"description": "OK", "content": map[string]any{rt.contentType: body}}
+	case code == 200, rt.open:
+		return map[string]any{"description": http.StatusText(code), "content": jsonContent(g.schema(rt.out, nil))}
+	case code == rt.resultStatus:
+		either := []any{g.schema(rt.out, nil), g.schema(reflect.TypeFor[admin.ErrorBody](), nil)}
+		return map[string]any{"description": http.StatusText(code), "content": jsonContent(map[string]any{"oneOf": either})}
+	}
+	return map[string]any{"$ref": "#/components/responses/" + statusWords[code]}
+}
+
 // generate writes openapi.yaml.
-func generate(t *testing.T, s *Server) []byte {
+func generate(t *testing.T) []byte {
 	g := &generator{schemas: map[string]any{}, comments: readComments(t)}
 	responses := map[string]any{}
 	for code, word := range statusWords {
 		responses[word] = map[string]any{"description": http.StatusText(code), "content": jsonContent(g.schema(reflect.TypeFor[admin.ErrorBody](), nil))}
 	}
 	paths := map[string]any{}
-	for i := range s.routes {
-		rt := &s.routes[i]
-		if undescribed(rt) {
+	for _, rt := range table() {
+		if rt.id == "" {
 			continue
 		}
-		e, ok := endpoints[rt.method+" "+rt.path]
-		if !ok {
-			t.Fatalf("%s %s is not in the table of this test", rt.method, rt.path)
+		if paths[rt.path] == nil {
+			paths[rt.path] = map[string]any{}
 		}
-		op := map[string]any{"summary": e.summary, "x-scope": scopeOf(rt)}
-		if op["operationId"], ok = operationIDs[rt.method+" "+rt.path]; !ok {
-			t.Fatalf("%s %s needs a name in operationIDs", rt.method, rt.path)
-		}
-		if rt.open {
-			op["security"] = []any{}
-		}
-		var params []any
-		for _, p := range rt.parts {
-			if strings.HasPrefix(p, "{") {
-				params = append(params, map[string]any{"name": strings.Trim(p, "{}"), "in": "path", "required": true, "schema": map[string]any{"type": "string"}})
-			}
-		}
-		for _, q := range e.query {
-			name, typ, found := strings.Cut(strings.TrimPrefix(q, "!"), ":")
-			if !found {
-				typ = "string"
-			}
-			p := map[string]any{"name": name, "in": "query", "schema": map[string]any{"type": typ}}
-			if strings.HasPrefix(q, "!") {
-				p["required"] = true
-			}
-			params = append(params, p)
-		}
-		if params != nil {
-			op["parameters"] = params
-		}
-		if e.in != nil {
-			required := e.required
-			if required == nil {
-				required = []string{}
-			}
-			op["requestBody"] = map[string]any{"required": e.example != "", "content": jsonContent(g.schema(reflect.TypeOf(e.in), required))}
-		}
-		if e.upload {
-			op["requestBody"] = map[string]any{"required": true, "content": map[string]any{octetStream: map[string]any{"schema": textOrBytes(octetStream)}}}
-		}
-		rs := map[string]any{}
-		for _, code := range e.codes() {
-			switch {
-			case code == 200 && e.content != "":
-				body := map[string]any{"schema": textOrBytes(e.content)}
-				if e.line != nil {
-					body["x-itemSchema"] = g.schema(reflect.TypeOf(e.line), nil) // OpenAPI 3.1 has no word for a stream's lines
-				}
-				rs["200"] = map[string]any{"description": "OK", "content": map[string]any{e.content: body}}
-			case code == 200, rt.open:
-				rs[strconv.Itoa(code)] = map[string]any{"description": http.StatusText(code), "content": jsonContent(g.schema(reflect.TypeOf(e.out), nil))}
-			case code == e.once:
-				either := []any{g.schema(reflect.TypeOf(e.out), nil), g.schema(reflect.TypeFor[admin.ErrorBody](), nil)}
-				rs[strconv.Itoa(code)] = map[string]any{"description": http.StatusText(code), "content": jsonContent(map[string]any{"oneOf": either})}
-			default:
-				rs[strconv.Itoa(code)] = map[string]any{"$ref": "#/components/responses/" + statusWords[code]}
-			}
-		}
-		op["responses"] = rs
-		item, _ := paths[rt.path].(map[string]any)
-		if item == nil {
-			item = map[string]any{}
-			paths[rt.path] = item
-		}
-		item[strings.ToLower(rt.method)] = op
+		object(paths[rt.path])[strings.ToLower(rt.method)] = g.operation(&rt)
 	}
 	doc := map[string]any{
 		"openapi": "3.1.0",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"flag"
 	"os"
 	"regexp"
 	"slices"
@@ -12,13 +13,15 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
 
 	"imroute/node/admin"
 	"imroute/node/internal/api"
+	"imroute/testdata/kit/wait"
 )
 
 const openAPIFile = "../../../admin/openapi.yaml"
+
+var updateOpenAPI = flag.Bool("update-openapi", false, "write openapi.yaml anew from the routes")
 
 var knownHint = regexp.MustCompile(`known are ([^"]*)"`)
 
@@ -31,273 +34,250 @@ func hinted(body string) (names []string) {
 	return names
 }
 
-// TestOpenAPI compares openapi.yaml with the handlers, in both directions. It compares routes,
-// methods, scopes, parameters, fields with their types, answers and statuses.
-//
-// A handler lists its parameters and fields when it gets an unknown one.
+// TestOpenAPI compares openapi.yaml with the routes' declarations.
 func TestOpenAPI(t *testing.T) {
-	b := filled(&fake{})
-	b.watch = func(_ context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
-		return emit(admin.RouteEvent{Event: admin.EventResync})
-	}
-	const operator = "Bearer 0123456789abcdef"
-	s := start(t, b, func(c *config) {
-		c.fake().adminToken = strings.TrimPrefix(operator, "Bearer ")
-		c.fake().checkKey = func(string) (api.Key, bool) { return api.Key{ID: "none", Scopes: 1 << 30}, true }
-	})
+	generated := generate(t)
 	if *updateOpenAPI {
-		if err := os.WriteFile(openAPIFile, generate(t, s), 0o644); err != nil {
+		if err := os.WriteFile(openAPIFile, generated, 0o644); err != nil {
 			t.Fatal(err)
 		}
 		t.Skip("openapi.yaml is written; run again without the flag")
 	}
-	code, served, head := raw(t, s, "GET", "/v1/openapi.yaml", "", "Authorization", operator)
+	code, served, head := raw(t, start(t, &stub{}, nil), "GET", "/v1/openapi.yaml", "")
 	onDisk, err := os.ReadFile(openAPIFile)
 	if err != nil || code != 200 || served != string(onDisk) || head.Get("Content-Type") != "application/yaml" {
 		t.Fatalf("served: %d %v %v", code, head, err)
 	}
-	if again := generate(t, s); !bytes.Equal(again, onDisk) {
-		t.Errorf("the types have changed: go test ./node/internal/api/server -run TestOpenAPI -update-openapi\n%s", cmp.Diff(string(onDisk), string(again)))
-	}
-	var d document
-	if err := yaml.Unmarshal(onDisk, &d.root); err != nil {
-		t.Fatal(err)
-	}
-	if d.root["openapi"] != "3.1.0" {
-		t.Errorf("openapi: %v", d.root["openapi"])
-	}
-	described := map[string]bool{}
-	for path, item := range d.root["paths"].(map[string]any) {
-		for method := range item.(map[string]any) {
-			described[strings.ToUpper(method)+" "+path] = true
-		}
-	}
-	for i := range s.routes {
-		rt := &s.routes[i]
-		if undescribed(rt) {
-			continue
-		}
-		name := rt.method + " " + rt.path
-		if !described[name] {
-			t.Errorf("%s is not described", name)
-			continue
-		}
-		delete(described, name)
-		op := d.root["paths"].(map[string]any)[rt.path].(map[string]any)[strings.ToLower(rt.method)].(map[string]any)
-		t.Run(strings.ReplaceAll(name, "/", "_"), func(t *testing.T) { d.checkRoute(t, s, b, rt, op, operator) })
-	}
-	for name := range described {
-		t.Errorf("%s is described and does not exist", name)
+	if !bytes.Equal(generated, onDisk) {
+		t.Errorf("the routes or their types have changed: go test ./node/internal/api/server -run 'TestOpenAPI$' -update-openapi\n%s",
+			cmp.Diff(string(onDisk), string(generated)))
 	}
 }
 
-func (d *document) checkRoute(t *testing.T, s *Server, b *fake, rt *route, op map[string]any, operator string) {
-	e := endpoints[rt.method+" "+rt.path]
-	path := strings.NewReplacer("{node}", "n1", "{id}", "x", "{client}", "bob", "{group}", "g", "{user}", "bob", "{kind}", "group", "{with}", "g", "{seq}", "1", "{topic}", "a", "{key}", "k").Replace(rt.path)
-	if op["x-scope"] != scopeOf(rt) {
-		t.Errorf("x-scope is %v, want %s", op["x-scope"], scopeOf(rt))
+// TestRoutesAreDeclaredInFull also finds a route that an earlier one hides.
+func TestRoutesAreDeclaredInFull(t *testing.T) {
+	s := unopened(t, withoutService(), nil)
+	for i := range s.routes {
+		rt := &s.routes[i]
+		// Go's own endpoints are for people with Go's tools, and the console's files for browsers.
+		exempt := strings.HasPrefix(rt.path, "/debug/") || rt.path == "/" || strings.HasPrefix(rt.path, "/console/")
+		if !exempt && (rt.id == "" || rt.summary == "") {
+			t.Errorf("%s needs an id and a summary", rt.endpoint)
+		}
+		if found, _, _ := s.find(rt.method, samplePath(rt)); found != rt {
+			t.Errorf("no request reaches %s", rt.endpoint)
+		}
 	}
-	ask := func(query, body string) (int, string) {
-		if query != "" {
-			query = "?" + query
+}
+
+// operation calls one route, and compares the answers with openapi.yaml.
+type operation struct {
+	*testing.T
+	d        *document
+	s        *Server
+	rt       *route
+	spec     map[string]any
+	answered map[string]bool // statuses
+}
+
+func eachOperation(t *testing.T, s *Server, test func(*operation)) {
+	d := parseOpenAPI(t)
+	specs := d.operations("paths")
+	for i := range s.routes {
+		if rt := &s.routes[i]; rt.id != "" {
+			t.Run(rt.id, func(t *testing.T) {
+				if specs[rt.endpoint] == nil {
+					t.Fatal("it is not in openapi.yaml: see TestOpenAPI")
+				}
+				test(&operation{T: t, d: d, s: s, rt: rt, spec: specs[rt.endpoint], answered: map[string]bool{}})
+			})
 		}
-		code, out, _ := raw(t, s, rt.method, path+query, body, "Authorization", operator)
-		return code, out
 	}
-	produced := map[string]bool{}
-	check := func(code int, body string) {
-		t.Helper()
-		key := strconv.Itoa(code)
-		produced[key] = true
-		resp := d.at(op["responses"].(map[string]any)[key])
-		if resp == nil {
-			t.Errorf("answers %s %s, which is not described", key, body)
-			return
-		}
-		content, _ := resp["content"].(map[string]any)["application/json"].(map[string]any)
-		if content == nil {
-			return // not JSON
-		}
-		dec := json.NewDecoder(strings.NewReader(body))
+}
+
+// ask fails the test if the answer is not as described.
+func (o *operation) ask(query, body string, header ...string) (int, string) {
+	o.Helper()
+	code, answer, _ := raw(o, o.s, o.rt.method, samplePath(o.rt)+query, body, header...)
+	status := strconv.Itoa(code)
+	o.answered[status] = true
+	response := o.d.at(object(o.spec["responses"])[status])
+	if response == nil {
+		o.Errorf("answers %s %s, which is not described", status, answer)
+	}
+	if content := object(object(response["content"])["application/json"]); content != nil {
+		dec := json.NewDecoder(strings.NewReader(answer))
 		dec.UseNumber()
 		var v any
 		if err := dec.Decode(&v); err != nil {
-			t.Errorf("%s: %v in %s", key, err, body)
-		} else if err := d.validate(content["schema"], v, "answer"); err != nil {
-			t.Errorf("%s: %v in %s", key, err, body)
+			o.Errorf("%s: %v in %s", status, err, answer)
+		} else if err := o.d.validate(content["schema"], v, "answer"); err != nil {
+			o.Errorf("%s: %v in %s", status, err, answer)
 		}
 	}
-
-	// Parameters.
-	var wantQuery, wantPath []string
-	params, _ := op["parameters"].([]any)
-	for _, p := range params {
-		p := p.(map[string]any)
-		name := p["name"].(string)
-		if p["in"] == "path" {
-			wantPath = append(wantPath, "{"+name+"}")
-			continue
-		}
-		wantQuery = append(wantQuery, name)
-		if p["required"] == true {
-			if code, body := ask("", e.example); code != 400 || !strings.Contains(body, name) {
-				t.Errorf("without %s: %d %s", name, code, body)
-			}
-		}
-		if typ := d.at(p["schema"])["type"]; typ != "string" {
-			if code, body := ask(name+"=bad", e.example); code != 400 || !strings.Contains(body, name) {
-				t.Errorf("%s is described as %v, and %s=bad gives %d %s", name, typ, name, code, body)
-			}
-		}
-	}
-	slices.Sort(wantQuery)
-	var isPath []string
-	for _, part := range rt.parts {
-		if strings.HasPrefix(part, "{") {
-			isPath = append(isPath, part)
-		}
-	}
-	if diff := cmp.Diff(isPath, wantPath); diff != "" {
-		t.Errorf("parameters in the path:\n%s", diff)
-	}
-	if !rt.open && rt.path != "/metrics" {
-		code, body := ask("surely_unknown=1", e.example)
-		check(code, body)
-		if diff := cmp.Diff(hinted(body), wantQuery); code != 400 || diff != "" {
-			t.Errorf("parameters: %d %s\n%s", code, body, diff)
-		}
-	}
-
-	// Fields of the body.
-	if rt.method != "GET" && !e.upload {
-		code, body := ask("", `{"surely_unknown":1}`)
-		check(code, body)
-		var props map[string]any
-		var required []any
-		if rb, ok := op["requestBody"].(map[string]any); ok {
-			schema := d.at(rb["content"].(map[string]any)["application/json"].(map[string]any)["schema"])
-			props, _ = schema["properties"].(map[string]any)
-			required, _ = schema["required"].([]any)
-		}
-		var names []string
-		for name, p := range props {
-			names = append(names, name)
-			if kind := d.at(p)["type"]; name == "payload" || kind == "object" || kind == nil {
-				continue // it takes an object
-			}
-			words := map[string]string{"string": "text", "boolean": "true or false", "integer": "a whole number", "array": "a list"}
-			want := words[d.at(p)["type"].(string)]
-			if d.at(p)["pattern"] == "^[0-9]+$" { // too large for a JSON number
-				want = "a whole number in quotes"
-			}
-			if code, body := ask("", `{"`+name+`":{}}`); code != 400 || !strings.Contains(body, `field \"`+name) || !strings.Contains(body, "want "+want) {
-				t.Errorf("field %s is described as %v, and an object gives %d %s", name, d.at(p)["type"], code, body)
-			}
-		}
-		slices.Sort(names)
-		if diff := cmp.Diff(hinted(body), names); code != 400 || diff != "" {
-			t.Errorf("fields: %d %s\n%s", code, body, diff)
-		}
-		for _, name := range required {
-			var m map[string]any
-			if err := json.Unmarshal([]byte(e.example), &m); err != nil || m[name.(string)] == nil {
-				t.Fatalf("the example lacks %s: %v", name, err)
-			}
-			delete(m, name.(string))
-			less, err := json.Marshal(m)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if code, body := ask("", string(less)); code != 400 || !strings.Contains(body, name.(string)) {
-				t.Errorf("without %s: %d %s", name, code, body)
-			}
-		}
-	}
-
-	// Answers.
-	if e.chat {
-		return
-	}
-	code, body := ask(e.with, e.example)
-	if code != 200 {
-		t.Errorf("the example gives %d %s", code, body)
-	}
-	switch rt.path {
-	default:
-		check(code, body)
-	case "/v1/trace":
-		check(code, body)
-		b.err = &admin.Error{Status: admin.StatusUnavailable}
-		check(ask(e.with, ""))
-		b.err = nil
-	case "/v1/routes/watch":
-		produced["200"] = true
-		b.watch = func(context.Context, admin.WatchQuery, func(admin.RouteEvent) error) error { return nil }
-		check(ask("", ""))
-	}
-	if rt.path == "/readyz" {
-		was := b.ready.Ready
-		b.ready.Ready = false
-		check(ask("", ""))
-		b.ready.Ready = was
-	}
-	if e.once != 0 {
-		was := b.route
-		b.route.Found, b.route.Devices = false, nil
-		check(ask("", ""))
-		b.route = was
-	}
-	if rt.open {
-		d.sameStatuses(t, op, produced)
-		return
-	}
-	code, body, _ = raw(t, s, rt.method, path, "")
-	check(code, body)
-	if rt.scope != anyScope {
-		code, body, _ = raw(t, s, rt.method, path, "", "Authorization", "Bearer "+admin.KeyPrefix+"x")
-		check(code, body)
-	} else {
-		produced["403"] = true // the request of a foreign web page, in development mode
-	}
-	if rt.stream == nil {
-		// The body is one byte over the limit, so the server reads all of it. Unread bytes could
-		// reset the connection before the answer arrives.
-		check(ask(e.with, `{"x":"`+strings.Repeat("x", int(rt.bodyLimit(s.cfg.MaxPayload))+1-len(`{"x":""}`))+`"}`))
-		s.calls.TryTake(anOperator, s.cfg.MaxCalls)
-		check(ask(e.with, e.example))
-		s.calls.Give(anOperator, s.cfg.MaxCalls)
-	} else if rt.path == "/v1/routes/watch" || rt.path == "/v1/trace" {
-		s.watches.TryTake(anOperator, s.cfg.MaxWatches)
-		check(ask(e.with, ""))
-		s.watches.Give(anOperator, s.cfg.MaxWatches)
-	}
-	if e.statuses == nil {
-		for _, status := range []admin.Status{
-			admin.StatusBadRequest, admin.StatusUnauthorized, admin.StatusForbidden, admin.StatusNotFound, admin.StatusConflict, admin.StatusTooLarge,
-			admin.StatusOverloaded, admin.StatusInternal, admin.StatusUnavailable, admin.StatusTimeout,
-		} {
-			b.mu.Lock()
-			b.err = admin.Errorf(status, "for a test")
-			b.mu.Unlock()
-			check(ask(e.with, e.example))
-		}
-		if e.gone {
-			b.mu.Lock()
-			b.err = admin.Errorf(admin.StatusPositionVoid, "for a test")
-			b.mu.Unlock()
-			check(ask(e.with, e.example))
-		}
-		b.mu.Lock()
-		b.err = nil
-		b.mu.Unlock()
-	}
-	d.sameStatuses(t, op, produced)
+	return code, answer
 }
 
-func (d *document) sameStatuses(t *testing.T, op map[string]any, produced map[string]bool) {
-	for code := range op["responses"].(map[string]any) {
-		if !produced[code] {
-			t.Errorf("%s is described and was never answered", code)
+// refuses wants status 400, and each of words in the answer, which it returns.
+func (o *operation) refuses(query, body string, words ...string) string {
+	o.Helper()
+	code, answer := o.ask(query, body)
+	if code != 400 || slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(answer, word) }) {
+		o.Errorf("%s %s gives %d %s, want 400 with %q", query, body, code, answer, words)
+	}
+	return answer
+}
+
+// TestHandlersRefuseWhatIsNotDescribed covers the parameters and fields of each route, with their types.
+// A handler lists the known ones when it gets an unknown one.
+func TestHandlersRefuseWhatIsNotDescribed(t *testing.T) {
+	eachOperation(t, start(t, withoutService(), nil), func(o *operation) {
+		if !o.rt.open && o.rt.path != "/metrics" {
+			o.checkParameters()
+		}
+		if o.rt.method != "GET" && !o.rt.takesFile {
+			o.checkFields()
+		}
+	})
+}
+
+func (o *operation) checkParameters() {
+	_, example := sampleRequest(o.rt)
+	var names []string
+	params, _ := o.spec["parameters"].([]any)
+	for _, p := range params {
+		p := object(p)
+		if p["in"] != "query" {
+			continue
+		}
+		name := p["name"].(string)
+		names = append(names, name)
+		if p["required"] == true {
+			o.refuses("", example, name)
+		}
+		if o.d.at(p["schema"])["type"] != "string" {
+			o.refuses("?"+name+"=bad", example, name)
+		}
+	}
+	slices.Sort(names)
+	if diff := cmp.Diff(hinted(o.refuses("?surely_unknown=1", example)), names); diff != "" {
+		o.Errorf("parameters:\n%s", diff)
+	}
+}
+
+func (o *operation) checkFields() {
+	schema := o.d.at(object(object(object(o.spec["requestBody"])["content"])["application/json"])["schema"])
+	var names []string
+	for name, p := range object(schema["properties"]) {
+		names = append(names, name)
+		kind, _ := o.d.at(p)["type"].(string)
+		if name == "payload" || kind == "object" || kind == "" {
+			continue // it takes an object
+		}
+		want := map[string]string{"string": "text", "boolean": "true or false", "integer": "a whole number", "array": "a list"}[kind]
+		if o.d.at(p)["pattern"] == "^[0-9]+$" { // too large for a JSON number
+			want = "a whole number in quotes"
+		}
+		o.refuses("", `{"`+name+`":{}}`, `field \"`+name, "want "+want)
+	}
+	slices.Sort(names)
+	if diff := cmp.Diff(hinted(o.refuses("", `{"surely_unknown":1}`)), names); diff != "" {
+		o.Errorf("fields:\n%s", diff)
+	}
+	for name := range strings.FieldsSeq(o.rt.required) {
+		var fields map[string]any
+		if err := json.Unmarshal([]byte(o.rt.example), &fields); err != nil || fields[name] == nil {
+			o.Fatalf("the example lacks %s: %v", name, err)
+		}
+		delete(fields, name)
+		less, err := json.Marshal(fields)
+		if err != nil {
+			o.Fatal(err)
+		}
+		o.refuses("", string(less), name)
+	}
+}
+
+// TestExamplesAreAccepted: a real node takes each example, and answers as described. It may lack what the
+// example names.
+func TestExamplesAreAccepted(t *testing.T) {
+	eachOperation(t, start(t, withService(t), nil), func(o *operation) {
+		switch o.rt.id {
+		case "watchRoutes", "traceClient": // they do not end
+			return
+		case "restoreBackup", "setCursor": // they need a body, and have no example
+			return
+		}
+		if code, answer := o.ask(sampleRequest(o.rt)); code == 400 || code == 500 || code == 503 && !o.rt.open {
+			o.Errorf("%d %s", code, answer)
+		}
+	})
+}
+
+// TestDescribedStatusesOccur also compares the schemas with results in which each field has a value.
+func TestDescribedStatusesOccur(t *testing.T) {
+	b := filled(&stub{checkKey: func(string) (api.Key, bool) { return api.Key{ID: "none", Scopes: 1 << 30}, true }})
+	b.watch = func(_ context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
+		return emit(admin.RouteEvent{Event: admin.EventResync})
+	}
+	eachOperation(t, start(t, b, nil), func(o *operation) {
+		if o.rt.id == "exportUser" {
+			return // it needs a real node
+		}
+		query, body := sampleRequest(o.rt)
+		b.ready.Ready = true
+		if code, answer := o.ask(query, body); code != 200 {
+			o.Errorf("the example gives %d %s", code, answer)
+		}
+		if o.rt.open {
+			b.ready.Ready = false
+			o.ask(query, body)
+		} else {
+			o.provokeRefusals()
+			o.provokeFailures(b)
+		}
+		for status := range object(o.spec["responses"]) {
+			if !o.answered[status] {
+				o.Errorf("%s is described and was never answered", status)
+			}
+		}
+	})
+}
+
+// provokeRefusals causes the errors of the server itself.
+func (o *operation) provokeRefusals() {
+	s := o.s
+	query, body := sampleRequest(o.rt)
+	o.ask(query, body, "Authorization", "")
+	if o.rt.scope == anyScope {
+		o.answered["403"] = true // the request of a foreign web page, in development mode
+	} else {
+		o.ask(query, body, "Authorization", "Bearer "+admin.KeyPrefix+"x")
+	}
+	o.ask("?surely_unknown=1", body)
+	if o.rt.stream == nil {
+		// The body is one byte over the limit, so the server reads all of it. Unread bytes could
+		// reset the connection before the answer arrives.
+		o.ask(query, `{"x":"`+strings.Repeat("x", int(o.rt.bodyLimit(s.cfg.MaxPayload))+1-len(`{"x":""}`))+`"}`)
+	}
+	wait.Until(o, "earlier calls end", func() bool { return s.calls.Used()+s.watches.Used() == 0 })
+	s.calls.TryTake(anOperator, s.cfg.MaxCalls)
+	s.watches.TryTake(anOperator, s.cfg.MaxWatches)
+	o.ask(query, body)
+	s.calls.Give(anOperator, s.cfg.MaxCalls)
+	s.watches.Give(anOperator, s.cfg.MaxWatches)
+}
+
+// provokeFailures causes the errors of the service that the route declares.
+func (o *operation) provokeFailures(b *stub) {
+	defer b.fail(nil)
+	for _, status := range []admin.Status{
+		admin.StatusBadRequest, admin.StatusNotFound, admin.StatusConflict, admin.StatusPositionVoid, admin.StatusTooLarge,
+		admin.StatusOverloaded, admin.StatusInternal, admin.StatusUnavailable, admin.StatusTimeout,
+	} {
+		if slices.Contains(statusesOf(o.rt), status.HTTP()) {
+			b.fail(admin.Errorf(status, "for a test"))
+			o.ask(sampleRequest(o.rt))
 		}
 	}
 }

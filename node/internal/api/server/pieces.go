@@ -11,10 +11,10 @@ import (
 const maxPiecesInCall = 250
 
 // appendPieces appends to many messages at once, so that they share the store's writes.
-func appendPieces(r *request, q *admin.PiecesRequest) (any, error) {
+func appendPieces(r *request, q *admin.PiecesRequest) (admin.PieceResults, error) {
 	r.note("tenant", r.in, "count", len(q.Pieces))
 	if len(q.Pieces) == 0 || len(q.Pieces) > maxPiecesInCall {
-		return nil, badRequest(`field "pieces" has %d items: want 1 to %d`, len(q.Pieces), maxPiecesInCall)
+		return admin.PieceResults{}, badRequest(`field "pieces" has %d items: want 1 to %d`, len(q.Pieces), maxPiecesInCall)
 	}
 	failures := make([]error, len(q.Pieces))
 	var wg sync.WaitGroup
@@ -29,7 +29,7 @@ func appendPieces(r *request, q *admin.PiecesRequest) (any, error) {
 		}
 		refusal := asError(err)
 		if refusal.Status.HTTP() >= http.StatusInternalServerError && refusal.Code != wire.Full {
-			return nil, wire.Errorf(wire.Unknown, "some pieces may be missing, so repeat the call: %s", refusal.Text)
+			return admin.PieceResults{}, wire.Errorf(wire.Unknown, "some pieces may be missing, so repeat the call: %s", refusal.Text)
 		}
 		results[i].Error = new(admin.PieceError(refusal.Body().Error))
 	}

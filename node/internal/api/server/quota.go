@@ -15,33 +15,29 @@ func (r *request) quotaOf(tenant string) error {
 	return checkTenant(tenant)
 }
 
-func storeQuotas(r *request) (any, error) {
-	return r.s.backend.StoreQuotas(r.ctx)
-}
-
 var errNoTenant = admin.Errorf(admin.StatusBadRequest, "tenant is missing").
 	WithHint(`name a tenant, "" for the default tenant, or "*" for each tenant that has no quota of its own`)
 
-func setStoreQuota(r *request, q *admin.StoreQuota) (any, error) {
+func setStoreQuota(r *request, q *admin.StoreQuota) (done, error) {
 	switch {
 	case q.Tenant == nil:
-		return nil, errNoTenant
+		return done{}, errNoTenant
 	case q.MaxBytes == nil:
-		return nil, admin.Errorf(admin.StatusBadRequest, "max_bytes is missing").WithHint(`give it as a string, or "0" for no limit`)
+		return done{}, admin.Errorf(admin.StatusBadRequest, "max_bytes is missing").WithHint(`give it as a string, or "0" for no limit`)
 	}
 	r.note("max_bytes", strconv.FormatUint(*q.MaxBytes, 10))
 	if err := r.quotaOf(*q.Tenant); err != nil {
-		return nil, err
+		return done{}, err
 	}
-	return done{}, r.s.backend.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
+	return done{}, r.service.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
 }
 
-func removeStoreQuota(r *request) (any, error) {
+func removeStoreQuota(r *request) (done, error) {
 	if !r.q.Has("tenant") {
-		return nil, errNoTenant
+		return done{}, errNoTenant
 	}
 	if err := r.quotaOf(r.q.Get("tenant")); err != nil {
-		return nil, err
+		return done{}, err
 	}
-	return done{}, r.s.backend.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
+	return done{}, r.service.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
 }

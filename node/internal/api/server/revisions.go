@@ -16,38 +16,38 @@ type storedMessage struct {
 }
 
 // ofStored turns a call about the message in the path into a handler.
-func ofStored[Q any](f func(*request, storedMessage, *Q) (any, error)) handler {
-	return body(func(r *request, q *Q) (any, error) {
+func ofStored[Q, R any](f func(*request, storedMessage, *Q) (R, error)) handler {
+	return body(func(r *request, q *Q) (none R, _ error) {
 		user, err := r.user()
 		if err != nil {
-			return nil, err
+			return none, err
 		}
 		var m storedMessage
 		if m.of, err = r.conversation(user); err != nil {
-			return nil, err
+			return none, err
 		}
 		if m.seq, err = strconv.ParseUint(r.params["seq"], 10, 64); err != nil {
-			return nil, badRequest("path: the message is %q: want its number, such as 412", r.params["seq"])
+			return none, badRequest("path: the message is %q: want its number, such as 412", r.params["seq"])
 		}
 		return f(r, m, q)
 	})
 }
 
-func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error) {
+func editMessage(r *request, m storedMessage, q *admin.EditRequest) (done, error) {
 	text, err := payload(q.Payload, q.PayloadB64, r.s.cfg.MaxPayload)
 	if err != nil {
-		return nil, err
+		return done{}, err
 	}
 	switch {
 	case q.IfVersion == nil:
-		return done{}, r.s.backend.Edit(r.ctx, m.of, m.seq, text)
+		return done{}, r.service.Edit(r.ctx, m.of, m.seq, text)
 	case *q.IfVersion == 0:
-		return nil, badRequest(`field "if_version" is 0`).WithHint("give the version of the message as you have read it")
+		return done{}, badRequest(`field "if_version" is 0`).WithHint("give the version of the message as you have read it")
 	}
-	return done{}, r.s.backend.EditIf(r.ctx, m.of, m.seq, *q.IfVersion, text)
+	return done{}, r.service.EditIf(r.ctx, m.of, m.seq, *q.IfVersion, text)
 }
 
-func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, err error) {
+func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ done, err error) {
 	if q.Data == admin.Null { // as for the other fields, it stands for none
 		q.Data = ""
 	}
@@ -55,45 +55,45 @@ func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, er
 		return stopStream(r, m)
 	}
 	if !q.End && (q.Incomplete || q.Data != "") {
-		return nil, badRequest(`fields "incomplete" and "data" need "end"`)
+		return done{}, badRequest(`fields "incomplete" and "data" need "end"`)
 	}
 	if q.Offset == nil {
-		return nil, badRequest(`field "offset" is missing`).
+		return done{}, badRequest(`field "offset" is missing`).
 			WithHint(`give the number of bytes that the message has before this piece, or stop it with only {"end":true}`)
 	}
 	p, most := admin.Piece{Offset: *q.Offset, End: q.End}, min(r.s.cfg.MaxPayload, wire.MaxPayload)
 	p.Author, p.Incomplete = q.Author, q.Incomplete
 	if p.Data, err = messageData(q.Data); err != nil {
-		return nil, err
+		return done{}, err
 	}
 	if q.Payload != nil || q.PayloadB64 != nil {
 		if p.Payload, err = payload(q.Payload, q.PayloadB64, most); err != nil {
-			return nil, err
+			return done{}, err
 		}
 	}
 	if int64(p.Offset)+int64(len(p.Payload)) > int64(most) {
-		return nil, admin.Errorf(admin.StatusTooLarge, "a streamed message has at most %d bytes", most)
+		return done{}, admin.Errorf(admin.StatusTooLarge, "a streamed message has at most %d bytes", most)
 	}
-	return done{}, r.s.backend.Append(r.ctx, m.of, m.seq, p)
+	return done{}, r.service.Append(r.ctx, m.of, m.seq, p)
 }
 
 func setReaction(set bool) handler {
-	return ofStored(func(r *request, m storedMessage, _ *struct{}) (any, error) {
+	return ofStored(func(r *request, m storedMessage, _ *struct{}) (done, error) {
 		if err := wire.CheckReactionKey(r.params["key"]); err != nil {
-			return nil, badRequest("path: %v", err)
+			return done{}, badRequest("path: %v", err)
 		}
-		return done{}, r.s.backend.SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
+		return done{}, r.service.SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
 	})
 }
 
-func listReactions(r *request, m storedMessage, _ *struct{}) (any, error) {
+func listReactions(r *request, m storedMessage, _ *struct{}) (admin.ReactionPage, error) {
 	limit, err := r.limit()
 	if err != nil {
-		return nil, err
+		return admin.ReactionPage{}, err
 	}
 	q := admin.ReactionQuery{Key: r.q.Get("key"), Cursor: r.q.Get("cursor"), Limit: limit}
 	if err := wire.CheckReactionKey(q.Key); err != nil && q.Key != "" {
-		return nil, badRequest("parameter %q: %v", "key", err)
+		return admin.ReactionPage{}, badRequest("parameter %q: %v", "key", err)
 	}
-	return r.s.backend.Reactions(r.ctx, m.of, m.seq, q)
+	return r.service.Reactions(r.ctx, m.of, m.seq, q)
 }

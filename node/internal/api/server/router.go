@@ -15,56 +15,35 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 	"imroute/node/internal/base/quota"
 )
-
-// route is one endpoint. The path's segments are compared before they are decoded, so an encoded
-// client id is never taken for an endpoint. http.ServeMux decodes first, and removes "%2E%2E" and
-// "//".
-type route struct {
-	method string
-	path   string     // segments in braces are parameters; a last "*" matches any rest
-	parts  []string   // of path
-	query  string     // names of the parameters behind "?"
-	open   bool       // answered without a token, whatever the query
-	scope  wire.Scope // that an API key must have; 0: admin
-	action string     // name of the change in the audit line; empty: nothing is changed
-	long   bool       // may take LongCall
-	page   bool       // reads a page that may have megabytes
-	handle handler
-	// used instead of handle; writes its own answer
-	stream func(*Server, *request, http.ResponseWriter)
-}
-
-type handler func(*request) (any, error)
 
 // request is one call of a handler.
 type request struct {
 	*http.Request
-	ctx    context.Context // the request's context, limited to CallTimeout
-	s      *Server
-	rt     *route
-	params map[string]string // of the path
-	q      url.Values        // parameters behind "?", see readQuery
-	in     string            // the tenant that the parameters or the body mean, see request.tenant
-	raw    []byte            // the body, once request.body has read it
-	w      http.ResponseWriter
-	who    caller
-	audit  []any // what the audit line says about the change
+	ctx     context.Context // the request's context, limited to CallTimeout
+	s       *Server
+	service *api.Service
+	rt      *route
+	params  map[string]string // of the path
+	q       url.Values        // parameters behind "?", see readQuery
+	in      string            // the tenant that the parameters or the body mean, see request.tenant
+	raw     []byte            // the body, once request.body has read it
+	w       http.ResponseWriter
+	who     caller
+	status  int   // of a result; a handler may change it from 200
+	audit   []any // what the audit line says about the change
 
 	bodyRoom, pageRoom quota.Share // see memory.go
-}
-
-// answer is a result with a status other than 200.
-type answer struct {
-	status int
-	body   any
 }
 
 // note adds fields to the audit line: names and values in turn.
 func (r *request) note(fields ...any) { r.audit = append(r.audit, fields...) }
 
-// find returns the route and its parameters, or an error for the caller.
+// find returns the route and its parameters, or an error for the caller. The path's segments are compared
+// before they are decoded, so an encoded client id is never taken for an endpoint. http.ServeMux decodes
+// first, and removes "%2E%2E" and "//".
 func (s *Server) find(method, escaped string) (*route, map[string]string, *admin.Error) {
 	parts := strings.Split(escaped, "/")
 	var allowed []string
@@ -183,7 +162,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	}
 	holder := who.holder()
 	hr = hr.WithContext(quota.With(hr.Context(), holder))
-	r := &request{Request: hr, ctx: hr.Context(), s: s, rt: rt, params: params, w: w, who: who}
+	r := &request{Request: hr, ctx: hr.Context(), s: s, service: s.cfg.Service, rt: rt, params: params, w: w, who: who, status: http.StatusOK}
 	if rt.stream != nil {
 		s.whileAllowed(r, w, func() {
 			s.guard(r, func() { rt.stream(s, r, w) })
@@ -211,11 +190,11 @@ func (s *Server) checkServing(ctx context.Context, rt *route, who caller) error 
 		return nil
 	}
 	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; !operatorReads {
-		if why := s.backend.Superseded(); why != "" {
+		if why := s.cfg.gate.Superseded(); why != "" {
 			return admin.Errorf(admin.StatusUnavailable, "%s", why)
 		}
 	}
-	return s.backend.CheckLevel(ctx)
+	return s.cfg.gate.CheckLevel(ctx)
 }
 
 // call runs a handler and writes its answer. Its time counts from start, because the check of a key may have waited.
@@ -235,10 +214,6 @@ func (s *Server) call(r *request, start time.Time) {
 		err = admin.Errorf(admin.StatusInternal, "the node failed at this request").
 			WithHint("its log has the details; please report them")
 		s.guard(r, func() { out, err = r.handleInOrder() })
-	}
-	status := http.StatusOK
-	if a, ok := out.(answer); ok {
-		status, out = a.status, a.body
 	}
 	var body encoded
 	if err == nil {
@@ -261,7 +236,7 @@ func (s *Server) call(r *request, start time.Time) {
 		s.writeError(r.w, e)
 		return
 	}
-	s.write(r.w, status, body)
+	s.write(r.w, r.status, body)
 }
 
 // guard turns a panic into a log line. Variables that f should set keep their values.

@@ -24,7 +24,6 @@ import (
 type Server struct {
 	// Fixed after construction.
 	cfg     config
-	backend Backend
 	log     *slog.Logger
 	audit   *slog.Logger
 	routes  []route
@@ -61,7 +60,7 @@ func newServer(cfg config) (*Server, error) {
 	}
 	audit := cmp.Or(cfg.Audit, cfg.Logger)
 	return &Server{
-		cfg: cfg, backend: cfg.Backend, log: cfg.Logger, audit: audit, routes: table(),
+		cfg: cfg, log: cfg.Logger, audit: audit, routes: table(),
 		calls: quota.NewPool(cfg.MaxCalls), keyed: quota.NewPool(cfg.MaxCalls), watches: quota.NewPool(cfg.MaxWatches),
 		bodies: quota.NewBudget(bodyBytes), pages: quota.NewBudget(pageBytes), exports: quota.NewPool(maxExports),
 		closing: make(chan struct{}), serveErr: make(chan error, 1),

@@ -35,17 +35,17 @@ func termsOf(q *admin.SendRequest, refs []wire.Ref) (*wire.Terms, error) {
 	return t, nil
 }
 
-func stopStream(r *request, m storedMessage) (any, error) {
-	return done{}, r.s.backend.Stop(r.ctx, m.of, m.seq)
+func stopStream(r *request, m storedMessage) (done, error) {
+	return done{}, r.service.Stop(r.ctx, m.of, m.seq)
 }
 
-func setMessageData(r *request, m storedMessage, q *admin.DataRequest) (any, error) {
+func setMessageData(r *request, m storedMessage, q *admin.DataRequest) (done, error) {
 	if q.Data == "" {
-		return nil, badRequest(`field "data" is missing`).WithHint("null removes the data")
+		return done{}, badRequest(`field "data" is missing`).WithHint("null removes the data")
 	}
 	data, err := messageData(q.Data)
 	if err != nil {
-		return nil, err
+		return done{}, err
 	}
-	return done{}, r.s.backend.SetData(r.ctx, m.of, m.seq, data, q.Author)
+	return done{}, r.service.SetData(r.ctx, m.of, m.seq, data, q.Author)
 }

@@ -8,7 +8,7 @@ var urgentPaths = map[string]bool{"/healthz": true, "/readyz": true, "/metrics":
 func (s *Server) throttled(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !urgentPaths[r.URL.Path] {
-			s.backend.Throttle()
+			s.cfg.gate.Throttle()
 		}
 		h.ServeHTTP(w, r)
 	})

@@ -8,7 +8,7 @@ import (
 )
 
 func TestCloseWaitsForNoUnusedConnection(t *testing.T) {
-	s := start(t, filled(&fake{}), func(c *config) { c.HeaderTimeout = patience })
+	s := start(t, filled(&stub{}), func(c *config) { c.HeaderTimeout = patience })
 	unused, err := net.Dial("tcp", s.Addr())
 	if err != nil {
 		t.Fatal(err)

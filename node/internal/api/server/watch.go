@@ -7,38 +7,44 @@ import (
 	"sync"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 )
 
-// watch streams changes of the table.
-func (s *Server) watch(r *request, w http.ResponseWriter) {
-	q, err := watchQuery(r)
-	if err != nil {
-		s.fail(w, err)
-		return
-	}
-	s.events(r, w, func(ctx context.Context, emit func(any) error) error {
-		return s.backend.WatchRoutes(ctx, q, func(ev admin.RouteEvent) error { return emit(ev) })
+// watch returns the handler that streams changes of the table.
+func watch(follow func(*api.Service, context.Context, admin.WatchQuery, func(admin.RouteEvent) error) error) handler {
+	return streamOf[admin.RouteEvent](func(s *Server, r *request, w http.ResponseWriter) {
+		q, err := watchQuery(r)
+		if err != nil {
+			s.fail(w, err)
+			return
+		}
+		s.events(r, w, func(ctx context.Context, emit func(any) error) error {
+			return follow(r.service, ctx, q, func(ev admin.RouteEvent) error { return emit(ev) })
+		})
 	})
 }
 
-// trace streams what becomes of the messages of one client.
-func (s *Server) trace(r *request, w http.ResponseWriter) {
-	q, err := traceQuery(r)
-	if err != nil {
-		s.fail(w, err)
-		return
-	}
-	r.note("client", q.Client.String(), "seconds", q.For.Seconds())
-	s.auditLine(r, 0, nil)
-	s.events(r, w, func(ctx context.Context, emit func(any) error) error {
-		timed, cancel := context.WithTimeout(ctx, q.For)
-		defer cancel()
-		err := s.backend.Trace(timed, q.Client, func(step admin.TraceStep) error { return emit(step) })
-		if timed.Err() != nil && ctx.Err() == nil {
-			return admin.Errorf(admin.StatusUnavailable, "the time of this trace is over")
+// traceClient returns the handler that streams what becomes of the messages of one client.
+func traceClient(follow func(*api.Service, context.Context, wire.ClientID, func(admin.TraceStep) error) error) handler {
+	return streamOf[admin.TraceStep](func(s *Server, r *request, w http.ResponseWriter) {
+		q, err := traceQuery(r)
+		if err != nil {
+			s.fail(w, err)
+			return
 		}
-		return err
+		r.note("client", q.Client.String(), "seconds", q.For.Seconds())
+		s.auditLine(r, 0, nil)
+		s.events(r, w, func(ctx context.Context, emit func(any) error) error {
+			timed, cancel := context.WithTimeout(ctx, q.For)
+			defer cancel()
+			err := follow(r.service, timed, q.Client, func(step admin.TraceStep) error { return emit(step) })
+			if timed.Err() != nil && ctx.Err() == nil {
+				return admin.Errorf(admin.StatusUnavailable, "the time of this trace is over")
+			}
+			return err
+		})
 	})
 }
 
@@ -54,7 +60,7 @@ func (s *Server) events(r *request, w http.ResponseWriter, run func(ctx context.
 	defer s.watches.Give(r.who.holder(), 1)
 	ctx, cancel := context.WithCancel(r.Context())
 	events := make(chan any, eventBuffer)
-	failed := errors.New("the node failed while watching") // remains if the backend panics
+	failed := errors.New("the node failed while watching") // remains if the service panics
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer close(events)
@@ -138,7 +144,7 @@ func (l *eventLines) add(ev any) error {
 		return err
 	}
 	if !l.began {
-		l.w.Header().Set("Content-Type", "application/x-ndjson")
+		l.w.Header().Set("Content-Type", jsonLines)
 		l.w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back until its buffer is full
 		l.began = true
 	}

@@ -25,7 +25,7 @@ func TestWatch(t *testing.T) {
 		{Event: admin.EventGone, Client: "alice/phone", Tenant: "acme", Epoch: 7, Index: 1<<62 + 2},
 		{Event: admin.EventNode, Node: "n1", Incarnation: 9, State: admin.StateDown, Index: 1<<62 + 3},
 	}
-	b := &fake{}
+	b := &stub{}
 	b.watch = func(ctx context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 		for _, ev := range events {
 			if err := emit(ev); err != nil {
@@ -38,7 +38,7 @@ func TestWatch(t *testing.T) {
 	_, c := pair(t, b)
 	var got []admin.RouteEvent
 	enough := errors.New("enough")
-	q := admin.WatchQuery{Tenant: ptr("acme"), Client: "alice/phone"}
+	q := admin.WatchQuery{Tenant: new("acme"), Client: "alice/phone"}
 	err := c.WatchRoutes(t.Context(), q, func(ev admin.RouteEvent) error {
 		if got = append(got, ev); len(got) == len(events) {
 			return enough
@@ -48,16 +48,16 @@ func TestWatch(t *testing.T) {
 	if !errors.Is(err, enough) || !reflect.DeepEqual(got, events) {
 		t.Errorf("%v\n got %+v\nwant %+v", err, got, events)
 	}
-	if _, args := b.last(); !reflect.DeepEqual(args[0], q) {
-		t.Errorf("the backend saw %+v", args)
+	if _, args := b.last(); !reflect.DeepEqual(args, q) {
+		t.Errorf("the service saw %+v", args)
 	}
 }
 
-// TestWatchEndsWithItsReader: when the caller disconnects, the backend's watch ends and its slot is
+// TestWatchEndsWithItsReader: when the caller disconnects, the service's watch ends and its slot is
 // free again.
 func TestWatchEndsWithItsReader(t *testing.T) {
 	var open atomic.Int32
-	b := &fake{}
+	b := &stub{}
 	b.watch = func(ctx context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 		open.Add(1)
 		defer open.Add(-1)
@@ -99,14 +99,14 @@ func TestWatchEndsWithItsReader(t *testing.T) {
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		t.Errorf("WatchRoutes = %v", err)
 	}
-	wait.Until(t, "the backend's watch ends", func() bool { return open.Load() == 0 })
+	wait.Until(t, "the service's watch ends", func() bool { return open.Load() == 0 })
 	wait.Until(t, "the slot is free", func() bool { return s.watches.Used() == 0 })
 }
 
 // TestWatchEndsWithTheServer: readers get a last line with the reason, and Close returns at once.
 func TestWatchEndsWithTheServer(t *testing.T) {
 	for _, busy := range []bool{false, true} {
-		b := &fake{}
+		b := &stub{}
 		b.watch = func(ctx context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 			err := emit(admin.RouteEvent{Event: admin.EventResync})
 			for busy && err == nil {
@@ -115,10 +115,7 @@ func TestWatchEndsWithTheServer(t *testing.T) {
 			<-ctx.Done()
 			return nil
 		}
-		s, err := New(testConfig(b))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := unopened(t, b, nil)
 		if err := s.Open(); err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +144,7 @@ func TestWatchEndsWithTheServer(t *testing.T) {
 }
 
 func TestWatchHeartbeat(t *testing.T) {
-	s := start(t, &fake{}, func(c *config) { c.Heartbeat = 5 * time.Millisecond })
+	s := start(t, &stub{}, func(c *config) { c.Heartbeat = 5 * time.Millisecond })
 	req, _ := http.NewRequest(http.MethodGet, "http://"+s.Addr()+"/v1/routes/watch", nil)
 	req.Header.Set("Authorization", "Bearer "+testToken)
 	tr := &http.Transport{}
@@ -171,7 +168,7 @@ func TestWatchHeartbeat(t *testing.T) {
 // TestWatchBackendEnds: an error before the first event is answered as usual. A later error is the
 // stream's last line.
 func TestWatchBackendEnds(t *testing.T) {
-	b := &fake{err: wire.Errorf(wire.NotReady, "still loading")}
+	b := &stub{err: wire.Errorf(wire.NotReady, "still loading")}
 	var log logBuffer
 	s := start(t, b, func(c *config) { c.Logger = log.logger() })
 	c := dial(t, s.Addr())
@@ -196,10 +193,10 @@ func TestWatchBackendEnds(t *testing.T) {
 	}
 }
 
-// TestWatchSlowReader: a reader that does not read is disconnected, and the backend's watch ends.
+// TestWatchSlowReader: a reader that does not read is disconnected, and the service's watch ends.
 func TestWatchSlowReader(t *testing.T) {
 	ended := make(chan struct{})
-	b := &fake{}
+	b := &stub{}
 	b.watch = func(_ context.Context, _ admin.WatchQuery, emit func(admin.RouteEvent) error) error {
 		defer close(ended)
 		ev := admin.RouteEvent{Event: admin.EventSet, Client: strings.Repeat("x", 255)}

@@ -44,7 +44,7 @@ type Quorum interface {
 	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
 }
 
-// Cluster waits for all nodes; *api.Ops implements it.
+// Cluster waits for all nodes; *api.Service implements it.
 type Cluster interface {
 	// Everywhere returns once each node has applied an index or has lost its lease.
 	Everywhere(ctx context.Context, index uint64) error
