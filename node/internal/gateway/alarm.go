@@ -11,7 +11,7 @@ import (
 // Whenever a timer that was reset is due, the runtime visits all timers of that processor. QUIC resets its
 // timers with each packet, so a timer for each connection would make packets dearer with each connection.
 
-// Clock has the timers. The zero value is ready. Several goroutines may use it and its timers.
+// alarmClock has the timers. The zero value is ready. Several goroutines may use it and its timers.
 type alarmClock struct {
 	mu      sync.Mutex
 	pending alarmQueue
