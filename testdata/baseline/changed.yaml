@@ -4,3 +4,12 @@ commands.txt:
   imctl cluster upgrade --groups VALUE: "`--groups` of `imctl cluster upgrade`"
 config.txt:
   hook-401: "`--hook-401` is removed"
+go.txt:
+  "./node/admin: (*Client).Upgrade: removed": "`admin.Client.Upgrade`"
+  "./node/admin: GroupsOpen: removed": "`admin.Client.Upgrade`"
+  "./node/admin: GroupsPrivate: removed": "`admin.Client.Upgrade`"
+  "./node/client: Config.Resume: removed": "`client.Config.Resume` and `ReturnIfFree` are removed"
+  "./node/client: Config.ReturnIfFree: removed": "`client.Config.Resume` and `ReturnIfFree` are removed"
+  "./node/internal/hooks: Hooks.On401: removed": "`Hooks.On401`"
+routes.txt:
+  POST /v1/cluster/upgrade query groups: "the parameter `groups` of its route"

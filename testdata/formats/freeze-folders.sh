@@ -103,6 +103,7 @@ freeze() {
 
 	# The first half of everything ends up in a snapshot, the second half in the log after it.
 	((level >= 2)) && group=(--group lobby)
+	((level >= 16)) && imctl group set lobby --access open
 	connect ann "" "${group[@]}"
 	connect bob/phone acme
 	connect gone ""

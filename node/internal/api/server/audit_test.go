@@ -132,6 +132,7 @@ func TestAuditLines(t *testing.T) {
 			return err
 		}, map[string]any{"action": "message.send-many", "from": "ops", "recipients": 2.0}},
 		{func() error { _, err := c.Rebalance(ctx, 7); return err }, map[string]any{"action": "cluster.rebalance", "rate": 7.0}},
+		{func() error { _, err := c.Rebalance(ctx, 0); return err }, map[string]any{"action": "cluster.rebalance", "rate": 50.0}},
 		{func() (err error) {
 			key, err = c.CreateAPIKey(ctx, admin.APIKeyRequest{Name: "shop", Scopes: []string{"send"}})
 			return err

@@ -56,6 +56,22 @@ func TestLargeCallsWaitForRoom(t *testing.T) {
 	}
 }
 
+func TestEachRouteWithAPayloadTakesTheLargestInEscapes(t *testing.T) {
+	s := start(t, filled(&stub{}))
+	const message = "/v1/users/a/conversations/user/b/1"
+	payload := `"payload":"` + strings.Repeat(`\u0001`, 1<<20) + `"`
+	for _, c := range []struct{ method, path, body string }{
+		{"POST", "/v1/messages", `{"to":"a",` + payload + `}`},
+		{"PUT", message, `{` + payload + `}`},
+		{"POST", message + "/append", `{"offset":0,` + payload + `}`},
+		{"POST", "/v1/pieces", `{"pieces":[{"from":"a","kind":"user","to":"b","seq":"1","append":{"offset":0,` + payload + `}}]}`},
+	} {
+		if code, out, _ := raw(t, s, c.method, c.path, c.body); code != http.StatusOK {
+			t.Errorf("%s %s: %d %.200s", c.method, c.path, code, out)
+		}
+	}
+}
+
 // TestSlowTenantLeavesRoom lets the keys of one tenant hold all that they can get at a node.
 func TestSlowTenantLeavesRoom(t *testing.T) {
 	s := start(t, filled(&stub{}), func(c *config) {

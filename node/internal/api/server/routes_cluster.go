@@ -106,7 +106,7 @@ func clusterRoutes() []route {
 			example: `{"target_voters":3}`,
 		},
 		{
-			endpoint: "POST /v1/cluster/upgrade", query: "groups", action: "cluster.upgrade", long: true, handler: noBody(upgrade),
+			endpoint: "POST /v1/cluster/upgrade", action: "cluster.upgrade", long: true, handler: noBody(upgrade),
 			id: "upgradeCluster", summary: "Raise the feature level to what every node knows",
 		},
 		{

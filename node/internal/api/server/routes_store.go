@@ -33,19 +33,19 @@ func historyRoutes() []route {
 		},
 		{
 			endpoint: "PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}", query: "tenant",
-			scope: wire.ScopeHistory, action: "message.edit", handler: ofStored(editMessage),
+			scope: wire.ScopeHistory, action: "message.edit", payloads: true, handler: ofStored(editMessage),
 			id: "editMessage", summary: "Replace the payload of a message that the user has sent",
 			example: `{"payload":"hello again"}`,
 		},
 		{
 			endpoint: "POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append", query: "tenant",
-			scope: wire.ScopeHistory, action: "message.append", handler: ofStored(appendPiece),
+			scope: wire.ScopeHistory, action: "message.append", payloads: true, handler: ofStored(appendPiece),
 			id: "appendToMessage", summary: "Add a piece to an open message of the user, end it, or stop it",
 			example: `{"offset":5,"payload":" world","end":true}`,
 		},
 		{
 			endpoint: "PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data", query: "tenant",
-			scope: wire.ScopeHistory, action: "message.data", handler: ofStored(setMessageData),
+			scope: wire.ScopeHistory, action: "message.data", payloads: true, handler: ofStored(setMessageData),
 			id: "setMessageData", summary: "Replace the data of a message that the user has sent",
 			required: "data", example: `{"data":{"sources":["faq"]}}`,
 		},
@@ -127,7 +127,7 @@ func historyRoutes() []route {
 		},
 		{
 			endpoint: "POST /v1/pieces", query: "tenant",
-			scope: wire.ScopeHistory, action: "message.append-many", handler: body(appendPieces),
+			scope: wire.ScopeHistory, action: "message.append-many", payloads: true, handler: body(appendPieces),
 			id: "appendToMessages", summary: "Append to several open messages; may be repeated",
 			required: "pieces", example: `{"pieces":[{"from":"bot","kind":"user","to":"bob","seq":"8","append":{"offset":0,"payload":"Yes"}}]}`,
 		},

@@ -41,6 +41,7 @@ func TestFrozenClusters(t *testing.T) {
 			for _, r := range nodes {
 				r.with(adminToken, loginToken).answersLike(s)
 			}
+			nodes[0].closedItsGroups()
 			if format >= 3 {
 				nodes[2].hasMeter(meter, valve)
 			}
@@ -94,6 +95,16 @@ func (r *running) answersLike(s *sample) {
 			t.Errorf("at %s (-want +got):\n%s", r.Name(), diff)
 		}
 	}
+}
+
+// closedItsGroups checks that the new level has made the groups private, and opens them as an operator would.
+func (r *running) closedItsGroups() {
+	t := r.t
+	t.Helper()
+	defaults, err := r.admin.GroupDefaults(t.Context())
+	check(t, err)
+	same(t, "access without a setting", defaults.Access, admin.AccessMembers)
+	check(t, r.admin.SetGroupDefault(t.Context(), "*", admin.AccessOpen))
 }
 
 // hasMeter checks the persistent MQTT session with its queue and its subscription, and the retained message.
