@@ -3,6 +3,7 @@ package faults
 import (
 	"cmp"
 	"flag"
+	"os"
 	"testing"
 )
 
@@ -26,3 +27,6 @@ func onRequest(t *testing.T, what string) {
 
 // sizeOr returns the flag -size, or a test's default.
 func sizeOr(otherwise uint) int { return int(cmp.Or(*size, otherwise)) }
+
+// showsLogs reports whether a failed simulation prints the logs of its nodes.
+func showsLogs() bool { return *simLogs || os.Getenv("IMROUTE_TEST_LOG") != "" }

@@ -388,7 +388,7 @@ func (l *tailLog) tail() string {
 
 func (n *simNode) logger() *slog.Logger {
 	level := slog.LevelInfo
-	if os.Getenv("IMROUTE_SIM_DEBUG") != "" {
+	if os.Getenv("IMROUTE_TEST_LOG") != "" {
 		level = slog.LevelDebug
 	}
 	return slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: level}))

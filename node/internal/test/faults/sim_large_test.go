@@ -136,7 +136,7 @@ func (s *simulation) incarnations() map[string]uint64 {
 }
 
 func (s *simulation) logIfFailed() {
-	if s.t.Failed() && *simLogs {
+	if s.t.Failed() && showsLogs() {
 		for _, n := range s.nodes {
 			s.t.Logf("--- log of %s, its end ---\n%s", n.name, n.log.tail())
 		}

@@ -164,7 +164,7 @@ func simulate(t *testing.T, seed uint64, run scenario, total *simOutcome) {
 		for _, n := range s.nodes {
 			fmt.Fprintf(&logs, "--- log of %s, its end ---\n%s", n.name, n.log.tail())
 		}
-		if !*simLogs {
+		if !showsLogs() {
 			logs.Reset()
 			logs.WriteString("(the flag -logs shows the nodes' logs)")
 		}

@@ -1,5 +1,3 @@
-//go:build ci || long
-
 package upgradetest
 
 import (
@@ -8,9 +6,13 @@ import (
 	"time"
 
 	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/tier"
 )
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	os.Exit(faults.Main(m))
+}
 
 // patience ends a test that hangs. No test depends on its length.
 const patience = 2 * time.Minute

@@ -1,5 +1,3 @@
-//go:build ci || long
-
 package webtest_test
 
 import (
@@ -34,7 +32,10 @@ var browsers = []string{"chromium", "chromium-browser", "google-chrome", "google
 // patience limits every wait.
 const patience = 3 * time.Minute
 
-func TestMain(m *testing.M) { os.Exit(faults.Main(m)) }
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	os.Exit(faults.Main(m))
+}
 
 // startBrowser starts a browser that ends with the test. Without a browser it skips the test. Tabs
 // are opened in the returned context.
