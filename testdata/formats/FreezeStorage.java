@@ -21,7 +21,7 @@ final class FreezeStorage {
     Storage storage = Storage.inFolder(new File(args[1]));
     try (Imroute ann = start(args[0], storage)) {
       ann.inbox().thread(Recipient.group("board")).enqueue("refused").get();
-      awaitText(storage, "forbidden");
+      awaitText(storage, "\"code\":");
       MessageThread bob = ann.inbox().thread(Recipient.user("bob"));
       bob.openAt(40);
       bob.observe(Runnable::run, state -> {});

@@ -14,7 +14,8 @@ final offlineChecks = <String, Future<void> Function()>{
   'a storage of version 2 opens, also after it was written back': sampleOfVersion2,
   'a refused message of version 2 stays refused': refusedOfVersion2,
   'a saved middle has newer messages': savedMiddle,
-  'the storage of release 0.8.0 opens': sampleOfRelease8,
+  'the storage of release 0.8.0 opens': () => sampleOfRelease('0.8.0'),
+  'the storage of release 0.9.0 opens': () => sampleOfRelease('0.9.0'),
   'a logout erases what 0.7.0 has saved under another device name': eraseOtherDevice,
   'after its storage was cleared, a client saves only new messages': clearedStorage,
   'damaged views never harm the outbox': fuzzViews,
@@ -103,8 +104,8 @@ Future<void> savedMiddle() async {
   await node.close();
 }
 
-Future<void> sampleOfRelease8() async {
-  final storage = MemoryStorage(await Storage.at('$samples/storage-0.8.0').readAll());
+Future<void> sampleOfRelease(String version) async {
+  final storage = MemoryStorage(await Storage.at('$samples/storage-$version').readAll());
   final node = await FakeNode.start();
   final client = await coldStart(storage, node);
   final shown = await client.inbox.thread(bob).snapshots.firstWhere((s) => s.messages.isNotEmpty);

@@ -73,17 +73,19 @@ test("a refused message of version 1 stays refused, and the next one is sent", a
   assert.deepEqual([pending.key, pending.status], ["k2", "pending"]);
 });
 
-test("the sample of release 0.8.0 opens in a new tab, with its views and the outbox of the closed tab", async (t) => {
-  playFreeLocks(t);
-  const { client, bob, lines, login } = await start(t, { storage: sample("storage-0.8.0.json"), client: "ann", autoDevice: true, saveViews: true });
-  assert.deepEqual(texts(bob), Array.from({ length: 30 }, (_, i) => `m${41 + i}`));
-  assert.deepEqual([bob.getSnapshot().moreNewer, client.inbox.getSnapshot().unread], [true, 100]);
-  const [refused] = client.inbox.thread({ kind: "group", to: "board" }).getSnapshot().outbox;
-  assert.deepEqual([refused.key, refused.text, refused.status, refused.error?.code], ["k1", "refused", "failed", codes.forbidden]);
-  await login("");
-  await lines[0].open(); // for the id of the closed tab
-  assert.deepEqual(lines[0].take("send").map((f) => [f.to, f.payload]), [["bob", "größe"]]);
-});
+for (const release of ["0.8.0", "0.9.0"]) {
+  test(`the sample of release ${release} opens in a new tab, with its views and the outbox of the closed tab`, async (t) => {
+    playFreeLocks(t);
+    const { client, bob, lines, login } = await start(t, { storage: sample(`storage-${release}.json`), client: "ann", autoDevice: true, saveViews: true });
+    assert.deepEqual(texts(bob), Array.from({ length: 30 }, (_, i) => `m${41 + i}`));
+    assert.deepEqual([bob.getSnapshot().moreNewer, client.inbox.getSnapshot().unread], [true, 100]);
+    const [refused] = client.inbox.thread({ kind: "group", to: "board" }).getSnapshot().outbox;
+    assert.deepEqual([refused.key, refused.text, refused.status, refused.error?.code], ["k1", "refused", "failed", codes.forbidden]);
+    await login("");
+    await lines[0].open(); // for the id of the closed tab
+    assert.deepEqual(lines[0].take("send").map((f) => [f.to, f.payload]), [["bob", "größe"]]);
+  });
+}
 
 test("a damaged record harms neither the client nor the other record", async (t) => {
   t.mock.method(console, "error", () => {});

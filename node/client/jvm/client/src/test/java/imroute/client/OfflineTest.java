@@ -20,6 +20,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a storage keeps for whom. The sample of version 2 belongs to ann, who talks to bob. */
 final class OfflineTest {
@@ -123,9 +125,10 @@ final class OfflineTest {
     assertTrue(bob.hasNewer());
   }
 
-  @Test
-  void opensTheStorageOfRelease8() throws Exception {
-    useSample("8/jvm-0.8.0");
+  @ParameterizedTest
+  @CsvSource({"8/jvm-0.8.0, 1799171708728100", "9/jvm-0.9.0, 1799457498151100"})
+  void opensTheStorageOfARelease(String sample, String position) throws Exception {
+    useSample(sample);
     Imroute ann = start("ann/phone");
     ThreadState bob = thread(ann, "bob");
     assertEquals(IntStream.rangeClosed(41, 70).mapToObj(i -> "m" + i).toList(), texts(bob));
@@ -135,7 +138,7 @@ final class OfflineTest {
     assertEquals("refused", refused.getText());
     assertTrue(refused.isFailed());
     FakeNode.Peer peer = goOnline(ann);
-    assertEquals("1799171708728100", peer.read("sync").getString("at"));
+    assertEquals(position, peer.read("sync").getString("at"));
     assertEquals("one", peer.read("send").getString("payload"));
   }
 
