@@ -6,7 +6,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, Self
 
-from ._threads import new_lock, original, patching_gevent, signal, start_thread
+from ._threads import new_lock, original, signal, start_thread
 
 
 class PerProcess[T]:
@@ -26,20 +26,30 @@ class PerProcess[T]:
         return self._values[pid]
 
 
-class _GeventLoop(asyncio.SelectorEventLoop):
-    """Does without asyncio's executor. At its exit, the process would wait for those greenlets."""
+class _Loop(asyncio.SelectorEventLoop):
+    """Resolves names in threads of its own, without asyncio's executor.
+
+    Python shuts that executor down when the main thread ends, although other threads and atexit
+    handlers may still make calls. Under gevent, an exit would also wait for its greenlets.
+    """
 
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+        return await self._in_thread(original("socket", "getaddrinfo"), host, port, **options)
+
+    async def getnameinfo(self, sockaddr: Any, flags: int = 0) -> Any:
+        return await self._in_thread(original("socket", "getnameinfo"), sockaddr, flags)
+
+    async def _in_thread(self, function: Callable[..., Any], *args: Any, **options: Any) -> Any:
         done, outcome = asyncio.Event(), list[Any]()
 
-        def resolve() -> None:
+        def run() -> None:
             try:
-                outcome.append(original("socket", "getaddrinfo")(host, port, **options))
+                outcome.append(function(*args, **options))
             except Exception as error:
                 outcome.append(error)
             call_in(self, done.set)
 
-        start_thread(resolve)
+        start_thread(run)
         await done.wait()
         if isinstance(outcome[0], Exception):
             raise outcome[0]
@@ -65,7 +75,7 @@ class _LoopThread:
 
     def _run(self, created: Callable[[], None]) -> None:
         try:  # gevent ties the loop's sockets to the thread that creates them
-            self._loop = _GeventLoop() if patching_gevent() else asyncio.new_event_loop()
+            self._loop = _Loop()
         except Exception as error:
             self._failure = error
             return

@@ -1,8 +1,10 @@
 """One HTTP request to one node. Only this module knows aiohttp."""
 
 import asyncio
+import functools
 import ipaddress
 import os
+import socket
 import ssl
 import urllib.request
 import weakref
@@ -12,17 +14,19 @@ from typing import Any
 from urllib.parse import quote
 
 import aiohttp
-from aiohttp.abc import AbstractStreamWriter
+from aiohttp.abc import AbstractStreamWriter, ResolveResult
 from yarl import URL
 
 from ._background import call_in
 from ._errors import UnavailableError
 from ._types import Fields
 
-_CONNECT_TIMEOUT = 2.5
+_ANSWER_LIFETIME = 30  # of a name server's answer that came too late for its attempt
 _IDLE_TIMEOUT = 5  # shorter than that of nodes and balancers, which would close under a request
 _WRITE_BUFFER = 64 << 10  # aiohttp writes this much without waiting
 _URL_CHARACTERS = "%/?&=:@!$'()*+,;"
+
+type _Name = tuple[str, int, socket.AddressFamily]
 
 
 @dataclass
@@ -122,16 +126,48 @@ async def _without_repeat(
         raise aiohttp.ClientConnectionError(str(error)) from error
 
 
+class _Resolver(aiohttp.ThreadedResolver):
+    """Lets a lookup outlive the attempt that began it, so that the next attempt gets its answer.
+
+    An answer serves only the attempts that wait for it, or the first one after them. It is not
+    cached any further, because a node that was replaced may have a new address.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._lookups: dict[_Name, asyncio.Task[list[ResolveResult]]] = {}
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
+    ) -> list[ResolveResult]:
+        name = (host, port, family)
+        lookup = self._lookups.get(name)
+        if not lookup:
+            lookup = self._lookups[name] = asyncio.create_task(super().resolve(*name))
+            lookup.add_done_callback(functools.partial(self._finished, name))
+        await asyncio.wait([lookup])  # a cancellation ends only the wait
+        self._forget(name, lookup)
+        return lookup.result()
+
+    def _finished(self, name: _Name, lookup: asyncio.Task[list[ResolveResult]]) -> None:
+        if lookup.exception():
+            self._forget(name, lookup)
+        else:
+            lookup.get_loop().call_later(_ANSWER_LIFETIME, self._forget, name, lookup)
+
+    def _forget(self, name: _Name, lookup: asyncio.Task[list[ResolveResult]]) -> None:
+        if self._lookups.get(name) is lookup:
+            del self._lookups[name]
+
+
 class _Connector(aiohttp.TCPConnector):
     def __del__(self, *unused: object) -> None:
         """Leaves the sockets to _release. This may run in any thread, and in a forked child."""
 
 
-def _release(session: aiohttp.ClientSession, loop: asyncio.AbstractEventLoop, pid: int) -> None:
-    """Cleans up after a client that was never closed, which aiohttp would log as an error."""
-    connector = session.connector
-    session.detach()
-    if connector and pid == os.getpid():
+def _release(connector: _Connector, loop: asyncio.AbstractEventLoop, pid: int) -> None:
+    """Closes the connections of a client that was collected without being closed."""
+    if pid == os.getpid():
         call_in(loop, lambda: asyncio.ensure_future(connector.close(), loop=loop))
 
 
@@ -141,27 +177,40 @@ class Connections:
     def __init__(self, tls: ssl.SSLContext, proxies: Mapping[str, URL | None]) -> None:
         self._tls = tls
         self._proxies = proxies
-        self._opened: aiohttp.ClientSession | None = None
 
-    def _session(self) -> aiohttp.ClientSession:
-        self._opened = self._opened or self._open()
-        return self._opened
-
-    def _open(self) -> aiohttp.ClientSession:
-        """The session has no default headers, because aiohttp would show them to a proxy."""
+    @functools.cached_property
+    def _connector(self) -> _Connector:
         connector = _Connector(
             ssl=self._tls,
             limit=0,
             keepalive_timeout=_IDLE_TIMEOUT,
-            resolver=aiohttp.ThreadedResolver(),
-            use_dns_cache=False,  # a node that was replaced may have a new address
+            resolver=_Resolver(),
+            use_dns_cache=False,
         )
-        session = aiohttp.ClientSession(connector=connector, middlewares=[_without_repeat])
-        weakref.finalize(self, _release, session, asyncio.get_running_loop(), os.getpid())
-        return session
+        release = weakref.finalize(
+            self, _release, connector, asyncio.get_running_loop(), os.getpid()
+        )
+        release.atexit = False  # the program's own atexit handlers may still make calls
+        return connector
+
+    @functools.cached_property
+    def _cookies(self) -> aiohttp.CookieJar:
+        return aiohttp.CookieJar()
+
+    def _session(self) -> aiohttp.ClientSession:
+        """Each request has its own session, because aiohttp logs an error for one left open.
+
+        It has no default headers, because aiohttp would show them to a proxy.
+        """
+        return aiohttp.ClientSession(
+            connector=self._connector,
+            connector_owner=False,
+            cookie_jar=self._cookies,
+            middlewares=[_without_repeat],
+        )
 
     async def close(self) -> None:
-        await self._session().close()
+        await self._connector.close()
 
     async def request(
         self,
@@ -173,22 +222,28 @@ class Connections:
         headers: Mapping[str, str],
         body: bytes | None,
         seconds: float,
+        connect_seconds: float,
     ) -> Response:
         """Gives the node `seconds` to take the body, and as long for each part of its response.
+
+        `connect_seconds` covers the name server, TCP and TLS.
 
         The reason of an UnavailableError is "unreachable" only if nothing was sent.
         """
         url = _url(base, path, query)
         try:
-            async with self._session().request(
-                method,
-                url,
-                headers=headers,
-                data=_Upload(body, seconds) if body and len(body) > _WRITE_BUFFER else body,
-                proxy=self._proxies.get(base),
-                allow_redirects=False,
-                timeout=aiohttp.ClientTimeout(connect=_CONNECT_TIMEOUT, sock_read=seconds),
-            ) as response:
+            async with (
+                self._session() as session,
+                session.request(
+                    method,
+                    url,
+                    headers=headers,
+                    data=_Upload(body, seconds) if body and len(body) > _WRITE_BUFFER else body,
+                    proxy=self._proxies.get(base),
+                    allow_redirects=False,
+                    timeout=aiohttp.ClientTimeout(connect=connect_seconds, sock_read=seconds),
+                ) as response,
+            ):
                 return Response(url, response.status, response.headers, await response.read())
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
             raise UnavailableError("unreachable", f"{base}: {error}") from error

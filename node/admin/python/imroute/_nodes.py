@@ -74,6 +74,10 @@ def _parse(call: Call, response: Response) -> Any:
     raise Error("bad_response", f"{what}: is that a node's admin port?", status)
 
 
+def _was_slow(failure: UnavailableError) -> bool:
+    return failure.reason == "timeout" or isinstance(failure.__cause__, TimeoutError)
+
+
 class Nodes:
     """Stays with one node until it fails."""
 
@@ -138,7 +142,7 @@ class Nodes:
             rounds = len(failures) // len(self._urls)
             try:
                 async with self._slots.get() if call.queued else nullcontext():
-                    result = await self._attempt(call, self._attempt_timeout(call, failures))
+                    result = await self._attempt(call, self._attempt_timeout(failures))
                 break
             except UnavailableError as error:
                 if not call.repeatable and error.reason != "unreachable":
@@ -149,12 +153,10 @@ class Nodes:
             call.check_repeat(result)
         return result
 
-    def _attempt_timeout(self, call: Call, failures: list[UnavailableError]) -> float:
-        """If all nodes are slow, each round gives them longer."""
-        if not call.repeatable:
-            return self._timeout
-        slow_rounds = sum(error.reason == "timeout" for error in failures) // len(self._urls)
-        return call.wait + _ATTEMPT_TIMEOUT * (1 + slow_rounds)
+    def _attempt_timeout(self, failures: list[UnavailableError]) -> float:
+        """If all nodes are slow to connect or to answer, each round gives them longer."""
+        slow_rounds = sum(map(_was_slow, failures)) // len(self._urls)
+        return _ATTEMPT_TIMEOUT * (1 + slow_rounds)
 
     async def _attempt(self, call: Call, seconds: float) -> Any:
         node = self._current
@@ -176,5 +178,6 @@ class Nodes:
             query=call.query,
             headers=self._headers | call.headers,
             body=None if call.body is None else _encode(call.body),
-            seconds=seconds,
+            seconds=call.wait + seconds if call.repeatable else self._timeout,
+            connect_seconds=seconds,
         )

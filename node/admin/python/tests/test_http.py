@@ -1,5 +1,6 @@
 """What the client needs of its HTTP library, against played nodes and proxies."""
 
+import asyncio
 import gc
 import os
 import socket
@@ -14,7 +15,8 @@ import pytest
 
 import imroute
 from imroute._background import background_loop
-from imroute._http import environment_proxy
+from imroute._http import _Connector, environment_proxy
+from imroute._nodes import Nodes
 
 SHOP = imroute.direct("shop", "bob")
 
@@ -158,3 +160,78 @@ def test_exit_without_close_is_silent_and_spares_the_parent(server):
     command = [sys.executable, "-B", "-c", NEVER_CLOSED, server.address]
     ended = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, timeout=180)
     assert (ended.returncode, ended.stderr) == (0, b"")
+
+
+AFTER_MAIN = """
+import atexit, sys, threading, imroute
+client = imroute.Client(sys.argv[1], timeout=120)
+def call(path):
+    client.request("GET", path)
+    imroute.Client(sys.argv[1], timeout=120).request("GET", path + "-new")
+atexit.register(call, "/atexit")
+threading.Thread(target=lambda: (threading.main_thread().join(), call("/thread"))).start()
+if sys.argv[2] == "used":
+    client.request("GET", "/main")
+"""
+
+
+@pytest.mark.parametrize("before", ["used", "unused"])
+def test_calls_after_the_main_thread_has_ended(server, before):
+    command = [sys.executable, "-B", "-c", AFTER_MAIN, f"localhost:{server.server_port}", before]
+    ended = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, timeout=180)
+    assert (ended.returncode, ended.stderr) == (0, b"")
+    paths = [path for path, _, _ in server.requests]
+    assert paths[-4:] == ["/thread", "/thread-new", "/atexit", "/atexit-new"]
+
+
+@pytest.fixture
+def attempts(monkeypatch):
+    """Shortens the first attempt, and lists the seconds that each attempt is given."""
+    given, send = [], Nodes._send
+
+    def record(self, url, call, seconds):
+        given.append(seconds)
+        return send(self, url, call, seconds)
+
+    monkeypatch.setattr("imroute._nodes._ATTEMPT_TIMEOUT", 0.05)
+    monkeypatch.setattr(Nodes, "_send", record)
+    return given
+
+
+def test_a_later_attempt_gets_the_answer_of_a_slow_name_server(server, attempts, monkeypatch):
+    lookups, answer, resolve, send = [], threading.Event(), socket.getaddrinfo, Nodes._send
+
+    def slow(host, *args, **options):
+        lookups.append(host)
+        answer.wait(120)
+        return resolve("127.0.0.1", *args, **options)
+
+    def answer_during_the_third(self, url, call, seconds):
+        if len(attempts) >= 2:
+            answer.set()
+            seconds = 120
+        return send(self, url, call, seconds)
+
+    monkeypatch.setattr(socket, "getaddrinfo", slow)
+    monkeypatch.setattr(Nodes, "_send", answer_during_the_third)
+    with imroute.Client(f"localhost:{server.server_port}", timeout=120) as client:
+        client.request("GET", "/")
+        assert (lookups, attempts) == (["localhost"], [0.05, 0.1, 120])
+        with pytest.raises(imroute.UnavailableError):
+            client.request("PUT", "/hang-up", {})
+        client.request("GET", "/")
+    assert lookups == ["localhost"] * 2  # a new connection asks again
+
+
+def test_the_time_to_connect_grows_also_for_a_call_that_is_not_repeated(server, monkeypatch):
+    connect = _Connector._create_connection
+
+    async def slow(*args):
+        await asyncio.sleep(0.12)
+        return await connect(*args)
+
+    monkeypatch.setattr("imroute._nodes._ATTEMPT_TIMEOUT", 0.05)
+    monkeypatch.setattr(_Connector, "_create_connection", slow)
+    with imroute.Client(server.address, timeout=120) as client:
+        client.request("PUT", "/once", {})
+    assert [path for path, _, _ in server.requests] == ["/once"]
