@@ -35,31 +35,32 @@ type cluster struct {
 	nodes      []*child.Node
 }
 
-func startCluster(ctx context.Context, imctl string, lease time.Duration) (*cluster, error) {
+func startCluster(ctx context.Context, imctl string, lease time.Duration, flags ...string) (*cluster, error) {
 	dir, err := os.MkdirTemp("", "imroute-scenarios-")
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{imctl: child.Imctl{Path: imctl, Dir: dir}, secret: []byte(rand.Text() + rand.Text())}
-	if err := c.start(ctx, lease); err != nil {
+	if err := c.start(ctx, lease, flags); err != nil {
 		c.stop()
 		return nil, fmt.Errorf("starting a cluster: %w", err)
 	}
 	return c, nil
 }
 
-func (c *cluster) start(ctx context.Context, lease time.Duration) (err error) {
+func (c *cluster) start(ctx context.Context, lease time.Duration, common []string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterStart)
 	defer cancel()
 	keys := fmt.Appendf(nil, `[{"alg":"HS256","key":%q}]`, base64.StdEncoding.EncodeToString(c.secret))
 	if err := os.WriteFile(filepath.Join(c.imctl.Dir, "keys.json"), keys, 0o600); err != nil {
 		return err
 	}
+	common = append(common, "--no-context", "--client-keys", "keys.json", "--disk-timeout", "1m")
 	for i, flags := range [][]string{
 		{"--lease", lease.String(), "--quiet", (2 * lease).String(), "--heartbeat", "200ms", "--election", "200ms"},
 		{"--non-voter"},
 	} {
-		n, err := child.NewNode(nodeNames[i], append(flags, "--no-context", "--client-keys", "keys.json", "--disk-timeout", "1m")...)
+		n, err := child.NewNode(nodeNames[i], append(flags, common...)...)
 		if err != nil {
 			return err
 		}

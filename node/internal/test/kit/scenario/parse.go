@@ -25,7 +25,7 @@ type step struct {
 	who       string // a client, or a node
 	try       bool   // the command or the call may fail, or be impossible
 	path      string // of a call to the HTTP API, whose method is in name
-	amount    int    // of "slow" and "pause"
+	amount    int    // of "slow", "pause" and "max-payload"
 	every     bool   // a fault fires more than once
 	direction string // of a frame: up to the node or down to the client. "command" is from runner to driver
 	name      string // of the command, of the event, or the type of the frame
@@ -43,7 +43,7 @@ func (s step) unlessTried(err error) error {
 }
 
 // clusterVerbs are those of the steps that act on the nodes.
-var clusterVerbs = []string{"kill", "drain", "backup", "restore"}
+var clusterVerbs = []string{"kill", "drain", "backup", "restore", "max-payload"}
 
 // load reads the files PROFILE/NAME.txt in dir.
 func load(dir string) ([]*script, error) {
@@ -104,7 +104,7 @@ func parse(path, text string) (*script, error) {
 func parseStep(t *tokens) step {
 	var s step
 	s.verb = t.take("at", "without", "await", "never", "tell", "cut", "silence", "offline", "online", "release", "only-json",
-		"kill", "drain", "backup", "restore", "api", "check", "slow", "pause", "saved", "unsaved")
+		"kill", "drain", "backup", "restore", "max-payload", "api", "check", "slow", "pause", "saved", "unsaved")
 	switch s.verb {
 	case "api":
 		s.try, s.name = t.take("try") != "", t.need("GET", "POST", "PUT", "DELETE")
@@ -120,6 +120,8 @@ func parseStep(t *tokens) step {
 		s.who, s.name = t.word("a client"), t.word("the text of a message")
 	case "pause":
 		s.amount = t.number("milliseconds")
+	case "max-payload":
+		s.amount = t.number("bytes")
 	case "":
 		parseClientStep(t, &s)
 	case "at", "without":
@@ -182,6 +184,16 @@ func parseFault(t *tokens, s *step) {
 // has reports whether a step has one of the verbs.
 func (s *script) has(verbs ...string) bool {
 	return slices.ContainsFunc(s.steps, func(st step) bool { return slices.Contains(verbs, st.verb) })
+}
+
+// nodeFlags returns the flags that the scenario's nodes need from their start.
+func (s *script) nodeFlags() (flags []string) {
+	for _, st := range s.steps {
+		if st.verb == "max-payload" {
+			flags = append(flags, fmt.Sprint("--max-payload=", st.amount))
+		}
+	}
+	return flags
 }
 
 // needsOwnCluster reports whether the scenario would disturb others.

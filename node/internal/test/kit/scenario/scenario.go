@@ -145,7 +145,9 @@ func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Resu
 			report(result)
 		}
 	}
-	beginsFirst := func(s *script) bool { return s.needsOwnCluster() && !r.generated() }
+	// A large payload stalls the driver, which would look like silence to the clients of other scenarios.
+	comesLast := func(s *script) bool { return s.has("max-payload") }
+	beginsFirst := func(s *script) bool { return s.needsOwnCluster() && !r.generated() && !comesLast(s) }
 	var alone sync.WaitGroup // these take longest, so they begin first
 	for _, s := range scripts {
 		if beginsFirst(s) {
@@ -158,12 +160,17 @@ func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Resu
 		sharing.SetLimit(2 * parallel)
 	}
 	for _, s := range scripts {
-		if !beginsFirst(s) {
+		if !beginsFirst(s) && !comesLast(s) {
 			sharing.Go(func() error { run(s); return nil })
 		}
 	}
 	_ = sharing.Wait() // the results have the errors
 	alone.Wait()
+	for _, s := range scripts {
+		if comesLast(s) {
+			run(s)
+		}
+	}
 	if shrink != nil {
 		shrink()
 	}
@@ -189,9 +196,9 @@ func (r *runner) stop() {
 func (r *runner) clusterFor(ctx context.Context, s *script) (*cluster, error) {
 	switch {
 	case s.has("kill"):
-		return startCluster(ctx, r.cfg.Imctl, shortLease)
+		return startCluster(ctx, r.cfg.Imctl, shortLease, s.nodeFlags()...)
 	case s.needsOwnCluster():
-		return startCluster(ctx, r.cfg.Imctl, longLease)
+		return startCluster(ctx, r.cfg.Imctl, longLease, s.nodeFlags()...)
 	}
 	return r.shared()
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	maxNesting  = 8
-	maxRepeated = 4 << 20 // bytes of a text that is written as COUNT*WORD
+	maxRepeated = 17 << 20 // bytes of a text that is written as COUNT*WORD
 )
 
 var (

@@ -77,7 +77,8 @@ final class Call {
 final class Calls {
   Calls(this._timeout);
 
-  static const _maxBytes = 16 << 20;
+  static const _maxPayload = 16 << 20; // that a node can allow
+  static const _maxBytes = _maxPayload + (1 << 20); // so small calls fit beside the largest
   static const _maxFields = 16 << 10; // characters; their JSON stays below the node's 64 KiB
   static const _successes = {1, 14, 20, 21, 200};
   static const _graceStepMillis = 4000;
@@ -118,7 +119,9 @@ final class Calls {
     if (_exceedsTimeLimit(call)) {
       return const ImrouteException(Code.badRequest, 'the time-out must be at most 60 s');
     }
-    if (call._size > _maxBytes) return const ImrouteException(Code.tooLarge, '');
+    if ((call._payload?.size ?? 0) > _maxPayload) {
+      return const ImrouteException(Code.tooLarge, 'a payload has at most $_maxPayload bytes');
+    }
     if (_bytes + call._size > _maxBytes && call.onLoss != OnLoss.cancel) {
       return const ImrouteException(Code.overloaded, 'too many calls wait for their results');
     }

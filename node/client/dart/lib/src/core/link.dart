@@ -29,7 +29,7 @@ final class Link implements SocketListener {
   static const _quietMillis = 1000; // before a ping, while a result is due
   static const _pongMillis = 2000;
   static const _bytesPerMilli = 32; // on the slowest line
-  static const _maxFrame = 32 << 20;
+  static const _maxFrame = 33 << 20; // escapes can double a payload of 16 MiB
 
   final Uri url;
   final int dialledAt = now;

@@ -36,6 +36,9 @@ final class Link {
   /** OkHttp closes a WebSocket whose queue would pass 16 MiB, so later frames wait here. */
   private static final long OKHTTP_QUEUE = 1 << 20;
 
+  /** A larger frame is split into several messages, because it may not fit that queue. */
+  private static final int MAX_MESSAGE = 8 << 20;
+
   private static final long MAX_OVERFLOW = 32 << 20;
 
   final HttpUrl url;
@@ -57,6 +60,13 @@ final class Link {
   private final LinkSockets sockets;
   private final WebSocket socket;
   private final ArrayDeque<ByteString> overflow = new ArrayDeque<>();
+
+  /**
+   * The messages that precede the overflow: first the remaining parts of a split frame, which no
+   * other frame may interrupt, and then the renewals of the lease.
+   */
+  private final ArrayDeque<ByteString> next = new ArrayDeque<>();
+
   private long overflowBytes;
   private Loop.Timer ticker;
   private long idleMillis;
@@ -154,15 +164,24 @@ final class Link {
     bytesSinceHeard = bytes.size() + (messagesAtWrite == messages ? bytesSinceHeard : 0);
     messagesAtWrite = messages;
     boolean renewsLease = frame.has("sent"); // a burst of messages must not cost the lease
-    if (renewsLease || (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE)) {
+    boolean isDue = renewsLease || (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE);
+    if (isDue && next.isEmpty() && bytes.size() <= MAX_MESSAGE) {
       sockets.send(socket, bytes);
       return;
     }
-    overflow.add(bytes);
-    overflowBytes += bytes.size();
-    if (overflow.size() == 1) {
+    if (!hasUnsent()) {
       loop.after(2, this::drainOverflow);
     }
+    if (renewsLease) {
+      next.add(bytes);
+    } else {
+      overflow.add(bytes);
+      overflowBytes += bytes.size();
+    }
+  }
+
+  private boolean hasUnsent() {
+    return !next.isEmpty() || !overflow.isEmpty();
   }
 
   /** Answers a frame that cannot be encoded as a node answers one with a wrong field. */
@@ -178,12 +197,17 @@ final class Link {
 
   /** Polls, because OkHttp does not report when its queue shrinks. */
   private void drainOverflow() {
-    while (!overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
-      ByteString bytes = overflow.remove();
-      overflowBytes -= bytes.size();
-      sockets.send(socket, bytes);
+    while (hasUnsent() && socket.queueSize() < OKHTTP_QUEUE) {
+      if (next.isEmpty()) {
+        ByteString frame = overflow.remove();
+        overflowBytes -= frame.size();
+        for (int at = 0; at < frame.size(); at += MAX_MESSAGE) {
+          next.add(frame.substring(at, Math.min(at + MAX_MESSAGE, frame.size())));
+        }
+      }
+      sockets.send(socket, next.remove());
     }
-    if (!overflow.isEmpty()) {
+    if (hasUnsent()) {
       loop.after(5, this::drainOverflow);
     }
   }
@@ -235,6 +259,7 @@ final class Link {
     }
     ended = true;
     ticker.cancel();
+    next.clear();
     overflow.clear();
     socket.cancel();
     shared.incoming.wake();
