@@ -46,14 +46,14 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
-      - uses: stCarolas/setup-maven@v5
+      - uses: stCarolas/setup-maven@v5.1
         with:
           maven-version: 3.10.3
       - uses: astral-sh/setup-uv@v7 # actions/setup-python has builds only for Ubuntu
         with:
           enable-cache: false
       - run: uv python install && dirname "$(uv python find)" >>"$GITHUB_PATH"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

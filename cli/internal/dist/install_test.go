@@ -112,3 +112,20 @@ func TestInstallAsLibrary(t *testing.T) {
 		t.Errorf("the program prints %q, want %q", got, want)
 	}
 }
+
+// Without genproto.go, such a program finds some packages of gRPC in two modules.
+func TestLibraryResolvesBesideGRPC(t *testing.T) {
+	needs(t)
+	root, err := filepath.Abs(checkout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, module := t.TempDir(), strings.TrimSpace(must(t, checkout, nil, "go", "list", "-m"))
+	program := "package main\n\nimport (\n\t_ \"google.golang.org/grpc\"\n\t_ \"" + module + "/node\"\n)\n\nfunc main() {}\n"
+	if err := writeFile(filepath.Join(dir, "main.go"), []byte(program)); err != nil {
+		t.Fatal(err)
+	}
+	must(t, dir, nil, "go", "mod", "init", "example.org/shop")
+	must(t, dir, nil, "go", "mod", "edit", "-require", module+"@"+tag, "-replace", module+"="+root)
+	must(t, dir, nil, "go", "mod", "tidy")
+}

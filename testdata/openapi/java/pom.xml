@@ -12,12 +12,12 @@
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>2.23.0</version>
+      <version>2.23.1</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.datatype</groupId>
       <artifactId>jackson-datatype-jsr310</artifactId>
-      <version>2.23.0</version>
+      <version>2.23.1</version>
     </dependency>
     <dependency>
       <groupId>org.openapitools</groupId>
@@ -30,6 +30,7 @@
       <version>3.0.2</version>
     </dependency>
     <dependency>
+      <!-- The generated client imports javax.annotation, which later versions lack. -->
       <groupId>jakarta.annotation</groupId>
       <artifactId>jakarta.annotation-api</artifactId>
       <version>1.3.5</version>
@@ -46,7 +47,7 @@
             <artifactItem>
               <groupId>org.openapitools</groupId>
               <artifactId>openapi-generator-cli</artifactId>
-              <version>7.27.0</version>
+              <version>7.29.0</version>
               <outputDirectory>target</outputDirectory>
             </artifactItem>
           </artifactItems>
