@@ -1771,7 +1771,7 @@ class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (s.receipts && wantsReceipt(f)) {
+    if (wantsReceipt(f) && !core.isCourier) {
       const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
       if (isDropped) return this.receipts.refuse(s, key);
       this.receipts.confirm(s, key);
@@ -2787,7 +2787,6 @@ class Session {
   /** @type {import("./types.js").Form | null} */
   form = null;
   up = false;
-  receipts = false; // the client sends them
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force
@@ -3636,14 +3635,17 @@ class Sessions {
 const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.heard + DRAIN_OLD) : s.deadline);
 
 /**
- * Refuses the welcome of a node that is too old. A current node also leaves out resume while it ends its incarnation,
- * so that refusal is not final. An id that is handed over never resumes.
+ * Refuses the welcome of a node that is too old, and so ends the client. A node leaves out resume while it ends its
+ * incarnation, and then another login follows. An id that is handed over never resumes.
  * @type {(welcome: Frame, askedToResume: boolean) => Ending | null}
  */
 function refusalOf(welcome, askedToResume) {
-  const isOld = number(welcome.revision) < MIN_REVISION;
-  if (!isOld && (welcome.resume || !askedToResume || welcome.handover)) return null;
-  return ending(codes.refused, `node ${text(welcome.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: isOld });
+  const node = text(welcome.node);
+  if (number(welcome.revision) < MIN_REVISION || !welcome.receipts) {
+    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.9.0 or later`, { final: true });
+  }
+  if (welcome.resume || !askedToResume || welcome.handover) return null;
+  return ending(codes.unavailable, `node ${node} cannot resume sessions at present`, { final: false });
 }
 
 // ---- calls.js ----
@@ -4821,7 +4823,6 @@ class Core {
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;
-    s.receipts = welcome.receipts === true && !this.isCourier;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();

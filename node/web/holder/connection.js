@@ -29,7 +29,6 @@ const BROKEN = "the holder's connection has ended";
  * @property {() => void} admit the connection may take further logins
  * @property {(c: Connection, id: string) => void} start the node asks for an id of a kind
  * @property {(c: Connection, why: ImrouteError, slots: number) => void} ended
- * @property {(why: ImrouteError) => void} tooOld
  */
 
 /**
@@ -279,11 +278,6 @@ export class Connection {
 
   /** @param {Frame} f */
   #welcome(f) {
-    if (!f.slots || !f.bundles || (this.#owner.fenced && !f.fenced)) {
-      const why = new ImrouteError(codes.refused, `node ${f.node} is too old for this SDK: upgrade the cluster to 0.8.0 or later`);
-      this.#owner.tooOld(why);
-      return this.#end(why);
-    }
     this.#phase = "open";
     if (!this.#owner.wants(f.node)) return this.#end(new ImrouteError(codes.busy, `node ${f.node} is full`), true);
     this.#tokenLifetime = Number(f.token_ms) || 0;

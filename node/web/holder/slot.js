@@ -23,7 +23,6 @@ export class Slot {
   /** @type {Ending | null} */
   ended = null;
   up = false;
-  receipts = false;
   open = false;
   attempt = 0;
   deadline = Infinity;

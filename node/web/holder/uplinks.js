@@ -171,10 +171,6 @@ export class Uplinks {
         this.#listener.ended(why, slots);
         this.#admit();
       },
-      tooOld: (why) => {
-        if (this.all[0].wasConnected) this.#config.log.warn(`imroute: ${why.text}`); // so another node is new enough
-        else this.#listener.refused(why);
-      },
     });
   }
 

@@ -221,7 +221,6 @@ export class Core {
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;
-    s.receipts = welcome.receipts === true && !this.isCourier;
     this.resume?.welcomed(welcome);
     if (this.inBackground) this.write({ type: "ping", background: true });
     this.exchanges.cancelAll();

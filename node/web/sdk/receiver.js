@@ -43,7 +43,7 @@ export class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (s.receipts && wantsReceipt(f)) {
+    if (wantsReceipt(f) && !core.isCourier) {
       const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
       if (isDropped) return this.receipts.refuse(s, key);
       this.receipts.confirm(s, key);

@@ -39,7 +39,6 @@ export class Session {
   /** @type {import("./types.js").Form | null} */
   form = null;
   up = false;
-  receipts = false; // the client sends them
   began = 0;
   avoid = ""; // name of a node that has asked the client to go; it must refuse this login while its session lasts
   token = ""; // in force

@@ -333,12 +333,15 @@ export class Sessions {
 const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.heard + DRAIN_OLD) : s.deadline);
 
 /**
- * Refuses the welcome of a node that is too old. A current node also leaves out resume while it ends its incarnation,
- * so that refusal is not final. An id that is handed over never resumes.
+ * Refuses the welcome of a node that is too old, and so ends the client. A node leaves out resume while it ends its
+ * incarnation, and then another login follows. An id that is handed over never resumes.
  * @type {(welcome: Frame, askedToResume: boolean) => Ending | null}
  */
 function refusalOf(welcome, askedToResume) {
-  const isOld = number(welcome.revision) < MIN_REVISION;
-  if (!isOld && (welcome.resume || !askedToResume || welcome.handover)) return null;
-  return ending(codes.refused, `node ${text(welcome.node)} is too old for this SDK: upgrade the cluster to 0.8.0 or later`, { final: isOld });
+  const node = text(welcome.node);
+  if (number(welcome.revision) < MIN_REVISION || !welcome.receipts) {
+    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.9.0 or later`, { final: true });
+  }
+  if (welcome.resume || !askedToResume || welcome.handover) return null;
+  return ending(codes.unavailable, `node ${node} cannot resume sessions at present`, { final: false });
 }

@@ -79,7 +79,6 @@ export interface AnySession {
   phase: string;
   ended: Ending | null;
   up: boolean;
-  receipts: boolean;
   attempt: number;
   deadline: number;
   since: number;

@@ -885,16 +885,25 @@ const tests = {
     equal(w.last.sent.map((f) => f.id ?? f.type), ["1", "2", "bye"]);
   },
 
-  async "a receipt uses the connection of its message, if that node takes receipts"(m, w) {
+  async "a receipt uses the connection of its message"(m, w) {
     const c = await w.up(m);
     const first = w.last;
     c.move("n2:2");
     await w.clock.advance(0);
-    w.last.accept().welcome({ epoch: "8", receipts: undefined });
+    w.last.accept().welcome({ epoch: "8" });
     first.say(deliver(1, { ack: "owner" })).say({ type: "kick", code: m.codes.superseded });
     w.last.say(deliver(2, { ack: "owner", epoch: "8" }));
     await w.clock.settle();
-    equal([first.take("ack").id, w.last.take("ack"), c.got], ["1", undefined, ["m1", "m2"]]);
+    equal([first.take("ack").id, w.last.take("ack").id, c.got], ["1", "2", ["m1", "m2"]]);
+  },
+
+  async "a node without receipts is too old, and the refusal names the remedy"(m, w) {
+    const c = await w.up(m);
+    outcome(c.move("n2:2"));
+    await w.clock.advance(0);
+    w.last.accept().welcome({ epoch: "8", node: "n2", receipts: undefined });
+    await w.clock.advance(5000);
+    equal([c.error.code, c.error.text], [m.codes.refused, "node n2 is too old for this SDK: upgrade the cluster to 0.9.0 or later"]);
   },
 
   async "close says bye although its time for the queued messages is over"(m, w) {

@@ -402,9 +402,9 @@ Future<void> invalidText() async {
 Future<void> oldNode() async {
   final node = await FakeNode.start();
   final refusal = errorOf(connect('bob', at: node.url).connected);
-  node.revision = 4;
+  node.takesReceipts = false;
   await node.next('login');
-  const remedy = 'upgrade the cluster to 0.8.0 or later';
+  const remedy = 'upgrade the cluster to 0.9.0 or later';
   expect(await refusal, 'refused: node n1 is too old for this SDK: $remedy');
   await node.close();
 }

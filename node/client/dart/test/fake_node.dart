@@ -34,7 +34,7 @@ final class FakeNode {
   bool lacksKey = false;
   Duration latency = Duration.zero; // of a handshake
   int handshakes = 0;
-  int revision = 5;
+  bool takesReceipts = true;
   String tenant = '';
   String? firstStored;
 
@@ -50,9 +50,9 @@ final class FakeNode {
           'epoch': '1',
           'node': 'n1',
           'idle_ms': 36000000,
-          'revision': revision,
+          'revision': 5,
           'resume': _received.current['resume'],
-          'receipts': _received.current['receipts'],
+          'receipts': takesReceipts,
           'tenant': tenant,
           if (firstStored != null) 'first': firstStored,
         });

@@ -40,7 +40,7 @@ final class Link implements SocketListener {
   /// The ids of the calls that wait for a result over this link.
   final awaited = <String>{};
 
-  /// Null unless the node waits for receipts.
+  /// Null before the welcome.
   Receipts? receipts;
 
   /// Whether a ping is overdue.

@@ -284,18 +284,20 @@ final class Session implements ConnectorListener {
 
   @override
   ImrouteException? refusalOf(Frame welcome) {
-    final isOld = welcome.integer('revision') < _minRevision;
-    if (!isOld && (resume == null || welcome.flag('resume'))) return null;
-    const remedy = 'upgrade the cluster to 0.8.0 or later';
-    // A current node also leaves out resume while it ends its incarnation, so that is not final.
-    final code = isOld ? Code.refused : Code.unavailable;
-    return ImrouteException(code, 'node ${welcome.text('node')} is too old for this SDK: $remedy');
+    final node = welcome.text('node');
+    if (welcome.integer('revision') < _minRevision || !welcome.flag('receipts')) {
+      const remedy = 'upgrade the cluster to 0.9.0 or later';
+      return ImrouteException(Code.refused, 'node $node is too old for this SDK: $remedy');
+    }
+    if (resume == null || welcome.flag('resume')) return null;
+    // A node leaves out resume while it ends its incarnation, so that is not final.
+    return ImrouteException(Code.unavailable, 'node $node cannot resume sessions at present');
   }
 
   @override
   void onWelcome(Link link, Frame welcome) {
     final mayReadEarly = _link?.isSilent ?? true; // a move has little to catch up
-    if (welcome.flag('receipts')) link.receipts = Receipts(link, events);
+    link.receipts = Receipts(link, events);
     this.welcome = welcome;
     _link = null; // nothing may be sent before the owner is known
     _takeOwner();

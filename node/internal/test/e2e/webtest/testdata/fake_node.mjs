@@ -65,8 +65,8 @@ export class Line {
   async open(fields) {
     this.readyState = 1;
     this.onopen();
-    const [{ slots, bundles, fenced, resume }] = this.take("login");
-    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, resume, ...fields });
+    const [{ slots, bundles, fenced, receipts, resume }] = this.take("login");
+    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, receipts, resume, ...fields });
     await settle();
   }
 

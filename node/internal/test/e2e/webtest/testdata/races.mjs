@@ -50,7 +50,7 @@ async function start(environment = {}) {
   await settle();
   const node = Socket.last;
   node.onopen();
-  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, resume: true });
+  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, receipts: true, resume: true });
   assert.equal(node.sent.find((f) => f.type === "sync").from_now, true);
   await node.answer("sync");
   return { client, inbox, node };
@@ -290,7 +290,7 @@ async function anOutboxKnowsItsMessagesByTheirKeys() {
     await settle();
     const node = Socket.last;
     node.onopen();
-    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5, resume: true });
+    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5, receipts: true, resume: true });
     assert.equal(node.sent[1].recount, true);
     for (let call; (call = node.sent.find((f) => f.id)); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
 
@@ -312,7 +312,7 @@ async function onlyLaterLoginsAskForAFreeID() {
     const logins = [];
     let node = Socket.last;
     client.connect();
-    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5, resume: true }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
+    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5, receipts: true, resume: true }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
       while (Socket.last === node) await settle();
       node = Socket.last;
       node.onopen();

@@ -54,7 +54,7 @@ test("an id leaves a session without resume, and keeps its ticket for the next o
   line.break();
   const next = await nextLine();
   await next.welcome({ resume: false });
-  assert.equal(reasons.at(-1), "node n1 is too old for this SDK: upgrade the cluster to 0.8.0 or later");
+  assert.equal(reasons.at(-1), "node n1 cannot resume sessions at present");
   assert.deepEqual(next.written.map((f) => f.type), ["bye"]);
   await pass(1000);
   await next.welcome();

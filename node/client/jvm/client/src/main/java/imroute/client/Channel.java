@@ -20,9 +20,6 @@ class Channel {
   /** Whether the node, or the end of the link, has ended this login. */
   boolean closed;
 
-  /** Whether the node waits for receipts. */
-  boolean wantsReceipts;
-
   /** The credit that the node has left, and the messages that the listener has not taken. */
   private int credit = CREDIT;
 

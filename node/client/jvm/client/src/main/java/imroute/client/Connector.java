@@ -38,11 +38,6 @@ final class Connector implements Link.Events {
     /** Adds the owner's fields to a login. */
     void completeLogin(Frame login);
 
-    /** Returns whether a welcome grants what {@link #completeLogin} has asked for. */
-    default boolean accepts(Frame welcome) {
-      return true;
-    }
-
     void connected(Link link, Frame welcome);
 
     void received(Link link, Frame frame);
@@ -59,6 +54,8 @@ final class Connector implements Link.Events {
 
   private static final long DIAL_MILLIS = 3000;
   private static final int MIN_REVISION = 5;
+  private static final String TOO_OLD =
+      " is too old for this SDK: upgrade the cluster to 0.9.0 or later";
   private static final long LOGIN_MILLIS = 10_000;
   private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
@@ -420,17 +417,19 @@ final class Connector implements Link.Events {
   }
 
   private void welcomed(Attempt begun, Link link, Frame welcome) {
-    boolean isOld = welcome.getInt("revision") < MIN_REVISION || !owner.accepts(welcome);
-    if (isOld || link.own.session.lacksResume(welcome)) {
-      link.end(
-          new ImrouteException(isOld ? Code.REFUSED : Code.UNAVAILABLE, Session.tooOld(welcome)));
+    String node = welcome.getString("node");
+    if (welcome.getInt("revision") < MIN_REVISION || !welcome.getBoolean("receipts")) {
+      link.end(new ImrouteException(Code.REFUSED, "node " + node + TOO_OLD));
+      return;
+    }
+    if (link.own.session.lacksResume(welcome)) {
+      link.end(new ImrouteException(Code.UNAVAILABLE, Session.cannotResume(welcome)));
       return;
     }
     if (link.own.session.isStale(welcome)) {
       link.end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
       return;
     }
-    String node = welcome.getString("node");
     if (isSearching() && links.stream().anyMatch(open -> open != link && open.node.equals(node))) {
       link.end(new ImrouteException(Code.BUSY, "the holder has a connection to this node"));
       return;

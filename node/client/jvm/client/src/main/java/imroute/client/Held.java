@@ -186,7 +186,7 @@ public final class Held extends Endpoint {
       // A first login may have waited out an outage. The node lets it replace only older ones.
       frame.putInt("age_ms", Math.min(Math.max(1, Loop.now() - heldAt), MAX_AGE_MILLIS));
     }
-    return frame.put("receipts", true).putInt("credit", Channel.CREDIT);
+    return frame.putInt("credit", Channel.CREDIT);
   }
 
   private void retry(long atLeastMillis) {
@@ -224,7 +224,7 @@ public final class Held extends Endpoint {
     if (session.lacksResume(welcome)) {
       slot.write(new Frame("bye"));
       Frame kick = new Frame("kick").putInt("code", Code.UNAVAILABLE.getNumber());
-      slotEnded(slot, kick.put("text", Session.tooOld(welcome)));
+      slotEnded(slot, kick.put("text", Session.cannotResume(welcome)));
       return;
     }
     answered(slot);

@@ -326,13 +326,6 @@ public final class Holder implements AutoCloseable {
     }
 
     @Override
-    public boolean accepts(Frame welcome) {
-      return welcome.getBoolean("slots")
-          && welcome.getBoolean("bundles")
-          && (!fenced || welcome.getBoolean("fenced"));
-    }
-
-    @Override
     public void connected(Link link, Frame welcome) {
       link.own.session.open(link.own, welcome);
       connections.add(link, welcome);

@@ -327,7 +327,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
     @Override
     public void completeLogin(Frame login) {
-      login.put("receipts", true).put("if_free", returnIfFree && session.epoch() != 0);
+      login.put("if_free", returnIfFree && session.epoch() != 0);
     }
 
     @Override

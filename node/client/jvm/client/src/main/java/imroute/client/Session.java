@@ -154,6 +154,7 @@ final class Session {
         .putLong("instance", instance)
         .putLong("attempt", ++attempt)
         .put("token", token)
+        .put("receipts", true)
         .put("keep", sync != null)
         .put("resume", resume != null);
   }
@@ -164,16 +165,15 @@ final class Session {
   }
 
   /**
-   * Returns whether a welcome lacks the resume that the login has asked for. A current node also
-   * leaves it out while it ends its incarnation, so another login follows.
+   * Returns whether a welcome lacks the resume that the login has asked for. A node leaves it out
+   * while it ends its incarnation, so another login follows.
    */
   boolean lacksResume(Frame welcome) {
     return resume != null && !welcome.getBoolean("resume");
   }
 
-  static String tooOld(Frame welcome) {
-    String remedy = "upgrade the cluster to 0.8.0 or later";
-    return "node " + welcome.getString("node") + " is too old for this SDK: " + remedy;
+  static String cannotResume(Frame welcome) {
+    return "node " + welcome.getString("node") + " cannot resume sessions at present";
   }
 
   void open(Channel opened, Frame welcome) {
@@ -191,7 +191,6 @@ final class Session {
     publicInstance = welcome.getLong("instance");
     maxPayload = welcome.getInt("max_payload");
     channel = opened;
-    opened.wantsReceipts = welcome.getBoolean("receipts");
     renewal.accepted(opened, welcome);
     if (memberships != null) {
       memberships.restore();
@@ -313,7 +312,6 @@ final class Session {
 
   private void confirm(Channel from, Frame frame) {
     if (sendsReceipts
-        && from.wantsReceipts
         && Receipts.isNeededFor(frame)
         && !isOlderThan(from == channel ? epoch : handledEpoch, frame)) {
       if (hasListener || !Receipts.isForListener(frame)) {

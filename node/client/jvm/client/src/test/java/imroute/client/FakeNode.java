@@ -29,7 +29,6 @@ final class FakeNode implements AutoCloseable {
   private final AtomicLong epochs = new AtomicLong();
 
   volatile int leaseMillis = 600_000;
-  volatile int revision = 5;
   volatile long firstStored;
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
@@ -81,7 +80,7 @@ final class FakeNode implements AutoCloseable {
                     .put("type", "welcome")
                     .putLong("epoch", epochs.incrementAndGet())
                     .putInt("idle_ms", 3_600_000)
-                    .putInt("revision", revision)
+                    .putInt("revision", 5)
                     .putLong("first", firstStored)
                     .put("node", url())
                     .put("tenant", tenant)

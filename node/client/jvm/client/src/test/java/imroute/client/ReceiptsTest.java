@@ -12,8 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which messages get a receipt. The scenarios show what senders make of it. */
 final class ReceiptsTest {
@@ -50,10 +48,8 @@ final class ReceiptsTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void onlyADirectMessageThatIsKeptGetsOneIfTheNodeWantsIt(boolean wanted) throws Exception {
-    node.confirmsReceipts = wanted;
+  @Test
+  void onlyADirectMessageThatIsKeptGetsOne() throws Exception {
     try (Imroute client = start()) {
       node.accept().cut();
       FakeNode.Peer peer = node.accept();
@@ -63,7 +59,7 @@ final class ReceiptsTest {
       peer.write(direct(4).put("ack", ""));
       Await.next(messages, message -> message.getId().equals("7-4"));
       client.shutdown();
-      assertEquals(wanted ? List.of(1L) : List.of(), acksBeforeBye(peer));
+      assertEquals(List.of(1L), acksBeforeBye(peer));
     }
   }
 
