@@ -13,7 +13,7 @@ import (
 )
 
 func TestJava(t *testing.T) {
-	const generator = "openapi-generator-cli-7.29.0.jar"
+	const generator = "openapi-generator-cli-7.27.0.jar"
 	dir := workspace(t, sources+"/java", "*.java")
 	downloads, err := filepath.Abs(sources + "/java/target")
 	if err != nil {
