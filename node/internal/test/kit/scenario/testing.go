@@ -38,7 +38,7 @@ func TestSeeds(t *testing.T, driver ...string) {
 }
 
 // withdrawn lists the scenarios of the last release whose rule has an upgrade step in docs/changelog.md.
-var withdrawn []string
+var withdrawn = []string{"holder/old-node.txt"}
 
 // TestReleased is Test with the scenarios of a release, whose files are in the temporary folder source.
 func TestReleased(t *testing.T, source string, driver ...string) {
