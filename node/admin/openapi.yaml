@@ -5487,11 +5487,6 @@ paths:
   /v1/cluster/upgrade:
     post:
       operationId: upgradeCluster
-      parameters:
-        - in: query
-          name: groups
-          schema:
-            type: string
       responses:
         "200":
           content:

@@ -57,7 +57,7 @@ func TestLargeCallsWaitForRoom(t *testing.T) {
 }
 
 func TestEachRouteWithAPayloadTakesTheLargestInEscapes(t *testing.T) {
-	s := start(t, filled(&stub{}))
+	s := start(t, filled(&stub{}), nil)
 	const message = "/v1/users/a/conversations/user/b/1"
 	payload := `"payload":"` + strings.Repeat(`\u0001`, 1<<20) + `"`
 	for _, c := range []struct{ method, path, body string }{
