@@ -29,10 +29,10 @@ lint-go: export GOFLAGS += $(QUICK_BUILD)
 lint-go: export CGO_ENABLED = 0
 lint-go:
 	@out=$$($(GOFUMPT) -l $(FORMATTED)) || exit 1; if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
-	$(GO) vet -tags long ./... $(TEST_HELPERS)
-	$(STATICCHECK) -tags long ./... $(TEST_HELPERS)
-	$(GO) vet -tags imroute_nostore,long ./node/internal/store/drivers ./node/internal/base/nostore ./testdata/tools/nostore
-	$(STATICCHECK) -tags imroute_nostore,long ./node/internal/store/drivers ./testdata/tools/nostore
+	$(GO) vet ./... $(TEST_HELPERS)
+	$(STATICCHECK) ./... $(TEST_HELPERS)
+	$(GO) vet -tags imroute_nostore ./node/internal/store/drivers ./node/internal/base/nostore ./testdata/tools/nostore
+	$(STATICCHECK) -tags imroute_nostore ./node/internal/store/drivers ./testdata/tools/nostore
 	for module in compare apidiff; do (cd testdata/tools/$$module && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; done
 
 lint-shell:

@@ -1,4 +1,4 @@
-//go:build unix && (ci || long)
+//go:build unix
 
 package main
 

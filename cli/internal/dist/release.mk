@@ -44,7 +44,7 @@ release-check: tools-gradle ## what only a release needs beside the three tiers:
 
 release-rename: tools-gradle ## rename the module in a clone, build all its packages, and use each from outside
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git clone -q . "$$dir" && cd "$$dir" && \
-	$(MAKE) module $(JS_TOOLS) tools-react MODULE=example.org/acme/imroute && $(GO) vet -tags long ./... && \
+	$(MAKE) module $(JS_TOOLS) tools-react MODULE=example.org/acme/imroute && $(GO) vet ./... && \
 	IMROUTE_RELEASE_CHECK=1 $(TESTALL) "CGO_ENABLED=0 -tags long -timeout 60m ./cli/internal/dist" \
 		"CGO_ENABLED=0 -tags long -timeout 60m -run ^TestOutside ./node/client/jvm/..."
 

@@ -1,4 +1,4 @@
-//go:build unix && (ci || long)
+//go:build unix
 
 package main
 
@@ -27,6 +27,7 @@ const (
 var scratch string // for what several tests share
 
 func TestMain(m *testing.M) {
+	tier.PackageCI()
 	var err error
 	if scratch, err = os.MkdirTemp("", "imroute-install-"); err != nil {
 		panic(err)

@@ -93,7 +93,7 @@ func TestScan(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"a/quick_test.go": "package a; func TestQuick() {}; func TestSlow() { tier.CI() }; func TestLong() { tier.Long() }",
-		"a/tag_test.go":   "//go:build lnog\n\npackage a; func TestLost() {}",
+		"a/tag_test.go":   "//go:build long\n\npackage a; func TestLost() {}",
 		"b/main_test.go":  "package b; func TestMain() { tier.PackageCI() }; func FuzzIt() {}; func Testify() {}",
 		"c/main_test.go":  "package c; func TestSlow() { tier.CI() }; func TestMain() { tier.PackageLong() }",
 	} {

@@ -86,10 +86,9 @@ func (p *testPackage) add(dir, name string) error {
 		case !isTest && asksForCI:
 			return fmt.Errorf("%s: only a test itself may call tier.CI or tier.RunsCI, but %s does", filepath.Join(dir, name), f.Name)
 		case !isTest:
-		case !builds(dir, name, "long") && !builds(dir, name, "long", "race"):
+		case !builds(dir, name) && !builds(dir, name, "race"):
 			p.unbuilt = append(p.unbuilt, name)
-		case !builds(dir, name, "ci"):
-		case asksForCI || !builds(dir, name):
+		case asksForCI:
 			p.tests, p.askForCI = append(p.tests, f.Name.Name), append(p.askForCI, f.Name.Name)
 		default:
 			p.tests = append(p.tests, f.Name.Name)
