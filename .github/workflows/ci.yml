@@ -33,23 +33,23 @@ jobs:
       image: golang:1.27-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # tests build the earlier releases
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v5 # The image has Go. Debian's Node.js and Python are too old
+      - uses: actions/setup-node@v7 # The image has Go. Debian's Node.js and Python are too old
         with:
           node-version: "26"
           package-manager-cache: false
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: "25"
       - uses: stCarolas/setup-maven@v5.1
         with:
           maven-version: 3.10.3
-      - uses: astral-sh/setup-uv@v7 # actions/setup-python has builds only for Ubuntu
+      - uses: astral-sh/setup-uv@v10.0.1 # It has no major tags. actions/setup-python has builds only for Ubuntu
         with:
           enable-cache: false
       - run: uv python install && dirname "$(uv python find)" >>"$GITHUB_PATH"
