@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"imroute/testdata/kit/child"
 	"net"
 	"os"
 	"os/exec"
@@ -14,7 +15,7 @@ import (
 // rig owns the processes, folders and connections of a scene.
 type rig struct {
 	cleanups []func()
-	servers  processes // that run has started
+	servers  processes // that this rig has started
 }
 
 func (r *rig) atStop(cleanup func()) { r.cleanups = append(r.cleanups, cleanup) }
@@ -33,7 +34,7 @@ func (r *rig) folder() (string, error) {
 	return dir, err
 }
 
-// run starts a server, which stop ends with that signal.
+// run starts a server of another product, which stop ends with that signal.
 func (r *rig) run(cmd *exec.Cmd, end os.Signal) error {
 	if *verbose {
 		cmd.Stderr = os.Stderr
@@ -108,23 +109,34 @@ func (r *rig) cluster(size int, roundTrip time.Duration, flags ...string) (nodes
 const clientCertFlag = "--client-cert"
 
 func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, error) {
-	listen := freeAddr()
-	n := node{name: name, mesh: listen, tcp: freeAddr(), ws: freeAddr(), mqtt: freeAddr(), admin: freeAddr()}
-	dir, err := r.folder()
-	if err == nil && roundTrip > 0 {
-		n.mesh, err = r.relay(listen, roundTrip/2)
-	}
+	n := node{name: name, mqtt: freeAddr()}
+	process, err := child.NewNode(name)
 	if err != nil {
 		return n, err
 	}
-	cmd := exec.Command(*imctl, "node", "start", "--dev", "--no-context", "--log-level", "error", "--name", name, "--data", dir,
-		"--mesh", listen, "--advertise-mesh", n.mesh, "--client", n.tcp, "--client-ws", n.ws, "--mqtt", n.mqtt, "--admin", n.admin,
-		"--idle", "10m") // our clients send no heartbeats
-	cmd.Args = append(cmd.Args, flags...)
-	if err := r.run(cmd, os.Kill); err != nil {
+	n.mesh, n.tcp, n.ws, n.admin = process.Mesh, process.Client, process.ClientWS, process.Admin
+	dir, err := r.folder()
+	if err == nil && roundTrip > 0 {
+		n.mesh, err = r.relay(process.Mesh, roundTrip/2)
+	}
+	r.atStop(func() { // before its folder goes
+		process.Close()
+		if *verbose && process.Process != nil {
+			fmt.Fprint(os.Stderr, process.Output())
+		}
+	})
+	if err != nil {
 		return n, err
 	}
-	n.pid = fmt.Sprint(cmd.Process.Pid)
+	process.Flags = append([]string{
+		"--dev", "--no-context", "--log-level", "error", "--advertise-mesh", n.mesh, "--mqtt", n.mqtt,
+		"--idle", "10m", // our clients send no heartbeats
+	}, flags...)
+	if err := (child.Imctl{Path: *imctl, Dir: dir}).Start(process); err != nil {
+		return n, err
+	}
+	n.pid = fmt.Sprint(process.Cmd.Process.Pid)
+	r.servers = append(r.servers, n.pid)
 	if slices.Contains(flags, clientCertFlag) { // then MQTT has TLS too
 		return n, eventually(func() error { return n.call("GET", "cluster", nil) })
 	}

@@ -5,12 +5,14 @@ package ranking
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"testing"
 
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 )
+
+func TestMain(m *testing.M) { os.Exit(child.Main(m)) }
 
 // TestCommandMeasuresRows is here because the command's module is outside the tiers of tests.
 func TestCommandMeasuresRows(t *testing.T) {
@@ -25,10 +27,9 @@ func TestCommandMeasuresRows(t *testing.T) {
 		}
 		return out
 	}
-	imctl := os.Getenv("IMCTL")
-	if imctl == "" {
-		imctl = filepath.Join(t.TempDir(), "imctl")
-		run("build", "-o", imctl, "imroute/cli/imctl")
+	imctl, err := child.Binary()
+	if err != nil {
+		t.Fatal(err)
 	}
 	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$")
 	for _, row := range []string{"history, Go", "history, Go with TLS", "history, HTTP", "subscriptions, MQTT"} {

@@ -3,7 +3,7 @@ package faults
 import (
 	"testing"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 // Binary returns the path of imctl; see child.Binary. It skips the test on systems where clusters cannot run.
@@ -23,6 +23,3 @@ func binary(t testing.TB, build func() (string, error)) string {
 	}
 	return path
 }
-
-// Main is child.Main.
-func Main(m *testing.M) int { return child.Main(m) }

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"

@@ -22,7 +22,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"

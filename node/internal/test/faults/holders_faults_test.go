@@ -18,7 +18,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 const (

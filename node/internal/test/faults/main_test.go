@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"imroute/testdata/kit/child"
 )
 
 func TestMain(m *testing.M) {
-	code := Main(m)
+	code := child.Main(m)
 	if code == 0 {
 		if err := goleak.Find(); err != nil {
 			println(err.Error())

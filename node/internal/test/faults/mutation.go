@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 // A mutation disables one rule of the program. Under the mutation's trouble, the checkers must

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/seed"
 )
 

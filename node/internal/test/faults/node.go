@@ -13,7 +13,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/datadir"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 // Node is one imctl process and its data, which remain while the process is down. Only the

@@ -22,9 +22,9 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/base/system"
 	"imroute/node/internal/routing/ownership"
-	"imroute/node/internal/test/kit/child"
 	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/child"
 )
 
 // simulation is a cluster of whole nodes in this process. Time and network are simulated; the

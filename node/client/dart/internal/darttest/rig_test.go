@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
@@ -27,7 +28,7 @@ const (
 func TestMain(m *testing.M) {
 	tier.PackageCI()
 	_ = os.Setenv("DASH__SUPPRESS_ANALYTICS", "true") // the name is valid
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 func needs(t testing.TB, programs ...string) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 )
 
@@ -23,7 +24,7 @@ const (
 
 func TestMain(m *testing.M) {
 	tier.PackageCI()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 // build does nothing after "make lint", which is how CI needs only one run of Maven.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 )
 
@@ -27,7 +27,7 @@ const (
 
 func TestMain(m *testing.M) {
 	tier.PackageLong()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 func needPrograms(t *testing.T, names ...string) {

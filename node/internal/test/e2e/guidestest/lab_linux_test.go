@@ -17,6 +17,7 @@ import (
 
 	"imroute/node/internal/test/faults"
 	"imroute/node/internal/test/kit/nameserver"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
@@ -29,7 +30,7 @@ const (
 
 func TestMain(m *testing.M) {
 	tier.PackageLong()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 func need(t *testing.T, programs ...string) {

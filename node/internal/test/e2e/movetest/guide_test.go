@@ -18,6 +18,7 @@ import (
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/test/faults"
 	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
@@ -27,7 +28,7 @@ const repository = "../../../../../"
 
 func TestMain(m *testing.M) {
 	tier.PackageLong()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 // cluster is a cluster with the shell of its operator.

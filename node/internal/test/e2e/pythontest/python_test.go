@@ -13,6 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/testpython"
 	"imroute/testdata/kit/tier"
@@ -26,7 +27,7 @@ const (
 
 func TestMain(m *testing.M) {
 	tier.PackageLong()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 func TestPytest(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/test/faults"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 )
 
 func TestMain(m *testing.M) {
 	tier.PackageCI()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 // patience ends a test that hangs. No test depends on its length.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"imroute/node/admin"
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/wait"
 )

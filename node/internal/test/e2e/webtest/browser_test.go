@@ -22,6 +22,7 @@ import (
 
 	"imroute/node/internal/test/faults"
 	"imroute/node/web"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
@@ -34,7 +35,7 @@ const patience = 3 * time.Minute
 
 func TestMain(m *testing.M) {
 	tier.PackageCI()
-	os.Exit(faults.Main(m))
+	os.Exit(child.Main(m))
 }
 
 // startBrowser starts a browser that ends with the test. Without a browser it skips the test. Tabs

@@ -15,7 +15,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/golang-jwt/jwt/v5"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 // Only n1 votes. So a busy machine causes no election, and n2 may die.

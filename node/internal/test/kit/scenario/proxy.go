@@ -15,7 +15,7 @@ import (
 	"github.com/coder/websocket"
 	"golang.org/x/net/http/httpguts"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 )
 
 const (

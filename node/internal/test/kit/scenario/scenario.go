@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"imroute/node/internal/test/kit/child"
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/driver"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/tier"
 )
 
-// Test runs all scenarios that a driver offers, given its command. It builds imctl, unless the
-// variable IMCTL names one.
+// Test runs all scenarios that a driver offers, given its command. The package's TestMain has to call child.Main.
 func Test(t *testing.T, driver ...string) {
 	t.Helper()
 	test(t, Config{Driver: driver})
@@ -65,9 +65,13 @@ func ownDir(t *testing.T) string {
 func test(t *testing.T, cfg Config) {
 	t.Helper()
 	cfg.Dir = cmp.Or(cfg.Dir, ownDir(t))
-	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
+	imctl, err := child.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.Imctl, cfg.Stderr = imctl, t.Output()
 	var failed []Result
-	err := Run(t.Context(), cfg, func(r Result) {
+	err = Run(t.Context(), cfg, func(r Result) {
 		if r.Err != nil {
 			failed = append(failed, r)
 		} else {
@@ -80,18 +84,4 @@ func test(t *testing.T, cfg Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func imctl(t *testing.T) string {
-	t.Helper()
-	if path := os.Getenv("IMCTL"); path != "" {
-		return path
-	}
-	path := filepath.Join(t.TempDir(), "imctl")
-	build := exec.Command("go", "build", "-o", path, "imroute/cli/imctl")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building imctl: %v\n%s", err, out)
-	}
-	return path
 }
