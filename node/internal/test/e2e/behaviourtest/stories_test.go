@@ -15,35 +15,14 @@ import (
 
 // outdated has the stories that expect something that has changed on purpose, each with words of its
 // line in the changelog. A key is a pattern for "go test -skip".
-var outdated = map[string]string{
-	"^TestChangesBelowTheLevelOfStamps$":             belowLevel15,
-	"^TestEditNeedsTheFeatureLevel$":                 belowLevel15,
-	"^TestFounderBelowTheFeatureLevel$":              belowLevel15,
-	"^TestLastSeenWaitsForTheFeatureLevel$":          belowLevel15,
-	"^TestPreferencesAndImportsNeedTheFeatureLevel$": belowLevel15,
-	"^TestRoomsNeedTheFeatureLevel$":                 belowLevel15,
-
-	"^TestOldSDKReadsNoOpenTail$":  "return the open messages at the end of a conversation",
-	"^TestProxyAnswersForTheHook$": "status 401 is a failure",
-	"^TestReturnIfFree$":           "no longer evicts a newer login",
-	"^TestInboxRaces$":             "have no fallbacks for older nodes",
-
-	"^TestFinalRefusalCostsOneMessage$":                                   privateGroups,
-	"^TestListeners$/^(one_broker|3.1|.SYS|Mosquitto's_clients|bridges)$": privateGroups,
-	"^TestLogins$/^(password|fewer_rights)$":                              privateGroups,
-}
-
-const (
-	belowLevel15  = "raises the level itself"
-	privateGroups = "a group without a setting admits only"
-)
+var outdated = map[string]string{}
 
 // shellStories are those in testdata/script that are about clients and back ends.
 const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
 
 func TestStoriesOfTheLastRelease(t *testing.T) {
 	tier.Long(t, "runs the tests of a release")
-	const e2e = "./node/internal/e2e/" // in the release
+	const e2e = "./node/internal/test/e2e/" // in the release
 	dir := workspace(t, release.Last)
 	skip := strings.Join(append(slices.Sorted(maps.Keys(outdated)), "^$"), "|")
 	stories := func(name, pkg, run string) {
@@ -52,19 +31,20 @@ func TestStoriesOfTheLastRelease(t *testing.T) {
 	// These run one story at a time and mostly wait, so they run beside the others.
 	var beside sync.WaitGroup
 	beside.Go(func() {
-		stories("MQTT's logins and limits", e2e+"fronttest", ".")
-		stories("MQTT beside the SDKs", e2e+"clustertest", ".")
+		stories("MQTT's logins and limits", e2e+"mqttclienttest", ".")
+		stories("MQTT beside the SDKs", e2e+"mqttclustertest", ".")
 	})
 	stories("imctl and HTTP", "./cli", shellStories)
 	stories("MQTT's standards", e2e+"conformance", ".")
 	stories("chats of Go programs and back ends", e2e+"chattest", ".")
+	stories("ids of Go programs", e2e+"gatewaytest", ".")
 
 	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.
 	const sdkStories = "^Test(BothSDKs|Inbox|InboxRaces|ListLimit)$"
-	stories("the old JavaScript SDK", "./node/web", sdkStories)
+	stories("the old JavaScript SDK", e2e+"webtest", sdkStories)
 	beside.Wait() // no build may see the file change
 	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))
-	stories("today's JavaScript SDK", "./node/web", sdkStories)
+	stories("today's JavaScript SDK", e2e+"webtest", sdkStories)
 }
 
 func TestOutdatedStoriesAreInTheChangelog(t *testing.T) {

@@ -26,30 +26,20 @@ const todaysImport = `"imroute/`
 const releasedModule = "imroute/node/released"
 
 // clusterKit starts nodes and reaches into their parts, which change freely, so it must be as new as they are.
-// It maps the release's folders to today's.
-var clusterKit = map[string]string{
-	"testdata/testcluster": "node/internal/test/kit/testcluster",
-	"testdata/simnet":      "node/internal/test/kit/simnet",
-}
+var clusterKit = []string{"node/internal/test/kit/testcluster", "node/internal/test/kit/simnet"}
 
 // redirect gives a release's tests today's clusterKit, and today's package for each public one that still
 // exists. They keep the others for themselves: their clients, codecs and rigs, which no promise covers.
 func redirect(quoted []byte) []byte {
 	pkg := string(releasedImport.FindSubmatch(quoted)[1])
-	if moved, ok := clusterKit[pkg]; ok {
-		return []byte(todaysImport + moved + `"`)
-	}
 	folders := strings.Split(pkg, "/")
 	sources, _ := filepath.Glob(filepath.Join(today, pkg, "*.go")) // the pattern is valid
 	public := len(sources) > 0 && !slices.Contains(folders, "internal") && !slices.Contains(folders, "testdata")
-	if public {
+	if public || slices.Contains(clusterKit, pkg) {
 		return []byte(todaysImport + pkg + `"`)
 	}
 	return []byte(`"` + releasedModule + "/" + pkg + `"`)
 }
-
-// upgradeSteps takes the steps of the changelog that nearly every story needs: no time-out above 60 s.
-var upgradeSteps = strings.NewReplacer("Timeout: wait.Patience", "Timeout: wait.Patience / 3", "timeout: PATIENCE", "timeout: 60_000")
 
 // workspace returns a folder with the tests of a release, as releasedModule.
 func workspace(t *testing.T, commit string) string {
@@ -59,20 +49,17 @@ func workspace(t *testing.T, commit string) string {
 	check(t, err)
 
 	check(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if ext := filepath.Ext(path); err != nil || ext != ".go" && ext != ".mjs" {
+		if err != nil || filepath.Ext(path) != ".go" {
 			return err
 		}
 		source, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		if filepath.Ext(path) == ".go" {
-			source = releasedImport.ReplaceAllFunc(source, redirect)
-		}
-		return os.WriteFile(path, []byte(upgradeSteps.Replace(string(source))), 0o644)
+		return os.WriteFile(path, releasedImport.ReplaceAllFunc(source, redirect), 0o644)
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
-	check(t, os.Remove(filepath.Join(dir, "node/web/browser_hints_test.go"))) // no story; it sets an internal part of a node
+	check(t, os.Remove(filepath.Join(dir, "node/internal/test/e2e/webtest/browser_hints_test.go"))) // no story; it sets an internal part of a node
 	for _, args := range [][]string{{"mod", "edit", "-module", releasedModule}, {"work", "init", ".", root}} {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
@@ -83,7 +70,7 @@ func workspace(t *testing.T, commit string) string {
 
 	const clientsFromNPM = "testdata/tools/jslint/node_modules" // "make tools" installs them
 	if _, err := os.Stat(filepath.Join(root, clientsFromNPM)); !errors.Is(err, fs.ErrNotExist) {
-		check(t, os.Symlink(filepath.Join(root, clientsFromNPM), filepath.Join(dir, "testdata/jslint/node_modules")))
+		check(t, os.Symlink(filepath.Join(root, clientsFromNPM), filepath.Join(dir, clientsFromNPM)))
 	}
 	return dir
 }
