@@ -70,6 +70,8 @@ func First[T any](ctx context.Context, addrs []string, stagger time.Duration, co
 type Dialer struct {
 	Net     net.Dialer
 	Stagger time.Duration // 0: the constant. It shrinks if the addresses would not all get a turn before the deadline
+	// Timeout bounds connecting, but not the lookup before it, so that a slow name server is no outage. 0: no limit.
+	Timeout time.Duration
 	// Lookup returns the IP addresses of a name, in the order in which to try them. Nil: the function Lookup.
 	Lookup func(ctx context.Context, host string) ([]string, error)
 }
@@ -78,6 +80,8 @@ type Dialer struct {
 func (d *Dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if _, notIP := netip.ParseAddr(host); err != nil || notIP == nil || host == "" || network != "tcp" {
+		ctx, cancel := d.limit(ctx)
+		defer cancel()
 		return d.Net.DialContext(ctx, network, addr)
 	}
 	lookup := d.Lookup
@@ -88,6 +92,8 @@ func (d *Dialer) DialContext(ctx context.Context, network, addr string) (net.Con
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
+	ctx, cancel := d.limit(ctx)
+	defer cancel()
 	stagger := cmp.Or(d.Stagger, Stagger)
 	if deadline, ok := ctx.Deadline(); ok {
 		stagger = min(stagger, time.Until(deadline)/time.Duration(len(ips)+1))
@@ -96,6 +102,13 @@ func (d *Dialer) DialContext(ctx context.Context, network, addr string) (net.Con
 		return d.Net.DialContext(ctx, network, net.JoinHostPort(ip, port))
 	}
 	return First(ctx, ips, stagger, connect, func(c net.Conn) { c.Close() })
+}
+
+func (d *Dialer) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if d.Timeout == 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, d.Timeout)
 }
 
 // Lookup returns the IP addresses of a name in the resolver's order, but with IPv6 and IPv4 in turns.

@@ -82,6 +82,24 @@ func TestDeadRecordsFitTheDeadline(t *testing.T) {
 	conn.Close()
 }
 
+func TestTimeoutBeginsAfterTheLookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lookupTime, timeout = 5 * time.Second, 3 * time.Second
+		d := Dialer{Timeout: timeout, Lookup: func(context.Context, string) ([]string, error) {
+			time.Sleep(lookupTime)
+			return []string{"127.0.0.1"}, nil
+		}}
+		d.Net.ControlContext = func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		began := time.Now()
+		if _, err := d.DialContext(t.Context(), "tcp", "node:1"); err == nil || time.Since(began) != lookupTime+timeout {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestFamiliesTakeTurns(t *testing.T) {
 	var ips []net.IPAddr
 	for _, ip := range []string{"::1", "::2", "::3", "127.0.0.1"} {

@@ -477,11 +477,6 @@ public final class Imroute extends Endpoint implements AutoCloseable {
       return this;
     }
 
-    /** Is the same as {@code returnIfFree(true)}, which is the default. */
-    public Builder returnIfFree() {
-      return returnIfFree(true);
-    }
-
     /**
      * Sets how long the client keeps its connection in the background after its last call. The
      * default is 30 s, and {@code Long.MAX_VALUE} means always.

@@ -108,11 +108,6 @@ public abstract class Settings<B extends Settings<B>> {
     return self();
   }
 
-  /** Is the same as {@code resume(true)}, which is the default. */
-  public B resume() {
-    return resume(true);
-  }
-
   /**
    * Receives the errors that belong to no call, such as exceptions of listeners, of the token
    * source and of the storage. By default, they go to the logger {@code imroute}.
