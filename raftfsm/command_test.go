@@ -51,6 +51,8 @@ func sampleCommands() []*Command {
 		{Kind: KindFormerKeys, FormerKeys: []FormerKey{{Node: 3, Name: "n3", Key: wire.Key{3}, SignedUntil: 7}}},
 		{Kind: KindFormerKeysDate, ExpiresUnix: 7},
 		{Kind: KindFormerKeysEnd, Node: 3},
+		{Kind: KindProtect, Protections: []string{"login-webhook"}},
+		{Kind: KindUnprotect, Protections: []string{"login-webhook"}},
 	}
 }
 

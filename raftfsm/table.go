@@ -163,6 +163,10 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.endFormerKeys(c), nil
 	case KindFormerKeysDate:
 		return t.dateFormerKeys(c), nil
+	case KindProtect:
+		return t.protect(c.Protections), nil
+	case KindUnprotect:
+		return t.unprotect(c.Protections), nil
 	case KindRotate:
 		return t.rotate(c)
 	case KindNodeRemove:
