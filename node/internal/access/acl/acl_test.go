@@ -156,6 +156,17 @@ var faulty = map[string]string{
 	"topics a":         `"topics" is unknown`,
 	"topic\ta":         "and then a space",
 	"ann:$6$salt$hash": `"ann" is unknown`,
+
+	"topic deny\ta":         "looks like an access",
+	"topic deny\u00a0a/b":   "looks like an access",
+	"pattern deny\u200b%c":  "looks like an access",
+	"topic \tdeny\ta":       "looks like an access",
+	"topic DENY\u3000a":     "looks like an access",
+	"topic read\ta":         "looks like an access",
+	"topic deny":            "looks like an access",
+	"topic deny\ta b":       "is no access",
+	"topic deny \u00a0a":    "invisible character",
+	"pattern deny %c\u200b": "invisible character",
 }
 
 func TestFaultyLineIsNamed(t *testing.T) {

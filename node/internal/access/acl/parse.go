@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Parse reads an ACL file as textfile.Read returns it. An error begins with the number of the line.
@@ -82,6 +83,10 @@ var accesses = map[string]Access{"read": Read, "write": Write, "readwrite": Read
 func parseRule(word, text string) (rule, error) {
 	first, rest, hasAccess := strings.Cut(strings.TrimLeft(text, " "), " ")
 	r := rule{Read | Write, first}
+	if !hasAccess && looksLikeAccess(first) {
+		return r, fmt.Errorf("%+.64q looks like an access: write one in lower case, then a plain space and the filter. "+
+			"For a topic of that name, write readwrite before it", first)
+	}
 	if hasAccess {
 		access, known := accesses[first]
 		if !known {
@@ -92,6 +97,9 @@ func parseRule(word, text string) (rule, error) {
 	if r.filter == "" {
 		return r, fmt.Errorf("want %s [read|write|readwrite|deny] FILTER", word)
 	}
+	if r.access == deny && strings.TrimFunc(r.filter, isBlank) != r.filter {
+		return r, fmt.Errorf("%+.64q begins or ends with an invisible character, so it would deny another topic", r.filter)
+	}
 	levels := strings.Split(r.filter, "/")
 	for i, level := range levels {
 		if len(level) > 1 && strings.ContainsAny(level, "+#") || level == "#" && i < len(levels)-1 {
@@ -99,4 +107,20 @@ func parseRule(word, text string) (rule, error) {
 		}
 	}
 	return r, nil
+}
+
+// looksLikeAccess reports whether a line's only word reads as an access, alone or before a filter. Mosquitto takes such
+// a word for a filter with the access readwrite, so a line that was meant to deny would leave its topic open.
+func looksLikeAccess(word string) bool {
+	fields := strings.FieldsFunc(word, isBlank)
+	if len(fields) == 0 {
+		return false
+	}
+	access, known := accesses[strings.ToLower(fields[0])]
+	return known && (access == deny || len(fields) > 1)
+}
+
+// isBlank reports whether an editor may show a character as a space, or not at all.
+func isBlank(r rune) bool {
+	return r == '\u2800' || unicode.In(r, unicode.Z, unicode.Cc, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
 }
