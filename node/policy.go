@@ -47,7 +47,7 @@ func (n *Node) clientAuth() (*auth.Verifier, error) {
 		described.SubIsUser, described.CheckUser = n.cfg.ClientSubIsUser, checkPersonName
 		return n.keyFileAuth(described)
 	}
-	described.SubIsUser, described.CheckUser, described.NoOwnService = !n.cfg.ClientSubIsID, n.checkProviderName, true
+	described.SubIsUser, described.CheckUser, described.NoOwnService = !n.cfg.ClientSubIsID, n.checkUserName, true
 	if n.cfg.ClientKeys != "" {
 		// The names of claims describe the identity provider. The SDKs' signers write sub and tenant.
 		var err error

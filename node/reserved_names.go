@@ -32,10 +32,24 @@ func checkPersonName(user wire.ClientID) error {
 	return nil
 }
 
-// checkProviderName is checkPersonName for an identity provider, which signs no tokens for the ids of kinds.
-func (n *Node) checkProviderName(user wire.ClientID) error {
+// checkUserName is checkPersonName with the ids of kinds. A recorded kind counts also while its servers are down.
+func (n *Node) checkUserName(user wire.ClientID) error {
+	if kind := n.api.Protections.KindOf(user); kind != "" {
+		return fmt.Errorf("the name %q is reserved for %s, until an operator runs `imctl cluster unprotect`: a person needs another one", user.ID, kind)
+	}
 	if n.starter.Declared(user) {
 		return fmt.Errorf("the name %q is reserved for a kind that a server has declared: a person needs another one", user.ID)
 	}
 	return checkPersonName(user)
+}
+
+// checkName implements gateway.Config.CheckName.
+func (n *Node) checkName(id wire.ClientID) *wire.Error {
+	if !n.serversNeedClaim() {
+		return nil
+	}
+	if err := n.checkUserName(wire.ClientID{Tenant: id.Tenant, ID: id.User()}); err != nil {
+		return wire.Errorf(wire.BadToken, `%v, and a server's token the claim "imroute_sub":"id" or "slots":true`, err)
+	}
+	return nil
 }

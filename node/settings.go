@@ -47,7 +47,6 @@ func (c *Config) comparedFlags() []settings.Group {
 	}
 	if c.ClientTCP.Bind+c.ClientWS.Bind != "" {
 		add("proxies", set("trusted-proxies", c.TrustedProxies), on("behind-tls-proxy", c.ClientTLS.ByProxy))
-		add("slots", on("restrict-slots", c.RestrictSlots))
 	}
 	if c.servesMQTT() {
 		add("MQTT",
@@ -85,7 +84,6 @@ func (c *Config) unsetFlags() (unset []string) {
 		{"client-rate", c.Limits.ClientRate == 0},
 		{"max-open-streams", c.MaxOpenStreams == 0 && !c.NoClientStreams},
 		{"mqtt-max-session-expiry", c.servesMQTT() && c.MQTTOptions.MaxSessionExpiry == 0},
-		{"restrict-slots", !c.RestrictSlots && c.ClientTCP.Bind+c.ClientWS.Bind != ""},
 		{"trusted-proxies", c.ClientTLS.ByProxy && len(c.TrustedProxies) == 0},
 	} {
 		if f.lacks && !c.Dev {

@@ -13,10 +13,6 @@ var flagAdvice = []struct{ flag, check, text string }{
 	{"client-rate", "client rates", "one client may send as fast as it can, and fill the store"},
 	{"max-open-streams", "open streams", "one user may keep any number of streamed messages open"},
 	{"mqtt-max-session-expiry", "MQTT sessions", "a persistent session and its queue stay for ever if the device never returns"},
-	{
-		"restrict-slots", "slots",
-		`any token may multiply its rate with slots, or delay a restart with a lease; your own holders will need the claim "slots":true`,
-	},
 	{"trusted-proxies", "proxies", "behind a proxy, all clients share its address in limits and logs"},
 }
 

@@ -54,6 +54,7 @@ the same without a token: GET /v1/assign?client=ID at the WebSocket port of any 
 func newTokenCmd(a *kit.App) *cobra.Command {
 	var ttl time.Duration
 	var send, join, watch []string
+	var server bool
 	var c *cobra.Command
 	c = kit.AboutClient(&cobra.Command{
 		Use: "token CLIENT", Short: "Make a login token for a client",
@@ -68,19 +69,25 @@ is only that id; user:bob includes all devices of bob. topic:FILTER allows MQTT 
 --join; in topic:devices/%c/#, %c stands for the client's id.
 
 Without --send, the client may send to everything but prefix, all and others. --send "" allows
-nothing. Without --join, the client may join open groups and those of which its user is a member,
-and serve the service of its own name.
-Without --watch, it may watch everybody's presence; --watch "" forbids that.`,
+nothing. Without --join, the client may join open groups and those of which its user is a member.
+Without --watch, it may watch everybody's presence; --watch "" forbids that.
+
+--server is for a server of your own, never for a person. The client may then hold other ids, have
+a reserved name such as api, serve the service of its own name, and join groups without a grant.`,
 	}, func(ctx context.Context, id wire.ClientID) error {
 		grants := auth.Lists{Send: kit.Given(c, "send", &send), Join: kit.Given(c, "join", &join), Watch: kit.Given(c, "watch", &watch)}
 		if ttl < time.Second {
 			return kit.Usage("", "--ttl must be at least 1s")
 		}
 		return kit.Show(ctx, a, func(c *admin.Client, ctx context.Context) (admin.ClientToken, error) {
+			if server {
+				return c.ServerToken(ctx, id, ttl, grants)
+			}
 			return c.ClientToken(ctx, id, ttl, grants)
 		}, func(t admin.ClientToken) { a.Printf("%s\n", t.Token) })
 	})
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the token is valid")
+	c.Flags().BoolVar(&server, "server", false, `add the claim "slots":true, which marks a server`)
 	flagkind.Names(c.Flags(), &send, "send", "what the client may send to, for example user:* or group:room-*")
 	flagkind.Names(c.Flags(), &join, "join", "groups to join and services to serve, for example group:room-*")
 	flagkind.Names(c.Flags(), &watch, "watch", "whose presence the client may watch, for example user:* or group:room-*")

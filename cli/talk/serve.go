@@ -64,6 +64,7 @@ func (o *serveOptions) run(ctx context.Context, service string, program []string
 		}
 	}
 	o.As = cmp.Or(o.As, service+"/"+kit.Anonymous())
+	o.Lists.Join = &[]string{"service:" + service}
 	cfg, err := o.Config(ctx)
 	if err != nil {
 		return err

@@ -605,6 +605,9 @@ components:
             type: string
           type: array
           x-nullable: true
+        server:
+          description: The token is for a server of your own. It may hold other ids, have a reserved name, and join groups without a grant.
+          type: boolean
         tenant:
           type: string
         ttl_seconds:
@@ -691,6 +694,11 @@ components:
           type: integer
         problems:
           description: each with what to do
+          items:
+            type: string
+          type: array
+        protections:
+          description: the flags without which a node admits no client, and the kinds whose ids only servers may have
           items:
             type: string
           type: array
@@ -5307,6 +5315,44 @@ paths:
         "504":
           $ref: '#/components/responses/Timeout'
       summary: Restore the backup in the body into an empty cluster; with replace, into any
+      x-scope: admin
+  /v1/cluster/protections/{protection}:
+    delete:
+      operationId: removeProtection
+      parameters:
+        - in: path
+          name: protection
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Remove a recorded protection, so that nodes without its flag admit clients
       x-scope: admin
   /v1/cluster/rebalance:
     get:

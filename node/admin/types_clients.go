@@ -309,6 +309,9 @@ type ClientTokenRequest struct {
 	Send       *[]string `json:"send,omitzero"`  // allowed recipients; none: the node decides
 	Join       *[]string `json:"join,omitzero"`  // allowed groups; none: the node decides
 	Watch      *[]string `json:"watch,omitzero"` // whose presence the client may watch; none: the node decides
+
+	// The token is for a server of your own. It may hold other ids, have a reserved name, and join groups without a grant.
+	Server bool `json:"server,omitempty"`
 }
 
 // ClientToken lets a client log in.

@@ -56,6 +56,7 @@ type source struct {
 	send, join, watch *patterns // nil: the source does not decide
 	kinds             []pattern // see Declare
 	slots             bool      // see Slots
+	subIsID           bool      // see ServerClaim
 	noOwnService      bool      // see Options.NoOwnService
 }
 

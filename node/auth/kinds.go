@@ -40,8 +40,14 @@ func (g *Grants) Declare(prefix string) bool {
 	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool { return anyMatches(s.kinds, prefix) })
 }
 
-// Slots reports whether the token has the claim "slots":true. A node with --restrict-slots lets only such a client
-// hold other ids over its connection.
+// Slots reports whether the token has the claim "slots":true. Only such a client may hold other ids over its
+// connection.
 func (g *Grants) Slots() bool {
 	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool { return s.slots })
+}
+
+// ServerClaim reports whether the token has the claim "slots":true or "imroute_sub":"id". Only such a client may have
+// a reserved name or an id of a kind, or serve the service of its own name without a pattern for it.
+func (g *Grants) ServerClaim() bool {
+	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool { return s.slots || s.subIsID })
 }

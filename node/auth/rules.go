@@ -37,7 +37,7 @@ func refuseSend(who string, kind wire.Kind, to string) *wire.Error {
 
 // Serve returns an error if a client may not be an instance of a service. An instance reads all
 // requests to the service. Without grants, the client id has to be the service's name, possibly
-// with a device. See also Options.NoOwnService.
+// with a device, and a node also asks for Grants.ServerClaim. See also Options.NoOwnService.
 func (r Rules) Serve(g *Grants, client wire.ClientID, service string) *wire.Error {
 	may, decided, by := g.Join(wire.TopicService, service)
 	switch {
@@ -50,7 +50,7 @@ func (r Rules) Serve(g *Grants, client wire.ClientID, service string) *wire.Erro
 	case client.User() == service:
 		return nil
 	}
-	return wire.Errorf(wire.Forbidden, "only the client %s, its devices %s/..., and clients whose token grants service:%[1]s may serve %[1]s", service, service)
+	return wire.Errorf(wire.Forbidden, "to serve %s, a client needs service:%[1]s in the join list of its token", service)
 }
 
 // Watch returns an error if a client may not watch another one, which it named or which came from a

@@ -36,7 +36,7 @@ const clockSkew = time.Minute
 //	send, join, watch  lists of patterns, see Grants
 //	declare            a list of kinds, see Grants.Declare
 //	slots              true, see Grants.Slots
-//	imroute_sub        "id" exempts the token from Options.SubIsUser
+//	imroute_sub        "id" exempts the token from Options.SubIsUser; see also Grants.ServerClaim
 //	iss, aud           must fit Issued
 //	client_id          stands in for aud where that is absent
 //
@@ -189,8 +189,8 @@ func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identit
 		id.Grants = id.Grants.And(noOwnService)
 	}
 	id.Grants = id.Grants.withKinds(c.Declare)
-	if c.Slots {
-		id.Grants = id.Grants.And(&Grants{[]source{{by: ByToken, slots: true}}})
+	if c.Slots || c.subIsID {
+		id.Grants = id.Grants.And(&Grants{[]source{{by: ByToken, slots: c.Slots, subIsID: c.subIsID}}})
 	}
 	return id, err
 }

@@ -127,6 +127,8 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 		{"private, member's device", user("ann/phone"), "team", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
 		{"private, outsider", user("bob"), "team", nil, codes{no, no, no, no, no, no, no, no}},
 		{"private, outsider with a token", confined("bob", "group:team"), "team", nil, codes{no, no, no, no, no, no, no, no}},
+		{"private, outsider with a pattern for the service of that name", confined("team", "service:team"), "team", nil, codes{no, no, no, no, no, no, no, no}},
+		{"private, outsider with the group's name", user("team"), "team", nil, codes{no, no, no, no, no, no, no, no}},
 		{"private by default", user("bob"), "park", closedByDefault, codes{no, no, no, no, no, no, no, no}},
 		{"private, store down", user("ann"), "team", storeDown, codes{wait, wait, wait, wait, wait, wait, wait, ok}},
 		{"muted", user("bob/phone"), "lobby", nil, codes{no, no, no, ok, ok, ok, ok, ok}},
@@ -193,7 +195,10 @@ func TestServicesAndRenewals(t *testing.T) {
 		got  *wire.Error
 		want wire.Code
 	}{
-		{"serves under its own name", r.MayServe(user("echo/1"), "echo"), wire.OK},
+		{"a person has the service's name", r.MayServe(user("echo/1"), "echo"), wire.Forbidden},
+		{"the new token has only the service's name", r.MayStay(user("echo/1"), service), wire.Forbidden},
+		{"a holder's id has the service's name", r.MayServe(&fakeClient{id: id("echo/1"), holder: true}, "echo"), wire.OK},
+		{"a holder's id has another name", r.MayServe(&fakeClient{id: id("bob"), holder: true}, "echo"), wire.Forbidden},
 		{"serves another name", r.MayServe(user("bob"), "echo"), wire.Forbidden},
 		{"serves by its token", r.MayServe(confined("bob", "service:echo"), "echo"), wire.OK},
 		{"the new token has the service", r.MayStay(confined("bob", "service:echo"), service), wire.OK},

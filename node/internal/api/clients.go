@@ -49,6 +49,15 @@ func (s *Service) Kick(ctx context.Context, client wire.ClientID, reason string)
 
 // ClientToken signs a login token with the cluster's key, if it has one.
 func (s *Service) ClientToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
+	return s.signToken(ctx, client, ttl, g, false)
+}
+
+// ServerToken is ClientToken with the claim that marks a server.
+func (s *Service) ServerToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
+	return s.signToken(ctx, client, ttl, g, true)
+}
+
+func (s *Service) signToken(ctx context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists, server bool) (admin.ClientToken, error) {
 	t := &s.LoginTokens
 	switch {
 	case t.Off:
@@ -63,7 +72,7 @@ func (s *Service) ClientToken(ctx context.Context, client wire.ClientID, ttl tim
 		return admin.ClientToken{}, err
 	}
 	token, err := auth.Sign(keys[0], auth.Token{
-		Client: client, Issued: t.Issued, Lists: g, Begins: s.now(), TTL: ttl,
+		Client: client, Issued: t.Issued, Lists: g, Begins: s.now(), TTL: ttl, Slots: server,
 	})
 	if err != nil {
 		return admin.ClientToken{}, admin.Errorf(admin.StatusBadRequest, "%v", err)

@@ -67,6 +67,9 @@ func (s *Service) canServe() admin.Readiness {
 	if superseded := s.Member.Superseded(); superseded != "" {
 		why = append(why, superseded)
 	}
+	if obstacle := s.Protections.Obstacle(); obstacle != "" {
+		why = append(why, obstacle)
+	}
 	if s.Member.Draining() {
 		why = append(why, "draining")
 	}

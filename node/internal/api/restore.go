@@ -55,6 +55,11 @@ func (s *Service) restore(ctx context.Context, h *backupHead, backup io.Reader, 
 	if err := begin(); err != nil {
 		return err
 	}
+	if !replace || h.Cluster != s.Table.ClusterID() {
+		if err := s.restoreProtections(ctx, h); err != nil {
+			return err
+		}
+	}
 	if h.lacksMessages() {
 		s.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
 	}

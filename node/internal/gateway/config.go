@@ -51,8 +51,13 @@ type Config struct {
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
 	DrainTimeout time.Duration // the longest that a session stays after a drain's goaway, while others keep moving. Default 5 min
 
-	RestrictSlots bool          // only a token with the claim slots may ask for slots or a lease
-	TimeToLogIn   time.Duration // for a new connection to send its login. Default 10 s
+	// RestrictsSlots reports whether only a token with the claim slots may ask for slots or a lease. Nil: any may.
+	RestrictsSlots func() bool
+	// CheckName returns why a client that is no server may not have an id. It may be nil.
+	CheckName func(wire.ClientID) *wire.Error
+	// MayAdmit returns why only programs may log in at the moment. It may be nil.
+	MayAdmit    func() *wire.Error
+	TimeToLogIn time.Duration // for a new connection to send its login. Default 10 s
 
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
 	MaxSessions int // clients at once, slots included. Default 100,000

@@ -81,6 +81,9 @@ func (p *packetConn) recognise(*wire.Frame) *wire.Error {
 	if why := s.g.awaitAccepting(ctx, startWait); why != nil {
 		return why
 	}
+	if why := s.g.mayAdmit(); why != nil {
+		return why
+	}
 	s.id = wire.SessionID{Instance: max(rand.Uint64(), 1), Attempt: 1}
 	id, why := p.Identify(s.g.gate.Context(ctx))
 	s.client = id.Client // also for the log, if the login is refused

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -325,6 +326,9 @@ func (s *Session) identify(f *wire.Frame) *wire.Error {
 	if why := s.proto.recognise(f); why != nil {
 		return why
 	}
+	if why := s.checkName(s.Grants()); why != nil {
+		return why
+	}
 	if l := s.g.limiter; l != nil && !l.AllowN(s.g.cfg.clock.Now(), 1) {
 		return s.g.overRate()
 	}
@@ -366,7 +370,7 @@ func (n *native) recognise(f *wire.Frame) *wire.Error {
 	if fromToken {
 		f.Client, s.client.ID = "", ""
 	}
-	if why != nil {
+	if why = cmp.Or(why, s.g.mayAdmit()); why != nil {
 		return why
 	}
 	if s.believed(f.Token) {
@@ -383,7 +387,7 @@ func (n *native) recognise(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.BadToken, "the token is not for tenant %q", f.Tenant)
 	}
 	s.client, s.namedByToken = id.Client, id.Client.ID != f.Client
-	if s.g.cfg.RestrictSlots && f.Slots|f.Fenced != 0 && s.slot() == nil && !id.Grants.Slots() {
+	if f.Slots|f.Fenced != 0 && s.slot() == nil && !s.g.mayHold(id.Grants) {
 		return errNoSlotsClaim
 	}
 	s.grants.Store(id.Grants.For(s.client))

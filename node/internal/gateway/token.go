@@ -20,8 +20,6 @@ const (
 	renewalBurst      = 10
 )
 
-var errNoSlotsClaim = wire.Errorf(wire.Forbidden, `this node has --restrict-slots: a holder's own token needs the claim "slots":true`)
-
 func (g *Gateway) timeOfDay() time.Time {
 	if g.cfg.Now != nil {
 		return g.cfg.Now()
@@ -125,8 +123,11 @@ func (s *Session) checkRenewal(token string) (auth.Identity, *wire.Error) {
 	if id.Client != s.client {
 		return id, wire.Errorf(wire.BadToken, "token refused: it is for %q, and this session is %q", id.Client, s.client)
 	}
-	if s.g.cfg.RestrictSlots && s.carrier != nil && !id.Grants.Slots() {
+	if s.carrier != nil && !s.g.mayHold(id.Grants) {
 		return id, errNoSlotsClaim
+	}
+	if why := s.checkName(id.Grants); why != nil {
+		return id, why
 	}
 	ctx, cancel := s.untilClosed()
 	defer cancel()

@@ -147,7 +147,12 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (admin.ClientToken, er
 	if q.Watch != nil {
 		r.note("watch", strings.Join(*q.Watch, " "))
 	}
-	return r.service.ClientToken(r.ctx, id, d, auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch})
+	lists := auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch}
+	if q.Server {
+		r.note("server", true)
+		return r.service.ServerToken(r.ctx, id, d, lists)
+	}
+	return r.service.ClientToken(r.ctx, id, d, lists)
 }
 
 // sendGrace is how long a send may take beyond the message's own time-out.

@@ -115,6 +115,10 @@ func clusterRoutes() []route {
 			example: `{"secret":"admin-token"}`,
 		},
 		{
+			endpoint: "DELETE /v1/cluster/protections/{protection}", action: "cluster.unprotect", handler: noBody(unprotect),
+			id: "removeProtection", summary: "Remove a recorded protection, so that nodes without its flag admit clients",
+		},
+		{
 			endpoint: "GET /v1/cluster/backup", action: "cluster.backup", handler: download((*api.Service).Backup),
 			id: "getBackup", summary: "Settings, keys, bans, blocks and stored conversations, as one stream",
 		},

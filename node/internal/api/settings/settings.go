@@ -1,4 +1,4 @@
-// Package settings finds the nodes whose flags differ from those of the others.
+// Package settings finds the nodes whose flags differ from those of the others, and records the protective ones.
 //
 // A node never sends a value. It answers with a keyed hash of each, whose key the asking node has chosen for
 // this one comparison. Only the names of flags and nodes reach an operator.
@@ -56,6 +56,7 @@ type Request struct {
 // Reply has the flags that a node compares.
 type Reply struct {
 	Flags []Hashed `cbor:"1,keyasint,omitempty"`
+	Lacks []string `cbor:"190,keyasint,omitempty"` // see ProtectionsConfig
 }
 
 // Hashed is a flag of a node.
@@ -68,6 +69,7 @@ type Hashed struct {
 // Own answers for one node. Its methods are safe for concurrent use.
 type Own struct {
 	groups []Group
+	lacks  []string
 
 	reading chan struct{}     // capacity 1; guards files
 	files   map[string]digest // by path
@@ -80,14 +82,14 @@ type digest struct {
 	sum     string
 }
 
-// New returns an Own for the flags of a node.
-func New(groups []Group) *Own {
-	return &Own{groups: groups, reading: make(chan struct{}, 1), files: map[string]digest{}}
+// New returns an Own for the flags of a node, and the protective ones that it lacks.
+func New(groups []Group, lacks []string) *Own {
+	return &Own{groups: groups, lacks: lacks, reading: make(chan struct{}, 1), files: map[string]digest{}}
 }
 
 // Answer leaves out a file that it cannot read, which health reports as a problem.
 func (o *Own) Answer(ctx context.Context, _ wire.NodeID, q *Request) (*Reply, error) {
-	r := &Reply{}
+	r := &Reply{Lacks: o.lacks}
 	for _, g := range o.groups {
 		for _, f := range g.Flags {
 			var err error

@@ -14,7 +14,7 @@ import (
 func compared(t *testing.T, nodes ...[]Flag) (hints []string) {
 	q, replies := NewRequest(), map[string]Reply{}
 	for i, flags := range nodes {
-		r, _ := New([]Group{{"hooks", flags}}).Answer(t.Context(), 0, &q) // it never fails
+		r, _ := New([]Group{{"hooks", flags}}, nil).Answer(t.Context(), 0, &q) // it never fails
 		replies[fmt.Sprint("n", i+1)] = *r
 	}
 	for _, hint := range Compare(replies) {
@@ -52,7 +52,7 @@ func TestOddNodeIsNamed(t *testing.T) {
 }
 
 func TestRepliesCannotBeMatched(t *testing.T) {
-	own := New([]Group{{"hooks", []Flag{Value("secret", "hush")}}})
+	own := New([]Group{{"hooks", []Flag{Value("secret", "hush")}}}, nil)
 	first, _ := own.Answer(t.Context(), 0, new(NewRequest()))
 	second, _ := own.Answer(t.Context(), 0, new(NewRequest()))
 	if a, b := first.Flags[0].Hash, second.Flags[0].Hash; bytes.Equal(a, b) || bytes.Contains(a, []byte("hush")) {

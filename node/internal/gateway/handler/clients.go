@@ -59,6 +59,8 @@ type Config struct {
 
 	Registrations *wire.CodeCounts // counts the results of logins
 	Refusals      *refusal.Log
+
+	ProgramHolds func(wire.ClientID) // is told each id that a program has registered, and must not wait
 }
 
 // Member is the node's place in the cluster. *cluster.Member implements it.

@@ -69,6 +69,9 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		a.counted = true
 		c.Seen.Count(s.Client(), 1)
 	}
+	if _, program := s.Program(); program && err == nil {
+		c.ProgramHolds(s.Client())
+	}
 	if err == nil && c.Member.Draining() {
 		c.Member.AskToGo(s)
 	}

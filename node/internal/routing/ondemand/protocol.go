@@ -54,6 +54,11 @@ func NewInstanceID(prefix string) string {
 // IsInstance reports whether an id has the form of NewInstanceID.
 func IsInstance(id wire.ClientID) bool { return strings.HasPrefix(id.ID, kindUser) }
 
+// PrefixOfInstance is the reverse of NewInstanceID.
+func PrefixOfInstance(id wire.ClientID) (prefix string, ok bool) {
+	return strings.CutPrefix(id.User(), kindUser)
+}
+
 // Request is what a node sends on a stream to an instance. An empty one asks for the load.
 type Request struct {
 	Start  string `cbor:"1,keyasint,omitempty"` // the id to open

@@ -42,9 +42,11 @@ func (s *signers) person(name string) string {
 	return s.provider.Token(s.T, time.Hour, issuertest.Object{"sub": name})
 }
 
-func (s *signers) server(id string) string {
+func (s *signers) server(id string) string { return s.signed(id, true) }
+
+func (s *signers) signed(id string, server bool) string {
 	token, err := auth.Sign(s.key, auth.Token{
-		Client: wire.ClientID{ID: id}, Issued: auth.Issued{Audience: s.provider.Audience}, Begins: time.Now(), TTL: time.Hour,
+		Client: wire.ClientID{ID: id}, Issued: auth.Issued{Audience: s.provider.Audience}, Begins: time.Now(), TTL: time.Hour, Slots: server,
 	})
 	s.Must(err)
 	return token
@@ -91,21 +93,25 @@ func TestAProvidersClaimNamesAPerson(t *testing.T) {
 	for _, id := range []string{"ann/x", "api", "room-7", "shop%stomp/1"} {
 		s.wantID(s.server(id), id)
 	}
+	s.wantID(s.signed("ann/z", false), "ann/z")
+	s.wantRefusal("api", s.signed("api", false), "reserved")
 	s.wantID(s.provider.Token(t, time.Hour, issuertest.Object{"sub": "api/2", "imroute_sub": "id"}), "api/2")
 }
 
 func TestAPersonServesOnlyGrantedServices(t *testing.T) {
 	s := startSigners(t, func(*node.Config) {})
 	s.Must(refusedWith(s.serveBilling("billing/1", s.person("billing")), wire.Forbidden, "service:billing"))
+	s.Must(refusedWith(s.serveBilling("billing/3", s.signed("billing", false)), wire.Forbidden, "service:billing"))
 	s.Must(s.serveBilling("billing/2", s.server("billing")))
 	s.Must(s.serveBilling("ann", s.provider.Token(t, time.Hour, issuertest.Object{"sub": "ann", "join": []string{"service:billing"}})))
 }
 
 func TestABackEndThatPublishesItsKeysNamesIDs(t *testing.T) {
 	s := startSigners(t, func(cfg *node.Config) { cfg.ClientSubIsID = true })
-	for _, id := range []string{"ann/x", "api", "50%"} {
+	for _, id := range []string{"ann/x", "50%"} {
 		s.wantID(s.person(id), id)
 	}
+	s.wantRefusal("api", s.person("api"), "reserved")
 }
 
 func TestAKeyFileThatNamesPersons(t *testing.T) {

@@ -1,0 +1,29 @@
+package ops
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"imroute/cli/kit"
+	"imroute/node/admin"
+)
+
+func newClusterUnprotectCmd(a *kit.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "unprotect NAME", Short: "Remove a protection that the cluster has recorded", Args: kit.Args(1, "NAME"),
+		Long: `The cluster records a protective flag, such as login-webhook, once all nodes have it. A node that
+lacks a recorded flag admits no client. To run without the flag, unprotect it first, and then
+restart the nodes one by one. It is recorded again if a node starts while all nodes still have it.
+
+The cluster also records each kind that a server declares, such as kind:room-*, and reserves its
+ids for servers. Unprotect a kind that you no longer use, so that people can have these names.
+
+"imctl cluster status" lists the recorded names.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (map[string]any, error) {
+				return map[string]any{"removed": args[0]}, c.Unprotect(ctx, args[0])
+			}, func(map[string]any) { a.Printf("%s is no longer recorded\n", args[0]) })
+		},
+	}
+}

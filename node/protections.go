@@ -1,0 +1,90 @@
+package node
+
+import (
+	"cmp"
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/api"
+	"imroute/node/internal/routing/ondemand"
+	"imroute/raftfsm"
+)
+
+// protectiveFlags sorts the flags without which a node would give clients more rights than the other nodes do. A hook
+// in Go counts as its webhook. Either source of keys counts as --client-keys, so that one can replace the other.
+func (c *Config) protectiveFlags() (flags api.ProtectiveFlags) {
+	w, m := &c.Webhook, &c.MQTTOptions
+	clients, keys := c.ClientTCP.Bind+c.ClientWS.Bind != "" || c.servesMQTT(), c.ClientKeys+c.ClientJWKS != ""
+	accounts, certificates := c.servesMQTT() && c.hasAccounts(), c.servesMQTT() && m.ClientCA != ""
+	for _, f := range []struct {
+		name         string
+		applies, has bool
+	}{
+		{"client-keys", clients, keys},
+		{"client-issuer", clients && keys, c.ClientIssuer != ""},
+		{"client-user-claim", clients && keys, cmp.Or(c.ClientUserClaim, "sub") != "sub"},
+		{"client-tenant-claim", clients && keys, c.ClientTenantClaim != ""},
+		{"client-sub-is-user", clients && keys && c.ClientJWKS == "", c.ClientSubIsUser},
+		{"login-webhook", clients, w.LoginURL != ""},
+		{"message-webhook", clients, w.MessageURL != "" || c.Hooks.BeforeMessage != nil},
+		{"join-webhook", clients, w.JoinURL != "" || c.Hooks.BeforeJoin != nil},
+		{"friends-webhook", clients, w.FriendsURL != "" || c.Friends != nil},
+		{"no-client-edits", clients, c.NoClientEdits},
+		{"no-client-streams", clients, c.NoClientStreams},
+		{"mqtt-password-file", accounts, m.PasswordFile != ""},
+		{"mqtt-acl-file", accounts, m.ACLFile != ""},
+		{"mqtt-tenant", accounts, m.Tenant != ""},
+		{"mqtt-client-ca", c.servesMQTT(), m.ClientCA != ""},
+		{"mqtt-client-crl", certificates, m.ClientCRL != ""},
+		{"mqtt-cert-topics", certificates, len(m.CertTopics) > 0},
+		{"mqtt-refuse-filters", c.servesMQTT(), len(m.RefuseFilters) > 0},
+	} {
+		switch {
+		case !f.applies, c.Dev:
+		case f.has:
+			flags.Has = append(flags.Has, f.name)
+		default:
+			flags.Lacks = append(flags.Lacks, f.name)
+		}
+	}
+	return flags
+}
+
+// runProtections begins with the first lease. Before that, the table may be replaying protections that were removed.
+func (n *Node) runProtections(ctx context.Context) {
+	select {
+	case <-n.ready:
+		n.api.Protections.Run(ctx)
+	case <-ctx.Done():
+	}
+}
+
+// lacksProtection reports whether this node lacks a recorded flag, and logs when that begins.
+func (n *Node) lacksProtection() bool {
+	obstacle := n.api.Protections.Obstacle()
+	if was := n.unprotected.Swap(obstacle != ""); obstacle != "" && !was {
+		n.log.Error("this node is not ready: " + obstacle)
+	}
+	return obstacle != ""
+}
+
+// mayAdmit implements gateway.Config.MayAdmit. The client is not authenticated yet, so it does not learn the flag.
+func (n *Node) mayAdmit() *wire.Error {
+	if n.lacksProtection() {
+		return wire.Errorf(wire.Draining, "this node lacks a setting of its cluster, which `imctl cluster health` names: try another node")
+	}
+	return nil
+}
+
+// serversNeedClaim is false in a cluster that has not raised its level since 0.9.0. Its nodes could not sign a
+// server's claim, so the operator needs time to give servers new tokens.
+func (n *Node) serversNeedClaim() bool {
+	return !n.cfg.Dev && n.fsm.FeatureLevel() >= raftfsm.ProtectionFeatureLevel
+}
+
+// noteProgramID records the kind that a program's id announces, if it announces one.
+func (n *Node) noteProgramID(id wire.ClientID) {
+	if prefix, ok := ondemand.PrefixOfInstance(id); ok && !n.cfg.Dev {
+		n.api.Protections.Declare(prefix)
+	}
+}
