@@ -317,7 +317,7 @@ func TestServiceFailures(t *testing.T) {
 	})
 }
 
-// Outside development mode a client may serve only the service in its id. It sees friends only if a
+// Outside development mode a client may serve only what its token lists. It sees friends only if a
 // source names them.
 func TestMayServeAndWatch(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
@@ -337,7 +337,7 @@ func TestMayServeAndWatch(t *testing.T) {
 			}
 			return u
 		}
-		clock, alice := dial("clock/1", auth.Lists{}), dial("alice", auth.Lists{})
+		clock, alice := dial("clock/1", auth.Lists{Join: &[]string{"service:clock"}}), dial("alice", auth.Lists{})
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		var we *wire.Error
