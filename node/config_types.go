@@ -86,7 +86,8 @@ type LimitSet = gateway.Limits
 //
 //	// It may replace m.Payload. A message that its sender repeats comes again with the same ID.
 //	BeforeMessage func(ctx context.Context, m *PendingMessage) error
-//	// It also decides on the groups that a client names when it logs in again.
+//	// It also decides on the groups that a client names when it logs in again, and once in each session on those
+//	// that its user has joined with Keep. For a Filter it may return GrantMatching.
 //	BeforeJoin func(ctx context.Context, j PendingJoin) error
 //
 // The other fields also apply to Webhook.MessageURL and JoinURL:
@@ -140,7 +141,12 @@ type MQTTDetails = mqttmsg.Details
 //	Client wire.ClientID
 //	Group  string
 //	Keep   bool // the membership is to be persistent
+//	Filter bool // Group is an MQTT filter with a wildcard
 type PendingJoin = hooks.PendingJoin
+
+// GrantMatching is what Hooks.BeforeJoin returns to allow a Filter, and to grant every room that matches it. With nil,
+// the filter brings the messages of a room only to a client that has access to the room in another way.
+var GrantMatching = hooks.GrantMatching //nolint:staticcheck // like fs.SkipDir, it is no failure
 
 // Refusal is a string, and the error with which a hook refuses: return node.Refusal("no links here"). The client gets
 // the code forbidden and this text.

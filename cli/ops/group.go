@@ -140,11 +140,17 @@ func newGroupMembersCmd(a *kit.App) *cobra.Command {
 		*all = page
 		return rows, page.Next, err
 	}, all, func() {
-		t := kit.NewTable("CLIENT", "NODE")
+		t, selfMade := kit.NewTable("CLIENT", "NODE"), []string{}
 		for _, m := range all.Members {
 			t.Row(m.Client, m.Node)
+			if m.SelfMade {
+				selfMade = append(selfMade, m.Client)
+			}
 		}
 		a.Print(t.String())
+		if len(selfMade) > 0 {
+			a.Printf("joined by themselves, and count only while they have a grant: %s\n", strings.Join(selfMade, ", "))
+		}
 		printMissing(a, all.Errors)
 		a.Printf("%d members\n", all.Count)
 		if all.Count == 0 && !lasting {

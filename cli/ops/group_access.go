@@ -89,9 +89,8 @@ func newGroupSetCmd(a *kit.App) *cobra.Command {
 		Long: `A group without a setting admits its members, servers, and clients with a grant: a token's join
 list, the join hook or an ACL file. In development mode it is open.
 
-With --access members, only the persistent members may join, send, watch and read, and only
-"group add" makes a member. The command returns once all others are out of the group on all nodes.
-Users who have made themselves persistent members before stay: see "group members --lasting".
+With --access members, only the members that "group add" has made may join, send, watch and read.
+The command returns once all others are out of the group on all nodes.
 
 A setting applies to one exact name: "plant/a" does not cover "plant/a/temp". A name with + or #
 as a level is refused.

@@ -25,7 +25,8 @@ func (s *settings) hookFlags(f *pflag.FlagSet) {
 			`signed with --webhook-secret. The answer is 204 to allow, or 403 with {"error":"…"} to refuse`)
 	f.DurationVar(&s.Hooks.Timeout, "hook-timeout", 0, "time for one answer of --message-webhook or --join-webhook (default 2s)")
 	flagkind.Text(f, &s.Hooks.OnFailure, "hook-failure", "",
-		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse)")
+		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse). "+
+			"A join then still needs access without the webhook")
 	f.BoolVar(&s.NoClientEdits, "no-client-edits", false, "refuse edits from clients; back ends can still edit messages")
 	f.BoolVar(&s.NoClientStreams, "no-client-streams", false, "refuse streamed messages from clients; back ends can still stream")
 	f.Uint32Var(&s.MaxOpenStreams, "max-open-streams", 0,

@@ -28,6 +28,8 @@ type Context struct {
 	id   uint64
 	slot uint16
 	used bool // the first message defines no slot, in case there is no second one
+
+	uninvited bool // of the slot; a renewed token can change it within a conversation
 }
 
 // definition is the part of a sender's slot that every message needs. The common fields are stored
@@ -50,7 +52,7 @@ func (d *definitions) place(s *Session, c *Context, m *wire.Forward, n, acked ui
 	if c == nil || m.Again != 0 || m.Re != 0 || m.IsRequest() || m.Trace != "" || m.Extended() {
 		return kindMessage, 0
 	}
-	if c.lane == s && int(c.slot) < len(d.slots) && d.slots[c.slot].id == c.id && c.id != 0 {
+	if c.lane == s && c.uninvited == m.Uninvited && int(c.slot) < len(d.slots) && d.slots[c.slot].id == c.id && c.id != 0 {
 		d.slots[c.slot].last = n
 		return kindShort, c.slot
 	}
@@ -67,7 +69,7 @@ func (d *definitions) place(s *Session, c *Context, m *wire.Forward, n, acked ui
 	}
 	d.ids++
 	d.slots[at], d.commons[at] = definition{id: d.ids, last: n}, common(m)
-	c.slot, c.id = uint16(at), d.ids
+	c.slot, c.id, c.uninvited = uint16(at), d.ids, m.Uninvited
 	return kindDefine, c.slot
 }
 

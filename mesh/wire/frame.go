@@ -164,6 +164,8 @@ type Frame struct {
 	AgeMS     uint32 `cbor:"127,keyasint,omitempty"` // login of a slot: how long ago its user logged in at the holder
 	Full      Flag   `cbor:"128,keyasint,omitempty"` // kick of a slot: this node has no capacity for it
 
+	HidesSender Flag `cbor:"180,keyasint,omitempty"` // login, ping with a description: whoever reads this id's messages does not learn who has sent them
+
 	Bundles Flag     `cbor:"126,keyasint,omitempty"` // login, welcome: frames may have ToSlots
 	ToSlots []uint32 `cbor:"-"`                      // instead of Slot: the frame belongs to each of these
 

@@ -126,6 +126,7 @@ var jsonFields = [...]struct {
 	{"bundles", func(f *Frame) any { return &f.Bundles }},
 	{"age_ms", func(f *Frame) any { return &f.AgeMS }},
 	{"full", func(f *Frame) any { return &f.Full }},
+	{"hides_sender", func(f *Frame) any { return &f.HidesSender }},
 	{"resume", func(f *Frame) any { return &f.Resume }},
 	{"ticket", func(f *Frame) any { return &f.Ticket }},
 	{"received", func(f *Frame) any { return &f.Received }},

@@ -1486,6 +1486,9 @@ components:
           description: 'of a lasting member: the user has read up to this message, or has joined after it'
           pattern: ^[0-9]+$
           type: string
+        self_made:
+          description: 'of a lasting member: the user has joined by itself, so the membership counts only while the user has a grant'
+          type: boolean
       required:
         - client
         - node
@@ -1847,6 +1850,14 @@ components:
         - request
         - delivery
       type: string
+    JoinHookAnswer:
+      additionalProperties: false
+      description: JoinHookAnswer allows a join.
+      properties:
+        grant_matching:
+          description: the filter also grants every room that it matches
+          type: boolean
+      type: object
     JoinHookRequest:
       description: JoinHookRequest asks whether a client may join a group.
       properties:
@@ -2456,6 +2467,9 @@ components:
       properties:
         client:
           type: string
+        filter:
+          description: group is an MQTT filter with a wildcard
+          type: boolean
         group:
           description: 'of an MQTT subscription: the filter'
           type: string
@@ -9332,6 +9346,12 @@ webhooks:
               schema:
                 $ref: '#/components/schemas/HookRefusal'
           description: Refused. 408, 425 and 429 count as a failure of the back end instead
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/JoinHookAnswer'
+          description: Allowed, for a filter perhaps with the rooms that it matches
         "204":
           description: Allowed
       security: []

@@ -269,6 +269,8 @@ type GroupMember struct {
 	Node   string `json:"node"` // empty for a lasting member
 	// of a lasting member: the user has read up to this message, or has joined after it
 	Read uint64 `json:"read,string,omitzero"`
+	// of a lasting member: the user has joined by itself, so the membership counts only while the user has a grant
+	SelfMade bool `json:"self_made,omitzero"`
 }
 
 // GroupCloseRequest has the text for the members of a closed group.

@@ -35,6 +35,10 @@ type Handler struct {
 	// The id outlasts a short loss of the majority, by default 10 s. Meanwhile no handler begins and its streams
 	// end. If only this instance is cut off, another one can take the id before Held.Lost is closed.
 	Conn io.Closer
+	// ShowsSender says that the other end of Conn learns who has sent each message, or that Message checks Message.From.
+	// Without it, an id with a Conn gets direct messages only from back ends, servers, MQTT devices, its own user,
+	// and clients whose token names it in the send list. Otherwise any user could pass for the back end.
+	ShowsSender bool
 	// Description tells people about the holder, such as the address and firmware of a device. List and
 	// `imctl route get` show its first 200 bytes, with spaces in place of control characters.
 	Description string
@@ -63,6 +67,8 @@ type Handler struct {
 }
 
 const defaultFinishTimeout = 5 * time.Second
+
+func (h *Handler) hidesSender() bool { return h.Conn != nil && !h.ShowsSender }
 
 // complete checks a handler and fills in its defaults.
 func (h *Handler) complete() error {

@@ -88,7 +88,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 	}}
 	h.link = handover.Link{
 		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
-		Description: handler.Description, Outcomes: &p.counts.outcomes,
+		Description: handler.Description, HidesSender: handler.hidesSender(), Outcomes: &p.counts.outcomes,
 	}
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
 	return h

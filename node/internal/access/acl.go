@@ -48,6 +48,9 @@ func MayTakeTurns(list *acl.List, a *accounts.Account, shared string) *wire.Erro
 	return wire.Errorf(wire.Forbidden, "a persistent session can share %.200q only if the ACL file lets it read all of that", shared)
 }
 
+// hasACL reports whether the ACL file confines an account, which may be nil.
+func (p *Policy) hasACL(a *accounts.Account) bool { return a != nil && p.accounts.ACL() != nil }
+
 func (p *Policy) aclAllows(a *accounts.Account, want acl.Access, topic string) bool {
 	list := p.accounts.ACL()
 	return list == nil || list.Allows(a.User, a.ClientID, want, topic)

@@ -65,21 +65,23 @@ func (p *Policy) modeOfTopic(tenant, topic string) Mode {
 }
 
 // grantsMessage is HasGrant for a message. A device that neither an ACL file nor a list confines gets only what
-// other devices, and back ends as MQTT publishers, have sent. So it reads no room, whatever its name.
+// other devices, and back ends as MQTT publishers, have sent. So it reads no room, whatever its name. The same goes
+// for a filter that the join hook has merely allowed.
 func (p *Policy) grantsMessage(c Client, a *accounts.Account, m *mqttmsg.Message) bool {
-	if c.IsDevice() && !m.MayBeOfRoom() || a != nil && p.accounts.ACL() != nil || p.ScreensJoins(c) {
+	screened := p.ScreensJoins(c)
+	if (c.IsDevice() || screened) && !m.MayBeOfRoom() || p.hasACL(a) {
 		return true
 	}
 	listed, _, _ := c.Grants().Subscribe(m.Topic)
-	return listed || c.OfServer()
+	return listed || c.OfServer() || screened && c.Consents().covers(m.Topic)
 }
 
-// QueueGrant returns what the store must know of a login to apply grantsMessage to its queue. A join list counts
-// for all messages, because MayDequeue refuses those that it does not allow.
+// QueueGrant returns what the store must know of a login to apply grantsMessage to its queue. A join list and
+// the join hook count for all messages, because MayDequeue and MayDeliver refuse those that they do not allow.
 func (p *Policy) QueueGrant(c Client, a *accounts.Account) mqttmsg.Grant {
 	_, hasList, _ := c.Grants().Subscribe("#")
 	switch {
-	case !p.PrivateByDefault(), hasList, a != nil && p.accounts.ACL() != nil, p.ScreensJoins(c), c.OfServer():
+	case !p.PrivateByDefault(), hasList, p.hasACL(a), p.ScreensJoins(c), c.OfServer():
 		return mqttmsg.GrantAll
 	case c.IsDevice():
 		return mqttmsg.GrantOfDevices

@@ -4,6 +4,8 @@
 //	file       question                                  decided by
 //	send.go    may a client send, publish, leave a will? token, private group, mute, announcements, hook
 //	join.go    may it join, serve, subscribe, watch?     token, private group, the tenant's limit, hook
+//	direct.go  may it get a message from any user?       token, a server, a device, whether it sees the sender
+//	rooms.go   may a device publish to this topic?       the group's members, token, hook, ACL file
 //	read.go    may it read what is stored or queued?     token, private group, hook
 //	deliver.go may a message that has waited be written? private group, ACL file
 //	acl.go     may an MQTT account write or get a topic? ACL file

@@ -2,12 +2,8 @@ package access
 
 import (
 	"context"
-	"strings"
-	"sync"
-	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/clock"
 )
 
 // HasGrant reports whether a client may be in a group of the mode Granted without being a member. The client has
@@ -19,6 +15,34 @@ func (p *Policy) HasGrant(c Client, group string) bool {
 	}
 	may, _, _ := c.Grants().Join(wire.TopicGroup, group)
 	return may
+}
+
+// CountsSelfMade reports whether a persistent membership that the client's user has made for itself counts for this
+// session. It does while the session could make it again. consented says that the session has passed ScreenJoin for
+// it. CountsSelfMade does not wait.
+func (p *Policy) CountsSelfMade(c Client, group string, consented bool) bool {
+	switch mode := p.ModeOf(c.Client().Tenant, group); {
+	case mode == Members:
+		return false
+	case p.ScreensJoins(c):
+		return consented
+	default:
+		return mode == Open || p.HasGrant(c, group)
+	}
+}
+
+// MayNotifySelfMade reports whether a self-made membership causes pushes. An absent user has no token, so only the
+// group's setting and the join hook can tell. A failure of the hook stops no push, because the event goes only to the
+// back end.
+func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool {
+	if p.ForMembersOnly(user.Tenant, group) {
+		return false
+	}
+	if p.hooks == nil || !p.hooks.WantsJoins() {
+		return true
+	}
+	_, why := p.hooks.Join(ctx, PendingJoin{Client: user, Group: group, Keep: true})
+	return why == nil || why.Code != wire.Forbidden
 }
 
 // visitorHasGrant is HasGrant for a fence. A session whose client is away is asked when the client returns.
@@ -37,8 +61,8 @@ func (p *Policy) mustShowRightToJoin(c Client, listed bool) bool {
 }
 
 // mayVisit is Join for a client that sends to a group, or watches it, without being in it. It asks the join hook
-// itself. A member needs no consent of the hook, as its sessions follow the group without one. joined is as for
-// MaySend.
+// itself. A member whom the back end has added needs no consent of the hook, as its sessions follow the group
+// without one. joined is as for MaySend.
 func (p *Policy) mayVisit(ctx context.Context, c Client, group string, joined func() bool, enter func(asMember bool)) *wire.Error {
 	if why := tokenAllowsJoin(c, group); why != nil {
 		return why
@@ -53,10 +77,10 @@ func (p *Policy) mayVisit(ctx context.Context, c Client, group string, joined fu
 
 func (p *Policy) hookAllowsVisit(ctx context.Context, c Client, group string) *wire.Error {
 	fences := p.Guard.fences.Load()
-	if p.consents.has(c.Client(), group, fences) {
+	if c.Consents().hasVisit(group, fences) {
 		return nil
 	}
-	why := p.askJoinHook(ctx, c, group, false)
+	_, why := p.askJoinHook(ctx, c, PendingJoin{Group: group})
 	if why != nil && why.Code == wire.Forbidden {
 		ctx, cancel := context.WithTimeout(ctx, p.Guard.cfg.Wait)
 		defer cancel()
@@ -68,46 +92,7 @@ func (p *Policy) hookAllowsVisit(ctx context.Context, c Client, group string) *w
 		}
 	}
 	if why == nil {
-		p.consents.add(c.Client(), group, fences)
+		c.Consents().addVisit(group, fences)
 	}
 	return why
-}
-
-// Limits of the consents that a node remembers.
-const (
-	consentLifetime = time.Minute
-	maxConsents     = 100_000
-)
-
-// consents remembers who may act on a group from outside, so that the join hook is not asked about each message.
-// A fence ends all of them. The zero value is ready.
-type consents struct {
-	mu sync.RWMutex
-	of map[visit]consent
-}
-
-type visit struct {
-	client wire.ClientID
-	group  string
-}
-
-type consent struct {
-	fences uint32        // the count before the question
-	ends   time.Duration // by clock.Now
-}
-
-func (cs *consents) has(client wire.ClientID, group string, fences uint32) bool {
-	cs.mu.RLock()
-	defer cs.mu.RUnlock()
-	c, found := cs.of[visit{client, group}]
-	return found && c.fences == fences && clock.Now() < c.ends
-}
-
-func (cs *consents) add(client wire.ClientID, group string, fences uint32) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.of == nil || len(cs.of) >= maxConsents {
-		cs.of = map[visit]consent{}
-	}
-	cs.of[visit{client, strings.Clone(group)}] = consent{fences, clock.Now() + consentLifetime}
 }

@@ -27,9 +27,12 @@ type Guard struct {
 	ctx    context.Context
 	policy *Policy
 
-	tasks    work.Group
-	removals chan struct{} // one for each that is in progress
-	repeats  chan struct{} // likewise
+	tasks     work.Group
+	removals  chan struct{} // one for each that is in progress
+	repeats   chan struct{} // likewise
+	additions chan struct{} // likewise, see MemberAdded
+
+	vacant vacantNames
 
 	// mu is held for reading from a decision until the session has entered. So a fence that has
 	// taken it for writing finds every session that was admitted by what the fence revokes.
@@ -39,7 +42,10 @@ type Guard struct {
 }
 
 func newGuard(ctx context.Context, cfg Config, p *Policy) *Guard {
-	return &Guard{cfg: cfg, ctx: ctx, policy: p, removals: make(chan struct{}, maxRemovals), repeats: make(chan struct{}, maxRepeats)}
+	return &Guard{
+		cfg: cfg, ctx: ctx, policy: p,
+		removals: make(chan struct{}, maxRemovals), repeats: make(chan struct{}, maxRepeats), additions: make(chan struct{}, maxAdditions),
+	}
 }
 
 // Rules returns the decisions that need only the routing table.
@@ -78,6 +84,13 @@ func (g *Guard) enterKnown(s Membership, granted bool, enter func(asMember bool)
 	}
 	enter(asMember)
 	return true
+}
+
+// knows reports whether the node has a proof of a membership.
+func (g *Guard) knows(s Membership) bool {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return g.proofs.has(s)
 }
 
 // learn asks the store, and records a member unless a fence for the membership has come in between.

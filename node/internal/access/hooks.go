@@ -15,8 +15,20 @@ type Hooks interface {
 	Message(ctx context.Context, m PendingMessage) ([]byte, *wire.Error)
 
 	WantsJoins() bool
-	Join(ctx context.Context, j PendingJoin) *wire.Error
+	Join(ctx context.Context, j PendingJoin) (Consent, *wire.Error)
 }
+
+// Consent says how far the join hook allows a join.
+type Consent uint8
+
+const (
+	// NoConsent comes with a refusal. Without one, the hook has failed and the operator lets joins proceed then.
+	NoConsent Consent = iota
+	// Allowed is for the name that the hook was asked about.
+	Allowed
+	// AllowedMatching is also for every group that matches that name as a filter.
+	AllowedMatching
+)
 
 // PendingMessage converts to hooks.PendingMessage, which describes the fields. This package does
 // not import that one, because the lowest parts of a node ask the policy.
@@ -40,4 +52,5 @@ type PendingJoin struct {
 	Client wire.ClientID
 	Group  string
 	Keep   bool
+	Filter bool
 }

@@ -24,6 +24,8 @@ type Client interface {
 	IsDevice() bool
 	// MostGroups returns how many groups the tenant may have on this node, or 0 for any number.
 	MostGroups() int
+	// Consents returns the session's own record, which only the policy uses.
+	Consents() *Consents
 }
 
 // Host has the sessions of this node.
@@ -70,8 +72,11 @@ type Config struct {
 
 // Roster knows the persistent members of groups. *coordinator.Coordinator implements it.
 type Roster interface {
+	// IsMember reports whether the back end has added a user. A self-made membership gives no access by itself.
 	// IsMember reflects every change that any node has acknowledged before the call.
 	IsMember(ctx context.Context, group wire.Topic, user string) (bool, error)
+	// Rooms returns a page of the tenant's groups that the store knows, sorted by name. It is as current as IsMember.
+	Rooms(ctx context.Context, tenant, after string) (page []Room, more bool, err error)
 }
 
 // Quorum reaches the other nodes. *quorum.Client implements it.
@@ -89,7 +94,6 @@ type Policy struct {
 
 	defaults auth.Rules
 	hooks    Hooks // nil: the node has none
-	consents consents
 	host     Host
 	accounts *accounts.Directory
 

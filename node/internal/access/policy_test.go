@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/raftfsm"
 )
 
@@ -42,7 +43,7 @@ func publish(r *rig, c Client, topic string) *wire.Error {
 	if _, why := r.ScreenPublish(r.t.Context(), c, PendingMessage{To: topic}); why != nil {
 		return why
 	}
-	return r.MayPublish(r.t.Context(), c, topic, outside)
+	return cmp.Or(r.MayDevicePublish(r.t.Context(), c, nil, topic, func() {}), r.MayPublish(r.t.Context(), c, topic, outside))
 }
 
 func dueWill(r *rig, c Client, topic string) *wire.Error {
@@ -80,12 +81,23 @@ func dequeue(r *rig, c Client, topic string) *wire.Error {
 		return wire.ErrorOf(err, wire.Unavailable)
 	}
 	subscribed := func() bool { return r.ScreenSubscription(r.t.Context(), c, topic) == nil }
-	return cmp.Or(withheldUnless(may), r.MayDequeue(c, topic, subscribed))
+	if why := cmp.Or(withheldUnless(may), r.MayDequeue(c, topic, subscribed)); why != nil {
+		return why
+	}
+	return deliver(r, c, &mqttmsg.Message{Topic: topic, Restricted: true})
 }
 
+// catchUp is a sync. The back end has added ann to each group, and sam has joined each one by himself.
 func catchUp(r *rig, c Client, group string) *wire.Error {
 	var memberOf []string
-	if c.Client().User() == "ann" {
+	switch c.Client().User() {
+	case "ann":
+		memberOf = []string{group}
+	case "sam":
+		why := r.ScreenJoin(r.t.Context(), c, group, true)
+		if !r.CountsSelfMade(c, group, why == nil) {
+			return cmp.Or(why, errWithheld)
+		}
 		memberOf = []string{group}
 	}
 	return withheldUnless(r.MayRead(c, group) && r.MayCatchUp("", group, memberOf))
@@ -93,7 +105,7 @@ func catchUp(r *rig, c Client, group string) *wire.Error {
 
 // TestEachRuleAtEachDoor has a row for each rule of a group, and a column for each door.
 func TestEachRuleAtEachDoor(t *testing.T) {
-	const ok, no, wait, full = wire.OK, wire.Forbidden, wire.Unavailable, wire.Refused
+	const ok, no, wait, full, busy = wire.OK, wire.Forbidden, wire.Unavailable, wire.Refused, wire.Busy
 	type codes [8]wire.Code
 	doors := [8]struct {
 		name string
@@ -111,6 +123,10 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 	storeDown := func(r *rig) { r.storeDown = true }
 	atLimit := func(r *rig) { r.full = true }
 	closedByDefault := func(r *rig) { r.setRules(raftfsm.GroupRule{Flags: raftfsm.GroupPrivate}) }
+	unset := func(r *rig) { r.setRules(raftfsm.GroupRule{Tenant: raftfsm.AllTenants, Clear: raftfsm.GroupAccess}) }
+	hooked := func(r *rig) { unset(r); r.withHooks() }
+	hookDown := func(r *rig) { hooked(r); r.hookDown = true }
+	withRoom := func(r *rig) { unset(r); r.rooms = []Room{{"park", true}} }
 	for _, tc := range []struct {
 		rule   string
 		client Client
@@ -138,6 +154,19 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 		{"hook allows", user("bob"), "park", (*rig).withHooks, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
 		{"hook refuses", user("bob"), "vetoed", (*rig).withHooks, codes{no, no, ok, no, no, no, no, ok}},
 		{"hook allows a muted user", user("bob"), "lobby", (*rig).withHooks, codes{no, no, no, ok, ok, ok, ok, ok}},
+		{"self-made, open group", user("sam"), "park", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"self-made, token grants", confined("sam", "group:pa*"), "park", unset, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"self-made, token no longer grants", user("sam"), "park", unset, codes{no, no, ok, no, no, no, no, no}},
+		{"self-made, members only", confined("sam", "group:te*"), "team", nil, codes{no, no, no, no, no, no, no, no}},
+		{"self-made, hook allows", user("sam"), "park", hooked, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"self-made, hook refuses", user("sam"), "vetoed", hooked, codes{no, no, ok, no, no, no, no, no}},
+		{"hook fails, outsider", user("sam"), "park", hookDown, codes{busy, busy, ok, busy, busy, busy, no, busy}},
+		{"hook fails, member", user("ann"), "park", hookDown, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"hook fails, token grants", confined("sam", "group:park"), "park", hookDown, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		// Only MQTT has devices, so the first door never meets one.
+		{"device, room", device("pump"), "park", withRoom, codes{ok, no, ok, ok, ok, ok, no, no}},
+		{"device, member of the room", device("ann"), "park", withRoom, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"device, its own topic", device("pump"), "pond", withRoom, codes{ok, ok, ok, ok, ok, ok, no, no}},
 		{"tenant's limit of groups", user("bob"), "park", atLimit, codes{ok, ok, ok, full, full, ok, ok, ok}},
 	} {
 		for i, d := range doors {
@@ -329,17 +358,20 @@ func TestMuteDuringTheWaitCounts(t *testing.T) {
 func TestAllowingCostsNothing(t *testing.T) {
 	r, ctx := furnished(t), t.Context()
 	ann := confined("ann", "group:team", "client:bob")
-	allocs := testing.AllocsPerRun(100, func() {
+	withoutOptions, pump, bob := newRig(t, raftfsm.MaxFeatureLevel, nil), device("pump"), user("bob")
+	withoutOptions.rooms = []Room{{"team", true}}
+	allocs := testing.AllocsPerRun(100, func() { // in its first run, the node learns which names are no rooms
 		_, screened := r.ScreenPublish(ctx, ann, PendingMessage{To: "team"})
 		why := cmp.Or(screened,
 			r.MayPublish(ctx, ann, "team", inside),
 			r.MaySend(ctx, ann, Message{Kind: wire.ToGroup, To: "team"}, inside),
-			r.MaySend(ctx, ann, Message{To: "bob"}, inside))
-		if why != nil {
+			r.MaySend(ctx, ann, Message{To: "bob"}, inside),
+			withoutOptions.MayDevicePublish(ctx, pump, nil, "plant/1/temp", func() {}))
+		if why != nil || !r.IsUninvited(bob, Message{To: "ann"}) || !MayGetUninvited(ann, "bob") {
 			t.Fatal(why)
 		}
 	})
-	if allocs != 0 || r.reads != 0 {
-		t.Errorf("%v allocations and %d reads of the store", allocs, r.reads)
+	if allocs != 0 || r.reads != 0 || withoutOptions.reads != 1 {
+		t.Errorf("%v allocations, and %d and %d reads of the store", allocs, r.reads, withoutOptions.reads)
 	}
 }

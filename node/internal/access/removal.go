@@ -9,9 +9,10 @@ import (
 
 // Limits of the removals in progress on a node.
 const (
-	maxRemovals = 4096
-	maxRepeats  = 256
-	removalWait = 30 * time.Second // longer than a lease and an election
+	maxRemovals  = 4096
+	maxRepeats   = 256
+	maxAdditions = 4096
+	removalWait  = 30 * time.Second // longer than a lease and an election
 )
 
 // Start runs a removal beside the caller, and then calls done once. A removal must reach its fence
@@ -31,7 +32,7 @@ func (g *Guard) start(slots chan struct{}, removal func(context.Context) error, 
 	select {
 	case slots <- struct{}{}:
 	default:
-		done(wire.Errorf(wire.Overloaded, "too many removals from groups are in progress on this node"))
+		done(wire.Errorf(wire.Overloaded, "too many changes of memberships are in progress on this node"))
 		return
 	}
 	started := g.tasks.Go(func() {

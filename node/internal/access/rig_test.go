@@ -30,6 +30,10 @@ type rig struct {
 	reads     int
 	full      bool     // the tenant has as many groups as it may have
 	asked     []string // the recipients and groups that the hooks were asked about
+
+	hookDown       bool   // and the operator lets joins proceed then
+	grantsMatching bool   // the join hook's answer says so
+	rooms          []Room // sorted
 }
 
 func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
@@ -86,6 +90,23 @@ func (r *rig) IsMember(_ context.Context, _ wire.Topic, user string) (bool, erro
 	return user == "ann", nil
 }
 
+// Rooms has pages of two.
+func (r *rig) Rooms(_ context.Context, _, after string) (page []Room, more bool, _ error) {
+	r.reads++
+	if r.onRead != nil {
+		r.onRead()
+	}
+	if r.storeDown {
+		return nil, false, errors.New("no quorum")
+	}
+	for _, room := range r.rooms {
+		if room.Name > after && len(page) < 2 {
+			page = append(page, room)
+		}
+	}
+	return page, len(page) == 2, nil
+}
+
 // fakeHost answers about capacity. The fence, which needs the other methods, is tested in clusters.
 type fakeHost struct {
 	Host
@@ -107,7 +128,15 @@ func (h fakeHooks) Message(_ context.Context, m PendingMessage) ([]byte, *wire.E
 	return []byte("changed"), h.decide(m.To)
 }
 
-func (h fakeHooks) Join(_ context.Context, j PendingJoin) *wire.Error { return h.decide(j.Group) }
+func (h fakeHooks) Join(_ context.Context, j PendingJoin) (Consent, *wire.Error) {
+	if why := h.decide(j.Group); why != nil || h.r.hookDown {
+		return NoConsent, why
+	}
+	if h.r.grantsMatching {
+		return AllowedMatching, nil
+	}
+	return Allowed, nil
+}
 
 func (h fakeHooks) decide(name string) *wire.Error {
 	h.r.asked = append(h.r.asked, name)
@@ -124,6 +153,9 @@ type fakeClient struct {
 	program bool
 	holder  bool
 	device  bool
+
+	hidesSender bool
+	consents    Consents
 }
 
 func (c *fakeClient) Client() wire.ClientID { return c.id }
@@ -133,9 +165,14 @@ func (c *fakeClient) OfServer() bool        { return c.program || c.holder }
 func (c *fakeClient) IsDevice() bool        { return c.device }
 func (c *fakeClient) MostGroups() int       { return 1 }
 
+func (c *fakeClient) Consents() *Consents { return &c.consents }
+func (c *fakeClient) HidesSender() bool   { return c.hidesSender }
+
 func id(name string) wire.ClientID { return wire.ClientID{ID: name} }
 
 func user(name string) *fakeClient { return &fakeClient{id: id(name)} }
+
+func device(name string) *fakeClient { return &fakeClient{id: id(name), device: true} }
 
 // confined returns a client whose token lets it send to and join only what the patterns name.
 func confined(name string, patterns ...string) *fakeClient {

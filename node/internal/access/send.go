@@ -24,8 +24,8 @@ type Message struct {
 }
 
 // MaySend returns why a client may not send a message, or nil. joined reports whether its session is
-// in the group m.To, which proves that it has access. If it has returned false, MaySend may have
-// waited for the store or the join hook.
+// in the group m.To, which proves that it has access. If it has returned false, or the message has Refs,
+// MaySend may have waited for the store or the join hook.
 func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func() bool) *wire.Error {
 	if why := p.tokenAllows(c, m); why != nil {
 		return why
@@ -42,8 +42,11 @@ func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func()
 		}
 	}
 	for _, ref := range m.Refs { // otherwise a client could forward to itself what it may not read
-		if ref.Kind == wire.ToGroup && !p.MayRead(c, ref.To) {
-			return wire.Errorf(wire.Forbidden, "this client may not read group %q", ref.To)
+		if ref.Kind != wire.ToGroup {
+			continue
+		}
+		if why := p.mayVisit(ctx, c, ref.To, func() bool { return false }, func(bool) {}); why != nil {
+			return why
 		}
 	}
 	return nil
@@ -133,7 +136,7 @@ func (p *Policy) MayUseTopic(c Client, a *accounts.Account, topic string) *wire.
 	if listed, _, _ := c.Grants().Send(wire.ToGroup, topic); listed {
 		return nil
 	}
-	if a != nil && p.accounts.ACL() != nil {
+	if p.hasACL(a) {
 		return p.MayWrite(a, topic)
 	}
 	return errNoGroup
@@ -159,7 +162,11 @@ func (r TableRules) MaySpeak(from wire.ClientID, topic string) *wire.Error {
 }
 
 // SendsAsMember reports whether a client needs a membership to publish to a group without a setting.
-func (p *Policy) SendsAsMember(c Client, group string) bool {
+// a may be nil.
+func (p *Policy) SendsAsMember(c Client, a *accounts.Account, group string) bool {
+	if p.keepsOutOfRooms(c, a, group) {
+		return !p.ScreensJoins(c) && p.Guard.knows(MembershipOf(c.Client(), group))
+	}
 	listed, _, _ := c.Grants().Send(wire.ToGroup, group)
 	return p.mustShowRightToJoin(c, listed) && !p.HasGrant(c, group)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/transport"
 )
@@ -30,6 +31,7 @@ const coarseExpiry = 2 * time.Second
 //
 //	NotOwner    the session closes, or m.Epoch is another one
 //	Overloaded  a queue is full
+//	Forbidden   the message is uninvited, and the client would not see its sender
 //	TooLarge    the payload is over the limit
 //	BadRequest  the sender, instance or counter is missing
 //	OutOfOrder  a later message of that sender was accepted before; not for requests to a service
@@ -45,6 +47,10 @@ func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership
 	}
 	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
 		return wire.Delivered
+	}
+	isAnswer := m.Re != 0 && s.Protocol() == nil // an SDK gives it only to the request, whereas MQTT makes it a message
+	if m.Uninvited && !isAnswer && !access.MayGetUninvited(s, m.From) {
+		return wire.Forbidden
 	}
 	return s.proto.deliver(m, to, cork)
 }

@@ -276,6 +276,9 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 		s.Close(refusal, "")
 		return
 	}
+	if step.HidesSender != 0 { // an id of a kind learns only now what it stands for
+		s.HideSenders()
+	}
 	s.mu.Lock()
 	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
 	s.handover.noteTexts(step.Description, "")

@@ -66,8 +66,10 @@ type Session struct {
 
 	patientUntil atomic.Int64 // on the coarse clock: see PongEarly
 
-	grants  atomic.Pointer[auth.Grants] // written by the read goroutine
-	streams atomic.Pointer[heartbeats]  // likewise; nil until it streams under a limit
+	grants      atomic.Pointer[auth.Grants] // written by the read goroutine
+	consents    atomic.Pointer[access.Consents]
+	hidesSender atomic.Bool
+	streams     atomic.Pointer[heartbeats] // likewise; nil until it streams under a limit
 
 	registering sync.WaitGroup // the read goroutine waits here until Backend.Login has returned
 	firstRead   sync.WaitGroup // done when that goroutine has what follows the login
@@ -177,6 +179,20 @@ func (s *Session) MarkDevice() { s.role.device = true }
 
 // IsDevice reports whether MarkDevice was called.
 func (s *Session) IsDevice() bool { return s.role.device }
+
+// HideSenders notes that the client's application does not learn who has sent a message. It precedes the first message.
+func (s *Session) HideSenders() { s.hidesSender.Store(true) }
+
+// HidesSender reports whether HideSenders was called.
+func (s *Session) HidesSender() bool { return s.hidesSender.Load() }
+
+// Consents implements access.Client. Only the sessions of a node with a join hook need memory for them.
+func (s *Session) Consents() *access.Consents {
+	if s.consents.Load() == nil {
+		s.consents.CompareAndSwap(nil, new(access.Consents))
+	}
+	return s.consents.Load()
+}
 
 // MaySendTo reports whether the token lets this client send to another one, by that id.
 func (s *Session) MaySendTo(client string) bool { return access.MayReach(s.Grants(), client) }

@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"imroute/mesh/wire"
@@ -18,7 +19,8 @@ type Hooks struct {
 	// BeforeMessage may replace m.Payload. A message that its sender repeats comes again with the
 	// same ID.
 	BeforeMessage func(ctx context.Context, m *PendingMessage) error
-	// BeforeJoin also decides on the groups that a client names when it logs in again.
+	// BeforeJoin also decides on the groups that a client names when it logs in again, and once in each session on
+	// those that its user has joined with Keep. For a Filter it may return GrantMatching.
 	BeforeJoin func(ctx context.Context, j PendingJoin) error
 
 	// Kinds names the kinds of recipients whose messages go to the hook: client, user, group,
@@ -70,7 +72,11 @@ type PendingJoin struct {
 	Client wire.ClientID
 	Group  string
 	Keep   bool // the membership is to be persistent
+	Filter bool // Group is an MQTT filter with a wildcard
 }
+
+// GrantMatching is what BeforeJoin returns to allow a filter, and to grant every room that matches it.
+var GrantMatching = errors.New("grant every group that matches") //nolint:staticcheck // like fs.SkipDir, it is no failure
 
 // Refusal is the error with which a hook refuses. The client gets the code forbidden and this text.
 type Refusal string

@@ -60,14 +60,14 @@ func (c *conn) mayMatch(m *mqttmsg.Message) bool {
 	return !c.device || c.mayReceive(m.Topic) && !c.node.Hides(m)
 }
 
-// dropForbiddenWill takes a will out of the CONNECT if the ACL file forbids it. Mosquitto accepts such a
+// dropForbiddenWill takes a will out of the CONNECT if the ACL file forbids it, or if it is a device's will for a room. Mosquitto accepts such a
 // client, and bridges rely on that.
 func (c *conn) dropForbiddenWill() {
 	w := c.hello.Will
 	if w == nil {
 		return
 	}
-	if why := c.node.MayWrite(w.Topic); why != nil {
+	if why := cmp.Or(c.node.MayWrite(w.Topic), c.node.KeptOutOfRoom(w.Topic)); why != nil {
 		c.report(refusal.Will, w.Topic, why)
 		c.hello.Will = nil
 	}

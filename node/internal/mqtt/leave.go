@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/telemetry/refusal"
@@ -18,7 +19,11 @@ import (
 func (r *receiver) Withholds(m *mqttmsg.Message) bool {
 	c := (*conn)(r)
 	if strings.HasPrefix(m.Topic, directPrefix) {
-		return false
+		refused := m.Uninvited && !c.node.MayGetUninvited(m.From)
+		if refused {
+			c.report(refusal.Delivery, m.Topic, wire.Errorf(wire.Forbidden, "from %s: %s", m.From, access.TextUninvited))
+		}
+		return refused
 	}
 	if !c.mayMatch(m) {
 		return true

@@ -67,6 +67,19 @@ func (s *subscriptions) share(row string) *subscription {
 	return s.shared[row]
 }
 
+// hasFilter reports whether a subscription, shared or not, has exactly this filter.
+func (s *subscriptions) hasFilter(text string) bool {
+	if _, found := s.plain.Get(text); found {
+		return true
+	}
+	for _, sub := range s.shared {
+		if sub.Filter == text {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *subscriptions) count() int { return s.plain.Len() + len(s.shared) }
 
 // hasCapacity reports whether so many new subscriptions, with so many bytes of text, are within the limits.

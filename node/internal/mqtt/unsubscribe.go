@@ -37,6 +37,7 @@ func (c *conn) answerUnsubscribes(run []change) *wire.Error {
 func (c *conn) unsubscribe(text string) *subscription {
 	c.mu.Lock()
 	sub := c.subs.remove(text)
+	endsConsent := sub != nil && c.node.ScreensJoins() && !c.subs.hasFilter(sub.Filter)
 	c.mu.Unlock()
 	if sub == nil {
 		return nil
@@ -47,6 +48,9 @@ func (c *conn) unsubscribe(text string) *subscription {
 	} else if !isReserved(sub.Filter) {
 		c.postponed.forget(text)
 		c.node.Unsubscribe(text)
+		if endsConsent {
+			c.node.Unsubscribed(sub.Filter)
+		}
 	}
 	return sub
 }

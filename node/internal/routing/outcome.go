@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -43,6 +44,14 @@ func allowed(s Sender, list []raftfsm.Device) []raftfsm.Device {
 		return list
 	}
 	return slices.DeleteFunc(list, func(d raftfsm.Device) bool { return !limited.MaySendTo(d.Client.ID) })
+}
+
+// explained gives a text to the refusal of an uninvited message, for which the recipient's node sends only the code.
+func explained(m *wire.Forward, o wire.Outcome) wire.Outcome {
+	if m.Uninvited && o.Code == wire.Forbidden {
+		o.Text = access.TextUninvited
+	}
+	return o
 }
 
 // tell gives a sender the outcome of a message. s is nil if the sender has gone.

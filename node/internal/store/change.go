@@ -24,6 +24,8 @@ const (
 	flagStreamed = 16
 	flagImported = 32
 	flagTerms    = 64 // in no row
+
+	flagUninvited = 128
 )
 
 // ErrDamaged marks bytes that no store has written.
@@ -55,6 +57,9 @@ func AppendChange(b []byte, c *Change) []byte {
 	}
 	if c.Imported {
 		flags |= flagImported
+	}
+	if c.Uninvited {
+		flags |= flagUninvited
 	}
 	if c.State != nil {
 		flags |= flagState
@@ -102,7 +107,7 @@ func DecodeChange(c *Change, b []byte) (err error) {
 	}
 	*c = Change{Gone: b[1]&flagGone != 0, Op: Op{Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}}
 	c.Withheld, c.HasProps, c.Streamed = b[1]&flagWithheld != 0, b[1]&flagProps != 0, b[1]&flagStreamed != 0
-	c.Imported = b[1]&flagImported != 0
+	c.Imported, c.Uninvited = b[1]&flagImported != 0, b[1]&flagUninvited != 0
 	flags := b[1]
 	tenant, from, to, refs := int(b[3]), int(b[4]), int(b[5]), int(binary.BigEndian.Uint16(b[6:]))
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[8+8*i:]) }

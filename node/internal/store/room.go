@@ -103,10 +103,11 @@ func roomIn(attributes []Attribute) (s RoomState) {
 	return s
 }
 
-// needJoin names the maker's membership, and the attribute that says where it begins.
+// needJoin names the maker's membership, and the attributes that say where it begins and who has made it.
 func (d *Txn[K]) needJoin(o *Op) {
 	d.needMembers(o)
 	d.needAttribute(d.conv, roomKey)
+	d.needAttribute(d.maker(o)[0], selfMadeKey(o.To.Name))
 }
 
 func (d *Txn[K]) needRoom(*Op) { d.needAttributes(d.conv, Under(roomKey)) }

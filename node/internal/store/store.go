@@ -76,6 +76,12 @@ type Op struct {
 	// never unread. It belongs to format 6.
 	Imported bool
 
+	// Uninvited is wire.Forward.Uninvited for a message, and for the end of its stream. It belongs to format 9.
+	Uninvited bool
+
+	// SelfMade says that a Join is the user's own, see self_made.go. It belongs to format 9, and no change has it.
+	SelfMade bool
+
 	// The following fields belong to format 7, see terms.go. Of these, a change has only Data.
 
 	Exclusive   bool   // an open message takes pieces only from its Author

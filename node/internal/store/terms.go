@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// terms are the fields of an Op that came with Format7. They are in the log and travel between nodes, but
+// terms are the fields of an Op that came with Format7 or later. They are in the log and travel between nodes, but
 // no row has them: a rule keeps in attributes what must last.
 type terms struct {
 	Data        string `cbor:"1,keyasint,omitempty"`
@@ -20,18 +20,20 @@ type terms struct {
 
 	Stamp     wire.Stamp `cbor:"10,keyasint,omitzero"`
 	IfVersion At         `cbor:"11,keyasint,omitempty"`
+
+	SelfMade bool `cbor:"180,keyasint,omitempty"`
 }
 
 func termsOf(o *Op) terms {
 	return terms{
-		Stamp: o.Stamp, IfVersion: o.IfVersion,
+		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
 		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
 	}
 }
 
 func setTerms(o *Op, t terms) {
-	o.Stamp, o.IfVersion = t.Stamp, t.IfVersion
+	o.Stamp, o.IfVersion, o.SelfMade = t.Stamp, t.IfVersion, t.SelfMade
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
 }

@@ -126,8 +126,11 @@ const (
 	Format7 = 7
 	// Format8 begins with the first Prune, from raftfsm.ClockFeatureLevel on. It changes no row.
 	Format8 = 8
+	// Format9 begins with the first op that is Uninvited or SelfMade, from raftfsm.ProtectionFeatureLevel on. It changes
+	// no existing row.
+	Format9 = 9
 
-	NewestFormat = Format8
+	NewestFormat = Format9
 )
 
 // FormatOf returns the oldest format that has all of these ops.
@@ -147,6 +150,9 @@ func FormatOf(ops []Op) uint8 {
 		}
 		if hasTerms(o) {
 			format = max(format, Format7)
+		}
+		if o.Uninvited || o.SelfMade {
+			format = max(format, Format9)
 		}
 	}
 	return format

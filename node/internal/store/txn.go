@@ -318,7 +318,7 @@ func (d *Txn[K]) recall(o *Op) Answer {
 func (d *Txn[K]) join(o *Op) Answer {
 	me, top := d.maker(o), d.Tops[d.conv].Seq
 	if d.Members[me] != nil {
-		return Answer{Code: wire.Joined}
+		return d.confirm(o)
 	}
 	if !d.fits(o.Tenant, MessageBytes) {
 		return d.overQuota(o.Tenant)
@@ -327,6 +327,9 @@ func (d *Txn[K]) join(o *Op) Answer {
 	d.Members[me] = &Membership{To: o.To, Joined: top, Read: top, Changed: at, Dirty: true}
 	if d.showsAllHistory() {
 		d.Members[me].Joined = 0
+	}
+	if o.SelfMade {
+		d.putAttribute(me[0], Attribute{Key: selfMadeKey(o.To.Name)})
 	}
 	return Answer{Code: wire.Joined, At: at}
 }

@@ -62,6 +62,7 @@ export class Holding {
   #finishTimeout = FINISH_TIMEOUT;
   #manualAck;
   #ifFree;
+  #hidesSender;
   #opening;
   /** @type {Slot | undefined} of the latest welcome */
   #slot;
@@ -90,6 +91,7 @@ export class Holding {
     this.context = context;
     this.#manualAck = manualAck;
     this.#ifFree = ifFree;
+    this.#hidesSender = options.hidesSender ?? false;
     this.#holdTimeout = holdTimeout;
     this.startedBy = startedBy;
     this.#opening = startedBy !== undefined;
@@ -166,9 +168,10 @@ export class Holding {
 
   /** With its age, a login that has waited through an outage does not replace one that the user has made since. */
   loginFields() {
-    const fields = this.fenced
+    const timing = this.fenced
       ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
       : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1) };
+    const fields = this.#hidesSender ? { ...timing, hides_sender: true } : timing;
     if (this.#ifFree) return { ...fields, if_free: true };
     if (!this.#first || this.#holdTimeout >= HOLD_TIMEOUT) return fields;
     return { ...fields, wait_ms: Math.max(1, Math.floor(this.#heldAt + this.#holdTimeout - performance.now())) };

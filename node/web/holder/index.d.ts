@@ -104,6 +104,11 @@ export interface Handlers {
 export interface HoldOptions extends Handlers, Pick<Config, "groups" | "sync" | "manualAck" | "resume"> {
   /** Fails with `already_online` instead of taking the id from its present holder. */
   ifFree?: boolean;
+  /**
+   * Says that the socket does not learn `from`. The id then gets direct messages only from back ends, servers,
+   * MQTT devices, its own user, and clients whose token names it in the `send` list.
+   */
+  hidesSender?: boolean;
   /** Limits the wait for the first login. Default 60000. */
   holdTimeout?: number;
   /** For this id, in place of the holder's. */

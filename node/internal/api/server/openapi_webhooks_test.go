@@ -112,8 +112,13 @@ type (
 		Client string `json:"client"`
 		User   string `json:"user"` // client without its device
 		Node   string `json:"node"`
-		Group  string `json:"group"` // of an MQTT subscription: the filter
-		Keep   bool   `json:"keep"`  // the membership is to be persistent
+		Group  string `json:"group"`            // of an MQTT subscription: the filter
+		Keep   bool   `json:"keep"`             // the membership is to be persistent
+		Filter bool   `json:"filter,omitempty"` // group is an MQTT filter with a wildcard
+	}
+	// JoinHookAnswer allows a join.
+	joinHookAnswer struct {
+		GrantMatching bool `json:"grant_matching,omitempty"` // the filter also grants every room that it matches
 	}
 
 	// HookRefusal says why the back end refuses.
@@ -165,6 +170,7 @@ func (g *generator) webhooks() map[string]any {
 			"4XX": refused,
 		}),
 		"join": post("onJoin", "A join or subscription, posted to --join-webhook", joinHookRequest{}, map[string]any{
+			"200": response("Allowed, for a filter perhaps with the rooms that it matches", joinHookAnswer{}),
 			"204": response("Allowed", nil),
 			"4XX": refused,
 		}),

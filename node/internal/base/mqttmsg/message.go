@@ -32,6 +32,9 @@ type Message struct {
 	// device needs a grant to get it. It is set only while groups are private by default.
 	Restricted bool
 
+	// Uninvited is store.Op.Uninvited for a direct message from a session's queue. It is not encoded.
+	Uninvited bool
+
 	// Safe is set if Topic and Properties are known to be fit for any client. It is not encoded.
 	Safe bool
 

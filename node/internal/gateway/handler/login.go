@@ -14,6 +14,9 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		c.Registrations.Add(why.Code)
 		return 0, why
 	}
+	if f.HidesSender != 0 {
+		s.HideSenders()
+	}
 	account := accountOf(s)
 	if why := c.Accounts.Enter(s, account); why != nil {
 		c.Registrations.Add(why.Code)

@@ -62,12 +62,13 @@ type backendPublish struct {
 // caller is a back end as the policy sees it. Its API key takes the place of a token, and it publishes as a device does.
 type caller wire.ClientID
 
-func (c caller) Client() wire.ClientID { return wire.ClientID(c) }
-func (caller) Grants() *auth.Grants    { return nil }
-func (caller) Program() (any, bool)    { return nil, false }
-func (caller) OfServer() bool          { return true }
-func (caller) IsDevice() bool          { return true }
-func (caller) MostGroups() int         { return 0 }
+func (c caller) Client() wire.ClientID    { return wire.ClientID(c) }
+func (caller) Grants() *auth.Grants       { return nil }
+func (caller) Program() (any, bool)       { return nil, false }
+func (caller) OfServer() bool             { return true }
+func (caller) IsDevice() bool             { return true }
+func (caller) MostGroups() int            { return 0 }
+func (caller) Consents() *access.Consents { return new(access.Consents) }
 
 func (p *backendPublish) permit(ctx context.Context) (why *wire.Error) {
 	c, m := p.c, p.m

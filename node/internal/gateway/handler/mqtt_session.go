@@ -36,6 +36,12 @@ func (m mqttSession) Adopt(account *accounts.Account) {
 	m.s.MarkDevice()
 }
 
+func (m mqttSession) HideSenders() { m.s.HideSenders() }
+
+func (m mqttSession) MayGetUninvited(from string) bool { return access.MayGetUninvited(m.s, from) }
+
+func (m mqttSession) Unsubscribed(subscription string) { m.c.Policy.Unsubscribed(m.s, subscription) }
+
 func (m mqttSession) MayWrite(topic string) *wire.Error {
 	return m.c.Policy.MayWrite(accountOf(m.s), topic)
 }
@@ -128,7 +134,9 @@ func (m mqttSession) Fences() uint32 { return m.c.Policy.Fences() }
 
 func (m mqttSession) QueueGrant() mqttmsg.Grant { return m.c.Policy.QueueGrant(m.s, accountOf(m.s)) }
 
-func (m mqttSession) SendsAsMember(topic string) bool { return m.c.Policy.SendsAsMember(m.s, topic) }
+func (m mqttSession) SendsAsMember(topic string) bool {
+	return m.c.Policy.SendsAsMember(m.s, accountOf(m.s), topic)
+}
 
 func (m mqttSession) Hides(of *mqttmsg.Message) bool {
 	return m.c.Policy.HidesFromFilters(m.s, accountOf(m.s), of) && !stateOf(m.s).member.Has(groupOf(m.s, of.Topic))
@@ -189,7 +197,17 @@ func (m mqttSession) Excluded(topic string) *wire.Error {
 	if why := m.c.Policy.MaySpeak(m.s.Client(), topic); why != nil {
 		return why
 	}
+	if why := m.KeptOutOfRoom(topic); why != nil {
+		return why
+	}
 	if why := m.c.Policy.MayPublish(m.c.ctx, m.s, topic, notJoined); why != nil && why.Code == wire.Forbidden {
+		return why
+	}
+	return nil
+}
+
+func (m mqttSession) KeptOutOfRoom(topic string) *wire.Error {
+	if why := m.c.Policy.MayDevicePublish(m.c.ctx, m.s, accountOf(m.s), topic, func() {}); why != nil && why.Code == wire.Forbidden {
 		return why
 	}
 	return nil

@@ -44,7 +44,10 @@ func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 		return why
 	}
 	check := groupCheck{s: s, a: a, group: topic}
-	why := c.Policy.MayPublish(c.ctx, s, topic, check.joined)
+	why := c.Policy.MayDevicePublish(c.ctx, s, accountOf(s), topic, check.willWait)
+	if why == nil {
+		why = c.Policy.MayPublish(c.ctx, s, topic, check.joined)
+	}
 	if why == nil && check.waited {
 		return c.afterWait(&check, now+DefaultTimeout)
 	}

@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/gateway"
+	"imroute/node/internal/hooks/admission"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/store"
 )
@@ -59,6 +60,32 @@ type lastingGroups struct {
 
 // MayRead implements coordinator.Groups.
 func (g lastingGroups) MayRead(group string) bool { return g.c.Policy.MayRead(g.s, group) }
+
+// CountsSelfMade implements coordinator.Groups.
+func (g lastingGroups) CountsSelfMade(group string, consented bool) bool {
+	return g.c.Policy.CountsSelfMade(g.s, group, consented)
+}
+
+// NeedsConsent implements coordinator.Groups.
+func (g lastingGroups) NeedsConsent(group string) bool {
+	return g.c.Policy.ScreensJoins(g.s) && g.CountsSelfMade(group, true)
+}
+
+// AskConsent implements coordinator.Groups. After a refusal the device's position passes the group's messages, so a
+// proxy's 404 must not count as one.
+func (g lastingGroups) AskConsent(ctx context.Context, group string) *wire.Error {
+	return g.c.Policy.ScreenJoin(admission.Irrevocable(ctx), g.s, group, true)
+}
+
+// MemberAdded implements coordinator.Clients.
+func (c *Clients) MemberAdded(group wire.Topic, done func(error)) {
+	c.Policy.Guard.MemberAdded(group, done)
+}
+
+// MayNotifySelfMade implements coordinator.Clients.
+func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool {
+	return c.Policy.MayNotifySelfMade(admission.Irrevocable(ctx), user, group)
+}
 
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
 	if why := g.c.Policy.MayFollow(g.s, t.Name); why != nil {

@@ -22,7 +22,8 @@ func TestMeaningOf401(t *testing.T) {
 		_, revocable := h.Message(t.Context(), messageOf("hi"))
 		ctx := Irrevocable(t.Context())
 		_, irrevocable := h.Message(ctx, messageOf("hi"))
-		for _, why := range []*wire.Error{revocable, irrevocable, h.Join(ctx, hooks.PendingJoin{Group: "lobby"})} {
+		_, joining := h.Join(ctx, hooks.PendingJoin{Group: "lobby"})
+		for _, why := range []*wire.Error{revocable, irrevocable, joining} {
 			if why == nil || (why.Code == wire.Forbidden) != c.refuses {
 				t.Errorf("%+v: %v", c, why)
 			}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/quota"
 	"imroute/node/internal/hooks"
@@ -194,16 +195,22 @@ func (h *Hooks) Message(ctx context.Context, m hooks.PendingMessage) ([]byte, *w
 	return m.Payload, nil
 }
 
-// Join decides on a join. It returns nil, or the result for the client.
-func (h *Hooks) Join(ctx context.Context, j hooks.PendingJoin) *wire.Error {
+// Join decides on a join. It returns how far the hook allows it, or the result for the client.
+func (h *Hooks) Join(ctx context.Context, j hooks.PendingJoin) (access.Consent, *wire.Error) {
 	ctx = quota.With(ctx, quota.Holder{Tenant: j.Client.Tenant})
+	consent := access.Allowed // read only if the hook has returned
 	allowed, why := h.decide(ctx, &h.join, j.Client, func(ctx context.Context) error {
-		return h.cfg.BeforeJoin(ctx, j)
+		err := h.cfg.BeforeJoin(ctx, j)
+		if errors.Is(err, hooks.GrantMatching) {
+			consent, err = access.AllowedMatching, nil
+		}
+		return err
 	})
-	if allowed {
-		h.join.stats.allowed.Add(1)
+	if !allowed {
+		return access.NoConsent, why
 	}
-	return why
+	h.join.stats.allowed.Add(1)
+	return consent, nil
 }
 
 // decide calls a hook. If the hook fails and the operator allows then, both results are zero.
@@ -251,10 +258,13 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 
 // effect says what happens while a hook fails.
 func (h *Hooks) effect(d *decider) string {
-	if h.cfg.OnFailure == "allow" {
-		return d.name + "s pass unchecked"
+	switch {
+	case h.cfg.OnFailure != "allow":
+		return d.name + "s are refused"
+	case d == &h.join:
+		return "clients join only the groups to which they have access without it"
 	}
-	return d.name + "s are refused"
+	return d.name + "s pass unchecked"
 }
 
 // takeSlot waits until another call may begin, at most as long as a call may take.

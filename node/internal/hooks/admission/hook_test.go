@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/hooks"
 	"imroute/node/webhook"
 )
@@ -70,11 +71,37 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("got %s", got)
 		}
 	}
-	if why := h.Join(t.Context(), hooks.PendingJoin{Client: wire.ClientID{ID: "bob/web"}, Group: "lobby"}); why != nil {
+	if _, why := h.Join(t.Context(), hooks.PendingJoin{Client: wire.ClientID{ID: "bob/web"}, Group: "lobby"}); why != nil {
 		t.Fatal(why)
 	}
 	if got := <-requests; got != `{"join":{"tenant":"","client":"bob/web","user":"bob","node":"n1","group":"lobby","keep":false}}` {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestAnswersToAFilter(t *testing.T) {
+	for _, c := range []struct {
+		status            int
+		answer, onFailure string
+		consent           access.Consent
+		code              wire.Code
+	}{
+		{204, "", "", access.Allowed, wire.None},
+		{200, `{"grant_matching":false}`, "", access.Allowed, wire.None},
+		{200, `{"grant_matching":true}`, "", access.AllowedMatching, wire.None},
+		{200, `{"grant_matching":"yes"}`, "", access.NoConsent, wire.Busy},
+		{200, `{"grant_matching":true,"allow":false}`, "", access.NoConsent, wire.Busy},
+		{403, `{"grant_matching":true}`, "", access.NoConsent, wire.Forbidden},
+		{500, "", "allow", access.NoConsent, wire.None},
+	} {
+		h, requests := serve(t, c.status, c.answer, c.onFailure)
+		consent, why := h.Join(t.Context(), hooks.PendingJoin{Group: "plant/#", Filter: true})
+		if consent != c.consent || (why == nil) != (c.code == wire.None) || why != nil && why.Code != c.code {
+			t.Errorf("%+v: got %d and %v", c, consent, why)
+		}
+		if got := <-requests; !strings.Contains(got, `"group":"plant/#","keep":false,"filter":true`) {
+			t.Errorf("the question is %s", got)
+		}
 	}
 }
 

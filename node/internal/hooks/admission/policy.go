@@ -22,6 +22,6 @@ func (h forPolicy) Message(ctx context.Context, m access.PendingMessage) ([]byte
 	return h.Hooks.Message(ctx, hooks.PendingMessage(m))
 }
 
-func (h forPolicy) Join(ctx context.Context, j access.PendingJoin) *wire.Error {
+func (h forPolicy) Join(ctx context.Context, j access.PendingJoin) (access.Consent, *wire.Error) {
 	return h.Hooks.Join(ctx, hooks.PendingJoin(j))
 }

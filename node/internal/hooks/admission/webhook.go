@@ -70,6 +70,7 @@ type joinQuestion struct {
 	Node   string `json:"node"`
 	Group  string `json:"group"`
 	Keep   bool   `json:"keep"`
+	Filter bool   `json:"filter,omitempty"`
 }
 
 // mostEscaped is how many bytes of JSON one byte of a payload can take.
@@ -128,10 +129,21 @@ func askMessage(ctx context.Context, asker *sender.Asker, node string, m *hooks.
 }
 
 func askJoin(ctx context.Context, asker *sender.Asker, node string, j hooks.PendingJoin) error {
-	q := joinQuestion{Tenant: j.Client.Tenant, Client: j.Client.ID, User: j.Client.User(), Node: node, Group: j.Group, Keep: j.Keep}
-	return asker.Ask(ctx, map[string]any{"join": q}, func(name string, _ json.RawMessage) error {
-		return unknown(name, "{}")
+	q := joinQuestion{Tenant: j.Client.Tenant, Client: j.Client.ID, User: j.Client.User(), Node: node, Group: j.Group, Keep: j.Keep, Filter: j.Filter}
+	var grantsMatching bool
+	err := asker.Ask(ctx, map[string]any{"join": q}, func(name string, value json.RawMessage) error {
+		if name != "grant_matching" {
+			return unknown(name, `{} or {"grant_matching":true}`)
+		}
+		if json.Unmarshal(value, &grantsMatching) != nil {
+			return fmt.Errorf("%s must be true or false", name)
+		}
+		return nil
 	})
+	if err == nil && grantsMatching {
+		return hooks.GrantMatching
+	}
+	return err
 }
 
 // refusalOf turns a *webhook.Denied into a refusal.

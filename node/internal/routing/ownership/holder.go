@@ -29,6 +29,8 @@ type Holder interface {
 	Abandoned() bool
 	// LacksInstanceID reports whether the holder looks like another program after each reconnect.
 	LacksInstanceID() bool
+	// HidesSender reports whether the holder's application does not learn who has sent a message.
+	HidesSender() bool
 	// InBackground reports whether the client's application is out of its user's sight.
 	InBackground() bool
 	// Details returns what operators see of the holder's connection and subscriptions.

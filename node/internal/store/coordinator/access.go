@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/store"
+	"imroute/node/internal/store/mqttstate"
 )
 
 // rules is the part of the policy that the coordinator asks.
@@ -14,16 +15,65 @@ func (k *Coordinator) rules() access.TableRules {
 	return access.TableRules{Table: k.cfg.Table, Dev: k.cfg.Dev}
 }
 
-// IsMember reports whether a user is a persistent member of a group. The answer reflects every op
-// that any node answered before the call.
+// IsMember reports whether the back end has made a user a persistent member of a group. The answer reflects every op
+// that any node answered before the call. A leave between its two reads removes the mark of a self-made membership, but
+// the fence of that leave then revokes the answer.
 func (k *Coordinator) IsMember(ctx context.Context, group wire.Topic, user string) (bool, error) {
-	if !k.driver.Exists() { // the first member may have founded the store a moment ago
+	r, err := k.readMembers(ctx, membershipQuery(group, user))
+	if err != nil || len(r.Heads) == 0 {
+		return false, err
+	}
+	selfMade, err := store.AreSelfMade(k.askingAfter(ctx, r.At), []mqttstate.Membership{{Tenant: group.Tenant, Group: group.Name, User: user}})
+	return err == nil && !selfMade[0], err
+}
+
+// membershipQuery is answered with a head if the user has a membership of either origin.
+func membershipQuery(group wire.Topic, user string) store.Query {
+	return store.PageQuery{Tenant: group.Tenant, User: user, With: store.AddressOf(wire.ToGroup, group.Name)}
+}
+
+// roomsAtOnce is the size of a page of Rooms.
+const roomsAtOnce = 100
+
+// Rooms implements access.Roster.
+func (k *Coordinator) Rooms(ctx context.Context, tenant, after string) (page []access.Room, more bool, _ error) {
+	r, err := k.readMembers(ctx, store.RoomsQuery{Tenant: tenant, After: after, Limit: roomsAtOnce})
+	for _, room := range r.Rooms {
+		page = append(page, access.Room{Name: room.Group, HasMembers: room.Members > 0})
+	}
+	return page, len(page) == roomsAtOnce, err
+}
+
+// readMembers is read, also if the first member has founded the store a moment ago.
+func (k *Coordinator) readMembers(ctx context.Context, q store.Query) (store.Reply, error) {
+	if !k.driver.Exists() {
 		if err := k.cfg.Quorum.Refresh(ctx); err != nil {
-			return false, err
+			return store.Reply{}, err
 		}
 	}
-	r, err := k.read(ctx, store.PageQuery{Tenant: group.Tenant, User: user, With: store.AddressOf(wire.ToGroup, group.Name)})
-	return len(r.Heads) > 0, err
+	return k.read(ctx, q)
+}
+
+// askingAfter reads a state that has a change.
+func (k *Coordinator) askingAfter(ctx context.Context, at store.At) store.Asking {
+	return func(q store.Query) (store.Reply, error) { return k.ask(ctx, q, at, false) }
+}
+
+// afterAllNodesKnow delays the answer to a join until devices can no longer publish to its group.
+func (k *Coordinator) afterAllNodesKnow(join store.Op, answer answerFunc) answerFunc {
+	return func(a store.Answer, why *wire.Error) {
+		if why != nil || a.Code != wire.Joined {
+			answer(a, why)
+			return
+		}
+		k.clients.MemberAdded(wire.Topic{Tenant: join.Tenant, Kind: wire.TopicGroup, Name: join.To.Name}, func(err error) {
+			if err != nil {
+				answer(store.Answer{}, wire.Errorf(wire.Timeout, "the membership is stored, but not all nodes know of it: %.300v", err))
+				return
+			}
+			answer(a, nil)
+		})
+	}
 }
 
 // Flush returns once the ops that this node has taken so far are answered.

@@ -2,13 +2,18 @@ package coordinator
 
 import (
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 )
 
-// forOtherDevice reports whether c is a message to the user of s whose sender may reach only another device.
+// forOtherDevice reports whether c is a message to the user of s whose sender may reach only other devices: one that
+// the message names, or those that see the sender.
 func forOtherDevice(s ownership.Holder, c *store.Change) bool {
+	if c.Uninvited && !access.MayGetUninvited(s, c.From) {
+		return true
+	}
 	if !c.HasProps || c.Kind != store.Send || c.To.Kind != wire.ToClient {
 		return false
 	}

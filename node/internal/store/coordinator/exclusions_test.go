@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/store"
+	"imroute/raftfsm"
 )
 
 // followedGroups has the groups that a session follows.
@@ -26,7 +27,7 @@ func TestExcludedFollowOnlyAfterANewRead(t *testing.T) {
 
 func excludeAndRead(t *testing.T, user string) {
 	groups := followedGroups{names: map[string]bool{}}
-	r := &Reader{k: &Coordinator{}, s: &recordingSession{}, groups: groups}
+	r := &Reader{k: &Coordinator{cfg: Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{})}}, s: &recordingSession{}, groups: groups}
 	reply := &store.Reply{Members: []string{"room"}}
 	r.beginRead()
 	r.k.Exclude(r.group("room"), user)

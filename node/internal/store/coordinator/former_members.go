@@ -73,5 +73,5 @@ func (f *formerMembers) removeLocked(r *Reader, t wire.Topic) {
 // followFormer makes the session learn of removals up to a message of a group that its user has
 // left. It returns true if that is new.
 func (r *Reader) followFormer(group string, until store.Seq) bool {
-	return r.groups.MayRead(group) && r.k.formerMembers.add(r, group, until)
+	return r.mayRead(group) && r.k.formerMembers.add(r, group, until)
 }

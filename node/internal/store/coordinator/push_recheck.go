@@ -10,7 +10,7 @@ import (
 )
 
 // stillDue returns the events without those of kind kept that must no longer be sent: the message
-// was recalled or deleted, a ban or block has come, or the user has left a private group. The webhook
+// was recalled or deleted, a ban or block has come, or the user has lost access to its group. The webhook
 // asks before each attempt, and may do so long after this node has stopped writing. The others get the
 // present text of their message.
 func (k *Coordinator) stillDue(ctx context.Context, events []webhook.Event) (due []webhook.Event, err error) {
@@ -43,7 +43,7 @@ func (k *Coordinator) stillDue(ctx context.Context, events []webhook.Event) (due
 			due = append(due, e)
 		}
 	}
-	return due, nil
+	return k.withoutLapsedPushes(ctx, due, p.last)
 }
 
 // excluded reports whether an event is for a user who is not in its private group after the change

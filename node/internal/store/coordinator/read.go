@@ -13,6 +13,13 @@ import (
 
 // readNext is read for catchUp. Only the first read of an attempt waits among the other syncs.
 func (r *Reader) readNext(first bool, since store.At, limit int) error {
+	if upsets := r.upsets.Load(); first || upsets != r.reviewed {
+		if err := r.reviewSelfMade(r.k.admission.syncs, ""); err != nil {
+			r.reached(since, true)
+			return r.recordFailure(err)
+		}
+		r.reviewed = upsets
+	}
 	if !first {
 		ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 		defer cancel()
@@ -133,7 +140,7 @@ func (r *Reader) fetch(f *wire.Frame) {
 }
 
 func (r *Reader) passPage(f *wire.Frame) (store.At, error) {
-	if f.Kind == wire.ToGroup && !r.groups.MayRead(f.To) {
+	if f.Kind == wire.ToGroup && !r.mayRead(f.To) {
 		return 0, wire.Errorf(wire.Forbidden, "this client may not join group %q, so it may not read it", f.To)
 	}
 	removed, stop := r.watchRemovals()

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -26,6 +27,11 @@ type Groups interface {
 	Followed() []wire.Topic
 	Topics() []wire.Topic
 	MayRead(group string) bool
+
+	// These are about self-made memberships: see access.Policy.CountsSelfMade. Only AskConsent waits.
+	CountsSelfMade(group string, consented bool) bool
+	NeedsConsent(group string) bool
+	AskConsent(ctx context.Context, group string) *wire.Error
 }
 
 // live is a change that was stored a moment ago. It and its payload are valid during dispatch only.
@@ -72,7 +78,10 @@ type Reader struct {
 	// have changed, or this node has missed changes.
 	upsets atomic.Uint64
 
+	selfMade selfMadeGroups
+
 	// Owned by the goroutine that has the turn.
+	reviewed      uint64   // upsets before the last reviewSelfMade of a sync
 	whole         store.At // see store.SyncQuery
 	resets        resets
 	marks         *readMarks // at which the sync began, until the reader has caught up; nil: it began at a position
@@ -243,6 +252,8 @@ func (r *Reader) offer(c *live) {
 		r.missed = true
 	}
 	switch {
+	case c.Kind == store.Join && (r.recordJoin(&c.Change) || r.behind):
+		r.askAgainLocked() // a group's changes come only to its members, and the session joins with the next read
 	case c.At <= r.at, r.ended:
 	case r.mustAskLocked(&c.Change), r.visibility.widens(&c.Change), c.Kind == store.Join && r.unconfirmedLocked(c.To.Name):
 		r.askAgainLocked()
@@ -253,11 +264,11 @@ func (r *Reader) offer(c *live) {
 			r.missed = true
 			r.fallBehindLocked()
 		}
-	case len(r.later) < maxLater && r.size+len(c.Payload) <= maxLaterBytes && c.Kind != store.Join:
+	case len(r.later) < maxLater && r.size+len(c.Payload) <= maxLaterBytes:
 		kept := *c
 		kept.Payload, kept.gather = slices.Clone(c.Payload), nil
 		r.later, r.size = append(r.later, &kept), r.size+len(c.Payload)+len(c.Data)
-	default: // a group's changes come only to its members; the session joins with the next read
+	default:
 		r.later, r.size, r.missed = nil, 0, true
 	}
 }
@@ -297,7 +308,7 @@ func (r *Reader) updateVisibilityLocked(c *store.Change) {
 func (r *Reader) follow(c *store.Change) {
 	switch c.Kind {
 	case store.Join:
-		r.groups.Follow(r.group(c.To.Name))
+		r.followIfItCounts(c.To.Name)
 	case store.Leave:
 		r.groups.Unfollow(r.group(c.To.Name))
 		r.followFormer(c.To.Name, c.Seq)
@@ -460,7 +471,7 @@ func (r *Reader) passLaterLocked() bool {
 
 // may reports whether the client's token and back end let it read a conversation.
 func (r *Reader) may(to store.Address) bool {
-	return to.Kind != wire.ToGroup || r.groups.MayRead(to.Name)
+	return to.Kind != wire.ToGroup || r.mayRead(to.Name)
 }
 
 func (r *Reader) group(name string) wire.Topic {
@@ -473,9 +484,9 @@ func (r *Reader) followOnly(groups []string) (news bool) {
 	defer r.joined.Store(true)
 	wanted := map[string]bool{}
 	for _, name := range groups {
-		wanted[name] = true
-		if t := r.group(name); !r.groups.Lasting(t) {
-			r.groups.Follow(t)
+		wanted[name] = r.counts(name)
+		if t := r.group(name); wanted[name] && !r.groups.Lasting(t) {
+			r.followIfItCounts(name)
 			news = news || r.groups.Lasting(t)
 		}
 	}

@@ -42,6 +42,7 @@ func (k *Coordinator) handleChange(s Session, groups Groups, id uint64, op store
 	}
 	switch op.Kind {
 	case store.Join:
+		op.SelfMade = k.rules().Protects()
 		groups.Join(group, func(why *wire.Error) {
 			if why != nil {
 				answer(store.Answer{}, why)
@@ -74,7 +75,23 @@ func (k *Coordinator) handleQuery(s Session, groups Groups, f *wire.Frame) {
 		r.fetched.Store(true)
 	}
 	f = f.Clone()
-	if !k.group.Go(func() { queries[f.Type](r, f) }) {
+	if !k.group.Go(func() { r.answer(f) }) {
 		r.busy.Store(false)
 	}
+}
+
+// answer carries out a query. A sync reviews the user's memberships as a part of its reads.
+func (r *Reader) answer(f *wire.Frame) {
+	only := f.To
+	if f.Type == wire.TypeUnread {
+		only = ""
+	}
+	isDirect := only != "" && store.AddressOf(f.Kind, only).Kind != wire.ToGroup && f.Type != wire.TypeRoster
+	if f.Type != wire.TypeSync && !isDirect {
+		if err := r.reviewSelfMade(r.k.admission.queries, only); err != nil {
+			r.result(f.ID, 0, err)
+			return
+		}
+	}
+	queries[f.Type](r, f)
 }

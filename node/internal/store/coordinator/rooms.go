@@ -23,7 +23,7 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 	switch {
 	case f.Limit > maxRoster:
 		return wire.Errorf(wire.BadRequest, "limit is %d: a page has at most %d members", f.Limit, maxRoster)
-	case !r.groups.MayRead(f.To):
+	case !r.mayRead(f.To):
 		return wire.Errorf(wire.Forbidden, "this client may not join group %q, so it may not read it", f.To)
 	}
 	ctx, done, err := r.k.admit(r.k.admission.queries)
@@ -32,11 +32,11 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 	}
 	defer done()
 	id := r.s.Client()
-	member, err := r.k.IsMember(ctx, r.group(f.To), id.User())
+	own, err := r.k.readMembers(ctx, membershipQuery(r.group(f.To), id.User()))
 	if err != nil {
 		return err
 	}
-	if !member {
+	if len(own.Heads) == 0 {
 		return wire.Errorf(wire.Forbidden, "only members list the members of a group: join it with keep")
 	}
 	q := store.RosterQuery{Tenant: id.Tenant, Group: f.To, After: f.Client, Limit: cmp.Or(int(f.Limit), maxRoster)}
@@ -59,7 +59,11 @@ func (k *Coordinator) rosterFor(ctx context.Context, client wire.ClientID, q sto
 		if err != nil {
 			return nil, err
 		}
-		for _, m := range reply.Roster {
+		members, err := k.withoutLapsed(ctx, q, &reply)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range members {
 			if rules.Blocks(client, m.User) { // read marks pass in neither direction
 				m.Read = 0
 			}

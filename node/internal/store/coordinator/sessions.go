@@ -44,6 +44,9 @@ type Clients interface {
 	Screens(s Session, kind wire.Kind) bool
 	// ReviewStop follows store.Unreviewed. It makes stop name the text that the hook allows, if any.
 	ReviewStop(ctx context.Context, stop *store.Op) *wire.Error
+	// MemberAdded is access.Guard.MemberAdded, and MayNotifySelfMade the policy's method.
+	MemberAdded(group wire.Topic, done func(error))
+	MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool
 }
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
@@ -53,7 +56,7 @@ func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageI
 	op := sendOf(m, id)
 	op.Refs = slices.Clone(refs)
 	op.SetContent(m.Props, m.Payload)
-	op.Streamed = m.Open
+	op.Streamed, op.Uninvited = m.Open, m.Uninvited
 	if t := m.Terms; t != nil {
 		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	}
@@ -145,6 +148,9 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	}
 	if store.Ends(op.Kind) && k.mayReachShares(&op) {
 		answer = k.endToShares(op, answer)
+	}
+	if op.Kind == store.Join {
+		answer = k.afterAllNodesKnow(op, answer)
 	}
 	if op.Kind == store.Append || op.Kind == store.End {
 		k.addPiece(op, timeout, answer)

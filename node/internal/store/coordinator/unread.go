@@ -78,6 +78,9 @@ func (m *readMarks) covers(c *store.Change, user string) bool {
 // readMarks returns the user's marks, and a position before all unread messages.
 func (r *Reader) readMarks() (*readMarks, store.At, error) {
 	k, id := r.k, r.s.Client()
+	if err := r.reviewSelfMade(k.admission.syncs, ""); err != nil {
+		return nil, 0, err
+	}
 	ctx, done, err := k.admit(k.admission.syncs)
 	if err != nil {
 		return nil, 0, err

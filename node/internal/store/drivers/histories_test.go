@@ -37,14 +37,18 @@ func (s *story) nextID() uint64 {
 }
 
 func (s *story) inGroup(kind store.Kind) store.Op {
-	return store.Op{Kind: kind, Tenant: pick(s, tenants), From: pick(s, users), To: group(pick(s, groups))}
+	o := store.Op{Kind: kind, Tenant: pick(s, tenants), From: pick(s, users), To: group(pick(s, groups))}
+	if kind == store.Join && s.IntN(2) == 0 {
+		o.Sender, o.SelfMade = 3, true
+	}
+	return o
 }
 
 func (s *story) send(kind store.Kind) store.Op {
 	o := s.inGroup(kind)
 	if s.IntN(2) == 0 {
 		o.To = store.Address{Name: pick(s, users)}
-		o.Withheld = o.To.Name != o.From && s.IntN(4) == 0
+		o.Withheld, o.Uninvited = o.To.Name != o.From && s.IntN(4) == 0, s.IntN(2) == 0
 	}
 	o.From += pick(s, []string{"", "/phone"})
 	o.Sender, o.ID, o.Payload = pick(s, []uint64{1, 2, 1 << 63}), s.nextID(), s.text()

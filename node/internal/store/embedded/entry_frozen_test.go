@@ -62,6 +62,24 @@ func TestFrozenEntry(t *testing.T) {
 	}
 }
 
+func TestFrozenEntryOfFormat9(t *testing.T) {
+	entry, err := os.ReadFile("../../../../testdata/formats/9/self-made/store-entry")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ops, err := decodeOps(nil, entry)
+	if err != nil || entry[0] != store.Format9 {
+		t.Fatalf("the format is %d: %v", entry[0], err)
+	}
+	want := []store.Op{
+		{Kind: store.Join, From: "ann", To: store.AddressOf(wire.ToGroup, "room"), Sender: 7, SelfMade: true},
+		{Kind: store.Send, From: "eve", To: store.Address{Name: "lock"}, Sender: 7, ID: 1, Uninvited: true},
+	}
+	if diff := cmp.Diff(want, ops, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestFrozenPrune(t *testing.T) {
 	entry, err := os.ReadFile("../../../../testdata/formats/8/log/store-entry")
 	if err != nil {

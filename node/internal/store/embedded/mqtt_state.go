@@ -101,7 +101,7 @@ func (r mqttStateRows) Members(memberships []mqttstate.Membership) ([]bool, erro
 		}
 		taken[i] = m != nil
 	}
-	return taken, nil
+	return store.WithoutSelfMade(memberships, taken, r.s.attributesIn)
 }
 
 func (r mqttStateRows) Unread(tenant, name string, since uint64, limit int) (found []uint64, err error) {

@@ -198,5 +198,5 @@ func (from source) encode(k *Kept) Encoded {
 	if k.ToGroup {
 		m.Topic = k.To
 	}
-	return Encoded{k.At, m.Append(nil), k.Sender, k.ID, k.Seq, k.Time}
+	return Encoded{k.At, m.Append(nil), k.Sender, k.ID, k.Seq, k.Time, k.Uninvited}
 }

@@ -256,6 +256,8 @@ type Encoded struct {
 	Counter uint64 `cbor:"4,keyasint,omitempty"`
 	Seq     uint64 `cbor:"5,keyasint,omitempty"` // its number there
 	Time    int64  `cbor:"6,keyasint,omitempty"` // see Kept.Time
+
+	Uninvited bool `cbor:"180,keyasint,omitempty"`
 }
 
 // Decode is MessageOf without corrections of the time.
@@ -270,7 +272,7 @@ func MessageOf(e *Encoded, corrections walltime.Corrections) (*mqttmsg.Message, 
 	if err != nil {
 		return nil, ErrDamaged
 	}
-	m.At, m.Sender, m.Counter, m.Seq = e.At, e.Sender, e.Counter, e.Seq
+	m.At, m.Sender, m.Counter, m.Seq, m.Uninvited = e.At, e.Sender, e.Counter, e.Seq, e.Uninvited
 	if e.Time != 0 {
 		m.Expires = corrections.Deadline(e.Time, m.Expires)
 	} else {

@@ -20,7 +20,7 @@ type Rows interface {
 	// Unread returns the positions of the latest direct messages to a user that follow a position, and
 	// that the user has not read. The latest comes first. It looks at MaxUnreadConversations at most.
 	Unread(tenant, user string, after uint64, limit int) ([]uint64, error)
-	// Members reports for each membership whether the user is a persistent member of the group.
+	// Members reports for each membership whether the back end has made the user a persistent member of the group.
 	Members(memberships []Membership) ([]bool, error)
 }
 
@@ -46,6 +46,7 @@ type Kept struct {
 	Payload      []byte
 	Open         bool // a streamed message that has not ended
 	End          bool // the end of one, with its whole text
+	Uninvited    bool // see mqttmsg.Message
 }
 
 // The rows. Numbers have eight bytes and are big-endian. Values are CBOR, except for messages.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"reflect"
 	"testing"
 
 	"imroute/node/internal/store"
@@ -8,17 +9,21 @@ import (
 
 func TestAuthorColumn(t *testing.T) {
 	for column, op := range map[string]store.Op{
-		"bob/props":                {From: "bob/props"},
-		"bob//withheld":            {From: "bob", Withheld: true},
-		"bob/phone//streamed":      {From: "bob/phone", Streamed: true},
-		"bob///props":              {From: "bob", HasProps: true},
-		"bob/phone//props":         {From: "bob/phone", HasProps: true},
-		"bob/phone/withheld/props": {From: "bob/phone", Withheld: true, HasProps: true},
+		"bob/props":                             {From: "bob/props"},
+		"bob//withheld":                         {From: "bob", Withheld: true},
+		"bob/phone//streamed":                   {From: "bob/phone", Streamed: true},
+		"bob///props":                           {From: "bob", HasProps: true},
+		"bob/phone//props":                      {From: "bob/phone", HasProps: true},
+		"bob/phone/withheld/props":              {From: "bob/phone", Withheld: true, HasProps: true},
+		"bob///imported":                        {From: "bob", Imported: true},
+		"bob////uninvited":                      {From: "bob", Uninvited: true},
+		"bob/phone/withheld/streamed/uninvited": {From: "bob/phone", Withheld: true, Streamed: true, Uninvited: true},
 	} {
 		got := authorOf(&store.Change{Op: op})
-		from, withheld, hasProps, streamed := parseAuthor(column)
-		if got != column || from != op.From || withheld != op.Withheld || hasProps != op.HasProps || streamed != op.Streamed {
-			t.Errorf("%q is written as %q, and read as %q, %t, %t, %t", column, got, from, withheld, hasProps, streamed)
+		var read store.Op
+		parseAuthor(column, &read)
+		if got != column || !reflect.DeepEqual(read, op) {
+			t.Errorf("%q is written as %q, and read as %+v", column, got, read)
 		}
 	}
 }

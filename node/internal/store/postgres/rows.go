@@ -83,8 +83,7 @@ func (r *row) change() *store.Change {
 	c := &store.Change{At: r.At, Time: r.Time, Gone: r.Gone, Op: store.Op{
 		Kind: r.Kind, Seq: r.Seq, Sender: uint64(r.Sender), ID: uint64(r.ID), Refs: r.Refs, Payload: r.Payload,
 	}}
-	c.From, c.Withheld, c.HasProps, c.Streamed = parseAuthor(r.Author)
-	c.Imported = isImported(r.Author)
+	parseAuthor(r.Author, &c.Op)
 	c.Tenant, c.To = address(r.Conversation, store.UserOf(r.Author))
 	return c
 }

@@ -15,47 +15,52 @@ import (
 //
 // With store.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props. So it has
 // with store.Op.Streamed or store.Op.Imported. No message has two of these.
+//
+// With store.Op.Uninvited it has a fifth part: bob/phone///uninvited.
 const (
 	withheldPart = "withheld"
 	propsPart    = "props"
 	streamedPart = "streamed"
 	importedPart = "imported"
+
+	uninvitedPart = "uninvited"
 )
 
 // authorOf returns the column author of a change.
 func authorOf(c *store.Change) string {
-	if !c.Withheld && !c.HasProps && !c.Streamed && !c.Imported {
+	if !c.Withheld && !c.HasProps && !c.Streamed && !c.Imported && !c.Uninvited {
 		return c.From
 	}
-	user, device, _ := strings.Cut(c.From, "/")
-	parts := []string{user, device, ""}
+	var parts [5]string
+	parts[0], parts[1], _ = strings.Cut(c.From, "/")
 	if c.Withheld {
 		parts[2] = withheldPart
 	}
 	switch {
 	case c.HasProps:
-		parts = append(parts, propsPart)
+		parts[3] = propsPart
 	case c.Streamed:
-		parts = append(parts, streamedPart)
+		parts[3] = streamedPart
 	case c.Imported:
-		parts = append(parts, importedPart)
+		parts[3] = importedPart
 	}
-	return strings.Join(parts, "/")
+	if c.Uninvited {
+		parts[4] = uninvitedPart
+	}
+	return strings.TrimRight(strings.Join(parts[:], "/"), "/")
 }
 
 // parseAuthor is the reverse of authorOf.
-func parseAuthor(author string) (from string, withheld, hasProps, streamed bool) {
+func parseAuthor(author string, into *store.Op) {
 	if strings.Count(author, "/") < 2 {
-		return author, false, false, false
+		into.From = author
+		return
 	}
-	parts := strings.Split(author, "/")
-	fourth := strings.Join(parts[3:], "/")
-	return strings.TrimSuffix(parts[0]+"/"+parts[1], "/"), parts[2] == withheldPart, fourth == propsPart, fourth == streamedPart
-}
-
-// isImported reports whether the column author is that of an imported message.
-func isImported(author string) bool {
-	return strings.Count(author, "/") == 3 && strings.HasSuffix(author, "/"+importedPart)
+	var parts [5]string
+	copy(parts[:], strings.Split(author, "/"))
+	into.From = strings.TrimSuffix(parts[0]+"/"+parts[1], "/")
+	into.Withheld, into.Uninvited = parts[2] == withheldPart, parts[4] == uninvitedPart
+	into.HasProps, into.Streamed, into.Imported = parts[3] == propsPart, parts[3] == streamedPart, parts[3] == importedPart
 }
 
 // mayBeUnread is true for messages that are neither withheld nor imported.

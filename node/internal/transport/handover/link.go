@@ -17,6 +17,7 @@ type Link struct {
 	Timeout     time.Duration
 	Syncs       bool   // Sync will follow the login
 	Description string // goes with the login, or with Ready
+	HidesSender bool   // likewise
 	Outcomes    *Outcomes
 
 	ForgetAfter atomic.Int64           // see hold.Handler. An id on demand gets it after its login

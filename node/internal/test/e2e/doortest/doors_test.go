@@ -120,7 +120,7 @@ var exits = []exit{
 	{name: "filter", open: toSubscriber(clean("rita"), "+")},
 	{name: "share", open: toSubscriber(clean("rita"), "$share/w/+")},
 	{name: "window", asks: "Admits HidesFromFilters MayDeliver Recheck", open: toFullWindow},
-	{name: "sync", asks: "MayRead MayFollow MayCatchUp MayAddItself", stored: true, open: toSync, say: keepSecret},
+	{name: "sync", asks: "MayRead MayFollow MayCatchUp MayAddItself CountsSelfMade", stored: true, open: toSync, say: keepSecret},
 	{name: "queue", asks: "MayDequeue MayReadTopic Unsubscribe Ack", stored: true, open: toQueue("+")},
 	{name: "queue of kept", stored: true, open: toQueue(room), say: keepSecret},
 	{name: "queue of a share", stored: true, open: toQueue("$share/w/+")},

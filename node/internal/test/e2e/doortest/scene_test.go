@@ -54,6 +54,9 @@ func (w *world) ask(who wire.ClientID, question any) error {
 	if s.vetoes != nil && who.User() != "ann" && s.vetoes(question) {
 		return node.Refusal("vetoed")
 	}
+	if _, isJoin := question.(node.PendingJoin); isJoin && who.User() != "ann" {
+		return s.joinAnswer
+	}
 	return nil
 }
 
@@ -68,13 +71,15 @@ type scene struct {
 	grants  auth.Lists // of the subject's next login
 	listed  bool       // the subject logs in by its user name, and the ACL file has its rights
 	slots   bool       // clients of the SDK are slots
+	hides   bool       // those slots say that they hide the sender
 	logins  int
 	ann     *device
 	delay   uint32 // of a will, in seconds
 	tooSlow bool   // that delay was over before the rule came
 
-	mu     sync.Mutex
-	vetoes func(question any) bool // nil: the hooks allow everything
+	mu         sync.Mutex
+	vetoes     func(question any) bool // nil: the hooks allow everything
+	joinAnswer error                   // of the join hook, unless it vetoes
 }
 
 func (w *world) newScene(t *testing.T, subject string) *scene {
@@ -111,6 +116,12 @@ func (s *scene) setVeto(vetoes func(any) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.vetoes = vetoes
+}
+
+func (s *scene) setJoinAnswer(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.joinAnswer = err
 }
 
 func (s *scene) setAccess(group, access string) {

@@ -21,6 +21,7 @@ func inSlot[Result any](open func(*scene) Result) func(*scene) Result {
 func (s *scene) slotDialer() func(context.Context, string, string) (net.Conn, error) {
 	id := fmt.Sprint("ann/holder-", s.logins)
 	token, _ := s.admit(id)
+	hides := s.hides
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		node, err := new(net.Dialer).DialContext(ctx, network, addr)
 		if err != nil {
@@ -32,15 +33,15 @@ func (s *scene) slotDialer() func(context.Context, string, string) (net.Conn, er
 		_, _ = node.Write(wire.AppendFrame(nil, &login)) // the next read tells of an end
 		ours, theirs := net.Pipe()
 		var relays sync.WaitGroup
-		relays.Go(func() { relay(node, ours, 0, 1) })
-		relays.Go(func() { relay(ours, node, 1, 0) })
+		relays.Go(func() { relay(node, ours, 0, 1, hides) })
+		relays.Go(func() { relay(ours, node, 1, 0, false) })
 		s.t.Cleanup(relays.Wait)
 		return theirs, nil
 	}
 }
 
 // relay forwards the frames of one slot under another number, up to its kick or the end of a connection.
-func relay(to, from net.Conn, slot, as uint32) {
+func relay(to, from net.Conn, slot, as uint32, hidesSender bool) {
 	defer to.Close()
 	defer from.Close()
 	in := wire.NewFrameReader(from, 0)
@@ -51,6 +52,9 @@ func relay(to, from net.Conn, slot, as uint32) {
 			continue
 		}
 		f.Slot = as
+		if hidesSender && f.Type == wire.TypeLogin {
+			f.HidesSender = 1
+		}
 		if _, err := to.Write(wire.AppendFrame(nil, &f)); err != nil || f.Type == wire.TypeKick {
 			return
 		}

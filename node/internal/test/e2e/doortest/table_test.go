@@ -58,15 +58,15 @@ var rules = []rule{
 		exits:     "nn. nn. nn. nn. nn. nnn nnn nnn nnn nnn nnn nyn nyn nn. nnn nnn",
 	},
 	{
-		// Who has joined for good while the group was open is a member.
+		// Who has joined for good while the group was open counts as a member again once it is open.
 		name: "made private", facts: "GroupOpen", prepare: othersAreMembers, set: makePrivate,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy nnn",
+		exits:     "nn. nn. nn. nn. nn. nnn nyn nnn nnn nnn nnn nyn nyn nn. nyn nnn",
 	},
 	{
 		name: "private by default", prepare: othersAreMembers, set: makeDefaultPrivate,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy nnn",
+		exits:     "nn. nn. nn. nn. nn. nnn nyn nnn nnn nnn nnn nyn nyn nn. nyn nnn",
 	},
 	{
 		name: "muted", facts: "GroupMuted", set: mute,
@@ -104,10 +104,10 @@ var rules = []rule{
 		entrances: "yy yy yy yy nn ny ny yy yy yy yy yy yy yy yy yy yy",
 	},
 	{
-		// Each login is asked about again, except for a persistent membership. A watch is no join.
+		// Each login is asked about again, also for a persistent membership that it has made. A watch is no join.
 		name: "join hook", facts: "BeforeJoin", set: veto(func(j node.PendingJoin) bool { return j.Group != lobby }),
 		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
-		exits:     "ny. yy. ny. ny. ny. nyy nyy nyn nyn nyn nyn nyn nyn ny. nyy nyn",
+		exits:     "ny. yy. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn ny. nyn nyn",
 	},
 	{
 		// A will takes its room at the login.
@@ -360,6 +360,9 @@ var noDoors = map[string]string{
 	"Private ForMembers Restricts HasBlocks Fences":        "they tell whether a check is needed",
 	"ModeOf Unset UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":              "services, renewals, pushes and read marks: see package access",
+	"MayNotifySelfMade Unsubscribed":                       "pushes, and the end of a filter's grant: see TestGrants and package access",
+	"IsUninvited MayDevicePublish":                         "they have tables of their own: see TestGrants",
+	"Protects":                                             "it tells whether the feature level has these rules",
 	"QueueGrant SendsAsMember":                             "the ledger applies their answers to queues and wills",
 	"Epoch Release Discard Purge":                          "they only delete",
 }

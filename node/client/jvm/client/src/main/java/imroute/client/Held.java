@@ -179,6 +179,7 @@ public final class Held extends Endpoint {
     // A holder that was away must not evict a user who has moved to another server meanwhile.
     boolean mayHaveMoved = session.epoch() != 0 || leaving;
     Frame frame = session.login(token).put("if_free", options.ifFree || mayHaveMoved);
+    frame.put("hides_sender", options.sender == HoldOptions.Sender.HIDDEN);
     if (holder.fenced) {
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);

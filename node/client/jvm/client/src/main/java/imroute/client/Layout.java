@@ -174,7 +174,8 @@ final class Layout {
           .add(132, "ticket", TEXT)
           .add(133, "received", LONG)
           .add(134, "receipts", FLAG)
-          .add(140, "description", TEXT);
+          .add(140, "description", TEXT)
+          .add(180, "hides_sender", FLAG);
 
   private Layout() {}
 }

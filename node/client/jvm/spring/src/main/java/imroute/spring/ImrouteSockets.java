@@ -35,6 +35,9 @@ import org.springframework.web.socket.WebSocketSession;
  * Makes the sockets of this instance reachable from all others, over one connection to the cluster.
  * Any thread may call it.
  *
+ * <p>A socket may get only the text of a message. So clients of the SDKs reach it directly only if
+ * their token names it, unless it is attached with {@link HoldOptions#showsSender}.
+ *
  * <p>When the app stops, Spring first finishes its HTTP requests. Then each socket gets the
  * messages that have arrived for it, loses its id and is closed. The connection ends last, so other
  * beans can send until they are destroyed.
@@ -217,7 +220,7 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
     }
     Attachment attachment = new Attachment(id, socket, session);
     attachments.add(attachment);
-    Held held = holder.hold(id, options, attachment);
+    Held held = holder.hold(id, options.hidesSender(), attachment);
     attachment.held = held;
     if (stopping) {
       held.release();

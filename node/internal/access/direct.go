@@ -1,0 +1,42 @@
+package access
+
+import (
+	"imroute/mesh/wire"
+	"imroute/raftfsm"
+)
+
+// Direct messages are open to everybody in a tenant, because the recipient sees who has sent them. A recipient that
+// does not, such as a device of MQTT 3.1.1, would take any user's text for the back end's command. Only the sender's node
+// knows the sender's token, and only the recipient's node knows the recipient. So the former marks the message as
+// uninvited, the mark travels and is stored with it, and the latter decides.
+
+// IsUninvited reports whether a message that has passed MaySend gets that mark. Servers, devices and tokens with a send
+// list reach every recipient that MaySend allows.
+func (p *Policy) IsUninvited(c Client, m Message) bool {
+	if m.Kind != wire.ToClient && m.Kind != wire.ToUser || m.Answer || p.Dev || !p.Protects() {
+		return false
+	}
+	listed, _, _ := c.Grants().Send(m.Kind, m.To)
+	return !listed && !c.IsDevice() && !c.OfServer()
+}
+
+// Recipient is a session that is offered a direct message.
+type Recipient interface {
+	Client() wire.ClientID
+	// HidesSender reports whether its application does not learn who has sent a message.
+	HidesSender() bool
+}
+
+// MayGetUninvited reports whether a session gets an uninvited message, live or stored. The devices of one user
+// always reach each other.
+func MayGetUninvited(to Recipient, from string) bool {
+	return !to.HidesSender() || to.Client().User() == wire.ClientID{ID: from}.User()
+}
+
+// TextUninvited explains to the sender why such a message was refused.
+const TextUninvited = "the recipient cannot see who sends a message, so it accepts only servers, devices, " +
+	"and clients whose token names it in the send list"
+
+// Protects reports whether the rules for uninvited messages, self-made memberships, filters and devices in rooms apply.
+// They begin when the operator raises the feature level, and all nodes then know them.
+func (r TableRules) Protects() bool { return r.Table.FeatureLevel() >= raftfsm.ProtectionFeatureLevel }

@@ -1,0 +1,78 @@
+package store
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/store/mqttstate"
+)
+
+// A membership that a client has made for itself is self-made, and counts only while the client has a grant: see
+// access.Policy.CountsSelfMade. An empty attribute on the user's namespace marks it:
+//
+//	j group
+//
+// A membership without one is the back end's. That includes all those from before Format9.
+const attributeSelfMade = 'j'
+
+func selfMadeKey(group string) []byte { return append([]byte{attributeSelfMade}, group...) }
+
+// confirm answers the Join of a user who is a member already. The back end's Join takes over a self-made membership.
+// That is a change, because the user's sessions without a grant must begin to follow the group.
+func (d *Txn[K]) confirm(o *Op) Answer {
+	me, key := d.maker(o), selfMadeKey(o.To.Name)
+	if o.Sender != 0 || d.attribute(me[0], key) == nil {
+		return Answer{Code: wire.Joined}
+	}
+	d.dropAttribute(me[0], key)
+	m, c := d.Members[me], d.add(*o, Place[K]{Conversation: d.conv})
+	c.before = m.Changed
+	m.Changed, m.Dirty = c.At, true
+	return Answer{Code: wire.Joined, At: c.At}
+}
+
+// SelfMadeGroups returns the groups in which a user's membership is self-made.
+func SelfMadeGroups(ask Asking, tenant, user string) (groups []string, err error) {
+	var l lookups
+	l.addOn(Namespace{Tenant: tenant, User: user}, Under([]byte{attributeSelfMade}), func(found []Attribute) {
+		for _, n := range found {
+			groups = append(groups, string(n.Key[1:]))
+		}
+	})
+	err = l.ask(ask)
+	return groups, err
+}
+
+// AreSelfMade reports for each membership whether it exists and is self-made.
+func AreSelfMade(ask Asking, memberships []mqttstate.Membership) ([]bool, error) {
+	var l lookups
+	selfMade := make([]bool, len(memberships))
+	for i, m := range memberships {
+		l.addOn(Namespace{Tenant: m.Tenant, User: m.User}, Only(selfMadeKey(m.Group)), func(found []Attribute) {
+			selfMade[i] = len(found) > 0
+		})
+	}
+	return selfMade, l.ask(ask)
+}
+
+// WithoutSelfMade completes mqttstate.Rows.Members. exists says which of the memberships exist, and is changed
+// in place. read returns the attributes of each range.
+func WithoutSelfMade(memberships []mqttstate.Membership, exists []bool, read func([]AttributeRange) ([][]Attribute, error)) ([]bool, error) {
+	var ranges []AttributeRange
+	var indexes []int
+	for i, m := range memberships {
+		if exists[i] {
+			ranges = append(ranges, AttributeRange{Namespace: Namespace{Tenant: m.Tenant, User: m.User}, Keys: Only(selfMadeKey(m.Group))})
+			indexes = append(indexes, i)
+		}
+	}
+	if len(ranges) == 0 {
+		return exists, nil
+	}
+	marks, err := read(ranges)
+	if err != nil {
+		return nil, err
+	}
+	for n, i := range indexes {
+		exists[i] = len(marks[n]) == 0
+	}
+	return exists, nil
+}
