@@ -11,7 +11,7 @@ import (
 )
 
 // The rows for a cluster in production that has no option, and a room that has no setting. A back end's publish needs
-// no membership. A share with a wildcard needs a grant for its filter.
+// no membership. A share with a wildcard needs a grant for its filter. A slot has its server's grant.
 var defaultRules = []rule{
 	{
 		name: "member", prepare: allAreMembers, set: func(*scene, bool) {},
@@ -20,8 +20,8 @@ var defaultRules = []rule{
 	},
 	{
 		name: "outsider", prepare: onlyOthersAreMembers, set: func(*scene, bool) {},
-		entrances: "n. n. n. n. n. n. n. y. y. y. y. n. n. n. y. n. y.", // for the reaction, sam becomes a member
-		exits:     "n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n..",
+		entrances: "n. n. n. n. n. n. n. y. y. y. y. n. n. n. y. y. y.", // for the reaction, sam becomes a member
+		exits:     "n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. n.. y.. y.. n..",
 	},
 	{
 		name: "join list", prepare: mayJoinAll, set: func(*scene, bool) {},
@@ -31,14 +31,14 @@ var defaultRules = []rule{
 	{
 		// A job that is handed over still waits for its share, so a worker who is added again may get it.
 		name: "removed", prepare: allAreMembers, set: remove,
-		entrances: "nn nn nn nn nn nn nn yy yy yy yy nn nn nn nn nn yy",
-		exits:     "nn. nn. nn. nn. nn. n.n nnn nnn nnn nnn nyn nyn nyn nn. nnn nnn",
+		entrances: "nn nn nn nn nn nn nn yy yy yy yy nn nn nn nn yy yy",
+		exits:     "nn. nn. nn. nn. nn. n.n nnn nnn nnn nnn nyn nyn nyn yn. ynn nnn",
 	},
 	{
 		// A token lasts as long as its connection.
 		name: "self-made, and the next token has no grant", prepare: joinedByToken, set: dropJoinList,
-		entrances: "ny ny ny ny ny ny ny yy yy yy yy ny ny ny yy ny yy",
-		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn ny. nyn nyn",
+		entrances: "ny ny ny ny ny ny ny yy yy yy yy ny ny ny yy yy yy",
+		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn yy. yyy nyn",
 	},
 	{
 		name: "self-made, and then for members only", prepare: joinedByToken, set: closeToGrants,

@@ -1,11 +1,14 @@
 package doortest
 
 import (
+	"context"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/client"
@@ -112,6 +115,33 @@ func uninvitedCells() (all []cell) {
 		}
 	}
 	return all
+}
+
+// connectionsTakeNoUninvited is about the ids of a Go program, which are in the default tenant.
+func (w *world) connectionsTakeNoUninvited(t *testing.T) {
+	s, program := &scene{world: w, t: t}, w.Nodes[0]
+	w.scenes.Store("", s)
+	answer := func(m node.Message) { m.Reply(nil) }
+	withConn := node.Handler{Conn: io.NopCloser(nil), Message: answer}
+	for id, handler := range map[string]node.Handler{
+		"pump": withConn, "tab": {Conn: io.NopCloser(nil), ShowsSender: true, Message: answer}, "counter": {Message: answer},
+	} {
+		_, err := program.Hold(s.ctx(), id, handler)
+		s.check(err)
+	}
+	s.check(program.Declare(s.ctx(), node.Kind{
+		Pattern: "valve-*", Open: func(context.Context, *node.Held) (node.Handler, error) { return withConn, nil },
+	}))
+	eve := s.sdk("eve", nil)
+	for id, want := range map[string]wire.Code{"pump": wire.Forbidden, "valve-1": wire.Forbidden, "tab": wire.OK, "counter": wire.OK} {
+		_, err := eve.Request(s.ctx(), client.ToClient(id), []byte("open"))
+		s.wantCode("a user's request to "+id, err, want)
+		if err != nil && !strings.Contains(err.Error(), "send list") {
+			t.Errorf("%v names no remedy", err)
+		}
+		_, err = program.Request(s.ctx(), client.ToClient(id), []byte("open"))
+		s.wantCode("the program's request to "+id, err, wire.OK)
+	}
 }
 
 // deviceWays are the ways on which a device writes the secret to a topic. Each returns once the cluster has decided.

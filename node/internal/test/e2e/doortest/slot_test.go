@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/auth"
 )
 
-// inSlot makes a door whose SDK clients are slots of a holder. No rule is about the holder, which is a device of ann.
+// inSlot makes a door whose SDK clients are slots of a holder. No rule is about the holder. It is a server, so its
+// slots have a grant for every group.
 func inSlot[Result any](open func(*scene) Result) func(*scene) Result {
 	return func(s *scene) Result {
 		s.slots = true
@@ -19,16 +22,16 @@ func inSlot[Result any](open func(*scene) Result) func(*scene) Result {
 
 // slotDialer returns a dialer for one client. Its connection leads to a slot.
 func (s *scene) slotDialer() func(context.Context, string, string) (net.Conn, error) {
-	id := fmt.Sprint("ann/holder-", s.logins)
-	token, _ := s.admit(id)
-	hides := s.hides
+	id, hides := fmt.Sprint("holder/", s.logins), s.hides
+	issued, err := s.Admin.ServerToken(s.ctx(), s.id(id), time.Hour, auth.Lists{})
+	s.check(err)
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		node, err := new(net.Dialer).DialContext(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
 		login := wire.Frame{
-			Type: wire.TypeLogin, Tenant: s.tenant, Client: id, Token: token, Instance: wire.NewID(), Attempt: 1, Version: 1, Slots: 1,
+			Type: wire.TypeLogin, Tenant: s.tenant, Client: id, Token: issued.Token, Instance: wire.NewID(), Attempt: 1, Version: 1, Slots: 1,
 		}
 		_, _ = node.Write(wire.AppendFrame(nil, &login)) // the next read tells of an end
 		ours, theirs := net.Pipe()

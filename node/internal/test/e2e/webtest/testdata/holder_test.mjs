@@ -126,6 +126,13 @@ test("a refused login is repeated under a new number, and a first one gives up i
   assert.equal(holder.size, 0);
 });
 
+test("a login says whether its socket hides the sender", async (t) => {
+  const { holder, line } = await startHolder(t);
+  holder.hold("ann");
+  holder.hold("bob", { hidesSender: true });
+  assert.deepEqual((await line.welcome()).map((f) => f.hides_sender), [undefined, true]);
+});
+
 test("a silent node is left within seconds, but not one that is busy with slots", async (t) => {
   const { holder, line, nextLine, pass } = await startHolder(t);
   holder.hold("bob");

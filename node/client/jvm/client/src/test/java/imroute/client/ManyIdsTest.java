@@ -309,6 +309,18 @@ final class ManyIdsTest {
   }
 
   @Test
+  void aLoginSaysWhetherItHidesTheSender() throws Exception {
+    HoldOptions hides = HoldOptions.defaults().hidesSender().withoutResume();
+    HoldOptions shows = HoldOptions.defaults().showsSender().hidesSender();
+    for (HoldOptions options : new HoldOptions[] {hides, shows}) {
+      try (Holder holder = builder().start()) {
+        holder.hold("bob", options, message -> {});
+        assertEquals(options == hides, node.accept().readSlot().has("hides_sender"));
+      }
+    }
+  }
+
+  @Test
   void aLoginSaysHowLongItHasWaited() throws Exception {
     CompletableFuture<String> token = new CompletableFuture<>();
     try (Holder holder = builder().token(token::get).start()) {
