@@ -22,7 +22,7 @@ var recipes = []struct {
 	},
 	{
 		[]string{"cluster join", "cluster add", "node join", "node add", "node create"},
-		`make a token with "imctl cluster token create", then run "imctl node start --name NAME --data DIR --join ADDR --token TOKEN"`,
+		`make a token with "imctl cluster token create", then run "imctl node start --name NAME --data DIR --join ADDR --token-file FILE"`,
 	},
 }
 

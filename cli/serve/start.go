@@ -50,7 +50,7 @@ func NewStartCmd(a *kit.App) *cobra.Command { return startCmd(a, startNode) }
 func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 	o := &startOptions{App: a, startServer: start}
 	c := &cobra.Command{
-		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token TOKEN | --join ADDR,ADDR,… --cluster NAME --secret-file FILE)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
+		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token-file FILE | --join ADDR,ADDR,… --cluster NAME --secret-file FILE)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
 the signal, the node first moves its clients to other nodes. A second signal ends it at once.
 With --leave-on-stop, it also leaves the cluster where that is safe. A voter that could not hand over
@@ -404,7 +404,7 @@ func (o *startOptions) check() error {
 	default:
 		name := cmp.Or(o.Name, "n1")
 		return kit.Usage("to found a new cluster: "+self+" --name "+name+" --data "+o.Data+" --bootstrap\n"+
-			"to join one: "+self+" --name "+name+" --data "+o.Data+" --join ADDR --token TOKEN  (\""+o.Program()+" cluster token create\" makes the token)\n"+
+			"to join one: "+self+" --name "+name+" --data "+o.Data+" --join ADDR --token-file FILE  (\""+o.Program()+" cluster token create\" makes the token)\n"+
 			"to do either automatically: "+self+" --data "+o.Data+" --join ADDR,ADDR,ADDR --cluster NAME --secret-file FILE",
 			"%s is new: this node is no member of a cluster yet", o.Data)
 	}

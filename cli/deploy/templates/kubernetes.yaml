@@ -5,7 +5,7 @@
 #   kubectl -n [[.Namespace]] create secret tls [[.Name]]-tls --cert=client.crt --key=client.key
 [[- end]]
 [[- if .ExistingSecret]]
-#   kubectl -n [[.Namespace]] create secret generic [[.ExistingSecret]] --from-literal=secret="$(openssl rand -base64 24)"
+#   openssl rand -base64 24 | kubectl -n [[.Namespace]] create secret generic [[.ExistingSecret]] --from-file=secret=/dev/stdin
 [[- end]]
 [[- if .Backup.S3]]
 #   kubectl -n [[.Namespace]] create secret generic [[.Name]]-backup --from-env-file=backup.env  # AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...

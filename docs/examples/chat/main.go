@@ -1,5 +1,5 @@
 // Chat is a chat server in any number of instances. People use it with `nc HOST PORT`. Everybody
-// hears everybody, whatever the instance.
+// hears everybody, whatever the instance. On several machines, all need the same IMROUTE_SECRET.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"net"
+	"os"
 	"strings"
 
 	"imroute/node"
@@ -21,11 +22,10 @@ func main() {
 	join := flag.String("join", "127.0.0.1:7900", "mesh addresses of all instances")
 	expect := flag.Int("expect", 0, "instances that begin together; default: all")
 	data := flag.String("data", "chat-data", "data folder")
-	secret := flag.String("secret", "", "shared by all instances")
 	flag.Parse()
 	n, err := node.Start(context.Background(), node.Config{
 		Data: *data, Mesh: node.Bind{Bind: *mesh}, Join: strings.Split(*join, ","),
-		Discover: node.Discover{Cluster: "chat", Secret: *secret, Expect: *expect},
+		Discover: node.Discover{Cluster: "chat", Secret: os.Getenv("IMROUTE_SECRET"), Expect: *expect},
 	}, nil)
 	if err != nil {
 		log.Fatal(err)

@@ -205,7 +205,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 		return err
 	}
 	if s.lan.key == nil {
-		return errors.New("to be found, a cluster needs --cluster NAME and --secret SECRET, the same on every node")
+		return errors.New("to be found, a cluster needs --cluster NAME and --secret-file FILE, the same on every node")
 	}
 	if d.awaitsAll() && s.cfg.joinsByName() {
 		return errors.New("a name stands for any number of nodes: say with --bootstrap-expect how many found the cluster, more than half of all")
@@ -338,7 +338,7 @@ func (s *Self) loadDiscovery() error {
 		err = s.replaceKey(given)
 		s.lan.key = given
 	case s.lan.key == nil:
-		err = errors.New("to announce itself, this node needs --cluster NAME and --secret SECRET")
+		err = errors.New("to announce itself, this node needs --cluster NAME and --secret-file FILE")
 	}
 	return err
 }

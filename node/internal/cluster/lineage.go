@@ -33,7 +33,7 @@ import (
 var ErrGivenUp = errors.New("the cluster was recovered after a lost majority, and this node's data is from before that: " +
 	"if the file that was given to `imctl raft recover` names this node, run it here with the same file and the --generation that it named, " +
 	"and start the node again; otherwise keep a copy, which may have later messages, " +
-	"then empty its data folder and let it join again as a new member (--join HOST:PORT --token TOKEN)")
+	"then empty its data folder and let it join again as a new member (--join HOST:PORT --token-file FILE)")
 
 // errNeedlessRecovery ends a recovered node whose cluster has never lost its majority.
 var errNeedlessRecovery error = needlessRecoveryError{}

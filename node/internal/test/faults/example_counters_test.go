@@ -26,7 +26,8 @@ func TestExampleCounters(t *testing.T) {
 	db := pgrig.Start(t)
 	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(string(source), -1)...)
 	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
-	instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i], "-database", db.URL("imroute")} })
+	t.Setenv("DATABASE_URL", db.URL("imroute"))
+	instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i]} })
 	count := 0 // a request that has failed may have counted too
 	for _, addr := range addrs {
 		var got []byte

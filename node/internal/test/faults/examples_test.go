@@ -44,13 +44,14 @@ func buildExample(t *testing.T, program string) string {
 func instances(t *testing.T, program string, n int, args func(i int) []string) (all []instance) {
 	t.Helper()
 	path := buildExample(t, program)
+	t.Setenv("IMROUTE_SECRET", "correct horse battery")
 	var meshes []string
 	for range n {
 		meshes = append(meshes, ports.Free(t))
 	}
 	for i, mesh := range meshes {
 		data := filepath.Join(t.TempDir(), "data")
-		flags := append(args(i), "-mesh", mesh, "-join", strings.Join(meshes, ","), "-data", data, "-secret", "correct horse battery")
+		flags := append(args(i), "-mesh", mesh, "-join", strings.Join(meshes, ","), "-data", data)
 		all = append(all, instance{start(t, path, flags...), data, mesh})
 	}
 	for _, in := range all {
