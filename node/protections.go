@@ -85,6 +85,13 @@ func (n *Node) serversNeedClaim() bool {
 // noteProgramID records the kind that a program's id announces, if it announces one.
 func (n *Node) noteProgramID(id wire.ClientID) {
 	if prefix, ok := ondemand.PrefixOfInstance(id); ok && !n.cfg.Dev {
-		n.api.Protections.Declare(prefix)
+		n.api.Protections.NoteKind(prefix)
+	}
+}
+
+// noteHolder records the user of a holder's connection.
+func (n *Node) noteHolder(id wire.ClientID) {
+	if !n.cfg.Dev {
+		n.api.Protections.NoteHolder(id)
 	}
 }

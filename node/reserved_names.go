@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/gateway"
 	"imroute/node/internal/mqtt/persist"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/store"
@@ -21,7 +22,7 @@ var (
 
 // checkPersonName implements auth.Options.CheckUser.
 func checkPersonName(user wire.ClientID) error {
-	if slices.Contains(reservedNames, user.ID) {
+	if slices.Contains(reservedNames, user.ID) || strings.HasSuffix(user.ID, gateway.StompSuffix) {
 		return fmt.Errorf("the name %q is reserved: a person needs another one", user.ID)
 	}
 	for _, prefix := range reservedPrefixes {
@@ -32,10 +33,10 @@ func checkPersonName(user wire.ClientID) error {
 	return nil
 }
 
-// checkUserName is checkPersonName with the ids of kinds. A recorded kind counts also while its servers are down.
+// checkUserName is checkPersonName with the ids of kinds and holders. Recorded ones count also while their servers are down.
 func (n *Node) checkUserName(user wire.ClientID) error {
-	if kind := n.api.Protections.KindOf(user); kind != "" {
-		return fmt.Errorf("the name %q is reserved for %s, until an operator runs `imctl cluster unprotect`: a person needs another one", user.ID, kind)
+	if recorded := n.api.Protections.Reserving(user); recorded != "" {
+		return fmt.Errorf("the name %q is reserved for %s, until an operator runs `imctl cluster unprotect`: a person needs another one", user.ID, recorded)
 	}
 	if n.starter.Declared(user) {
 		return fmt.Errorf("the name %q is reserved for a kind that a server has declared: a person needs another one", user.ID)

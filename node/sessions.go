@@ -13,6 +13,7 @@ func (n *Node) newSessions() *handler.Clients {
 		MaxPayload: n.cfg.MaxPayload, KeysInTable: n.cfg.ClientKeys+n.cfg.ClientJWKS == "",
 		Policy: n.policy, Hooks: n.hooks, Backends: n.backends, Accounts: n.accounts,
 		Router: n.router, Presence: n.presence, Coordinator: n.keep, Seen: n.seen, Queues: n.stored,
-		Registrations: &n.metrics.registrations, Refusals: n.refusals, ProgramHolds: n.noteProgramID,
+		Registrations: &n.metrics.registrations, Refusals: n.refusals,
+		ProgramHolds: n.noteProgramID, HolderConnected: n.noteHolder,
 	})
 }

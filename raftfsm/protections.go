@@ -11,7 +11,7 @@ import (
 // Limits of Settings.Protections, which is a part of a snapshot's header.
 const (
 	MaxProtections    = 1000
-	maxProtectionName = 128 // bytes
+	MaxProtectionName = 128 // bytes
 )
 
 func (c *Command) checkProtections() error {
@@ -19,8 +19,8 @@ func (c *Command) checkProtections() error {
 		return fmt.Errorf("%d protections: want 1 to %d", len(c.Protections), MaxProtections)
 	}
 	for _, name := range c.Protections {
-		if name == "" || len(name) > maxProtectionName || !utf8.ValidString(name) {
-			return fmt.Errorf("protection %.80q: want 1 to %d bytes of UTF-8", name, maxProtectionName)
+		if name == "" || len(name) > MaxProtectionName || !utf8.ValidString(name) {
+			return fmt.Errorf("protection %.80q: want 1 to %d bytes of UTF-8", name, MaxProtectionName)
 		}
 	}
 	return nil

@@ -16,8 +16,9 @@ func newClusterUnprotectCmd(a *kit.App) *cobra.Command {
 lacks a recorded flag admits no client. To run without the flag, unprotect it first, and then
 restart the nodes one by one. It is recorded again if a node starts while all nodes still have it.
 
-The cluster also records each kind that a server declares, such as kind:room-*, and reserves its
-ids for servers. Unprotect a kind that you no longer use, so that people can have these names.
+The cluster also records each kind that a server declares, such as kind:room-*, and the name of
+each holder, such as holder:shop. Only servers may have these ids. Unprotect one that you no
+longer use, so that people can have the name.
 
 "imctl cluster status" lists the recorded names.`,
 		RunE: func(cmd *cobra.Command, args []string) error {

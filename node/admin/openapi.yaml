@@ -698,7 +698,7 @@ components:
             type: string
           type: array
         protections:
-          description: the flags without which a node admits no client, and the kinds whose ids only servers may have
+          description: the flags without which a node admits no client, and the kinds and holders whose ids only servers may have
           items:
             type: string
           type: array

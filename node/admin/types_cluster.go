@@ -164,7 +164,7 @@ type ClusterStatus struct {
 	Zones       []Zone `json:"zones,omitempty"`         // by name; none without a quorum, or if no node has a zone
 	ZoneMayFail bool   `json:"zone_may_fail,omitempty"` // there are zones, and any one of them may fail
 
-	// the flags without which a node admits no client, and the kinds whose ids only servers may have
+	// the flags without which a node admits no client, and the kinds and holders whose ids only servers may have
 	Protections []string `json:"protections,omitempty"`
 }
 

@@ -957,8 +957,8 @@ export class Client {
    * Makes this client an instance of a service, for up to capacity (64) requests at a time.
    * Resolves when the cluster knows, with a function that ends the service. That function waits up
    * to timeout (3000) for the requests in handlers. The service survives reconnects. Outside
-   * development mode, a client may serve the service that is named like its user id, or one that
-   * its token grants.
+   * development mode, a client may serve the services in its token's join list. A server may also
+   * serve the one that is named like its user id.
    */
   serve(service: string, handler: Handler, options?: { capacity?: number }): Promise<(options?: { timeout?: number }) => Promise<void>>;
   /**

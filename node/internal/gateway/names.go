@@ -1,9 +1,14 @@
 package gateway
 
 import (
+	"strings"
+
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 )
+
+// StompSuffix follows the name of a Spring app in the user whose devices exchange the app's STOMP messages.
+const StompSuffix = "%stomp"
 
 var errNoSlotsClaim = wire.Errorf(wire.Forbidden, `only a server may hold other ids: its own token needs the claim "slots":true, `+
 	"which `imctl client token --server` adds")
@@ -32,12 +37,12 @@ func (s *Session) checkName(grants *auth.Grants) *wire.Error {
 }
 
 // isHoldersOwn reports whether a slot is an id of the server itself: a fenced id, or a device of the connection's
-// user. The other slots stand for the sockets of the server's users.
+// user or of its user for STOMP. The other slots stand for the sockets of the server's users.
 func (s *Session) isHoldersOwn() bool {
 	sl := s.slot()
 	if sl == nil || !sl.c.own.OfServer() {
 		return false
 	}
 	holder := sl.c.own.client
-	return sl.c.fenced || holder.Tenant == s.client.Tenant && holder.User() == s.client.User()
+	return sl.c.fenced || holder.Tenant == s.client.Tenant && holder.User() == strings.TrimSuffix(s.client.User(), StompSuffix)
 }

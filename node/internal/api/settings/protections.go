@@ -16,8 +16,9 @@ import (
 	"imroute/raftfsm"
 )
 
-// Protections has the cluster record the protective flags of its nodes, and the kinds that servers declare. A node
-// that lacks a recorded flag admits no client. Its methods are safe for concurrent use.
+// Protections has the cluster record the protective flags of its nodes, and the names of its servers: the kinds
+// that they declare, and the users of their holders. A node that lacks a recorded flag admits no client, and a person
+// gets no recorded name. Its methods are safe for concurrent use.
 //
 // A flag is recorded once every member has answered, and none lacks it. So a flag can be added node by node. Only
 // its name is recorded, so its value can change node by node too.
@@ -49,9 +50,8 @@ type ProtectionsConfig struct {
 }
 
 const (
-	kindWord = "kind:"
-	// maxKinds leaves capacity for the flags. The ids of further kinds are reserved only while a server declares them.
-	maxKinds = raftfsm.MaxProtections - 100
+	kindWord   = "kind:"
+	holderWord = "holder:"
 
 	lookEvery  = time.Second // at the table, while names are pending
 	recordWait = 10 * time.Second
@@ -66,7 +66,25 @@ func NewProtections(cfg ProtectionsConfig) *Protections {
 
 func (p *Protections) recorded() []string { return p.cfg.Table.Settings().Protections }
 
-func isKind(name string) bool { return strings.HasPrefix(name, kindWord) }
+func isFlag(name string) bool { return !strings.Contains(name, ":") }
+
+// fits reports whether a name may be added to a list. Holders leave capacity for kinds, and kinds for the flags.
+func fits(name string, list []string) bool {
+	switch {
+	case strings.HasPrefix(name, holderWord):
+		return len(list) < raftfsm.MaxProtections/2 && len(name) <= raftfsm.MaxProtectionName
+	case strings.HasPrefix(name, kindWord):
+		return len(list) < raftfsm.MaxProtections-100
+	}
+	return true
+}
+
+func holderName(id wire.ClientID) string {
+	if id.Tenant == "" {
+		return holderWord + id.User()
+	}
+	return holderWord + id.Tenant + "/" + id.User()
+}
 
 // Obstacle returns why this node admits no client, with the remedy, or "".
 func (p *Protections) Obstacle() string {
@@ -84,25 +102,31 @@ func (p *Protections) Obstacle() string {
 		strings.Join(missing, "` and `imctl cluster unprotect "))
 }
 
-// KindOf returns the name of a recorded kind to which a user belongs, or "".
-func (p *Protections) KindOf(user wire.ClientID) string {
-	if user.Tenant != "" {
-		return ""
-	}
+// Reserving returns the recorded holder or kind that has a user's name, or "".
+func (p *Protections) Reserving(user wire.ClientID) string {
+	holder := holderName(user)
 	for _, name := range p.recorded() {
-		if isKind(name) && strings.HasPrefix(user.ID, strings.TrimSuffix(name[len(kindWord):], "*")) {
+		pattern, isKind := strings.CutPrefix(name, kindWord)
+		if name == holder || isKind && user.Tenant == "" && strings.HasPrefix(user.ID, strings.TrimSuffix(pattern, "*")) {
 			return name
 		}
 	}
 	return ""
 }
 
-// Declare notes that a server of this node has declared the kind of the ids with a prefix. It does not wait.
-func (p *Protections) Declare(prefix string) {
-	name := kindWord + prefix + "*"
+// NoteKind notes that a server of this node has declared the kind of the ids with a prefix. It does not wait.
+func (p *Protections) NoteKind(prefix string) { p.note(kindWord + prefix + "*") }
+
+// NoteHolder notes that a holder has connected to this node. It does not wait.
+func (p *Protections) NoteHolder(id wire.ClientID) { p.note(holderName(id)) }
+
+func (p *Protections) note(name string) {
+	if slices.Contains(p.recorded(), name) {
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.pending) < maxKinds && !slices.Contains(p.pending, name) {
+	if fits(name, p.pending) && !slices.Contains(p.pending, name) {
 		p.pending = append(p.pending, name)
 		work.Wake(p.wake)
 	}
@@ -141,14 +165,18 @@ func (p *Protections) hasPending() bool {
 	return len(p.pending) > 0
 }
 
-// dropRecorded returns a copy of the names that are still pending.
+// dropRecorded returns a copy of the names that are still pending, and for which the table has capacity.
 func (p *Protections) dropRecorded() []string {
 	recorded := p.recorded()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pending = slices.DeleteFunc(p.pending, func(name string) bool {
-		return slices.Contains(recorded, name) || isKind(name) && len(recorded) >= maxKinds
-	})
+	all, known := slices.Clone(recorded), len(recorded)
+	for _, name := range p.pending {
+		if !slices.Contains(recorded, name) && fits(name, all) {
+			all = append(all, name)
+		}
+	}
+	p.pending = all[known:]
 	return slices.Clone(p.pending)
 }
 
@@ -171,9 +199,9 @@ func (p *Protections) Record(ctx context.Context) {
 	p.dropRecorded()
 }
 
-// agreed returns the kinds among names, and the flags that no member lacks.
+// agreed returns names without the flags that some member may lack.
 func (p *Protections) agreed(ctx context.Context, names []string) []string {
-	if !slices.ContainsFunc(names, func(name string) bool { return !isKind(name) }) {
+	if !slices.ContainsFunc(names, isFlag) {
 		return names
 	}
 	members := slices.DeleteFunc(p.cfg.Table.Nodes(), func(n raftfsm.Node) bool {
@@ -182,6 +210,6 @@ func (p *Protections) agreed(ctx context.Context, names []string) []string {
 	replies, err := p.cfg.Survey(ctx, members)
 	return slices.DeleteFunc(names, func(name string) bool {
 		lacks := func(r Reply) bool { return slices.Contains(r.Lacks, name) }
-		return !isKind(name) && (err != nil || slices.ContainsFunc(replies, lacks))
+		return isFlag(name) && (err != nil || slices.ContainsFunc(replies, lacks))
 	})
 }

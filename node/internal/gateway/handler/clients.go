@@ -60,7 +60,8 @@ type Config struct {
 	Registrations *wire.CodeCounts // counts the results of logins
 	Refusals      *refusal.Log
 
-	ProgramHolds func(wire.ClientID) // is told each id that a program has registered, and must not wait
+	// These get each id that a program has registered, and the id of each holder's connection. They must not wait.
+	ProgramHolds, HolderConnected func(wire.ClientID)
 }
 
 // Member is the node's place in the cluster. *cluster.Member implements it.

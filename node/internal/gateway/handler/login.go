@@ -74,6 +74,8 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	}
 	if _, program := s.Program(); program && err == nil {
 		c.ProgramHolds(s.Client())
+	} else if err == nil && f.Slots|f.Fenced != 0 && s.Grants().Slots() {
+		c.HolderConnected(s.Client())
 	}
 	if err == nil && c.Member.Draining() {
 		c.Member.AskToGo(s)

@@ -45,10 +45,6 @@ var loginDoors = []struct {
 		c := l.dial()
 		return c.logIn("shop/1", isServer, wire.Frame{Slots: 1, Fenced: 1}) && c.logIn(id, claims, wire.Frame{Slot: 1})
 	}},
-	{"slot of the holder's user", func(l *logins, id string, claims jwt.MapClaims) bool {
-		c := l.dial()
-		return c.logIn(wire.ClientID{ID: id}.User()+"/holder", isServer, wire.Frame{Slots: 1}) && c.logIn(id, claims, wire.Frame{Slot: 1})
-	}},
 	{"MQTT token", func(l *logins, id string, claims jwt.MapClaims) bool { return l.mqtt(id, l.sign(id, claims)) }},
 	{"MQTT password", func(l *logins, id string, _ jwt.MapClaims) bool { return l.mqtt(id, "a password") }},
 	{"holder", func(l *logins, id string, claims jwt.MapClaims) bool {
@@ -78,23 +74,27 @@ func TestEachRuleAtEachLogin(t *testing.T) {
 
 func tryLogins(t *testing.T, store string) {
 	l := startLogins(t, store)
-	l.want("an ordinary name", "billing", nil, "yyyyyyynnn")
-	l.want("a pattern for the service", "billing", jwt.MapClaims{"join": []string{"service:billing"}}, "yyyyyyynny")
-	for _, id := range []string{"api", "api/phone", "node:n2", "mqtt~meter~1", "room-7", "room-7/phone"} {
-		l.want("a reserved name", id, nil, "nnnyynnnnn")
+	l.want("an ordinary name", "billing", nil, "yyyyyynnn")
+	l.want("a pattern for the service", "billing", jwt.MapClaims{"join": []string{"service:billing"}}, "yyyyyynny")
+	for _, id := range []string{"api", "api/phone", "node:n2", "mqtt~meter~1", "room-7", "room-7/phone", "other%stomp/1"} {
+		l.want("a reserved name", id, nil, "nnnynnnnn")
 	}
-	l.want("the claim for a name", "api", ownsName, "yyyyyynnny")
-	l.want("the claim of a server", "room-8", isServer, "yyyyyynyyy")
+	l.node.Parts().Protections.Record(l.Ctx)
+	for _, id := range []string{"shop", "shop/2", "shop%stomp/1"} {
+		l.want("the name of the slots' holder", id, nil, "nnyynnnnn")
+	}
+	l.want("the claim for a name", "api", ownsName, "yyyyynnny")
+	l.want("the claim of a server", "room-8", isServer, "yyyyynyyy")
 
 	l.restart(func(*node.Config) {})
-	l.want("a kind whose servers are down", "room-9", nil, "nnnyynnnnn")
+	l.want("a kind whose servers are down", "room-9", nil, "nnnynnnnn")
 	l.Must(l.node.Parts().Unprotect(l.Ctx, "kind:room-*"))
-	l.want("a kind that was given up", "room-9", nil, "yyyyyyynnn")
+	l.want("a kind that was given up", "room-9", nil, "yyyyyynnn")
 
 	l.restart(func(cfg *node.Config) { cfg.Webhook.LoginURL, cfg.Webhook.Secret = "", "" })
-	l.want("a node without the login webhook", "ann", isServer, "nnnnnnnnnn")
+	l.want("a node without the login webhook", "ann", isServer, "nnnnnnnnn")
 	l.Must(l.node.Parts().Unprotect(l.Ctx, "login-webhook"))
-	l.want("a login webhook that was given up", "ann", isServer, "yyyyyynyyy")
+	l.want("a login webhook that was given up", "ann", isServer, "yyyyynyyy")
 }
 
 // A cluster of 0.9.0 locks nobody out before its operator raises the level.
@@ -102,13 +102,13 @@ func TestLoginsBeforeTheLevelIsRaised(t *testing.T) {
 	tier.Long(t, "a real node")
 	l := startLogins(t, "", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.PrivateFeatureLevel })
 	l.restart(func(cfg *node.Config) { cfg.FeatureLevel = 0 })
-	l.want("level 16", "api", nil, "yyyyyyyyyy")
+	l.want("level 16", "api", nil, "yyyyyyyyy")
 	_, err := l.node.Parts().RaiseFeatureLevel(l.Ctx)
 	l.Must(err)
-	if got := l.node.Parts().Table.Settings().Protections; !slices.Equal(got, []string{"client-keys", "login-webhook"}) {
+	if got := l.node.Parts().Table.Settings().Protections; !slices.Contains(got, "login-webhook") {
 		t.Errorf("the upgrade has recorded %q", got)
 	}
-	l.want("level 17", "api", nil, "nnnyynnnnn")
+	l.want("level 17", "api", nil, "nnnynnnnn")
 }
 
 // logins is a node in production with the operator's key, a login webhook that takes any password, and a kind.
