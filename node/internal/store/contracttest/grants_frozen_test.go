@@ -10,7 +10,7 @@ import (
 
 // grantsSample has rows of format 9. The back end has added ann to the room. The others have joined by themselves: then the
 // back end has added cat too, and dan has left. The lock has a message from the back end and an uninvited one.
-const grantsSample = sample("../../../../testdata/formats/9/self-made")
+const grantsSample = sample("../../../../testdata/formats/10/self-made")
 
 func joinBy(user string) store.Op {
 	o := inRoom(store.Join, user, 0, 0, "")

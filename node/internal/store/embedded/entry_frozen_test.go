@@ -63,7 +63,7 @@ func TestFrozenEntry(t *testing.T) {
 }
 
 func TestFrozenEntryOfFormat9(t *testing.T) {
-	entry, err := os.ReadFile("../../../../testdata/formats/9/self-made/store-entry")
+	entry, err := os.ReadFile("../../../../testdata/formats/10/self-made/store-entry")
 	if err != nil {
 		t.Fatal(err)
 	}
