@@ -1017,7 +1017,8 @@ export class Client {
   roster(group: string, page?: UserPage): Promise<Member[]>;
   /**
    * Makes this user a member of a group until `leaveForGood`, on all devices. With `sync`, members
-   * also get what was said while they were away.
+   * also get what was said while they were away. In a private group, the membership counts only
+   * for sessions that have a grant.
    */
   joinForGood(group: string, options?: CallOptions): Promise<void>;
   leaveForGood(group: string, options?: CallOptions): Promise<void>;
