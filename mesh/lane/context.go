@@ -49,7 +49,7 @@ type definitions struct {
 
 // place chooses the form of message number n with context c. The peer acknowledged all up to acked.
 func (d *definitions) place(s *Session, c *Context, m *wire.Forward, n, acked uint64) (kind byte, slot uint16) {
-	if c == nil || m.Again != 0 || m.Re != 0 || m.IsRequest() || m.Trace != "" || m.Extended() {
+	if c == nil || m.Again != 0 || m.Re != 0 || m.After != 0 || m.IsRequest() || m.Trace != "" || m.Extended() {
 		return kindMessage, 0
 	}
 	if c.lane == s && c.uninvited == m.Uninvited && int(c.slot) < len(d.slots) && d.slots[c.slot].id == c.id && c.id != 0 {

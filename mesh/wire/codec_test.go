@@ -140,7 +140,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, ack & 1, false, payload, nil, "", "", false, false, nil, nil, nil, nil,
+			re >> 1, ms >> 3, ack & 1, false, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
 		})
 	})
 }

@@ -278,6 +278,7 @@ func TestForwardVectors(t *testing.T) {
 	for _, m := range []Forward{
 		{To: "bob", Incarnation: 3, Epoch: MakeEpoch(1, 42), From: "alice", Instance: 0x0123456789abcdef, Counter: 1, Payload: []byte("hello")},
 		sampleForward(),
+		{To: "after-77", Incarnation: 3, From: "alice", Instance: 1, Counter: 2, After: 77, Payload: []byte("hello")},
 	} {
 		b := AppendForward(nil, &m)
 		fmt.Fprintf(&out, "\n# to %s, incarnation %d, epoch %d, from %s, message %s, ack %s, ref %d, left %d ms, kind %s, tenant %q, payload %q\nforward %s\n",

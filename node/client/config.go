@@ -92,7 +92,7 @@ type Config struct {
 	// warning, by slog.Default if there is no Logger.
 	OnResume func(gap bool)
 	// Sync asks for stored messages: at each login for those that this Client has missed, and then
-	// for new ones. Nil: the Client gets stored messages only while it is connected.
+	// for new ones. Nil: the Client gets stored messages while it is connected, and after a short outage by resuming.
 	Sync *Sync
 	// IfFree refuses the login with wire.AlreadyOnline while another program holds the id. Without
 	// IfFree, the newer login takes the id over.

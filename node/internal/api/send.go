@@ -32,10 +32,12 @@ func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *
 	one := s.newSend(m, terms)
 	one.forward.Open = open
 	if !m.Keep {
+		s.Router.OrderAfterStored(&one.forward)
 		s.Router.Send(one.end, nil, &one.forward, m.Timeout)
 		return s.awaitResult(ctx, one), nil
 	}
 	sender := s.Router.FollowStored(one.end, &one.forward, one.seenID)
+	sender = s.Router.RememberStored(sender, one.forward.From, &one.forward)
 	if left, why := s.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
 		sender.Ended(m.ID.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 	} else {

@@ -33,6 +33,7 @@ type peer struct {
 	instance   uint64
 	last       uint64  // highest counter accepted
 	lost       uint64  // highest counter whose result is forgotten
+	direct     bool    // it has sent to this id alone; see leavePositionLocked
 	seen       []seen  // by rising counter
 	one        [1]seen // the memory of seen, until a second message comes
 }
@@ -95,8 +96,8 @@ func (d *dedupe) hasEarlier(id wire.MessageID) bool {
 }
 
 // took records an accepted message. known is the sender that look returned. Without p nobody waits
-// for the result, and repeats get Unknown.
-func (d *dedupe) took(known *peer, instance, counter uint64, p *awaited) {
+// for the result, and repeats get Unknown. took returns the sender.
+func (d *dedupe) took(known *peer, instance, counter uint64, p *awaited) *peer {
 	known = d.know(known, instance)
 	known.last = counter
 	if len(known.seen) >= d.window {
@@ -108,6 +109,7 @@ func (d *dedupe) took(known *peer, instance, counter uint64, p *awaited) {
 	if p != nil {
 		p.peer = known
 	}
+	return known
 }
 
 // tookAnyOrder is took for requests to a service, which need no order: a request that another
@@ -118,7 +120,8 @@ func (d *dedupe) tookAnyOrder(known *peer, instance, counter uint64, p *awaited)
 	if known != nil {
 		last = known.last
 	}
-	d.took(known, instance, counter, p)
+	known = d.took(known, instance, counter, p)
+	known.direct = true
 	if counter < last {
 		known.last = last
 		n := len(known.seen) - 1

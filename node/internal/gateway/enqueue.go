@@ -27,9 +27,10 @@ type offer struct {
 	shared    *wire.Shared         // nil: only this session has its bytes
 	multicast *ownership.Multicast // see item.cast
 
-	answer      bool // it passes a handover: see Session.HandsOver
-	malformed   bool // it lacks what the check for repeats needs
-	mostUnacked int  // messages that may wait for the client's ack; 0: the protocol bounds them
+	answer        bool // it passes a handover: see Session.HandsOver
+	followsStored bool // see wire.Forward.After
+	malformed     bool // it lacks what the check for repeats needs
+	mostUnacked   int  // messages that may wait for the client's ack; 0: the protocol bounds them
 
 	ack     wire.AckMode      // AckNone: nobody waits for the outcome
 	confirm transport.Confirm // when the waiter gets Delivered
@@ -83,9 +84,12 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	if code := s.unreadRefusalLocked(o); code != wire.None {
 		return code, false
 	}
-	if o.stored && o.multicast != nil && s.replay.hasReplayed(o.shared.Frame()) {
+	if o.stored && o.multicast != nil && s.replay.position.hasReplayed(o.shared.Frame()) {
 		s.g.st.drop(DropDuplicate, 1)
 		return wire.None, false
+	}
+	if o.followsStored && !o.answer && (s.replay.holding || s.phase != open) { // the stored message may be in the replay
+		return wire.NotReady, false
 	}
 	if o.repeats != neverRepeated {
 		if o.malformed {
@@ -187,7 +191,8 @@ func (s *Session) acceptLocked(o *offer) item {
 	}
 	switch o.repeats {
 	case inOrder:
-		s.dedupe.took(o.sender, o.id.Instance, o.id.Counter, it.p)
+		sender := s.dedupe.took(o.sender, o.id.Instance, o.id.Counter, it.p)
+		sender.direct = sender.direct || o.multicast == nil
 	case anyOrder:
 		s.dedupe.tookAnyOrder(o.sender, o.id.Instance, o.id.Counter, it.p)
 	case reordered:

@@ -192,9 +192,12 @@ func (s *Session) sealLocked(how sealing) bool {
 	if h.finished != nil {
 		return true
 	}
-	s.endHoldLocked(nil)
 	limit := min(how.limit, h.timeout)
 	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
+	if s.replay.holding {
+		s.abandonHoldLocked()
+		h.noteMissed()
+	}
 	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
 	s.rearmLocked()
 	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: s.handover.terms.deadlineField(limit)})
@@ -225,6 +228,10 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	if h.finished != nil || h.resumesAt != 0 && o.epoch != 0 && s.g.now() < h.resumesAt {
 		refusal = wire.NotOwner
 	}
+	if o.stored && o.multicast != nil && h.finished != nil { // the holder handles nothing after Sealed, so it is for the list
+		h.noteMissed()
+		return wire.NotOwner
+	}
 	if refusal == wire.None || o.answer || o.stored {
 		return wire.None
 	}
@@ -237,11 +244,19 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	case o.id.Instance == wire.Sender(s.client, s.id.Instance):
 		return wire.Unavailable // the holder would wait for itself
 	}
-	h.expected = h.expected || o.epoch != 0                     // somebody is calling this very id
-	if h.finished != nil && o.epoch == 0 && h.required == nil { // such as a message to a group: only Lost tells of the gap
-		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
+	h.expected = h.expected || o.epoch != 0 // somebody is calling this very id
+	if h.finished != nil && o.epoch == 0 {  // such as a message to a group
+		h.noteMissed()
 	}
 	return refusal
+}
+
+// noteMissed follows when a sealed holder has missed a message that nobody repeats. Its move can no longer be called
+// off, because only Lost would tell it of the gap.
+func (h *handoverState) noteMissed() {
+	if h.required == nil {
+		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
+	}
 }
 
 // handoverStep takes a step from the program. An error ends the session.

@@ -28,7 +28,7 @@ type replayState struct {
 	inWrite  inWrite
 	list     *replay.List // nil: there is none
 
-	position uint64 // of the last stored message in the replay, until a later one has come
+	position position
 
 	timed      bool // answerHeld has its timer
 	overdue    bool // that has fired, so no sender waits for the hold any more
@@ -46,6 +46,7 @@ func (noReplay) Resumes() bool            { return false }
 func (noReplay) Opened(replay.Queue) bool { return false }
 func (noReplay) NewList() *replay.List    { return nil }
 func (noReplay) CountGap()                {}
+func (noReplay) AwaitDone()               {}
 
 // heldResultWait is how long senders wait for a session that holds their messages back. Most holds are far shorter, but
 // one lasts for seconds if the client's line falls silent during its return.
@@ -101,6 +102,9 @@ func (s *Session) addSharedLocked(it item, due []receipt) []receipt {
 }
 
 func (s *Session) queueSharedLocked(it item) {
+	if p := &s.replay.position; it.multicast != nil {
+		p.stored = max(p.stored, it.shared.Frame().At)
+	}
 	if list := s.replay.list; list != nil && it.multicast != nil && list.Queued(it.multicast) {
 		it.expires = 0
 	}
@@ -114,14 +118,6 @@ func (s *Session) answerHeldLocked(p *awaited, due []receipt) []receipt {
 		p.trace = nil
 	}
 	return s.resolveLocked(p, wire.Unavailable, due)
-}
-
-// hasReplayed reports whether the replay has brought a stored message before this node's own line, which may lag.
-func (r *replayState) hasReplayed(f *wire.Frame) bool {
-	if f.At > r.position {
-		r.position = 0
-	}
-	return f.Kind == wire.ToGroup && f.At <= r.position
 }
 
 // canReorderLocked reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
@@ -161,15 +157,19 @@ func (s *Session) wasOvertakenLocked(o *offer) bool {
 	case o.repeats != withoutResult || !r.link.Resumes():
 		return false
 	case r.holding:
-		return !slices.ContainsFunc(r.held, func(it item) bool { return idOf(it.multicast) == o.id })
+		return !slices.ContainsFunc(r.held, func(it item) bool { return replay.IDOf(it.multicast) == o.id })
 	}
 	return r.list != nil && !r.list.Has(o.multicast)
 }
 
 // ListStored adds a change to the replay list of a session that uses sync, if it has one. The caller queues the change.
+// A holder that syncs from its read marks leaves its backlog to its successor, so it needs the list before it moves.
 func (s *Session) ListStored(c *ownership.Multicast) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r := &s.replay; r.list == nil && !s.closing && s.handover.unread != withoutSync {
+		r.list = r.link.NewList()
+	}
 	if list := s.listLocked(); list != nil {
 		list.Add(c)
 	}
@@ -206,7 +206,10 @@ func (s *Session) movesLocked() bool {
 // closeListLocked precedes the end of the session. What was held back is then unwritten like any other message.
 func (s *Session) closeListLocked(code wire.Code) {
 	s.endHoldLocked(nil)
-	if list := s.listLocked(); list != nil {
+	if list := s.listLocked(); list != nil && s.HandsOver() && !s.movesLocked() {
+		list.Discard()
+		s.replay.list = nil
+	} else if list != nil {
 		list.Heard(s.g.now() - time.Duration(s.role.connection.heard.Load()))
 		if !list.Close(s.epoch, code) {
 			s.replay.list = nil
@@ -320,6 +323,8 @@ func (s *Session) releaseLocked(missed []*ownership.Multicast, gap bool) (taken 
 	if !r.holding {
 		return false
 	}
+	missed, due := s.inheritLocked(missed)
+	s.sendReceiptsLater(due)
 	items, complete := s.admitMissedLocked(missed)
 	if len(items) > 0 {
 		s.traceSession(admin.TraceReplayed, fmt.Sprintf("messages from its former session: %d", len(items)))
@@ -363,23 +368,27 @@ func (s *Session) ReplayWritten() <-chan struct{} {
 	return written
 }
 
-// admitMissedLocked counts the missed messages like held ones. It leaves out those that are held too, because the held
-// copy gives its sender a receipt.
+// admitMissedLocked counts the missed messages like held ones. If a message is held too, the held copy takes its place
+// among them, because that gives its sender a receipt.
 func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item, complete bool) {
 	if len(missed) == 0 || s.handover.refusal != wire.None {
 		return nil, true
 	}
-	known := map[wire.MessageID]bool{}
+	known, held := map[wire.MessageID]bool{}, map[wire.MessageID]item{}
 	for _, it := range s.replay.held {
-		known[idOf(it.multicast)] = true
+		held[replay.IDOf(it.multicast)] = it
 	}
 	complete = !s.replay.removals.overflowed
 	for _, c := range missed {
-		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[idOf(c)] {
+		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[replay.IDOf(c)] {
 			continue
 		}
-		id, f := idOf(c), c.Frame.Frame()
+		id, f := replay.IDOf(c), c.Frame.Frame()
 		known[id] = true
+		if it, isHeld := held[id]; isHeld {
+			items = append(items, it)
+			continue
+		}
 		o := offer{id: id, multicast: c, shared: c.Frame, room: transport.Ample, expires: s.expiryOfMulticast(c)} // without its size
 		if len(f.Payload) > s.g.cfg.MaxPayload || !s.hasRoomLocked(&o) {
 			s.g.st.drop(DropQueueFull, 1)
@@ -394,9 +403,13 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 		it.size, it.replayed = s.conn.SharedSize(c.Frame, s.epoch), true
 		s.dlv.cost += it.size + itemCost
 		s.replay.backlog += it.size
-		s.replay.position = max(s.replay.position, f.At)
+		s.replay.position.replayed = max(s.replay.position.replayed, f.At)
 		items = append(items, it)
 	}
+	s.replay.held = slices.DeleteFunc(s.replay.held, func(it item) bool {
+		id := replay.IDOf(it.multicast)
+		return known[id] && held[id].multicast == it.multicast
+	})
 	return items, complete
 }
 
@@ -420,23 +433,16 @@ func (s *Session) endHoldLocked(missed []item) {
 func sortBySender(items []item) {
 	bySender := map[uint64][]item{}
 	for _, it := range items {
-		sender := idOf(it.multicast).Instance
+		sender := replay.IDOf(it.multicast).Instance
 		bySender[sender] = append(bySender[sender], it)
 	}
 	for _, sent := range bySender {
-		slices.SortFunc(sent, func(a, b item) int { return cmp.Compare(idOf(a.multicast).Counter, idOf(b.multicast).Counter) })
+		slices.SortFunc(sent, func(a, b item) int {
+			return cmp.Compare(replay.IDOf(a.multicast).Counter, replay.IDOf(b.multicast).Counter)
+		})
 	}
 	for i, it := range items {
-		sender := idOf(it.multicast).Instance
+		sender := replay.IDOf(it.multicast).Instance
 		items[i], bySender[sender] = bySender[sender][0], bySender[sender][1:]
 	}
-}
-
-// idOf counts all stored messages as those of one sender, because SDKs drop one whose position is not above the last.
-func idOf(c *ownership.Multicast) wire.MessageID {
-	f := c.Frame.Frame()
-	if f.Seq != 0 {
-		return wire.MessageID{Counter: f.At}
-	}
-	return wire.MessageID{Instance: f.Instance, Counter: f.ID}
 }

@@ -18,8 +18,8 @@ func (s *Session) QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code {
 	return s.proto.queueCorked(f, cork)
 }
 
-// QueueStored is QueueCorked for a stored message to a session that does not use sync. A replay keeps such a message to
-// a group for the client's next session, like a live one. c has only a frame, and all sessions must get the same c.
+// QueueStored is QueueCorked for a stored message to a session that does not use sync. A replay keeps such a message for
+// the client's next session, like a live one to many. c has only a frame, and all sessions must get the same c.
 func (s *Session) QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code {
 	return s.proto.queueStored(c, cork)
 }

@@ -197,13 +197,15 @@ func (s *Session) finish() {
 		due = s.resolveLocked(p, code, due)
 	}
 	due = s.abandonUnconfirmedLocked(due)
-	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
 	list := s.listLocked()
+	s.leavePositionLocked(list)
+	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
 	s.giveBackLocked()
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
 	sendReceipts(due)
 	s.out.beforeFence()
+	s.replay.link.AwaitDone()
 	if list != nil {
 		list.AwaitAnnouncement()
 	}

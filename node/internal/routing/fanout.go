@@ -92,7 +92,8 @@ type fanoutMessage struct {
 	instance    uint64
 	id          wire.MessageID
 	bytes       int
-	stored      bool // see Router.ToFilters
+	stored      bool   // see Router.ToFilters
+	after       uint64 // see wire.Forward.After
 
 	reply func(wire.Status) // nil: the sender wants no outcome
 	ref   uint64            // identifies the message on the sender's node
@@ -132,7 +133,7 @@ func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wir
 	a.tenant, a.to = strings.Clone(a.tenant), strings.Clone(a.to)
 	msg := &fanoutMessage{
 		r: r, incarnation: l, address: a, from: strings.Clone(m.From), instance: m.Instance,
-		id: wire.MessageID{Instance: m.Instance, Counter: m.Counter}, bytes: size,
+		id: wire.MessageID{Instance: m.Instance, Counter: m.Counter}, bytes: size, after: m.After,
 	}
 	left := time.Duration(m.LeftMS) * time.Millisecond
 	if m.Epoch == wire.WholeSender {

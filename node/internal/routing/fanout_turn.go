@@ -15,7 +15,7 @@ func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes
 	first := q.messages[0]
 	for _, m := range q.messages {
 		alike := m.address.named() && m.address == first.address && m.incarnation == first.incarnation && m.stored == first.stored
-		if m != first && (!alike || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
+		if m != first && (!alike || m.after > first.after || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
 			break
 		}
 		turn, bytes = append(turn, m), bytes+m.bytes
@@ -35,6 +35,10 @@ func (f *fanout) serve(q *fanoutQueue, cork *ownership.Cork) (bytes int, rest fu
 		if count > 0 && (len(q.messages) == 0 || !q.messages[0].address.named() || q.bytes > fanoutTurnBytes) {
 			f.mu.Unlock()
 			break
+		}
+		if next := q.messages[0]; next.mustWait() {
+			f.mu.Unlock()
+			return bytes, next.awaitStored
 		}
 		turn, size := q.takeTurn(room[:0])
 		f.mu.Unlock()

@@ -15,6 +15,7 @@ type Incarnation struct {
 	Guard   Guard
 	Gateway Gateway
 	Replay  Replay
+	Store   Store
 
 	// Census is told when a topic gains or loses a member on this node. It must not block, and may be nil.
 	Census interface {

@@ -123,8 +123,9 @@ func (g *routerRig) Undelivered(*wire.Forward, wire.Code) {}
 // noReplay keeps no lists.
 type noReplay struct{}
 
-func (noReplay) Absent(func(Session) bool)               {}
-func (noReplay) LostOnTheWay(wire.NodeID, *wire.Forward) {}
+func (noReplay) Absent(func(Session) bool)                 {}
+func (noReplay) AbsentOf(wire.ClientID) []ownership.Holder { return nil }
+func (noReplay) LostOnTheWay(wire.NodeID, *wire.Forward)   {}
 
 // hookedMesh has the test choose each lane.
 type hookedMesh struct {

@@ -39,5 +39,16 @@ func (m *Map[K, V]) Rotate() {
 	m.Generation++
 }
 
+// All yields the entries. One that is in both generations comes twice, with its present value last.
+func (m *Map[K, V]) All(yield func(K, V) bool) {
+	for _, generation := range [...]map[K]V{m.old, m.young} {
+		for key, v := range generation {
+			if !yield(key, v) {
+				return
+			}
+		}
+	}
+}
+
 // Len returns the number of entries. An entry in both generations counts twice.
 func (m *Map[K, V]) Len() int { return len(m.young) + len(m.old) }

@@ -55,7 +55,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	default:
 		reader := c.Coordinator.Expect(s, lastingGroups{a.member, c, s})
 		a.replay.UseSync(reader)
-		s.AnnounceFirstStored(uint64(reader.BeforeLogin()) + 1)
+		s.AnnounceFirstStored(uint64(reader.FirstAfterLogin()))
 	}
 	if len(f.Groups) > 0 {
 		l.Gather() // until the registration

@@ -38,6 +38,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		c.Coordinator.SyncUnread(s, lastingGroups{a.member, c, s})
 		return
 	case unread && f.Kind == wire.ToGroup && !a.member.Lasting(groupOf(s, f.To)): // only members have a read mark
+		s.MarkVisitedRead(f.To, f.Seq)
 		s.Ended(f.ID, wire.Outcome{Code: wire.OK})
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/routing"
+	"imroute/node/internal/routing/ownership"
 	"imroute/raftfsm"
 )
 
@@ -45,8 +46,7 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	sv, id, now := c.sv, c.member.Client(), clock.Now()
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
-	delete(sv.connected, l)
-	sv.memory.setConnected(len(sv.connected))
+	sv.disconnectLocked(l)
 	if !c.mayReturn(code) {
 		l.free()
 		return false
@@ -69,6 +69,20 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	return true
 }
 
+// Discard takes the place of Close if the session's id does not move.
+func (l *List) Discard() {
+	sv := l.client.sv
+	sv.mu.Lock()
+	defer sv.mu.Unlock()
+	sv.disconnectLocked(l)
+	l.free()
+}
+
+func (sv *Service) disconnectLocked(l *List) {
+	delete(sv.connected, l)
+	sv.memory.setConnected(len(sv.connected))
+}
+
 // mayReturn reports whether a session that ends with this code can have a successor. A program's id has a list only if
 // it moves.
 func (c *Client) mayReturn(code wire.Code) bool {
@@ -87,7 +101,7 @@ func (c *Client) Closed() {
 		return
 	}
 	c.member.End()
-	c.endSync()
+	c.endStored()
 	c.endFormerList()
 }
 
@@ -106,6 +120,16 @@ func (sv *Service) Absent(yield func(routing.Session) bool) {
 			return
 		}
 	}
+}
+
+// AbsentOf returns those of them that have had an id.
+func (sv *Service) AbsentOf(id wire.ClientID) (sessions []ownership.Holder) {
+	sv.mu.Lock()
+	defer sv.mu.Unlock()
+	for _, l := range sv.absent[id] {
+		sessions = append(sessions, l.client.session)
+	}
+	return sessions
 }
 
 func (sv *Service) absentLists() []*List {
@@ -145,22 +169,26 @@ func (sv *Service) Awaited() (n int) {
 // ClientsReturn reports whether a client with resume has fetched its list a moment ago, so that others may follow.
 func (sv *Service) ClientsReturn() bool { return clock.Now() < time.Duration(sv.crowdUntil.Load()) }
 
-// find returns the list that a returning client asks for, or nil. The list is then kept for the time of that return.
+// find returns the lists that a returning client asks for, the oldest first, and keeps them for the time of that return.
+// A ticket names one list. A client without resume has several if it had to move again during a return.
 //
 // A list that was fetched counts in no sender's result, and relies on the next session for that. So it is void once that
 // session's node has ended: it may have messages whose senders were told that nobody was there.
-func (sv *Service) find(k listKey) *List {
+func (sv *Service) find(k listKey) (found []*List) {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
-	for _, l := range slices.Backward(sv.absent[k.Client]) {
+	for _, l := range sv.absent[k.Client] {
+		if k.Epoch != 0 && l.absence.epoch >= k.Epoch { // the request is late, and this list is for a later session
+			continue
+		}
 		if a := l.absence; l.matches(k) && (a.awaitedUntil != 0 || sv.lives(a.fetcher)) {
 			a.awaitedUntil = clock.Now() + l.client.holdTime()
 			a.keptUntil = max(a.keptUntil, a.awaitedUntil)
 			l.settled.Store(false)
-			return l
+			found = append(found, l)
 		}
 	}
-	return nil
+	return found
 }
 
 // fetched notes that the next session of a client with resume has the list. The list stays, because that session's
@@ -183,7 +211,7 @@ func (sv *Service) end(l *List) {
 	sv.mu.Unlock()
 	l.free()
 	l.client.member.End()
-	l.client.endSync()
+	l.client.endStored()
 }
 
 func (sv *Service) endIf(matches func(wire.ClientID) bool) {

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
 )
@@ -16,10 +15,10 @@ const (
 	numberBytes = 4
 )
 
-// List has the numbers of a session's messages to many, live and stored. With resume, it has those since the last ticket,
-// in the order in which the session writes them, so the client's counts are indexes. Otherwise it has those that the
-// session could not write. With sync, it has all changes of the groups that sync does not cover, which the client's
-// position sorts out.
+// List has the numbers of a session's live messages to many, and of its stored messages. With resume, it has those since
+// the last ticket, in the order in which the session writes them, so the client's counts are indexes. Otherwise it has
+// those that the session could not write. With sync, its stored changes are all those of the groups that sync does not
+// cover, which the client's position sorts out.
 //
 // Nearly every session has a List, so the parts that an idle one does not need are allocated later.
 type List struct {
@@ -39,14 +38,15 @@ type List struct {
 	head    int
 	count   int
 	stored  *storedState // see storedLocked
+
+	// Both are nil unless the id is handed over.
+	position  Position
+	unwritten map[uint64]uint64 // the first such message of each sender
 }
 
 // Add appends a message. A full list drops its oldest one.
 func (l *List) Add(c *ownership.Multicast) {
 	f := c.Content()
-	if f.At != 0 && f.Kind != wire.ToGroup {
-		return
-	}
 	number := l.client.sv.memory.number(l.ring, c)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,6 +78,9 @@ func (l *List) Queued(c *ownership.Multicast) (counted bool) {
 
 // Unwritten follows when the session has failed to write a message that it had queued.
 func (l *List) Unwritten(c *ownership.Multicast) {
+	if l.client.handsOver {
+		l.noteUnwritten(IDOf(c))
+	}
 	if !l.client.Resumes() {
 		l.Add(c)
 	} else if number := c.Number.Load(); isStored(uint32(number)) {
@@ -132,7 +135,7 @@ func (l *List) limitLocked() int {
 func (l *List) dropOldestLocked(n int) {
 	for i := range n {
 		if number := *l.atLocked(i); isStored(number) {
-			l.stored.dropped, l.stored.droppedAt = storedPlace{number, l.stored.dropped.nth + 1, l.dropped}, 0
+			l.stored.dropped, l.stored.droppedAt = l.stored.dropped.next(number, l.dropped), 0
 		} else {
 			l.dropped++
 		}
@@ -182,13 +185,16 @@ func (l *List) trim(now time.Duration) {
 func (l *List) after(k listKey) (numbers []uint32, complete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if k.NextAt != 0 {
+		k.NextAt = max(k.NextAt, l.position[StoredSender]+1)
+	}
 	live, place := l.dropped, l.storedLocked().dropped
 	complete = k.Received >= live && !l.lacksDroppedLocked(k)
 	for i := range l.count {
 		number := *l.atLocked(i)
 		if isStored(number) {
-			switch place = (storedPlace{number, place.nth + 1, live}); {
-			case !l.lacksLocked(k, place):
+			switch place = place.next(number, live); {
+			case !l.mayLackLocked(k, place):
 			case k.Stored == needsMessages && k.NextStored == 0 && l.stored.queued >= place.nth+maxRepeats: // the client may have it, and not know
 				complete = false
 			default:

@@ -42,10 +42,10 @@ type usage struct{ messageBytes, listBytes, pinnedBytes int }
 
 func (u *usage) total() int { return u.messageBytes + u.listBytes + u.pinnedBytes }
 
-// ring has the messages of a tenant, the oldest first. Their numbers rise in steps of two, and may wrap around. That of
-// a stored message is odd, so that a list knows its stored messages even after their eviction.
+// ring has the messages of a tenant, the oldest first. Their numbers rise in steps of numberStep, and may wrap
+// around. The low bits of a number tell the kind of its message, so that a list knows that even after the eviction.
 type ring struct {
-	first     uint32        // the even number of entries[0]
+	first     uint32        // the number of entries[0], without its low bits
 	evicted   time.Duration // when the last evicted message was added
 	evictedAt uint64        // the highest position of an evicted change
 	entries   []entry
@@ -54,7 +54,14 @@ type ring struct {
 	usage
 }
 
-func isStored(number uint32) bool { return number%2 == 1 }
+const (
+	storedBit  = 1
+	directBit  = 2 // a stored message to a user; live ones to a user are in no list, because their senders repeat them
+	numberStep = 4
+)
+
+func isStored(number uint32) bool { return number&storedBit != 0 }
+func isDirect(number uint32) bool { return number&directBit != 0 }
 
 // entry has its message either as frame or as pinned. Both are nil once the message is withdrawn.
 type entry struct {
@@ -93,7 +100,7 @@ func (e *entry) size() int {
 
 // atLocked returns nil if the message has been evicted.
 func (r *ring) atLocked(number uint32) *entry {
-	if i := (number - r.first) / 2; i < uint32(len(r.entries)) {
+	if i := (number - r.first) / numberStep; i < uint32(len(r.entries)) {
 		return &r.entries[i]
 	}
 	return nil
@@ -131,9 +138,12 @@ func (m *memory) add(r *ring, f *wire.Frame, deadline time.Time) uint32 {
 			return number
 		}
 	}
-	number := r.first + 2*uint32(len(r.entries))
+	number := r.first + numberStep*uint32(len(r.entries))
 	if f.At != 0 {
-		number++
+		number |= storedBit
+	}
+	if f.At != 0 && f.Kind != wire.ToGroup {
+		number |= directBit
 	}
 	if r.numbers == nil {
 		r.numbers = map[uint64]uint32{}
@@ -178,7 +188,7 @@ func (m *memory) dropOldestLocked(r *ring) {
 	if r.atLocked(r.numbers[e.hash]) == e {
 		delete(r.numbers, e.hash)
 	}
-	r.first, r.evicted, r.evictedAt = r.first+2, e.added, max(r.evictedAt, e.at)
+	r.first, r.evicted, r.evictedAt = r.first+numberStep, e.added, max(r.evictedAt, e.at)
 	*e = entry{}
 	if r.entries = r.entries[1:]; len(r.entries) == 0 {
 		r.entries, r.numbers = nil, nil
@@ -219,7 +229,7 @@ func (m *memory) firstSince(r *ring, since time.Duration) (number uint32, known 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := sort.Search(len(r.entries), func(i int) bool { return r.entries[i].added >= since })
-	return r.first + 2*uint32(i), r.evicted < since
+	return r.first + numberStep*uint32(i), r.evicted < since
 }
 
 // expire drops the messages that are too old.

@@ -25,6 +25,7 @@ type replayed struct {
 	messages []*ownership.Multicast
 	gap      bool              // others may be missing
 	heard    map[string]uint64 // see Sync.Heard
+	position Position          // of the former holders
 
 	memory *memory
 	ring   *ring

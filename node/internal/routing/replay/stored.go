@@ -12,7 +12,7 @@ import (
 
 // This file has what is special about stored messages: see DESIGN.md.
 
-// storedNeed says what a returning session needs of its groups' stored messages.
+// storedNeed says what a returning session needs of the stored messages in its list.
 type storedNeed uint8
 
 const (
@@ -33,7 +33,7 @@ const (
 
 // storedState is guarded by List.mu.
 type storedState struct {
-	dropped   storedPlace   // the last one before those in List.numbers; nth is 0 if there is none
+	dropped   storedPlace   // the last one before those in List.numbers; zero if there is none
 	droppedAt uint64        // an upper bound for its position; 0: see droppedAtLocked
 	readUntil time.Duration // a client that does not count is taken to have what was queued before; 0 without resume
 	unread    uint32        // the ring's first number since readUntil, which outlasts the times of evicted messages
@@ -46,9 +46,19 @@ type storedState struct {
 // storedPlace is where a stored message stands in a list.
 type storedPlace struct {
 	number     uint32
-	nth        uint32 // among the stored messages, from 1
+	nth        uint32 // how many stored messages to groups there are up to here; clients count only those
 	liveBefore uint64
 }
+
+// next returns the place of the stored message that follows p.
+func (p storedPlace) next(number uint32, liveBefore uint64) storedPlace {
+	if !isDirect(number) {
+		p.nth++
+	}
+	return storedPlace{number, p.nth, liveBefore}
+}
+
+func (p storedPlace) exists() bool { return isStored(p.number) }
 
 // storedLocked returns the state of the stored messages, which it allocates on first use.
 func (l *List) storedLocked() *storedState {
@@ -65,7 +75,7 @@ func (c *Client) storedNeed() storedNeed {
 	switch syncs := c.syncing() != nil; {
 	case syncs && (c.visitedAtSync.Load() || c.visitsGroups()):
 		return needsChanges
-	case !syncs && len(groupsOf(c.member)) > 0:
+	case !syncs:
 		return needsMessages
 	}
 	return 0
@@ -73,6 +83,7 @@ func (c *Client) storedNeed() storedNeed {
 
 // askForStored adds what the session needs to a key, once its node gets all further stored messages or has had its time.
 func (c *Client) askForStored(ctx context.Context, k *listKey) {
+	k.HidesSender = c.session.HidesSender()
 	if k.Stored = c.storedNeed(); k.Stored != 0 {
 		c.sv.cfg.Store.AwaitFirstConnection(ctx)
 	}
@@ -107,7 +118,7 @@ func (l *List) Heard(ago time.Duration) {
 	if l.client.Resumes() {
 		l.stored.queued = l.stored.dropped.nth
 		for i := range l.count {
-			if isStored(*l.atLocked(i)) {
+			if number := *l.atLocked(i); isStored(number) && !isDirect(number) {
 				l.stored.queued++
 			}
 		}
@@ -131,7 +142,7 @@ func (l *List) storedNow() storedState {
 
 // droppedAtLocked returns an upper bound for the positions of the stored changes that the list has dropped, or 0.
 func (l *List) droppedAtLocked() uint64 {
-	if l.stored.dropped.nth == 0 {
+	if !l.stored.dropped.exists() {
 		return 0
 	}
 	return cmp.Or(l.stored.droppedAt, min(l.client.sv.memory.positionOf(l.ring, l.stored.dropped.number), l.stored.last))
@@ -142,17 +153,26 @@ func (l *List) lacksDroppedLocked(k listKey) bool {
 	if k.NextAt != 0 {
 		return l.droppedAtLocked() >= k.NextAt
 	}
-	return l.stored.dropped.nth != 0 && l.lacksLocked(k, l.stored.dropped)
+	return l.stored.dropped.exists() && l.lacksLocked(k, l.stored.dropped)
 }
 
-// lacksLocked reports whether a returning client needs a stored message.
+// mayLackLocked reports whether a replay includes a stored message that the list has. Clients do not count direct ones,
+// so they get all that follow the last message that they have counted, and drop the repeats by their positions.
+func (l *List) mayLackLocked(k listKey, p storedPlace) bool {
+	if isDirect(p.number) && k.Stored == needsMessages && k.NextStored > 0 {
+		return p.liveBefore >= k.Received && p.nth+1 >= k.NextStored
+	}
+	return l.lacksLocked(k, p)
+}
+
+// lacksLocked reports whether a returning client needs a stored message. Where its counts do not tell, readUntil decides.
 func (l *List) lacksLocked(k listKey, p storedPlace) bool {
 	switch {
 	case k.NextAt != 0:
-		return min(l.client.sv.memory.positionOf(l.ring, p.number), l.stored.last) >= k.NextAt
+		return !isDirect(p.number) && min(l.client.sv.memory.positionOf(l.ring, p.number), l.stored.last) >= k.NextAt
 	case k.Stored != needsMessages, p.liveBefore < k.Received:
 		return false
-	case k.NextStored > 0:
+	case k.NextStored > 0 && !(isDirect(p.number) && p.nth+1 == k.NextStored):
 		return p.nth >= k.NextStored
 	case l.since >= l.stored.readUntil:
 		return true
@@ -190,7 +210,7 @@ func (sv *Service) reaches(ctx context.Context, position uint64, wait time.Durat
 }
 
 // awaitOwnCopies lets this node dispatch the stored messages of a reply, up to a position. The sessions then hold back
-// all that precedes those, such as direct messages, which an SDK would drop after them. If that takes too long, the
+// all that precedes those, such as messages to a new group, which an SDK would drop after them. If that takes too long, the
 // answers lose their stored messages instead.
 func (sv *Service) awaitOwnCopies(ctx context.Context, what step, position uint64, answers []answer) {
 	wait := salvageTime

@@ -18,8 +18,9 @@ type Sync interface {
 	// revisions from that one on.
 	Heard() map[string]uint64
 	// Merge follows the end of the hold, and takes the stored changes of the replay and Heard of the former session.
-	// It adds what waits to the session's list. The channel is closed once Sync keeps none of the changes.
-	Merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{}
+	// A former holder has had the changes of such groups up to given. Merge adds what waits to the session's list.
+	// The channel is closed once Sync keeps none of the changes.
+	Merge(missed []*ownership.Multicast, heard map[string]uint64, given uint64) <-chan struct{}
 	// DropMissed drops what is left of these changes, and reports a gap.
 	DropMissed()
 	// End follows when the session has ended, and has no list that collects.
@@ -54,15 +55,19 @@ func (c *Client) visitsGroups() bool {
 }
 
 // merge is Sync.Merge. It returns nil if the session does not use sync.
-func (c *Client) merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{} {
+func (c *Client) merge(missed []*ownership.Multicast, heard map[string]uint64, given uint64) <-chan struct{} {
 	defer c.returning.Store(false)
 	if s := c.syncing(); s != nil {
-		return s.Merge(missed, heard)
+		return s.Merge(missed, heard, given)
 	}
 	return nil
 }
 
-func (c *Client) endSync() {
+// endStored follows when the session has ended, and has no list that collects. It may be repeated.
+func (c *Client) endStored() {
+	if !c.inboxClosed.Swap(true) {
+		c.sv.cfg.Store.CloseInbox(c.member.Client())
+	}
 	if s := c.syncing(); s != nil {
 		s.End()
 	}

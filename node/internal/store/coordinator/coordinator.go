@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/guard"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/hooks/sender"
@@ -77,6 +78,7 @@ type Coordinator struct {
 	feeder        atomic.Pointer[feeder] // nil: this node posts no changes
 	position      atomic.Uint64          // the last change that the sessions here have got
 	flushed       atomic.Uint64          // likewise, once it has left gathered
+	lastConnected atomic.Int64           // to the writer, or the time of Start; see storeIsAway
 	replied       atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
 
 	// See AwaitFirstConnection.
@@ -85,6 +87,7 @@ type Coordinator struct {
 	firstWaitEnds time.Duration
 
 	admission admission
+	starts    startSearch
 
 	nextSender uint64 // owned by keepWriting, see retireSenders
 
@@ -132,6 +135,7 @@ func (k *Coordinator) Start() {
 	}
 	k.begin.Do(func() {
 		all := k.started()
+		k.lastConnected.Store(int64(clock.Now()))
 		k.group.Go(k.runDriver)
 		k.group.Go(k.followElections)
 		k.group.Go(k.keepWriting)

@@ -65,11 +65,11 @@ type Reader struct {
 	s      Session
 	sender uint64 // see senderOf
 	groups Groups
-	busy   atomic.Bool       // a sync, list or fetch is in progress
-	turn   chan struct{}     // held by the goroutine that catches up; capacity 1
-	began  writerconn.Moment // the login, or the session's first read
-	synced atomic.Bool       // the client used sync, and not only fetch
-	joined atomic.Bool       // see AwaitsGroups
+	busy   atomic.Bool   // a sync, list or fetch is in progress
+	turn   chan struct{} // held by the goroutine that catches up; capacity 1
+	began  beginning     // the login, or the session's first read
+	synced atomic.Bool   // the client used sync, and not only fetch
+	joined atomic.Bool   // see AwaitsGroups
 
 	fetched  atomic.Bool   // the client has asked for a page or a list, which have messages too
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
@@ -85,6 +85,7 @@ type Reader struct {
 	whole         store.At // see store.SyncQuery
 	resets        resets
 	marks         *readMarks // at which the sync began, until the reader has caught up; nil: it began at a position
+	seeksStart    bool       // see seekStart
 	fresh         bool       // the device had nothing when it sent sync
 	visitedAtSync bool       // the session was in a group that it did not follow when the sync came
 
@@ -128,7 +129,7 @@ func (k *Coordinator) ReaderOf(s Session, groups Groups) *Reader {
 			return r
 		}
 	}
-	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.writerConn.Now()}
+	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.beginning()}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
 	k.writerConn.Want(writerconn.ChangesOf(user))
 	return r
@@ -152,17 +153,12 @@ func (k *Coordinator) expect(s Session, groups Groups, awaitsReplay bool) *Reade
 	return r
 }
 
-// BeforeLogin returns a position before every change that was stored after the login.
-func (r *Reader) BeforeLogin() store.At { return r.began.Position() }
-
 // AwaitsGroups reports whether the session has yet to follow its user's groups, because its first sync has not read them.
 func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 
 // Closed records the end of a session. It must follow Opened. The Reader of a session that uses sync stays until its End.
 func (k *Coordinator) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
-	k.writerConn.Unwant(writerconn.InboxOf(user))
-	k.devices.count(s.Client(), -1)
 	for _, r := range k.readersOf(user) {
 		if r.s != s {
 			continue
@@ -369,8 +365,9 @@ func (r *Reader) sync(f *wire.Frame) {
 
 // begin puts the reader at the position of a sync. The caller has the turn.
 func (r *Reader) begin(f *wire.Frame) {
-	if f.FromNow != 0 && f.At == 0 {
-		f.At = uint64(r.k.positionAt(r.began))
+	fromNow := f.FromNow != 0 && f.At == 0
+	if r.seeksStart = fromNow && r.began.lacksPosition; fromNow && !r.seeksStart {
+		f.At = uint64(r.k.positionAt(r.began.Moment))
 	}
 	r.mu.Lock()
 	r.at, r.behind, r.later, r.size, r.missed = store.At(f.At), true, nil, 0, true
@@ -428,6 +425,9 @@ var errEnded = errors.New("the session has ended")
 
 // catchUp passes on what is missing, until nothing is.
 func (r *Reader) catchUp(limit int) error {
+	if err := r.seekStart(); err != nil {
+		return r.recordFailure(err)
+	}
 	for first := true; ; first = false {
 		r.mu.Lock()
 		missed, since := r.missed, r.at

@@ -284,9 +284,21 @@ func (k *Coordinator) dispatch(c *live) {
 			continue
 		}
 		// Clients that do not use sync.
-		k.give(l.Current(id), c)
+		k.giveToID(l, id, c)
 		for _, device := range k.devices.of(id) {
-			k.give(l.Current(wire.ClientID{Tenant: c.Tenant, ID: device}), c)
+			k.giveToID(l, wire.ClientID{Tenant: c.Tenant, ID: device}, c)
+		}
+	}
+}
+
+// giveToID gives a direct message to the open session of an id, and then to its ended ones that have a replay list. In
+// this order, one that ends meanwhile is not left out.
+func (k *Coordinator) giveToID(l *routing.Incarnation, id wire.ClientID, c *live) {
+	open := l.Current(id)
+	k.give(open, c)
+	for _, s := range l.Replay.AbsentOf(id) {
+		if s != open {
+			k.give(s, c)
 		}
 	}
 }

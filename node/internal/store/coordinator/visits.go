@@ -64,6 +64,7 @@ func (l *live) asVisit() *visit {
 // visits is guarded by Reader.mu.
 type visits struct {
 	had    store.At // the position in the client's sync
+	given  store.At // a former holder of the id has handled the messages up to here
 	passed store.At // a change up to here can no longer be queued
 	before store.At // the session visited no group while the store was here, so it needs no earlier change
 
@@ -181,7 +182,7 @@ func (r *Reader) chooseLocked(c *visit) *ownership.Multicast {
 	}
 	r.updateVisibilityLocked(&c.Change)
 	switch {
-	case c.At <= r.visits.had || !r.getsLocked(&c.Change):
+	case c.At <= max(r.visits.had, r.visits.given) || !r.getsLocked(&c.Change):
 		return nil
 	case r.takesAsMessage(&c.Change):
 		return c.message
@@ -202,7 +203,7 @@ func (r *Reader) passVisitsLocked(upTo store.At) wire.Code {
 	v := &r.visits
 	r.endReplayWaitLocked()
 	for len(v.waiting) > 0 && positionOf(v.waiting[0]) <= upTo {
-		if c := v.waiting[0]; positionOf(c) > v.had {
+		if c := v.waiting[0]; positionOf(c) > max(v.had, v.given) {
 			if code := r.queueVisit(c, nil); code != wire.None {
 				return code
 			}
@@ -306,14 +307,15 @@ func (r *Reader) endReplayWaitLocked() {
 }
 
 // Merge implements replay.Sync, as do the following methods.
-func (r *Reader) Merge(missed []*ownership.Multicast, heard map[string]uint64) <-chan struct{} {
+func (r *Reader) Merge(missed []*ownership.Multicast, heard map[string]uint64, given uint64) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v, emptied := &r.visits, make(chan struct{})
 	r.visibility.inherit(heard)
+	v.given = store.At(given)
 	for _, c := range missed {
 		switch at := positionOf(c); {
-		case at <= v.had:
+		case at <= max(v.had, v.given):
 		case at <= v.passed:
 			r.s.ReportLoss()
 		default:
@@ -363,5 +365,5 @@ func (r *Reader) Heard() map[string]uint64 {
 func (r *Reader) forgetPosition() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.visits.had, r.visits.passed, r.visits.before = 0, 0, 0
+	r.visits.had, r.visits.given, r.visits.passed, r.visits.before = 0, 0, 0, 0
 }

@@ -46,11 +46,20 @@ func (k *Coordinator) callHistory(ctx context.Context, to wire.NodeID, query, re
 }
 
 // Opened makes the writer send this node the messages for a session. Call it before the session
-// is registered, and Closed after its end.
+// is registered, and Closed and CloseInbox after its end.
 func (k *Coordinator) Opened(s Session) {
 	k.devices.count(s.Client(), 1)
 	k.writerConn.Want(writerconn.InboxOf(s.Client()))
 }
+
+// CloseInbox undoes Opened, once the session has no replay list that collects direct messages.
+func (k *Coordinator) CloseInbox(id wire.ClientID) {
+	k.writerConn.Unwant(writerconn.InboxOf(id))
+	k.devices.count(id, -1)
+}
+
+// Exists reports whether the cluster stores messages.
+func (k *Coordinator) Exists() bool { return k.driver.Exists() }
 
 // Occupied records that a topic has got its first member on this node, or has lost its last one. It
 // does not block.
@@ -103,14 +112,11 @@ func (k *Coordinator) AwaitChanges(ctx context.Context, position uint64) error {
 		return nil
 	}
 	if position == 0 {
-		err := k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) {
-			found := k.prover.prove(ctx)
-			position = uint64(found.last)
-			return k.driver.Mismatch() != nil, found.err
-		})
+		last, err := k.lastChange(ctx)
 		if err != nil {
 			return err
 		}
+		position = uint64(last)
 	}
 	if k.flushed.Load() < position {
 		k.writerConn.AskForPosition()
@@ -121,6 +127,16 @@ func (k *Coordinator) AwaitChanges(ctx context.Context, position uint64) error {
 		}
 	}
 	return nil
+}
+
+// lastChange returns the last change that any node answered before the call, or a later one.
+func (k *Coordinator) lastChange(ctx context.Context) (last store.At, err error) {
+	err = k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) {
+		found := k.prover.prove(ctx)
+		last = found.last
+		return k.driver.Mismatch() != nil, found.err
+	})
+	return last, err
 }
 
 // receiver implements writerconn.Receiver.
@@ -143,6 +159,9 @@ func (r *receiver) Begin(at store.At) {
 func (r *receiver) Flush() {
 	r.k.gathered.flush()
 	r.k.flushed.Store(r.k.position.Load())
+	if r.k.writerConn.Writer() != 0 {
+		r.k.lastConnected.Store(int64(clock.Now()))
+	}
 }
 
 func (r *receiver) Dispatch(c *store.Change) {

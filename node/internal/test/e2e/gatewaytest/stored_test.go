@@ -324,7 +324,6 @@ func TestSyncOfGroupsAndDevices(t *testing.T) {
 		s.ask("car/radio", "7")
 		toGroup("visited", "8")
 		log.await(8)
-		time.Sleep(time.Second) // until every node has "8", which has no read mark and could reach both holders
 		s.hold(s.nodes[1], "car/radio", handler)
 		toGroup("visited", "9")
 		toGroup("fleet", "10")

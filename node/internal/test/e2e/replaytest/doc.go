@@ -1,2 +1,2 @@
-// Package replaytest covers messages to many while their recipients are between two sessions.
+// Package replaytest covers stored messages and live ones to many while their recipients are between two sessions.
 package replaytest
