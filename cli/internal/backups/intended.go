@@ -24,6 +24,10 @@ var mountFolders = []string{"/mnt", "/media", "/Volumes", "/net", "/nfs"}
 
 // CheckIntended returns an error if backups would not end up where the operator meant. It may wait for a disk.
 func (f Folder) CheckIntended() error {
+	existing, dir := resolve(kit.Absolute(f.Dir))
+	if data := dataFolderAround(existing); data != "" {
+		return insideData(f.Dir, data)
+	}
 	if runtime.GOOS == "windows" { // it has shares and drives in such names, and mounts none on folders
 		return nil
 	}
@@ -31,7 +35,6 @@ func (f Folder) CheckIntended() error {
 		return fmt.Errorf("%s would be the folder %s on this machine. Mount the share and name its mount point, "+
 			"or give s3://BUCKET/PREFIX. If you mean a local folder, begin its name with ./", f.Dir, kit.Absolute(f.Dir))
 	}
-	existing, dir := resolve(kit.Absolute(f.Dir))
 	points := slices.Concat(configuredMounts(), mountFolders)
 	for i, point := range points {
 		_, points[i] = resolve(point)
@@ -41,6 +44,32 @@ func (f Folder) CheckIntended() error {
 			"Mount the share, or name a folder outside %s", f.Dir, point)
 	}
 	return f.checkSameMount(existing, dir)
+}
+
+// dataFolderAround returns the data folder of a node that an absolute path is in, or "".
+func dataFolderAround(path string) string {
+	for ; ; path = filepath.Dir(path) {
+		isNode, _ := datadir.Exists(path) // a folder that cannot be read is not this user's
+		if log, err := os.Stat(filepath.Join(path, "raft")); isNode && err == nil && log.IsDir() {
+			return path
+		}
+		if path == filepath.Dir(path) {
+			return ""
+		}
+	}
+}
+
+// checkOutside compares only the names, so it waits for no disk, and works before the data folder exists.
+func (f Folder) checkOutside() error {
+	if below, err := filepath.Rel(kit.Absolute(f.Data), kit.Absolute(f.Dir)); f.Data != "" && err == nil && filepath.IsLocal(below) {
+		return insideData(f.Dir, f.Data)
+	}
+	return nil
+}
+
+func insideData(dir, data string) error {
+	return fmt.Errorf("%s is inside the data folder %s, so the backups would be lost with it. Name a place outside that folder",
+		kit.Absolute(dir), kit.Absolute(data))
 }
 
 // resolve follows the links in an absolute path. It returns the longest part that exists, and the whole path.

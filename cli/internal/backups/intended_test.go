@@ -24,6 +24,19 @@ func TestFolderThatNamesAnotherMachine(t *testing.T) {
 	}
 }
 
+func TestFolderInsideADataFolder(t *testing.T) {
+	root := t.TempDir()
+	data := filepath.Join(root, "data")
+	for place, want := range map[string]string{data: "inside the data folder", data + "/a/b": "inside the data folder", data + "-backups": ""} {
+		_, err := Open(place, Options{Data: data})
+		expect(t, err, want)
+	}
+	expect(t, os.MkdirAll(filepath.Join(data, "raft"), 0o700), "")
+	expect(t, os.WriteFile(filepath.Join(data, "node.json"), nil, 0o600), "")
+	expect(t, os.Symlink(data, filepath.Join(root, "link")), "")
+	expect(t, Folder{Dir: filepath.Join(root, "link", "backups")}.CheckIntended(), "inside the data folder")
+}
+
 func TestShareThatWasMountedBefore(t *testing.T) {
 	root, _ := resolve(t.TempDir())
 	a := &Archive{Place: Folder{Dir: filepath.Join(root, "share", "chat"), Data: t.TempDir()}}

@@ -49,7 +49,11 @@ func Open(place string, o Options) (Place, error) {
 	case urlLike.MatchString(place), place == "-", place == "":
 		return nil, errors.New("want a folder or s3://BUCKET/PREFIX") // a URL may have a password
 	}
-	return Folder{Dir: place, Data: o.Data}, nil
+	folder := Folder{Dir: place, Data: o.Data}
+	if err := folder.checkOutside(); err != nil {
+		return nil, err
+	}
+	return folder, nil
 }
 
 // Entry is an automatic backup.
