@@ -52,6 +52,9 @@ type meta struct {
 	FoundedAt uint32 `cbor:"8,keyasint,omitempty"`
 	// Automatic lists those ids in Table.removed that no operator has removed, oldest first. Views share the slice.
 	Automatic []wire.NodeID `cbor:"9,keyasint,omitempty"`
+
+	Versions Versions `cbor:"220,keyasint,omitempty"` // views share the slice
+	Offer    Offer    `cbor:"221,keyasint,omitzero"`  // the latest; see standingOffer
 }
 
 // member is a node with what only the table needs.
@@ -125,10 +128,18 @@ func (t *Table) execute(l locks, index, term uint64, c *Command) (Result, []Even
 	}
 	l.lockAll()
 	defer l.unlockAll()
-	if c.Stamp.Number != 0 {
-		return t.changeOnce(index, term, c)
+	if c.isDurable() && c.Kind != KindRecover && t.standingOffer().ID != 0 {
+		return refuse(wire.Unavailable, "this cluster is giving way to another one with its name and secret: try again"), nil
 	}
-	return t.change(index, term, c)
+	change, level := t.change, t.FeatureLevel
+	if c.Stamp.Number != 0 {
+		change = t.changeOnce
+	}
+	r, events := change(index, term, c)
+	if r.Code == wire.OK {
+		t.recordVersion(c, level)
+	}
+	return r, events
 }
 
 // change executes every command but KindBatch. Its cost does not depend on the number of routes.
@@ -209,6 +220,10 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.raiseLevel(c)
 	case KindRecover:
 		return t.recover(c)
+	case KindOffer, KindGiveWay:
+		return t.changeOffer(c), nil
+	case KindAcceptOffer:
+		return t.acceptOffer(c), nil
 	}
 	return refuse(wire.BadRequest, "unknown command kind %d", c.Kind), nil
 }
@@ -253,7 +268,7 @@ func (t *Table) recover(c *Command) (Result, []Event) {
 	if c.Generation <= t.Generation {
 		return refuse(wire.Refused, "generation is %d already", t.Generation), nil
 	}
-	t.Generation, t.Epochs = c.Generation, c.Seq
+	t.Generation, t.Epochs, t.Offer = c.Generation, c.Seq, Offer{}
 	var events []Event
 	for _, m := range byKey(t.nodes) {
 		events = append(events, t.down(m)...)

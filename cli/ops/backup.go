@@ -25,6 +25,7 @@ type backupOptions struct {
 	data      string
 	encryptTo []string
 	s3        backups.Options
+	quiet     bool // another command prints the answer
 
 	recipients []age.Recipient
 	place      backups.Place // nil: the standard output
@@ -160,7 +161,7 @@ func (o *backupOptions) write(ctx context.Context, backup io.Reader, size int64)
 	case info.LacksMessages:
 		o.Note("%s", info.Lack())
 	}
-	if o.place == nil {
+	if o.place == nil || o.quiet {
 		return nil
 	}
 	return o.Answer(map[string]any{"file": fullName(o.file), "bytes": written, "conversations": !info.LacksMessages}, func() {

@@ -80,7 +80,8 @@ On one local network, nodes find each other without addresses:
   imctl node start --discover lan --cluster NAME --secret-file FILE
 If the network is split at the founding, each part may found a cluster. --bootstrap-expect N prevents
 that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. When
-two clusters of one name and secret meet, the younger one stops serving.
+two clusters of one name and secret meet, one that has nothing to lose joins the other. If both have
+data of their own, both keep serving until you choose with "cluster give-up".
 
 With a secret, nodes connect over the network, and the admin API stays on this machine. Clients on
 other machines need --client-cert and --client-key. The default data folder is ./imroute-data.`,

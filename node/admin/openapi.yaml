@@ -624,6 +624,15 @@ components:
       required:
         - client
       type: object
+    ClusterChoice:
+      description: ClusterChoice is the result of choosing between two clusters with one name and secret.
+      properties:
+        missed:
+          description: Missed names the nodes that did not answer. Repeat the call at each of them once it runs.
+          items:
+            type: string
+          type: array
+      type: object
     ClusterHealth:
       description: The state of the cluster.
       enum:
@@ -5329,6 +5338,69 @@ paths:
         "504":
           $ref: '#/components/responses/Timeout'
       summary: Restore the backup in the body into an empty cluster; with replace, into any
+      x-scope: admin
+  /v1/cluster/give-up:
+    delete:
+      operationId: resumeCluster
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ClusterChoice'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Have a cluster serve again that release 0.9.0 has stopped in favour of another one
+      x-scope: admin
+    post:
+      operationId: giveUpCluster
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ClusterChoice'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Have all nodes set their data aside and join another cluster with the same name and secret
       x-scope: admin
   /v1/cluster/protections/{protection}:
     delete:

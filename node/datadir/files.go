@@ -104,6 +104,14 @@ func (d *Dir) readBoot() (wire.Boot, error) {
 // the original.
 func (d *Dir) SameLock() bool { return d.sameLock.Load() }
 
+// LockID identifies the lock that this process holds. Any other process with the same id has ended, and a copy of the
+// folder has another id. It is empty on other systems than Linux.
+func (d *Dir) LockID() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return lockID(d.lock)
+}
+
 // Upgraded reports whether the folder last ran with release 0.5.0 or an earlier one. Only on Linux can it tell.
 func (d *Dir) Upgraded() bool { return d.upgraded }
 

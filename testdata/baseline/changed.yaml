@@ -4,6 +4,11 @@ commands.txt:
   imctl cluster upgrade --groups VALUE: "`--groups` of `imctl cluster upgrade`"
 config.txt:
   hook-401: "`--hook-401` is removed"
+fields.txt:
+  node/internal/cluster/discover Summary cbor 1 Founded: "Announcements no longer have the fields"
+  node/internal/cluster/discover Summary cbor 160 Age: "Announcements no longer have the fields"
+  node/internal/cluster/discover Summary cbor 161 Serving: "Announcements no longer have the fields"
+  node/internal/cluster/discover Summary cbor 5 Empty: "Announcements no longer have the fields"
 go.txt:
   "./node/admin: (*Client).Upgrade: removed": "`admin.Client.Upgrade`"
   "./node/admin: GroupsOpen: removed": "`admin.Client.Upgrade`"

@@ -19,6 +19,7 @@ import (
 	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/cluster/discover"
+	"imroute/node/internal/routing/ownership"
 	"imroute/raftfsm"
 )
 
@@ -147,8 +148,12 @@ type lan struct {
 	given func() *discover.Key
 	file  secretFile
 
-	founded atomic.Int64     // of the cluster, in Unix seconds; 0: unknown, or before Announce
-	now     func() time.Time // the cluster's time; set by Attach
+	// Set by Attach.
+	storeVersions func() raftfsm.Versions
+	lease         *ownership.Lease
+
+	// The ids of the offer that this node has made, and of the one that it has accepted last; 0: none. See give_way.go.
+	offer, accepted atomic.Uint64
 }
 
 // listen opens the agent, which hears other nodes and announces this one.
@@ -272,9 +277,6 @@ func (s *Self) joinDiscovered(ctx context.Context, members []discover.Announceme
 				s.cfg.Discover.Cluster, m.Name, is, start)
 		}
 		addrs = append(addrs, m.Mesh)
-	}
-	if err := s.keepFounded(earliest(discover.Summary{}, members[0].Cluster, members).Founded); err != nil {
-		return err
 	}
 	err := s.joinAt(ctx, addrs, token)
 	if errors.Is(err, identity.ErrWrongCluster) {
@@ -400,9 +402,6 @@ func (s *Self) Announce(addr string) error {
 			return nil
 		}
 	}
-	if err := s.loadFounded(); err != nil {
-		return err
-	}
 	s.lan.addr = addr
 	s.announce()
 	return nil
@@ -422,15 +421,6 @@ func (s *Self) GuestKey() []byte {
 	}
 	key, _ := s.cfg.Discover.key() // nil without name and secret
 	return key.Guests()
-}
-
-// Foreign lists the members of other clusters that announce themselves under the same name and
-// secret.
-func (s *Self) Foreign() []discover.Announcement {
-	if s.lan.agent == nil {
-		return nil
-	}
-	return s.lan.agent.Foreign()
 }
 
 // RejectedAnnouncements counts announcements that were not accepted, by reason.

@@ -16,6 +16,7 @@ import (
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
+	"imroute/node/internal/cluster/discover"
 	"imroute/node/internal/routing/ownership"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
@@ -69,7 +70,8 @@ type Self struct {
 	secrets  atomic.Pointer[Secrets]
 	cas      atomic.Pointer[[]*identity.CA] // whose keys this node holds; nil on a node that is no voter
 
-	superseded atomic.Pointer[supersession] // nil while this node may serve
+	superseded atomic.Pointer[supersession]            // nil while this node may serve
+	probed     atomic.Pointer[[]discover.Announcement] // see probeForCopies
 }
 
 // Enter makes a data folder a member's: it founds a cluster, joins one, or loads what an earlier
@@ -294,9 +296,6 @@ func (s *Self) found() error {
 	key := identity.NewKey()
 	cert, err := ca.IssueNode(s.ID, key.Public(), s.cfg.CertValidity)
 	if err != nil {
-		return err
-	}
-	if err := s.keepFounded(time.Now().Unix()); err != nil {
 		return err
 	}
 	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings}

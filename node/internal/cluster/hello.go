@@ -31,7 +31,9 @@ func (m *Member) OnRejected(err error) {
 	case m.ctx.Err() != nil:
 		return // the process is ending already
 	case errors.Is(err, mesh.ErrRecovered):
-		m.stop(ErrGivenUp)
+		if !m.self.servesAnnounced() {
+			m.stop(ErrGivenUp)
+		}
 		return
 	}
 	dir := m.self.cfg.Dir

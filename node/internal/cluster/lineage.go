@@ -83,8 +83,8 @@ func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, em
 
 // checkRecovery keeps a node that was recovered from an outdated state away from its cluster, which it would stop.
 // A peer of an earlier lineage is spared if the recovery gave up none of its voters, and did not know some of
-// them. If the peer's majority works too, the recovery was a mistake, and this node stops.
-func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool) error {
+// them. If the peer's majority works too, the recovery was a mistake, and with mayStop this node stops.
+func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool, mayStop bool) error {
 	if l.givenUp == "" || theirs.Lineage == 0 || theirs.Lineage >= l.Count() {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bo
 		!slices.ContainsFunc(voters, func(id wire.NodeID) bool { return !known(id) }) {
 		return nil
 	}
-	if theirs.Quorum.Works {
+	if theirs.Quorum.Works && mayStop {
 		l.stop(errNeedlessRecovery)
 	}
 	return errors.New("this node was recovered from a state that lacks the peer's voters")

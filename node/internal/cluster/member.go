@@ -47,6 +47,9 @@ type Parts struct {
 	Restore     Restore
 	Audit       *slog.Logger // gets who joined, and who was refused
 
+	// Everywhere returns once each node has applied an entry of the table, or has lost its lease.
+	Everywhere func(ctx context.Context, index uint64) error
+
 	// AdminNames are the names for a certificate of the admin API; see ServerNames. Empty: it needs
 	// none.
 	AdminNames   []string
@@ -91,7 +94,8 @@ type Member struct {
 
 	stranger atomic.Pointer[stranger] // the latest; nil: none
 
-	stoppedServing chan struct{} // closed once this node is superseded and has no sessions
+	decided  chan struct{} // capacity 1: this node has given way, or an operator lets it serve again
+	offering sync.Mutex    // held during an offer of this node
 
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 	disk   diskProbe
@@ -112,20 +116,16 @@ func New(ctx context.Context, self *Self, stop func(why error)) *Member {
 		restart:   make(chan wire.NodeID, 1),
 		refused:   make(chan struct{}, 1),
 		cleanedUp: make(chan struct{}),
-
-		stoppedServing: make(chan struct{}),
+		decided:   make(chan struct{}, 1),
 	}
 	m.loads.Store(&Loads{})
-	if self.superseded.Load() != nil {
-		close(m.stoppedServing)
-	}
 	return m
 }
 
 // Attach completes the Member, which then does nothing yet but answer: see Run.
 func (m *Member) Attach(parts Parts) {
 	m.Parts, m.adminCert.names, m.refusals = parts, parts.AdminNames, guard.NewLog(parts.Audit)
-	m.self.lan.now = parts.Clock.Now
+	m.self.lan.storeVersions, m.self.lan.lease = parts.Coordinator.Versions, parts.Lease
 	parts.Mesh.Handle(wire.CallReplication, wire.Answer(m.replication))
 	parts.Mesh.Handle(wire.CallSuperseded, wire.Answer(m.handleSuperseded))
 	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
@@ -138,7 +138,7 @@ func (m *Member) Run(ctx context.Context) {
 		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
 		m.scrubFolder, m.checkSecret,
 		m.reportSilence, m.trackAddresses, m.watchRecovery,
-		m.knock, m.watchRivals, m.followSupersession, m.watchRollout,
+		m.knock, m.watchRivals, m.probeForCopies, m.followSupersession, m.watchRollout,
 	}
 	if len(m.adminCert.names) > 0 {
 		work = append(work, m.keepAdminCertificate)

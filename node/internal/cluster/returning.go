@@ -114,7 +114,12 @@ func (m *Member) OnHello(peer wire.NodeID, addr string, theirs mesh.Standing) er
 	if theirs.Quorum.Works && !known(peer) {
 		m.stranger.Store(&stranger{addr: addr, at: clock.Now()})
 	}
-	return m.Lineage.checkRecovery(theirs, known)
+	// A cluster that serves may have acknowledged changes since the recovery. If the discovery can show it to the other
+	// one, they remain two clusters until one gives way.
+	if theirs.Lineage > m.Lineage.Count() && m.self.servesAnnounced() {
+		return errLineage
+	}
+	return m.Lineage.checkRecovery(theirs, known, m.self.lan.agent == nil)
 }
 
 // LeftBehind explains why a node without a leader does not find its cluster, although that seems to work. It is

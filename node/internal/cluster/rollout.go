@@ -29,14 +29,24 @@ type rollout struct {
 	released chan struct{}          // closed once StartObstacle ignores the reason
 
 	unprepared atomic.Pointer[string] // see watchSuccessors; nil before its first survey
+	passed     atomic.Bool            // see RolloutObstacle
 }
 
 // StartObstacle returns why this node, which has just started, should stay out of its load balancer, or "".
 func (m *Member) StartObstacle() string { return m.rollout.await() }
 
-// RolloutObstacle returns why a rollout must not go on to the next node yet, or "".
+// RolloutObstacle returns why a rollout must not go on to the next node yet, or "". Once it has returned "", it always
+// does: Kubernetes keeps asking, and would take every node out of service.
 func (m *Member) RolloutObstacle() string {
-	return cmp.Or(m.rollout.obstacle(), reasonIn(&m.rollout.unprepared))
+	if m.rollout.passed.Load() {
+		return ""
+	}
+	if len(m.self.rivals()) > 0 { // a rollout of machines would delete one of the two
+		return "another cluster has this one's name and secret: `imctl cluster health` says what to do"
+	}
+	why := cmp.Or(m.rollout.obstacle(), reasonIn(&m.rollout.unprepared))
+	m.rollout.passed.CompareAndSwap(false, why == "")
+	return why
 }
 
 // record notes the result of a survey. Only one goroutine calls it.

@@ -1,187 +1,158 @@
 package cluster
 
 import (
+	"cmp"
+	"context"
 	"fmt"
-	"os"
+	"hash/fnv"
 	"slices"
-	"strings"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/datadir"
-	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/cluster/discover"
+	"imroute/raftfsm"
 )
 
-// seenCluster returns where this node once saw a member of the cluster that it looks for, or "".
-// The record is tied to the cluster's name, because the secret may be replaced.
-func (s *Self) seenCluster() string {
-	b, _ := s.cfg.Dir.Secret(datadir.SeenCluster) // most folders have none
-	cluster, addr, _ := strings.Cut(string(b), "\n")
-	if cluster != s.lan.key.Cluster() {
-		return ""
-	}
-	return strings.TrimSpace(addr)
-}
-
-// KeepSeenCluster persists that a member was seen at an address.
-func (s *Self) KeepSeenCluster(addr string) error {
-	return keepSeenCluster(s.cfg.Dir, s.lan.key.Cluster(), addr)
-}
-
-func keepSeenCluster(dir *datadir.Dir, cluster, addr string) error {
-	return dir.SetSecret(datadir.SeenCluster, []byte(cluster+"\n"+addr+"\n"))
-}
-
-// keepFounded records when the cluster was founded, in Unix seconds, and the name of this machine. 0 is unknown.
-func (s *Self) keepFounded(unix int64) error {
-	if unix <= 0 {
-		return s.cfg.Dir.RemoveSecret(datadir.Founded)
-	}
-	s.lan.founded.Store(unix)
-	host, _ := os.Hostname() // stays unknown
-	return s.cfg.Dir.SetSecret(datadir.Founded, fmt.Appendf(nil, "%d\n%s\n", unix, host))
-}
-
-// loadFounded reads what keepFounded recorded. Without a record, the time at which this node became a member stands in.
+// Two clusters with one name and secret can arise where the nodes cannot know of each other, as with split DNS or a
+// copied data folder. This file decides which one gives way, if any, and give_way.go carries that out.
 //
-// A copy of a cluster of one node, as on a machine from an image, is as old as the copy. An image is often older than
-// the cluster that it was made for. A new address alone proves no copy, so it only decides a tie with the original.
-func (s *Self) loadFounded() error {
-	dir := s.cfg.Dir
-	var unix int64
-	var recordedOn string
-	if b, err := dir.Secret(datadir.Founded); err == nil {
-		_, _ = fmt.Sscan(string(b), &unix, &recordedOn) // either may stay unknown
-	} else if info, err := os.Stat(dir.SecretPath(datadir.JoinedCA)); err == nil && walltime.IsSet(info.ModTime()) {
-		unix = info.ModTime().Unix()
+// The invariant is that a cluster gives way by itself only if the other one has every durable change that it has
+// acknowledged. Whatever a node does not know counts as such a change.
+
+// covers reports whether the cluster of a has every durable change of the cluster of b.
+func covers(a, b discover.Announcement) bool {
+	x, y := a.Summary, b.Summary
+	if !x.Compares || a.Cluster != b.Cluster { // only copies of one folder have changes in common
+		x.Table, x.Store = nil, nil
 	}
-	s.lan.founded.Store(unix)
-	host, _ := os.Hostname()
-	formerAddr, _ := s.Peers.Addr(s.ID)
-	switch newAddr := formerAddr != "" && formerAddr != s.cfg.Mesh; {
-	case len(s.Peers.Others()) > 0:
-	case dir.Moved(), newAddr && recordedOn != "" && recordedOn != host:
-		return s.keepFounded(max(time.Now().Unix(), unix+1))
-	case newAddr:
-		return s.keepFounded(unix + 1)
-	}
-	return nil
+	return y.Compares && x.Table.Include(y.Table) && x.Store.Include(y.Store)
 }
 
-// agreeOnFounded takes over the earliest founding time that a member announces, so that all judge alike. A cluster
-// that was founded without a set clock counts its age from when it learns the time.
-func (s *Self) agreeOnFounded() error {
-	members := slices.DeleteFunc(s.lan.agent.Members(), func(m discover.Announcement) bool {
-		_, member := s.Peers.Addr(m.Node)
-		return !member
-	})
-	known := s.lan.founded.Load()
-	founded := earliest(discover.Summary{Founded: known}, s.Identity().Cluster, members).Founded
-	if now := walltime.Read(s.lan.now).Unix(); isSet(now) && !isSet(founded) {
-		founded = now
-	}
-	if founded == known {
-		return nil
-	}
-	return s.keepFounded(founded)
+// givesWay reports whether the cluster of a gives way to that of b. It never holds in both directions.
+func givesWay(a, b discover.Announcement) bool {
+	x, y := a.Summary, b.Summary
+	order := cmp.Or(cmp.Compare(x.Clients, y.Clients), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(x.Members, y.Members))
+	return covers(b, a) && (!covers(a, b) || order < 0)
 }
 
-func isSet(unix int64) bool { return walltime.IsSet(time.Unix(unix, 0)) }
-
-// Summary describes this node's cluster. Call it only after Announce.
+// Summary describes this node's cluster. Call it only after Attach.
 //
 // Without a lease the table proves nothing: a node that has started without a majority has not even applied its log.
 func (s *Self) Summary() discover.Summary {
 	table := s.cfg.Table
-	current := s.leased.Load() // first, so that the table is at least as new
-	stores, founded, superseded := s.stores(), s.lan.founded.Load(), s.superseded.Load() != nil
-	now := walltime.Read(s.lan.now).Unix()
-	if isSet(now) != isSet(founded) {
-		founded = 0
+	current := s.isCurrent() // first, so that the table is at least as new
+	sum := discover.Summary{
+		Nodes: max(len(table.Nodes()), len(s.Peers.Others())+1), Clients: table.Stats().Routes,
+		Serving: current && !s.Superseded(), Superseded: s.Superseded(),
+		Compares: current && table.FeatureLevel() >= raftfsm.VersionsFeatureLevel,
+		Table:    table.Versions(), Store: s.lan.storeVersions(),
+		Epoch: table.LatestEpoch(), Offer: s.lan.offer.Load(), Accepted: s.lan.accepted.Load(),
 	}
-	return discover.Summary{
-		Founded: founded,
-		Age:     now - founded,
-		Nodes:   max(len(table.Nodes()), len(s.Peers.Others())+1),
-		Clients: int(table.Stats().Routes),
-		Stores:  stores,
-		Empty:   current && !stores,
+	sum.Stores = s.cfg.Dir.HasSecret(datadir.History) || current && len(sum.Table)+len(sum.Store) > 0
+	members := fnv.New64a()
+	for _, n := range table.Nodes() {
+		fmt.Fprintln(members, n.ID, n.Addrs.Mesh)
+	}
+	sum.Members = members.Sum64()
+	return sum
+}
 
-		Serving:    current && !superseded,
-		Superseded: superseded,
+func (s *Self) isCurrent() bool { return s.leased.Load() && s.lan.lease.Holds(clock.Now()) }
+
+// asAnnounced returns the fields of this node's announcement that givesWay compares.
+func (s *Self) asAnnounced() discover.Announcement {
+	return discover.Announcement{Cluster: s.Identity().Cluster, Summary: s.Summary()}
+}
+
+// IsMember implements discover.Host. Without a lease, this node cannot tell, and accepts every node.
+func (s *Self) IsMember(id wire.NodeID, mesh string) bool {
+	n, known := s.cfg.Table.Node(id)
+	return !s.isCurrent() || known && n.State != raftfsm.Down && n.Addrs.Mesh == mesh
+}
+
+// servesAnnounced tells whether this node has a lease, and other clusters can discover it.
+func (s *Self) servesAnnounced() bool { return s.lan.agent != nil && s.leased.Load() }
+
+// Foreign lists the members of other clusters with the same name and secret, and of copies of this one.
+func (s *Self) Foreign() []discover.Announcement {
+	if s.lan.agent != nil {
+		return s.lan.agent.Foreign()
+	}
+	if probed := s.probed.Load(); probed != nil {
+		return slices.Clone(*probed)
+	}
+	return nil
+}
+
+// rivals returns those of Foreign that serve.
+func (s *Self) rivals() []discover.Announcement {
+	return slices.DeleteFunc(s.Foreign(), func(a discover.Announcement) bool { return !a.Summary.Serving })
+}
+
+const probeEvery = 10 * time.Second
+
+// probeForCopies replaces the discovery on a node without a secret. Such a node can authenticate only its own cluster.
+// While it is the only member, any other node of that cluster with a lease belongs to a copy. The node does not learn
+// what that copy has.
+func (m *Member) probeForCopies(ctx context.Context) {
+	for m.self.lan.agent == nil && len(m.self.cfg.Join) > 0 && clock.Tick(ctx, probeEvery) {
+		var found []discover.Announcement
+		if len(m.Table.Nodes()) == 1 && m.self.leased.Load() {
+			for _, a := range m.self.probeAll(ctx, atAny(m.placesToLook(ctx)), 0) {
+				if q := a.standing.Quorum; q != nil && q.Works && a.node != m.self.ID && !m.Table.Removed(a.node) {
+					other := discover.Announcement{Node: a.node, Name: a.node.String(), Cluster: m.self.Identity().Cluster, Mesh: a.addr}
+					other.Summary.Serving = true
+					found = append(found, other)
+				}
+			}
+		}
+		m.self.probed.Store(&found)
 	}
 }
 
-// stores tells whether this node knows of anything that its cluster has stored.
-func (s *Self) stores() bool {
-	table := s.cfg.Table
-	settings := table.Settings()
-	return len(settings.History) > 0 || settings.Database || s.cfg.Dir.HasSecret(datadir.History) ||
-		len(table.APIKeys())+len(table.Bans())+table.GroupRules().Len() > 0 || table.HasBlocks()
-}
-
-// OtherClusters returns a problem for each other cluster with this one's name and secret. It has
-// what an operator needs to choose between them.
+// OtherClusters returns a problem for each other cluster with this one's name and secret. It has what an operator needs
+// to choose between them.
 func (s *Self) OtherClusters() (problems []string) {
-	foreign := s.Foreign()
-	reported := map[uint64]bool{}
-	for _, p := range foreign {
-		if reported[p.Cluster] {
+	reported := map[[2]uint64]bool{}
+	for _, other := range s.Foreign() {
+		id := [2]uint64{other.Cluster, other.Summary.Members}
+		if reported[id] {
 			continue
 		}
-		reported[p.Cluster] = true
-		cluster, now := s.Identity().Cluster, time.Now()
-		ours := earliest(s.Summary(), cluster, s.lan.agent.Members())
-		theirs := earliest(p.Summary, p.Cluster, foreign)
-		remedy := "Give one up, usually the younger: " + giveUp
-		if ours.Superseded {
-			remedy = "This one has stopped serving"
-		} else if p.Summary.Superseded {
-			remedy = "The other has stopped serving. Once you have what you need of its data, " + giveUp
+		reported[id] = true
+		own, state := s.asAnnounced(), "Both keep serving, and no rollout goes on"
+		switch {
+		case own.Summary.Superseded:
+			state = "This one has stopped serving"
+		case !other.Summary.Serving:
+			state = "The other does not serve"
 		}
-		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), announces itself under this cluster's name and secret. "+
-			"This cluster, %016x, %s. The other %s. %s",
-			p.Cluster, p.Name, p.Mesh, cluster, describeCluster(ours, now), describeCluster(theirs, now), remedy))
+		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), has this cluster's name and secret. "+
+			"This cluster, %016x, has %s. The other has %s. %s. Run `imctl cluster give-up` at the one that you do not keep",
+			other.Cluster, other.Name, other.Mesh, own.Cluster, describeCluster(own, other), describeCluster(other, own), state))
 	}
 	return problems
 }
 
-const giveUp = "stop its nodes, move their data folders aside and start them again. They then join the cluster that remains"
-
-// earliest gives a summary the earliest founding time that a member of the cluster announces, and the data
-// that any of them knows of.
-func earliest(sum discover.Summary, cluster uint64, members []discover.Announcement) discover.Summary {
-	for _, m := range members {
-		switch {
-		case m.Cluster != cluster || m.Summary.Founded == 0:
-		case sum.Founded == 0:
-			sum = m.Summary
-		default:
-			sum.Founded = min(sum.Founded, m.Summary.Founded)
-			sum.Stores, sum.Empty = sum.Stores || m.Summary.Stores, sum.Empty || m.Summary.Empty
-		}
+// describeCluster returns what the cluster of a has, compared with that of b.
+func describeCluster(a, b discover.Announcement) string {
+	onlyTable, onlyStore := a, a
+	onlyTable.Summary.Store, onlyStore.Summary.Table = nil, nil
+	data := "stored messages or MQTT data, and keys, bans, blocks or settings of its own"
+	switch {
+	case covers(b, a):
+		data = "nothing to lose"
+	case !a.Summary.Compares:
+		data = "perhaps data of its own"
+	case covers(b, onlyStore):
+		data = "keys, bans, blocks or settings of its own"
+	case covers(b, onlyTable):
+		data = "stored messages or MQTT data of its own"
 	}
-	return sum
-}
-
-func describeCluster(sum discover.Summary, now time.Time) string {
-	if sum.Founded == 0 {
-		return "does not report its age and size"
+	if a.Summary.Nodes == 0 {
+		return data
 	}
-	founded := time.Unix(sum.Founded, 0).UTC()
-	minutes := max(int(now.Sub(founded).Minutes()), 0)
-	age := fmt.Sprintf("%d min", minutes)
-	if hours := minutes / 60; hours >= 48 {
-		age = fmt.Sprintf("%d days", hours/24)
-	} else if hours >= 2 {
-		age = fmt.Sprintf("%d hours", hours)
-	}
-	stored := "perhaps stored data"
-	if sum.Stores {
-		stored = "stored data"
-	} else if sum.Empty {
-		stored = "no stored data"
-	}
-	return fmt.Sprintf("is %s old (founded %s) and has %d node(s), %d client(s) and %s",
-		age, founded.Format(time.RFC3339), sum.Nodes, sum.Clients, stored)
+	return fmt.Sprintf("%d node(s), %d client(s) and %s", a.Summary.Nodes, a.Summary.Clients, data)
 }

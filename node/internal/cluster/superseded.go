@@ -1,24 +1,25 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
-	"sync"
 
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
 	"imroute/node/internal/cluster/discover"
 )
 
-// A superseded node serves no client, back end or joiner, also after a restart. It keeps its lease and its vote, so
-// that an operator can read the data. If nothing was stored, it joins the other cluster as a new member.
+// A superseded node serves no client, back end or joiner, also after a restart. If its cluster has given way, it ends,
+// and joins the other one as a new member. Release 0.9.0 also stopped clusters that had data. Their nodes keep their
+// leases and votes, so that an operator can read the data and decide.
 
 // rival is a node of the cluster that goes on.
 type rival struct {
@@ -33,10 +34,15 @@ func rivalOf(a discover.Announcement) rival { return rival{a.Cluster, a.Name, a.
 type supersession struct {
 	Node wire.NodeID `json:"node"`
 	By   rival       `json:"by"`
-	// Joins says that the node has found its cluster empty, so the next start joins the other one.
+	// Joins says that the cluster has given way, so the next start joins the other one.
 	Joins bool `json:"joins,omitempty"`
+}
 
-	leased bool // at the moment when the node stopped serving, so its table was current
+// decision is the request of wire.CallSuperseded. One of release 0.9.0 has neither flag, and is ignored.
+type decision struct {
+	rival
+	Joins   bool `cbor:"220,keyasint,omitempty"`
+	Resumes bool `cbor:"221,keyasint,omitempty"`
 }
 
 func (s supersession) store(dir *datadir.Dir) error {
@@ -54,16 +60,16 @@ func loadSupersession(dir *datadir.Dir) *supersession {
 	return &s
 }
 
-// errJoinsOther ends a superseded node that has stored nothing.
-var errJoinsOther error = joinsOtherError{}
+// startsAgain ends a superseded node whose next start serves.
+type startsAgain string
 
-type joinsOtherError struct{}
+func (e startsAgain) Error() string { return string(e) }
+func (startsAgain) Unwrap() error   { return ErrStartOver }
 
-func (joinsOtherError) Error() string {
-	return "another cluster has this one's name and secret, and this one has stored nothing: the node joins the other at its next start"
-}
-
-func (joinsOtherError) Unwrap() error { return ErrStartOver }
+const (
+	errJoinsOther startsAgain = "this cluster has given way to another one with its name and secret: the node joins the other at its next start"
+	errResumes    startsAgain = "an operator has chosen to keep this cluster: the node serves again at its next start"
+)
 
 // Superseded reports whether the cluster has stopped serving in favour of another one. It stays true.
 func (s *Self) Superseded() bool { return s.superseded.Load() != nil }
@@ -74,97 +80,107 @@ func (m *Member) Superseded() string {
 	if s == nil {
 		return ""
 	}
-	other := "another cluster with its name and secret"
-	if s.By.Cluster == m.self.Identity().Cluster {
-		other = "another copy of it"
+	if s.Joins {
+		return "superseded: this cluster has given way to another one. To join that, the node needs the cluster's secret, or --name, --join and a token"
 	}
-	return fmt.Sprintf("superseded: this cluster has stopped serving, because it has met %s, %016x (node %s, %s). "+
-		"Its data is kept, and `imctl cluster backup FILE` saves it. Then %s. "+
-		"To keep this cluster instead, stop both, delete %s on each node of this one, and start only these",
-		other, s.By.Cluster, s.By.Name, s.By.Mesh, giveUp, m.self.cfg.Dir.SecretPath(datadir.Superseded))
+	return fmt.Sprintf("superseded: this cluster has stopped serving, because it has met another one, %016x (node %s, %s). Its data is kept. "+
+		"`imctl cluster give-up` lets its nodes join the other, and `imctl cluster give-up --cancel` lets it serve again",
+		s.By.Cluster, s.By.Name, s.By.Mesh)
 }
 
-// supersede returns when this node has closed its sessions. It may be repeated.
-func (m *Member) supersede(by rival) {
-	s := &supersession{Node: m.self.ID, By: by, leased: m.self.leased.Load()}
-	if !m.self.superseded.CompareAndSwap(nil, s) {
-		return
-	}
-	m.admitClients(func(*admission) {})
-	if err := s.store(m.self.cfg.Dir); err != nil {
-		m.stop(fmt.Errorf("noting that another cluster has superseded this one: %w", err))
-		return
-	}
-	m.Clients.CloseAll(wire.Draining)
-	close(m.stoppedServing)
-}
-
-// tellSuperseded stops the other members too, because they may not see the other cluster.
-func (m *Member) tellSuperseded(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, judgeEvery)
+// decideForAll carries out a decision on all members, and returns the names of those that it could not tell.
+func (m *Member) decideForAll(ctx context.Context, d decision) (missed []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
-	allnodes.Each(m.self.Peers.Others(), func(_ int, id wire.NodeID) {
-		if err := m.Quorum.Ask(ctx, id, wire.CallSuperseded, m.self.superseded.Load().By, &struct{}{}); err != nil {
-			m.log.Debug("a member was not told to stop serving", "peer", id, "err", err)
+	others := m.self.Peers.Others()
+	errs := make([]error, len(others))
+	allnodes.Each(others, func(i int, id wire.NodeID) { errs[i] = m.Quorum.Ask(ctx, id, wire.CallSuperseded, d, &struct{}{}) })
+	for i, id := range others {
+		if errs[i] != nil {
+			missed = append(missed, m.Table.NameOf(id))
 		}
-	})
+	}
+	m.supersede(d)
+	return missed
 }
 
-func (m *Member) handleSuperseded(_ context.Context, _ wire.NodeID, by *rival) (*struct{}, error) {
-	m.supersede(*by)
+func (m *Member) handleSuperseded(_ context.Context, _ wire.NodeID, d *decision) (*struct{}, error) {
+	m.supersede(*d)
 	return &struct{}{}, nil
 }
 
-// followSupersession ends a superseded node that can join the other cluster. Any other node keeps telling members that
-// were away, but only while it sees the other cluster serve: an operator may have chosen to keep this one.
-func (m *Member) followSupersession(ctx context.Context) {
-	select {
-	case <-m.stoppedServing:
-	case <-ctx.Done():
+// supersede carries out a decision on this node. It may be repeated.
+func (m *Member) supersede(d decision) {
+	var err error
+	switch was := m.self.superseded.Load(); {
+	case was != nil && was.Joins:
+		return
+	case d.Joins:
+		s := &supersession{Node: m.self.ID, By: d.rival, Joins: true}
+		m.self.superseded.Store(s)
+		m.admitClients(func(*admission) {})
+		err = s.store(m.self.cfg.Dir)
+	case d.Resumes && was != nil:
+		err = m.self.cfg.Dir.RemoveSecret(datadir.Superseded)
+	default:
 		return
 	}
-	s := *m.self.superseded.Load()
-	logRemedy := sync.OnceFunc(func() { m.log.Error(m.Superseded()) })
-	// After the first pause, the table has the changes that were under way.
-	for clock.Sleep(ctx, judgeEvery) {
-		if slices.ContainsFunc(m.rivals(), func(r discover.Sighting) bool { return r.Cluster == s.By.Cluster }) {
-			m.tellSuperseded(ctx)
+	if err != nil {
+		m.stop(fmt.Errorf("recording which cluster goes on: %w", err))
+		return
+	}
+	work.Wake(m.decided)
+}
+
+// followSupersession ends the node after a decision, so that its next start acts on it.
+func (m *Member) followSupersession(ctx context.Context) {
+	for {
+		if why := m.Superseded(); why != "" {
+			m.log.Error(why)
 		}
-		if current := s.leased || m.self.leased.Load(); current && !m.self.stores() && m.self.cfg.mayJoinOther() {
-			s.Joins = true
-			if err := s.store(m.self.cfg.Dir); err != nil {
-				m.stop(fmt.Errorf("noting that this node joins another cluster: %w", err))
-				return
-			}
+		select {
+		case <-m.decided:
+		case <-ctx.Done():
+			return
+		}
+		m.Clients.CloseAll(wire.Draining)
+		switch {
+		case !clock.Sleep(ctx, judgeEvery): // for the answers to the operator and the other members
+			return
+		case !m.self.superseded.Load().Joins:
+			m.stop(errResumes)
+			return
+		case m.self.cfg.mayJoinOther():
 			m.stop(errJoinsOther)
 			return
 		}
-		logRemedy()
 	}
 }
 
-// mayJoinOther tells whether this start has the secret, and the folder has no part of a store. A node that has
-// acknowledged a message has one, whatever its table says.
+// mayJoinOther tells whether this start has what a new node needs to join.
 func (c *Config) mayJoinOther() bool {
-	_, err := os.Stat(c.Dir.HistoryDir())
-	return errors.Is(err, fs.ErrNotExist) && c.Discover.Seeks() && c.Discover.Secret != ""
+	return !c.Bootstrap && (c.Discover.Seeks() && c.Discover.Secret != "" || c.Name != "" && c.Token != "" && len(c.Join) > 0)
 }
 
-// LeaveSuperseded comes before Enter. It makes a new folder of that of a node that has ended to join another cluster.
-// The folder keeps the former routing log, and never founds a cluster. An interrupted call is repeated by the next start.
+// LeaveSuperseded comes before Enter. It makes a new folder of that of a node whose cluster has given way. The folder
+// keeps the former routing log and store, and never founds a cluster. An interrupted call is repeated by the next start.
 func LeaveSuperseded(cfg Config) error {
 	dir := cfg.Dir
 	s := loadSupersession(dir)
 	if s == nil || !s.Joins || !cfg.mayJoinOther() {
 		return nil
 	}
-	cfg.Log.Warn("this node's cluster has stored nothing, so the node joins the one that has superseded it", "addr", s.By.Mesh)
-	if err := keepSeenCluster(dir, cfg.Discover.Cluster, s.By.Mesh); err != nil {
+	suffix := ".superseded-" + s.Node.String()
+	cfg.Log.Warn("this node's cluster has given way, so the node joins the one that has superseded it", "addr", s.By.Mesh,
+		"hint", "its former data stays in the folders *"+suffix+" until you delete them")
+	if err := keepSeenCluster(dir, cfg.Discover.Cluster, cmp.Or(s.By.Mesh, "an unknown address")); err != nil {
 		return err
 	}
-	aside := fmt.Sprintf("%s.superseded-%s", dir.RaftDir(), s.Node)
-	if _, err := os.Stat(aside); err != nil {
-		if err := os.Rename(dir.RaftDir(), aside); err != nil {
+	for _, folder := range []string{dir.RaftDir(), dir.HistoryDir()} {
+		if _, err := os.Stat(folder + suffix); err == nil {
+			continue
+		}
+		if err := os.Rename(folder, folder+suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
 
@@ -54,6 +55,8 @@ type Driver interface {
 	Verifiable() error
 	// Copied returns the last change in this node's copy, or 0.
 	Copied() At
+	// Versions identifies what this cluster has stored, as far as this node knows.
+	Versions() raftfsm.Versions
 	// Compact has the copy give back the space of deleted messages soon, because another node lacks space for it.
 	Compact()
 	// Filling reports whether this node votes on routes while its copy is still being filled. Until

@@ -22,6 +22,7 @@ import (
 type Host struct {
 	Self         wire.NodeID
 	Dir          string // for this node's copy
+	LockID       string // see datadir.Dir.LockID
 	Database     string // the address of a PostgreSQL database; empty: the nodes store
 	DatabaseFile string // see node.Config.StoreFile
 	Capacity     access.Capacity

@@ -230,6 +230,10 @@ func TraitsOf(k Kind) *Traits { return &kinds[k] }
 // Known reports whether the table has a kind.
 func Known(k Kind) bool { return kinds[k].Maker != 0 }
 
+// IsDurable reports whether an op of a kind may store something on behalf of a user or an operator. The other kinds are
+// the store's own maintenance.
+func IsDurable(k Kind) bool { return k == Command || kinds[k].Maker != Node && k != Check }
+
 // KindOfFrame returns the kind of op that a client's frame asks for. Send has a path of its own.
 func KindOfFrame(t wire.Type) (kind Kind, isOp bool) {
 	kind, isOp = kindsByFrame[t]

@@ -58,4 +58,6 @@ type Copy struct {
 	Heals bool `cbor:"21,keyasint,omitempty"`
 	// See Driver.Lost.
 	Lost bool `cbor:"9,keyasint,omitempty"`
+	// The writer's Driver.Versions, if the request was for that.
+	Versions raftfsm.Versions `cbor:"220,keyasint,omitempty"`
 }

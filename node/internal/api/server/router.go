@@ -189,7 +189,7 @@ func (s *Server) checkServing(ctx context.Context, rt *route, who caller) error 
 	if rt.open || rt.scope == anyScope || rt.scope == wire.ScopeRead || rt.scope == wire.ScopeMetrics {
 		return nil
 	}
-	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; !operatorReads {
+	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; !operatorReads && !rt.stopped {
 		if why := s.cfg.gate.Superseded(); why != "" {
 			return admin.Errorf(admin.StatusUnavailable, "%s", why)
 		}

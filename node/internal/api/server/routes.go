@@ -20,6 +20,7 @@ type route struct {
 	action   string     // name of the change in the audit line; empty: nothing is changed
 	long     bool       // may take LongCall
 	page     bool       // reads a page that may have megabytes
+	stopped  bool       // also answered by a node that has stopped serving
 	payloads bool       // the body has room for the largest payload
 	handler
 

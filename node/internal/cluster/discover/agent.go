@@ -60,6 +60,8 @@ type Host interface {
 	Seeking(why string)
 	// Summary describes the cluster, after Become.
 	Summary() Summary
+	// IsMember tells whether a node that is up in this node's cluster has this id and address, after Become.
+	IsMember(node wire.NodeID, mesh string) bool
 	// NewestKey returns a key that a member accepts beside Config.Key, or nil.
 	NewestKey() *Key
 }
@@ -151,7 +153,7 @@ func (a *Agent) announce() {
 func (a *Agent) send(msg *Announcement, key *Key) error {
 	if msg.State == Member {
 		msg.Summary = a.cfg.Host.Summary()
-		msg.View = msg.View[:min(len(msg.View), maxView-3)] // makes space for the summary
+		msg.View = msg.View[:min(len(msg.View), maxView-summaryViews)]
 	}
 	packet, err := key.seal(msg)
 	if err != nil {
@@ -181,12 +183,15 @@ func (a *Agent) listen() {
 	}
 }
 
+func (a *Agent) isMember() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.book.state == Member
+}
+
 // newKey returns nil on a seeker, which joins or founds with the key that it started with.
 func (a *Agent) newKey() *Key {
-	a.mu.Lock()
-	isMember := a.book.state == Member
-	a.mu.Unlock()
-	if !isMember {
+	if !a.isMember() {
 		return nil
 	}
 	return a.cfg.Host.NewestKey()
@@ -201,6 +206,9 @@ func (a *Agent) take(packet []byte, from string) {
 		if key = a.newKey(); key != nil {
 			msg, err = key.open(packet)
 		}
+	}
+	if err == nil && (msg.Summary.Serving || msg.Summary.Superseded || msg.Summary.Offer != 0) && a.isMember() {
+		msg.stranger = msg.Node == a.cfg.Node || !a.cfg.Host.IsMember(msg.Node, msg.Mesh)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -338,20 +346,15 @@ func (a *Agent) Members() []Announcement {
 	return out
 }
 
-// Foreign lists members of other clusters with the same name and secret.
+// Foreign lists the running members of other clusters with the same name and secret, and of copies of this one.
 func (a *Agent) Foreign() []Announcement {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.book.foreign(a.now())
 }
 
-// Sightings lists the members that have proved to be alive. Those of this node's own cluster do that only if
-// this node is, or was until recently, its only member.
-func (a *Agent) Sightings() []Sighting {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.book.sightings(a.now())
-}
+// AnnounceSoon sends the next announcement early, because the summary has changed.
+func (a *Agent) AnnounceSoon() { work.Wake(a.kick) }
 
 // Rejected counts the announcements that were not accepted, by reason.
 func (a *Agent) Rejected() map[string]uint64 {

@@ -220,7 +220,7 @@ func (b *book) compose(now time.Duration) *Announcement {
 		}
 	}
 	for process, p := range b.processes {
-		if p.Cluster != b.cluster || p.Summary.Nodes == 1 {
+		if b.isStranger(&p.Announcement) {
 			a.View = append(a.View, process)
 		}
 	}

@@ -70,40 +70,35 @@ func (b *book) hearMember(a *Announcement, now time.Duration) (answer bool) {
 		p = &peer{}
 		b.processes[process] = p
 	}
+	wasStranger := known && b.isStranger(&p.Announcement)
+	if !wasStranger {
+		p.since = now
+	}
 	p.Announcement, p.at = *a, now
 	if slices.Contains(a.View, b.me()) {
 		p.fresh, p.prove = now, true
 	}
-	return !known && (a.Cluster != b.cluster || a.Summary.Nodes == 1)
+	return !wasStranger && b.isStranger(a)
 }
 
-// Sighting is the latest announcement of a member. That member has the secret, and has recently named this process,
-// so the announcement is no replay from before this process began.
-type Sighting struct {
-	Announcement
-	Ago time.Duration // since it arrived
-}
+func (b *book) isStranger(a *Announcement) bool { return a.stranger || a.Cluster != b.cluster }
 
-// sightings are sorted by node.
-func (b *book) sightings(now time.Duration) (all []Sighting) {
+// apartAfter is how long a process with this cluster's id must announce itself as a stranger to count as part of a copy.
+// A member that has just come up is a stranger until this node's table has it.
+const apartAfter = 3 * time.Second
+
+// foreign returns the latest announcements of strangers, sorted by node. Each of them has the secret, and has recently
+// named this process, so its announcement is no replay from before this process began.
+func (b *book) foreign(now time.Duration) (all []Announcement) {
 	b.expire(now)
 	for _, p := range b.processes {
-		if p.prove && now-p.fresh <= b.ttl(Member) {
-			all = append(all, Sighting{p.Announcement, now - p.at})
+		apart := p.Cluster != b.cluster || p.stranger && (p.Node == b.self.Node || p.at-p.since >= apartAfter)
+		if apart && p.prove && now-p.fresh <= b.ttl(Member) {
+			all = append(all, p.Announcement)
 		}
 	}
-	slices.SortFunc(all, func(x, y Sighting) int {
+	slices.SortFunc(all, func(x, y Announcement) int {
 		return cmp.Or(cmp.Compare(x.Node, y.Node), cmp.Compare(x.Instance, y.Instance))
 	})
 	return all
-}
-
-// foreign returns the sightings of other clusters with the same name and secret.
-func (b *book) foreign(now time.Duration) (members []Announcement) {
-	for _, s := range b.sightings(now) {
-		if s.Cluster != b.cluster {
-			members = append(members, s.Announcement)
-		}
-	}
-	return members
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"imroute/mesh/wire"
+	"imroute/raftfsm"
 )
 
 // An announcement on the wire:
@@ -71,20 +72,35 @@ type Announcement struct {
 
 	Summary  Summary `cbor:"11,keyasint,omitempty"` // members
 	JoinOnly bool    `cbor:"12,keyasint,omitempty"` // seekers: takes no part in a founding
+
+	stranger bool // set by the receiver, see Host.IsMember
 }
 
-// Summary is the age and size of a cluster.
+// Summary is what a member reports of its cluster. Keys 1, 5 and 160 were used by release 0.9.0.
 type Summary struct {
-	Founded int64 `cbor:"1,keyasint,omitempty"` // Unix seconds
-	Nodes   int   `cbor:"2,keyasint,omitempty"`
-	Clients int   `cbor:"3,keyasint,omitempty"`
-	Stores  bool  `cbor:"4,keyasint,omitempty"` // something was stored
-	Empty   bool  `cbor:"5,keyasint,omitempty"` // a node that is up to date knows that nothing was
+	Nodes      int  `cbor:"2,keyasint,omitempty"`
+	Clients    int  `cbor:"3,keyasint,omitempty"`
+	Stores     bool `cbor:"4,keyasint,omitempty"`   // the node knows that something durable was stored
+	Superseded bool `cbor:"162,keyasint,omitempty"` // the node has stopped serving in favour of another cluster
 
-	Age        int64 `cbor:"160,keyasint,omitempty"` // seconds since Founded, by the cluster's own clocks
-	Serving    bool  `cbor:"161,keyasint,omitempty"` // the node holds a lease and admits clients
-	Superseded bool  `cbor:"162,keyasint,omitempty"` // the node has stopped serving in favour of another cluster
+	// Serving says that the node holds a lease and admits clients. A node of 0.9.0 says that with OldServing, and
+	// stops its own cluster for an older one that does. So this release never sends that field.
+	Serving    bool `cbor:"220,keyasint,omitempty"`
+	OldServing bool `cbor:"161,keyasint,omitempty"`
+
+	// Compares says that the cluster has the feature level for the following fields.
+	Compares bool             `cbor:"221,keyasint,omitempty"`
+	Table    raftfsm.Versions `cbor:"222,keyasint,omitempty"`
+	Store    raftfsm.Versions `cbor:"223,keyasint,omitempty"`
+	Members  uint64           `cbor:"224,keyasint,omitempty"` // a hash of the members' ids and addresses
+
+	Epoch    wire.Epoch `cbor:"225,keyasint,omitempty"` // the latest
+	Offer    uint64     `cbor:"226,keyasint,omitempty"` // with which this node asks to give way; see raftfsm.Offer
+	Accepted uint64     `cbor:"227,keyasint,omitempty"` // the offer that this node has accepted last
 }
+
+// summaryViews is how many entries of a view a Summary may displace.
+const summaryViews = 21
 
 // Why an announcement is not accepted. The texts are label values of a metric.
 var (
@@ -144,6 +160,7 @@ func (k *Key) open(b []byte) (*Announcement, error) {
 		return nil, errBody
 	}
 	a.State = state
+	a.Summary.Serving = a.Summary.Serving || a.Summary.OldServing
 	if !a.valid() {
 		return nil, errBody
 	}

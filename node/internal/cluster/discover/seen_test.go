@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/raftfsm"
 )
 
 func TestWhoMayFound(t *testing.T) {
@@ -37,11 +40,11 @@ func TestWhoMayFound(t *testing.T) {
 func TestSeekerOutlivesMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lan, host := &ether{}, &testHost{}
-		summary := Summary{Founded: 1e9, Nodes: 3, Clients: 7, Stores: true}
+		summary := Summary{Nodes: 3, Clients: 7, Stores: true}
 		member := openOn(t, lan, Config{Node: 2, Host: &testHost{summary: summary}})
 		member.Become(77, [32]byte{1}, "a:7900")
 		seeker := openOn(t, lan, Config{Node: 1, Host: host})
-		if found, err := seekBriefly(t, seeker); len(found) != 1 || found[0].Summary != summary || host.seenAt != "a:7900" {
+		if found, err := seekBriefly(t, seeker); len(found) != 1 || !reflect.DeepEqual(found[0].Summary, summary) || host.seenAt != "a:7900" {
 			t.Fatalf("found %+v, recorded %q: %v", found, host.seenAt, err)
 		}
 		_ = member.Close()
@@ -54,7 +57,12 @@ func TestSeekerOutlivesMember(t *testing.T) {
 
 // TestSummaryFits: a member's announcement that fills a packet without a summary can still be sent.
 func TestSummaryFits(t *testing.T) {
-	large := Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true, Age: 1 << 33, Serving: true}
+	const most = math.MaxUint64
+	versions := slices.Repeat(raftfsm.Versions{most}, raftfsm.MaxVersions)
+	large := Summary{
+		Nodes: 1000, Clients: 1 << 30, Stores: true, Superseded: true, Serving: true,
+		Compares: true, Table: versions, Store: versions, Members: most, Epoch: most, Offer: most, Accepted: most,
+	}
 	a := openOn(t, &ether{}, Config{Node: 1, Host: &testHost{summary: large}})
 	msg := Announcement{State: Member}
 	for range maxView {
@@ -78,9 +86,10 @@ func (h *testHost) KeepSeenCluster(addr string) error {
 	return nil
 }
 
-func (*testHost) Seeking(string)     {}
-func (h *testHost) Summary() Summary { return h.summary }
-func (*testHost) NewestKey() *Key    { return nil }
+func (*testHost) IsMember(wire.NodeID, string) bool { return true }
+func (*testHost) Seeking(string)                    {}
+func (h *testHost) Summary() Summary                { return h.summary }
+func (*testHost) NewestKey() *Key                   { return nil }
 
 func openOn(t *testing.T, lan *ether, cfg Config) *Agent {
 	cfg.Key, cfg.Conn = testKey(t, "office", 1), lan.conn(cfg.Node.String())

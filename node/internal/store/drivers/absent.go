@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/store"
+	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
 
@@ -66,6 +67,13 @@ func (*absent) Problem(context.Context) string  { return "" }
 func (*absent) Copied() store.At                { return 0 }
 func (*absent) Compact()                        {}
 func (*absent) Filling() bool                   { return false }
+
+func (a *absent) Versions() raftfsm.Versions {
+	if a.Exists() {
+		return raftfsm.UnknownVersions()
+	}
+	return nil
+}
 
 // RehearseUpgrade leaves the decision about a database to the nodes that can connect to it.
 func (a *absent) RehearseUpgrade(context.Context) error {

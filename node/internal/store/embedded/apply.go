@@ -223,6 +223,6 @@ func (b *batch) commit() error {
 	p := &b.progress
 	b.set([]byte{rowProgress}, binary.BigEndian.AppendUint64(
 		numbers(p.index, uint64(p.last), uint64(p.first), uint64(p.pushed)), uint64(p.renewal)<<16|uint64(p.generation)))
-	b.set([]byte{rowFormat}, []byte{p.format})
+	b.set([]byte{rowFormat}, appendVersions([]byte{p.format}, p.versions))
 	return b.b.Commit(pebble.NoSync)
 }

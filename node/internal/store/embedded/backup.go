@@ -15,6 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/store"
+	"imroute/raftfsm"
 )
 
 // Backup returns everything that is stored as one stream, and its size.
@@ -98,6 +99,7 @@ func (s *State) renumber(index uint64, before progress, now time.Time) error {
 	b := &batch{b: s.db.NewBatch(), progress: s.progress}
 	defer b.b.Close()
 	b.index, b.generation, b.renewal = index, max(s.generation, before.generation), before.renewal
+	b.versions = raftfsm.UnknownVersions()
 	if s.timeline.From != 0 || before.timeline.From != 0 {
 		b.begin(s.timeline.Next(s.last, before.last, b.generation, now, true))
 	} else { // the cluster may have members that know no timelines

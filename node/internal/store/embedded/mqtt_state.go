@@ -35,6 +35,7 @@ func (b *batch) finishWith(e *mqttstate.Effects) error {
 			b.s.freed.Store(false)
 		}
 	}
+	b.recordVersion(e)
 	return b.finish()
 }
 

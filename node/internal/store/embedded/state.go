@@ -22,6 +22,7 @@ import (
 	"imroute/node/internal/base/recent"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/mqttstate"
+	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
 
@@ -75,9 +76,10 @@ type progress struct {
 	first      store.At // every change up to here has expired
 	pushed     store.At // the webhook has heard of everything up to here
 	generation uint16
-	renewal    uint16         // the highest Seq of a Renew
-	format     uint8          // has a row of its own, see format.go
-	timeline   store.Timeline // has a row of its own, too
+	renewal    uint16           // the highest Seq of a Renew
+	format     uint8            // has a row of its own, see format.go
+	timeline   store.Timeline   // has a row of its own, too
+	versions   raftfsm.Versions // see versions.go
 }
 
 // Rows of the state:
@@ -104,7 +106,7 @@ type progress struct {
 //	m tenant name                     the groups of each tenant, see rooms.go
 //	j → key                           the last row that an op of kind Index has looked at
 //	a → progress
-//	V → format                        sorts before a, so checksums of all releases leave it out
+//	V → format versions               sorts before a, so checksums of all releases leave it out
 //
 // Each kind must be listed in rowFormats.
 const (
@@ -216,9 +218,14 @@ func (s *State) readProgress() (progress, error) {
 	if b != nil && len(b) != 5*8 {
 		err = store.ErrDamaged
 	}
+	if err != nil {
+		return progress{}, err
+	}
+	versions, err := s.readVersions(b == nil)
 	return progress{
 		index: number(b, 4), last: store.At(number(b, 3)), first: store.At(number(b, 2)), pushed: store.At(number(b, 1)),
 		generation: uint16(number(b, 0)), renewal: uint16(number(b, 0) >> 16), format: format, timeline: timeline,
+		versions: versions,
 	}, err
 }
 

@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	cryptorand "crypto/rand"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -79,6 +81,7 @@ func (h *driver) Reconcile(ctx context.Context) error {
 	}
 	db.clock = h.Clock
 	s := &storage{Store: db, driver: h}
+	s.copies = copyWatch{self: h.Self, folder: cmp.Or(h.LockID, cryptorand.Text()), table: h.Table}
 	ctx, h.stopBeats = context.WithCancel(ctx)
 	h.beats.Go(func() { s.keepOwnership(ctx) })
 	h.open.Store(s)
@@ -115,6 +118,14 @@ func (h *driver) Status() store.Status {
 	return store.Status{Copy: true, Writes: h.Routing.IsLeader(), Changes: s.Timeline().Count(s.Last())}
 }
 
+// Versions are unknown, unless somebody else holds the database. Then this cluster has nothing there to lose.
+func (h *driver) Versions() raftfsm.Versions {
+	if s := h.open.Load(); s != nil && (s.hasAccess() == heldByOther || s.hasAccess() == heldByCopy) {
+		return nil
+	}
+	return raftfsm.UnknownVersions()
+}
+
 func (h *driver) Failure() *store.Failure {
 	if s := h.open.Load(); s != nil {
 		return s.Failure()
@@ -129,7 +140,7 @@ func (h *driver) Problem(ctx context.Context) string {
 		return failure.Error()
 	case s == nil:
 		return "the node has no connection to the database yet"
-	case s.Fenced() && h.Routing.IsLeader():
+	case s.Fenced() && h.Routing.IsLeader(), s.awaitsCopy():
 		return s.whyFenced()
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

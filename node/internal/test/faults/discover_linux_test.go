@@ -185,7 +185,7 @@ func TestDiscoverLAN(t *testing.T) {
 }
 
 // TestDiscoverSplitLAN: without an expected number of nodes, each part of a split LAN founds a
-// cluster. When the parts reconnect, the node of the younger one joins the older one, and so does a new node.
+// cluster. When the parts reconnect, the node of the empty one joins the other, and so does a new node.
 func TestDiscoverSplitLAN(t *testing.T) {
 	onRequest(t, "part of make faults")
 	l := newLAN(t, 3)
@@ -198,14 +198,15 @@ func TestDiscoverSplitLAN(t *testing.T) {
 	if x, y := l.cluster(a), l.cluster(b); x == y {
 		t.Fatalf("both nodes are in cluster %s, although the link between them is cut", x)
 	}
-	older := l.cluster(a)
+	l.until(a, 0, `eve`, "route", "ban", "eve")
+	kept := l.cluster(a)
 
 	l.must(l.spaces.Heal())
 	l.logs(b, `joins the one that has superseded it`)
 	l.start(late)
 	l.until(a, 0, `(leader|voter) +up.*(leader|voter) +up.*(leader|voter) +up`, "node", "list")
-	if x := l.cluster(a); x != older {
-		t.Errorf("the nodes are in cluster %s, want %s", x, older)
+	if x := l.cluster(a); x != kept {
+		t.Errorf("the nodes are in cluster %s, want %s", x, kept)
 	}
 	l.until(a, 0, `^ok`, "cluster", "health")
 }

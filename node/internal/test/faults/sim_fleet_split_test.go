@@ -17,8 +17,8 @@ const (
 	splitKind = "split DNS"
 	// splitEvery is the number of events from one split to the next.
 	splitEvery = 12
-	// bothServe is how long two clusters may serve once they can see each other. They exchange a proof, and the
-	// verdict has to hold for two announcements.
+	// bothServe is how long an empty cluster may serve once it can see the fleet. The two exchange a proof, an offer
+	// and its acceptance.
 	bothServe = 8 * time.Second
 )
 
@@ -32,7 +32,8 @@ func (m *simMachines) splitIsDue(f *fleet) bool {
 }
 
 // splitDNS lets new machines found a cluster of their own, and then shows them the fleet. The simulation has no name
-// server, so the split is a lack of paths. Every other time, the younger cluster has stored a message.
+// server, so the split is a lack of paths. Every other time, the younger cluster has stored a message. Then
+// both must keep serving, until an operator gives the younger one up.
 func (m *simMachines) splitDNS(f *fleet) (kind string) {
 	s, machines, older := m.s, f.pick(f.stopped(), fewest), f.running()
 	stores := f.counts[splitKind]%2 == 1
@@ -62,6 +63,16 @@ func (m *simMachines) splitDNS(f *fleet) (kind string) {
 	f.status() // only a cluster with a quorum stops another one
 	s.net.Paths.Heal()
 	s.c.Wait(bothServe)
+	if stores {
+		for _, n := range machines {
+			if why := younger[n.Index].Parts().Member.Superseded(); why != "" {
+				s.blame("%s of the younger cluster, which has a message: %s", n.Name, why)
+			}
+		}
+		if missed, err := younger[machines[0].Index].Parts().Member.GiveUp(s.ctx); err != nil || len(missed) > 0 {
+			s.t.Fatalf("giving the younger cluster up: %v; not told: %q", err, missed)
+		}
+	}
 	for _, n := range machines {
 		if younger[n.Index].Parts().Member.Superseded() == "" || younger[n.Index].Parts().Ready().Ready {
 			s.t.Fatalf("%s still serves %v after its cluster could see the older one", n.Name, bothServe)
@@ -72,14 +83,9 @@ func (m *simMachines) splitDNS(f *fleet) (kind string) {
 			s.blame("%s of the older cluster: %s", n.Name, why)
 		}
 	}
-	if stores { // its data stays until the machines are replaced
-		stop()
-		f.used = slices.DeleteFunc(f.used, func(n *Node) bool { return slices.Contains(machines, n) })
-		return splitKind
-	}
 	for _, n := range machines {
 		if err := younger[n.Index].Wait(); !errors.Is(err, cluster.ErrStartOver) {
-			s.blame("%s of the empty cluster has ended with %v", n.Name, err)
+			s.blame("%s of the younger cluster has ended with %v", n.Name, err)
 		}
 	}
 	stop()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/cluster/discover"
 	"imroute/node/internal/test/kit/testcluster"
 )
@@ -50,5 +51,6 @@ func (mute) Send([]byte) error { return nil }
 // emptyHost is that of an agent which never seeks.
 type emptyHost struct{ discover.Host }
 
-func (emptyHost) Summary() discover.Summary { return discover.Summary{} }
-func (emptyHost) NewestKey() *discover.Key  { return nil }
+func (emptyHost) IsMember(wire.NodeID, string) bool { return true }
+func (emptyHost) Summary() discover.Summary         { return discover.Summary{} }
+func (emptyHost) NewestKey() *discover.Key          { return nil }

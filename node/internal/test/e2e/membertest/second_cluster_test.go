@@ -16,11 +16,11 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/datadir"
-	"imroute/node/hold"
 	"imroute/node/internal/base/system"
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
+	"imroute/raftfsm"
 	"imroute/testdata/kit/wait"
 )
 
@@ -54,7 +54,7 @@ func mustKeepAt(c *testcluster.Cluster, n *node.Node) {
 func awaitSuperseded(c *testcluster.Cluster, n *node.Node) {
 	c.T.Helper()
 	c.Until(n.Name()+" to stop serving", func() error {
-		if ready := n.Parts().Ready(); ready.Ready || !strings.Contains(strings.Join(ready.Reasons, ""), "move their data folders aside") {
+		if ready := n.Parts().Ready(); ready.Ready || !strings.Contains(strings.Join(ready.Reasons, ""), "superseded") {
 			return fmt.Errorf("%+v", ready)
 		}
 		return nil
@@ -75,11 +75,9 @@ func expectServing(c *testcluster.Cluster, nodes ...*node.Node) {
 func rejoin(c *testcluster.Cluster, nodes []*node.Node, cfgs ...node.Config) []*node.Node {
 	c.T.Helper()
 	for _, n := range nodes {
-		awaitSuperseded(c, n)
-		if err := n.Wait(); !errors.Is(err, cluster.ErrStartOver) {
+		if err := c.AwaitEnd(n); !errors.Is(err, cluster.ErrStartOver) {
 			c.T.Fatalf("%s has ended with %v", n.Name(), err)
 		}
-		c.Stop(n)
 	}
 	return c.StartAll(cfgs...)
 }
@@ -129,71 +127,171 @@ func TestFounderWithoutItsDiskFoundsNothing(t *testing.T) {
 	})
 }
 
-// Of the younger cluster, only y1 ever lists the older one.
-func TestYoungerClusterWithDataStops(t *testing.T) {
+func clientID(id string) wire.ClientID { return wire.ClientID{ID: id} }
+
+// The client of a cluster that gives way has seen higher epochs than the other cluster has.
+func TestClientFollowsItsNode(t *testing.T) {
 	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		older := c.StartNode(listing(c, "o1", 1, "o1"))
-		mustKeepAt(c, older)
-		time.Sleep(2 * time.Second)
-		cfgs := []node.Config{listing(c, "y1", 2, "y1", "y2", "o1"), listing(c, "y2", 2, "y1", "y2")}
-		c.Net.Paths.CutBetween(c.Host("y1"), c.Host("o1"))
-		younger := c.StartAll(cfgs...)
-		mustKeepAt(c, younger[0])
-		_, err := younger[1].Hold(c.Ctx, "agent", hold.Handler{})
-		c.Must(err)
+		m := newMeeting(c, 0)
+		m.start(&m.a, "a1")
+		m.store(&m.a)
+		m.b.cfgs = []node.Config{m.config("b1")}
+		m.b.cfgs[0].EpochsAbove = wire.MakeEpoch(3, 1<<40)
+		m.b.nodes = c.StartAll(m.b.cfgs...)
+		cfg, ann := testcluster.DialConfig("ann", m.b.nodes[0], m.a.nodes[0])
+		c.Must(c.TryDial(cfg, ann))
+		before := c.Route(m.b.nodes[0], "ann").Epoch
 
 		c.Net.Paths.Heal()
-		healed := time.Now()
-		refuses := func(n *node.Node) {
-			t.Helper()
-			awaitSuperseded(c, n)
-			if err := keepAt(c, n); testcluster.IsError(err, "superseded") != nil {
-				t.Errorf("%s stores: %v", n.Name(), err)
-			}
-		}
-		refuses(younger[0])
-		refuses(younger[1])
-		if took := time.Since(healed); took > 8*time.Second {
-			t.Errorf("both clusters served for %v", took)
-		}
-		ctx, cancel := context.WithTimeout(c.Ctx, 5*time.Second)
-		defer cancel()
-		if r, _ := younger[0].Send(ctx, "agent", []byte("work")); r.Code == wire.Delivered {
-			t.Error("the younger cluster delivers")
-		}
-		if _, err := younger[0].Hold(ctx, "another", hold.Handler{}); err == nil {
-			t.Error("the younger cluster gives out ids")
-		}
-		expectServing(c, older)
-		if st, err := older.Parts().ClusterStatus(c.Ctx); err != nil || !strings.Contains(strings.Join(st.Problems, ""), "The other has stopped serving") {
-			t.Errorf("the older cluster reports %q, %v", st.Problems, err)
-		}
-		if n := c.StartNode(listing(c, "new", 2, "y1", "y2", "o1")); n.ClusterID() != older.ClusterID() {
-			t.Error("a new node has joined the younger cluster")
-		}
-
-		// A restart changes nothing, even without the older cluster, and an operator can read the data.
-		c.StopAll()
-		for i, cfg := range cfgs {
-			younger[i], err = c.Open(cfg)
-			c.Must(err)
-		}
-		c.Until("the stored message", func() error {
-			page, err := c.API(younger[0]).Changes(c.Ctx, admin.ChangeQuery{})
-			if err == nil && len(page.Changes) == 0 {
-				err = errors.New("there is none")
+		m.expectOne(&m.a, &m.b)
+		c.Until("the client to be back", func() error {
+			r, err := c.TryRoute(m.a.nodes[0], "ann")
+			if err == nil && r.Epoch <= before {
+				t.Fatalf("its epoch was %v, and is %v", before, r.Epoch)
 			}
 			return err
 		})
-		refuses(younger[0])
+		mustKeepAt(c, m.a.nodes[0])
+	})
+}
 
-		// The operator keeps the younger cluster.
-		c.StopAll()
-		for _, cfg := range cfgs {
-			c.Must(os.Remove(filepath.Join(cfg.Data, string(datadir.Superseded))))
+// A message arrives at the old folder of a moved node at any moment while that gives way.
+func TestChangeWhileGivingWay(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	for _, after := range []time.Duration{0, 200 * time.Millisecond} {
+		t.Run(fmt.Sprint(after), func(t *testing.T) {
+			testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+				m := newMeeting(c, 0)
+				secondClusters["a moved node"](m)
+				m.store(&m.b)
+				old := m.a.nodes[0]
+				c.Net.Paths.Heal()
+				for old.Parts().Table.Offer().ID == 0 {
+					time.Sleep(time.Millisecond)
+				}
+				time.Sleep(after)
+				if keepAt(c, old) == nil {
+					t.Error("the cluster has stored a message after its offer")
+				}
+				if _, err := c.API(old).Ban(c.Ctx, clientID("mallory"), 0, ""); err == nil {
+					t.Error("the cluster has stored a ban after its offer")
+				}
+				m.expectOne(&m.b, &m.a)
+			})
+		})
+	}
+}
+
+func TestOfferThatNobodyAcceptsEnds(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		m := newMeeting(c, 0)
+		m.start(&m.a, "a1")
+		m.start(&m.b, "b1")
+		m.store(&m.a)
+		c.Net.Paths.Heal()
+		for m.b.nodes[0].Parts().Table.Offer().ID == 0 {
+			time.Sleep(time.Millisecond)
 		}
-		mustKeepAt(c, c.StartAll(cfgs...)[0])
+		c.Net.Paths.CutBetween(c.Host("a1"), c.Host("b1"))
+		m.store(&m.b)
+		c.Net.Paths.Heal()
+		m.expectBothServe()
+	})
+}
+
+func TestOperatorGivesAClusterUp(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		m := newMeeting(c, 0)
+		secondClusters["split DNS"](m)
+		m.ban(&m.a)
+		m.store(&m.b)
+		api := c.API(m.b.nodes[0])
+		if _, err := api.GiveUpCluster(c.Ctx); testcluster.IsError(err, "nothing was changed") != nil {
+			t.Errorf("without another cluster: %v", err)
+		}
+		c.Net.Paths.Heal()
+		m.expectBothServe()
+		c.AwaitProblem(m.a.nodes[0], "keys, bans, blocks or settings of its own. The other has 2 node(s), 0 client(s) and stored messages")
+
+		joined := make(chan *node.Node, 1)
+		go func() { joined <- c.StartNode(m.config("a2")) }()
+		time.Sleep(10 * time.Second)
+		if len(joined) > 0 {
+			t.Error("a new node has chosen a cluster")
+		}
+
+		if choice, err := api.GiveUpCluster(c.Ctx); err != nil || len(choice.Missed) > 0 {
+			t.Fatalf("giving up: %+v, %v", choice, err)
+		}
+		m.expectOne(&m.a, &m.b)
+		if n := <-joined; n.ClusterID() != m.a.nodes[0].ClusterID() {
+			t.Error("the new node is in another cluster")
+		}
+		if kept, _ := filepath.Glob(filepath.Join(c.Dir("b1"), "history.superseded-*")); len(kept) != 1 {
+			t.Errorf("of the former store, the folder has %q", kept)
+		}
+	})
+}
+
+// stopAsRelease9 restarts a node with the file by which release 0.9.0 stopped a cluster.
+func stopAsRelease9(c *testcluster.Cluster, n *node.Node, cfg node.Config) *node.Node {
+	c.Stop(n)
+	record := fmt.Sprintf(`{"node":%q,"by":{"cluster":"7","name":"o1","mesh":"10.0.0.1:7900"}}`, n.ID())
+	c.Must(os.WriteFile(filepath.Join(cfg.Data, string(datadir.Superseded)), []byte(record), 0o600))
+	n, err := c.Open(cfg)
+	c.Must(err)
+	awaitSuperseded(c, n)
+	return n
+}
+
+func TestOperatorDecidesForAStoppedCluster(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	for name, keep := range map[string]bool{"keep": true, "give up": false} {
+		t.Run(name, func(t *testing.T) {
+			testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+				m := newMeeting(c, 0)
+				m.start(&m.a, "a1")
+				m.start(&m.b, "b1")
+				m.store(&m.b)
+				m.b.nodes[0] = stopAsRelease9(c, m.b.nodes[0], m.b.cfgs[0])
+				c.Net.Paths.Heal()
+				c.AwaitProblem(m.a.nodes[0], "The other does not serve")
+				expectServing(c, m.a.nodes...)
+				if err := keepAt(c, m.b.nodes[0]); testcluster.IsError(err, "superseded", "give-up") != nil {
+					t.Errorf("the stopped cluster stores: %v", err)
+				}
+				c.Backup(m.b.nodes[0])
+
+				if api := c.API(m.b.nodes[0]); keep {
+					_, err := api.ResumeCluster(c.Ctx)
+					c.Must(err)
+					m.b.nodes = rejoin(c, m.b.nodes, m.b.cfgs...)
+					m.expectOne(&m.b, &m.a)
+				} else {
+					_, err := api.GiveUpCluster(c.Ctx)
+					c.Must(err)
+					m.expectOne(&m.a, &m.b)
+				}
+			})
+		})
+	}
+}
+
+// Below the feature level, a cluster has no record of its changes, like one of release 0.9.0.
+func TestClusterWithoutARecordNeverGivesWay(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		m := newMeeting(c, 0)
+		m.start(&m.a, "a1")
+		m.store(&m.a)
+		cfg := m.config("b1")
+		cfg.FeatureLevel = raftfsm.VersionsFeatureLevel - 1
+		m.b.nodes = c.StartAll(cfg)
+		c.Net.Paths.Heal()
+		m.expectBothServe()
 	})
 }
 
@@ -211,17 +309,13 @@ func (p *countedPlace) Save(context.Context, string, time.Time, io.Reader, int64
 func TestSupersededClusterMakesNoBackups(t *testing.T) {
 	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		mustKeepAt(c, c.StartNode(listing(c, "older", 1, "older")))
-		time.Sleep(2 * time.Second)
-		cfg, place := listing(c, "younger", 1, "younger", "older"), &countedPlace{}
+		cfg, place := listing(c, "n1", 1, "n1"), &countedPlace{}
 		cfg.Backups = node.Backups{To: place, Every: time.Minute}
-		c.Net.Paths.CutBetween(c.Host("younger"), c.Host("older"))
-		younger := c.StartNode(cfg)
-		mustKeepAt(c, younger)
+		n := c.StartNode(cfg)
+		mustKeepAt(c, n)
 		time.Sleep(10 * time.Second)
 
-		c.Net.Paths.Heal()
-		awaitSuperseded(c, younger)
+		stopAsRelease9(c, n, cfg)
 		before := place.saves.Load()
 		time.Sleep(2 * time.Minute)
 		if after := place.saves.Load(); before == 0 || after != before {
@@ -241,6 +335,7 @@ func TestEmptyClusterJoinsTheOther(t *testing.T) {
 				var kept *node.Node
 				if !emptyIsOlder {
 					kept = c.StartNode(discovering(c, "kept", lan))
+					mustKeepAt(c, kept)
 					time.Sleep(time.Minute)
 				}
 				empty := c.StartAll(cfgs...)
@@ -265,12 +360,12 @@ func TestEmptyClusterJoinsTheOther(t *testing.T) {
 	}
 }
 
-// An older cluster stops nothing if it has another secret, or has lost its majority.
+// An empty cluster does not give way to one that has another secret, or has lost its majority.
 func TestOnlyAServingClusterWithTheSecretSupersedes(t *testing.T) {
 	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		lan := &lanInMemory{}
-		lan.cut(map[string]int{"restored": 1, "stranger": 2})
+		lan.cut(map[string]int{"empty": 1, "stranger": 2})
 		stranger := discovering(c, "stranger", lan)
 		stranger.Discover.Secret += "!"
 		mustKeepAt(c, c.StartNode(stranger))
@@ -280,10 +375,9 @@ func TestOnlyAServingClusterWithTheSecretSupersedes(t *testing.T) {
 		c.Kill(lost[1])
 		c.Kill(lost[2])
 		time.Sleep(time.Minute)
-		restored := c.StartNode(discovering(c, "restored", lan))
-		mustKeepAt(c, restored)
+		empty := c.StartNode(discovering(c, "empty", lan))
 		lan.cut(nil)
-		expectServing(c, restored)
+		expectServing(c, empty)
 	})
 }
 
@@ -307,6 +401,7 @@ func TestMachinesFromAnImageBecomeOneCluster(t *testing.T) {
 		machine := func(name string) node.Config { return install(listing(c, name, 3, "a", "b", "c")) }
 		cfgs := []node.Config{machine("a"), machine("b"), machine("c")}
 		nodes := c.StartAll(cfgs...)
+		c.Dial("ann", nodes[0]) // none has anything to lose, so the client decides
 		c.AwaitVoters(3, append(rejoin(c, nodes[1:], cfgs[1:]...), nodes[0])...)
 
 		// The group grows later, and the new machine has the image too.

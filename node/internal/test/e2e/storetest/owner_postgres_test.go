@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/datadir"
 	"imroute/node/internal/store"
@@ -66,6 +67,7 @@ func TestRehearsalLeavesTheDatabaseToItsCluster(t *testing.T) {
 
 	rehearsal := c.Found("rehearsal", db.group)
 	c.AwaitProblem(rehearsal, "another cluster holds this database")
+	expectNoAccess(c, rehearsal)
 	ctx, cancel := context.WithCancel(c.Ctx)
 	backup, restored := c.Backup(real), make(chan error, 1)
 	go func() { restored <- rehearsal.Parts().Restore(ctx, bytes.NewReader(backup), false) }()
@@ -104,6 +106,56 @@ func TestSupersededClusterGivesUpTheDatabase(t *testing.T) {
 	}
 	c.Backup(stopped)
 	writesToBob(c, c.Found("survivor", db.group), given, "two")
+}
+
+func TestCopiedFolderLeavesTheDatabaseAlone(t *testing.T) {
+	db := newDatabase(t)
+	c, given := testcluster.Parallel(t), &numbers{t: t}
+	real := c.Found("real", db.group)
+	writesToBob(c, real, given, "one")
+	cfg := c.Again("real", real.Addrs())
+	db.group(&cfg)
+	c.Stop(real)
+	rehearsal := c.Config("real")
+	db.group(&rehearsal)
+	rehearsal.Data = c.TempDir()
+	c.Must(os.CopyFS(rehearsal.Data, os.DirFS(cfg.Data)))
+
+	real = c.StartNode(cfg)
+	writesToBob(c, real, given, "two")
+	copied := c.StartNode(rehearsal)
+	c.AwaitProblem(copied, "a copy of a data folder")
+	expectNoAccess(c, copied)
+	writesToBob(c, real, given, "three")
+}
+
+// Releases before 0.9.0 left neither a record nor heartbeats.
+func TestUsedDatabaseWithoutARecord(t *testing.T) {
+	db := newDatabase(t)
+	c, given := testcluster.Parallel(t), &numbers{t: t}
+	real := c.Found("real", db.group)
+	writesToBob(c, real, given, "one")
+	cfg := c.Again("real", real.Addrs())
+	db.group(&cfg)
+	c.Stop(real)
+	db.exec("delete from imroute.note where conversation = 'owner'")
+
+	foreign := c.Found("foreign", func(cfg *node.Config) { cfg.Store = db.url })
+	c.AwaitProblem(foreign, "another cluster has written to this database")
+	expectNoAccess(c, foreign)
+	writesToBob(c, c.StartNode(cfg), given, "two")
+}
+
+func expectNoAccess(c *testcluster.Cluster, n *node.Node) {
+	c.T.Helper()
+	if _, err := n.Parts().Coordinator.DoAll(c.Ctx, time.Second, store.PushMark{}.Op()); err == nil {
+		c.T.Error("the second cluster writes")
+	}
+	ctx, cancel := context.WithTimeout(c.Ctx, 2*time.Second)
+	defer cancel()
+	if page, err := c.API(n).Changes(ctx, admin.ChangeQuery{}); err == nil {
+		c.T.Errorf("the second cluster reads %d changes", len(page.Changes))
+	}
 }
 
 func (d *database) hasOwner() error {
