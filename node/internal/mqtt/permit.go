@@ -62,7 +62,7 @@ func (c *conn) permitTogether(attempts []*attempt, extraCalls int) {
 				a.why = fatal.Load()
 			}
 			if a.why == nil {
-				a.why = c.permit(a.sub, a.resumed)
+				a.why = c.permit(a.sub)
 			}
 			if a.fatal() != nil {
 				fatal.CompareAndSwap(nil, a.why)
@@ -84,7 +84,7 @@ func (c *conn) permitTogether(attempts []*attempt, extraCalls int) {
 }
 
 // permit returns why the client may not have a subscription, or nil.
-func (c *conn) permit(sub *subscription, resumed bool) *wire.Error {
+func (c *conn) permit(sub *subscription) *wire.Error {
 	if slices.Contains(c.server.RefuseFilters, sub.Filter) {
 		return errRefusedFilter
 	}
@@ -92,7 +92,7 @@ func (c *conn) permit(sub *subscription, resumed bool) *wire.Error {
 		return why
 	}
 	if !isReserved(sub.Filter) {
-		return c.node.PermitSubscribe(sub.Filter, resumed)
+		return c.node.PermitSubscribe(sub.Filter)
 	}
 	own := c.host.Client()
 	plain := sub.Share == "" && !packet.HasWildcard(sub.Filter)

@@ -148,7 +148,7 @@ func (g *generator) webhooks() map[string]any {
 			"responses":   responses,
 		}}
 	}
-	refused := response("Refused. 408, 425 and 429 count as a failure of the back end instead", hookRefusal{})
+	refused := response("Refused. 401, 407, 408, 425 and 429 count as a failure of the back end instead, and so does a 404 without a reason", hookRefusal{})
 	return map[string]any{
 		"events": post("onEvents", "Events, posted to --webhook", webhookEvents{}, map[string]any{
 			"2XX": response("Accepted", nil),
@@ -161,7 +161,7 @@ func (g *generator) webhooks() map[string]any {
 		}),
 		"friends": post("onFriends", "A request for a client's friends, posted to --friends-webhook", friendsHookRequest{}, map[string]any{
 			"200": response("The friends", friendsHookAnswer{}),
-			"404": response("The client has no friends", nil),
+			"404": response("With a reason, the client has no friends. Without one, the back end has failed", hookRefusal{}),
 			"4XX": refused,
 		}),
 		"message": post("onMessage", "A message, edit, reaction or piece, posted to --message-webhook", messageHookRequest{}, map[string]any{

@@ -95,7 +95,7 @@ func (m *waitingMessage) ask(ctx context.Context) {
 	if direct, err := mqttmsg.Decode(f.Props); err == nil { // only MQTT has them
 		pending.MQTT = mqtt.DetailsOf(direct)
 	}
-	f.Payload, m.why = m.Policy.ScreenMessage(screening(ctx, m.s), m.s, pending, f.Re != 0)
+	f.Payload, m.why = m.Policy.ScreenMessage(ctx, m.s, pending, f.Re != 0)
 	if m.why == nil && pending.Open {
 		m.why = keepsLength(pending.Payload, f.Payload)
 	}
@@ -108,7 +108,7 @@ func (m *waitingMessage) ask(ctx context.Context) {
 func (m *waitingMessage) askData(ctx context.Context, pending access.PendingMessage) *wire.Error {
 	pending.ID.Instance = ^pending.ID.Instance // a hook may remember its answer by the id
 	pending.Change, pending.Payload, pending.Open = wire.TypeData.String(), []byte(m.f.Data), false
-	data, why := m.Policy.ScreenMessage(screening(ctx, m.s), m.s, pending, m.f.Re != 0)
+	data, why := m.Policy.ScreenMessage(ctx, m.s, pending, m.f.Re != 0)
 	if why != nil {
 		return why
 	}

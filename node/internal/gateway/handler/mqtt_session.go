@@ -89,22 +89,13 @@ type answeredByFront struct {
 
 func (a answeredByFront) HidesRefusal(ack wire.AckMode) bool { return a.s.HidesRefusal(ack) }
 
-// screening returns the context for the hook's decision on a message of s. A client of MQTT 3.1.1 gets an
-// acknowledgement for a refused message, and never repeats it.
-func screening(ctx context.Context, s *gateway.Session) context.Context {
-	if (answeredByFront{s: s}).HidesRefusal(wire.AckOwner) {
-		return admission.Irrevocable(ctx)
-	}
-	return ctx
-}
-
 func (m mqttSession) PermitLater(waiting *mqttmsg.Message, decided func([]byte, *wire.Error)) {
 	var payload []byte
 	var why *wire.Error
 	step := &admission.Step{
 		Bytes: waiting.Size(),
 		Ask: func(ctx context.Context) {
-			payload, why = m.permit(screening(ctx, m.s), m.pending(waiting, waiting.Counter), waiting.QoS)
+			payload, why = m.permit(ctx, m.pending(waiting, waiting.Counter), waiting.QoS)
 		},
 		Run:  func() { decided(payload, why) },
 		Drop: func() { decided(nil, wire.Errorf(wire.Unknown, "the session has ended")) },
@@ -114,12 +105,8 @@ func (m mqttSession) PermitLater(waiting *mqttmsg.Message, decided func([]byte, 
 	}
 }
 
-func (m mqttSession) PermitSubscribe(filter string, resumed bool) *wire.Error {
-	ctx := m.c.ctx
-	if resumed { // a refusal ends the stored subscription, and drops its queued messages
-		ctx = admission.Irrevocable(ctx)
-	}
-	why := m.c.Policy.ScreenSubscription(ctx, m.s, filter)
+func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
+	why := m.c.Policy.ScreenSubscription(m.c.ctx, m.s, filter)
 	if why != nil && why.Code == wire.Overloaded { // the front would take a crowded hook for a limit, and refuse permanently
 		return &wire.Error{Code: wire.Busy, Text: why.Text}
 	}

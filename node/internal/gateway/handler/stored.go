@@ -7,7 +7,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/gateway"
-	"imroute/node/internal/hooks/admission"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/store"
 )
@@ -72,10 +71,9 @@ func (g lastingGroups) NeedsConsent(group string) bool {
 	return g.c.Policy.ScreensJoins(g.s) && g.CountsSelfMade(group, true)
 }
 
-// AskConsent implements coordinator.Groups. After a refusal the device's position passes the group's messages, so a
-// proxy's 404 must not count as one.
+// AskConsent implements coordinator.Groups.
 func (g lastingGroups) AskConsent(ctx context.Context, group string) *wire.Error {
-	return g.c.Policy.ScreenJoin(admission.Irrevocable(ctx), g.s, group, true)
+	return g.c.Policy.ScreenJoin(ctx, g.s, group, true)
 }
 
 // MemberAdded implements coordinator.Clients.
@@ -85,7 +83,7 @@ func (c *Clients) MemberAdded(group wire.Topic, done func(error)) {
 
 // MayNotifySelfMade implements coordinator.Clients.
 func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool {
-	return c.Policy.MayNotifySelfMade(admission.Irrevocable(ctx), user, group)
+	return c.Policy.MayNotifySelfMade(ctx, user, group)
 }
 
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {

@@ -16,7 +16,6 @@ import (
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/hooks"
-	"imroute/node/internal/hooks/admission"
 	"imroute/node/internal/store"
 )
 
@@ -228,7 +227,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *store.Change, text []
 	}
 	// A hook may remember its answer by the id, so each text has its own.
 	id := wire.MessageID{Instance: m.Sender ^ binary.BigEndian.Uint64(sum[:]), Counter: m.ID}
-	screened, why := c.Hooks.Message(admission.Irrevocable(ctx), hooks.PendingMessage{
+	screened, why := c.Hooks.Message(ctx, hooks.PendingMessage{
 		ID: id, From: r.from, Kind: r.kind, To: r.to.Name, Keep: true,
 		Refs: m.Refs, Payload: text, Seq: uint64(r.seq), Open: open,
 	})

@@ -225,9 +225,8 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	began := time.Now()
 	err := h.call(ctx, d, hook)
 	refusal, refused := errors.AsType[hooks.Refusal](err)
-	_, unclear := errors.AsType[ambiguous](err)
 	switch {
-	case unclear && isIrrevocable(ctx), errors.Is(err, sender.ErrUnauthorized): // the hook may have meant to refuse, so nothing passes
+	case errors.Is(err, sender.ErrUndecided), errors.Is(err, sender.ErrUnauthorized): // the hook may have meant to refuse, so nothing passes
 		d.stats.record(time.Since(began), true)
 		h.log.Write(slog.LevelError, d.name+" in doubt",
 			"the "+d.name+" hook has not decided, so clients must try again: to refuse on purpose, answer 403",

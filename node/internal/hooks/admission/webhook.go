@@ -152,11 +152,7 @@ func refusalOf(err error) error {
 	if !ok {
 		return err
 	}
-	refusal := hooks.Refusal(denied.Error())
-	if isAmbiguous(denied) {
-		return ambiguous{refusal}
-	}
-	return refusal
+	return hooks.Refusal(denied.Error())
 }
 
 // messageAnswer is an answer that allows a message.

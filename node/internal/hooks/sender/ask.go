@@ -45,6 +45,24 @@ func (d *Denied) Error() string {
 	return "the back end answers " + http.StatusText(d.Status)
 }
 
+// isDecision reports whether an answer is about the question, and not about the way to the back end. A proxy answers
+// 404 while the back end restarts, and a refusal can end a client or destroy messages.
+func (d *Denied) isDecision() bool {
+	switch d.Status {
+	case http.StatusProxyAuthRequired:
+		return false
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusForbidden, http.StatusNotAcceptable,
+		http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
+		http.StatusUnavailableForLegalReasons:
+		return true
+	}
+	// Web frameworks answer an unknown route with {"error":"Not Found"}.
+	return d.Text != "" && !strings.EqualFold(d.Text, http.StatusText(d.Status))
+}
+
+// ErrUndecided matches the error of an Asker that got a status 4xx which may be a proxy's.
+var ErrUndecided = errors.New(`a proxy may have sent that status: a refusal has 403, or a reason in {"error":"…"}`)
+
 // Limits of an answer.
 const (
 	maxAnswer  = 512 << 10 // bytes
@@ -63,7 +81,7 @@ func NewAsker(url, secret string) (*Asker, error) {
 // a status 200 would count as an empty answer.
 //
 // A *Denied is a 4xx that a repetition would not change. Any other error is a failure: no answer in
-// time, 401, 408, 425, 429, 5xx or a malformed answer.
+// time, 401, 408, 425, 429, 5xx, a malformed answer, or ErrUndecided.
 func (a *Asker) Ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
 	err := a.ask(ctx, question, read)
 	if denied, ok := errors.AsType[*Denied](err); ok && denied.Status == http.StatusUnauthorized {
@@ -135,7 +153,11 @@ func (a *Asker) readAnswer(resp *http.Response, body []byte, read func(name stri
 	case slices.Contains([]int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}, resp.StatusCode):
 		return fmt.Errorf("it answered %s", resp.Status)
 	case resp.StatusCode/100 == 4:
-		return &Denied{Status: resp.StatusCode, Text: denial(body)}
+		denied := &Denied{Status: resp.StatusCode, Text: denial(body)}
+		if !denied.isDecision() {
+			return fmt.Errorf("it answered %s: %w", resp.Status, ErrUndecided)
+		}
+		return denied
 	case resp.StatusCode/100 != 2:
 		return fmt.Errorf("it answered %s", resp.Status)
 	case len(body) > a.maxAnswer:

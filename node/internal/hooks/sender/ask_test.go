@@ -211,7 +211,7 @@ func TestFriendsCache(t *testing.T) {
 		t.Error(err)
 	}
 	status = http.StatusNotFound
-	if got, err := f.Friends(t.Context(), wire.ClientID{ID: "z"}); err != nil || len(got) != 0 || asked.Load() != 13 {
+	if got, err := f.Friends(t.Context(), wire.ClientID{ID: "z"}); !errors.Is(err, ErrUndecided) || asked.Load() != 13 {
 		t.Error(got, err, asked.Load())
 	}
 }

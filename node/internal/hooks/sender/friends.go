@@ -39,8 +39,8 @@ func NewFriends(url, secret string, ttl time.Duration) (*Friends, error) {
 	return Options{}.NewFriends(url, secret, ttl)
 }
 
-// Friends returns the ids that the back end names for a client. An answer 404 means none. The slice
-// must not be changed.
+// Friends returns the ids that the back end names for a client. An answer 404 with a reason means
+// none. The slice must not be changed.
 func (f *Friends) Friends(ctx context.Context, client wire.ClientID) ([]string, error) {
 	if ids, ok := f.kept(client); ok {
 		return ids, nil
