@@ -50,6 +50,7 @@ type hashReply struct {
 
 type countCall struct {
 	Topics []wire.Topic `cbor:"1,keyasint"`
+	UpTo   wire.Epoch   `cbor:"210,keyasint,omitempty"` // see Service.counted
 }
 
 // countReply has one element for each topic asked about.
@@ -62,6 +63,7 @@ type membersCall struct {
 	Group wire.Topic `cbor:"1,keyasint"`
 	After string     `cbor:"2,keyasint,omitempty"` // the page begins after this id
 	Limit int        `cbor:"3,keyasint"`
+	UpTo  wire.Epoch `cbor:"210,keyasint,omitempty"` // see Service.counted
 }
 
 type membersReply struct {

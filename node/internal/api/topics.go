@@ -33,7 +33,7 @@ func (s *Service) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.T
 		topics = topics[:q.Limit]
 		next = topics[q.Limit-1].Topic.Name
 	}
-	var call countCall
+	call := countCall{UpTo: s.Table.LatestEpoch()}
 	var holders []raftfsm.Holder
 	for _, t := range topics {
 		call.Topics = append(call.Topics, t.Topic)
@@ -78,16 +78,30 @@ func (s *Service) members(t wire.Topic) []*routing.Member {
 	return nil
 }
 
+// counted returns how many members a group or service has here, such that the sum of all nodes has each id once.
+//
+// The nodes answer at different moments, so a client that moves could be seen before its move and again after it. But
+// a session closes before its successor is registered. So of the sessions that were registered before the call, which
+// have an epoch of upTo or less, only one can still be open for each id. An older node gives no such limit.
+func (s *Service) counted(t wire.Topic, upTo wire.Epoch) (n uint32) {
+	for _, m := range s.members(t) {
+		if epoch := m.Epoch(); epoch != 0 && (upTo == 0 || epoch <= upTo) && m.CloseCode() == wire.None {
+			n++
+		}
+	}
+	return n
+}
+
 func (s *Service) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*countReply, error) {
 	out := &countReply{}
 	for _, t := range q.Topics {
-		members, open := s.members(t), 0
-		for _, m := range members {
+		open := 0
+		for _, m := range s.members(t) {
 			if instance := m.Instance(t); instance != nil {
 				open += instance.Open()
 			}
 		}
-		out.Members, out.Open = append(out.Members, uint32(len(members))), append(out.Open, uint32(open))
+		out.Members, out.Open = append(out.Members, s.counted(t, q.UpTo)), append(out.Open, uint32(open))
 	}
 	return out, nil
 }
@@ -129,7 +143,7 @@ func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQ
 	if err != nil {
 		return out, err
 	}
-	call := membersCall{Group: t, After: q.Cursor, Limit: q.Limit + 1}
+	call := membersCall{Group: t, After: q.Cursor, Limit: q.Limit + 1, UpTo: s.Table.LatestEpoch()}
 	replies, errs := askAll[membersReply](ctx, s, nodes, wire.CallGroupMembers, call)
 	out.Errors = failures(nodes, errs)
 	for i, r := range replies {
@@ -141,6 +155,8 @@ func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQ
 	slices.SortFunc(out.Members, func(x, y admin.GroupMember) int {
 		return cmp.Or(strings.Compare(x.Client, y.Client), strings.Compare(x.Node, y.Node))
 	})
+	out.Members = s.eachClientOnce(t.Tenant, out.Members)
+	out.Count = max(out.Count, uint32(len(out.Members))) // the list also has those who have logged in during the call
 	if len(out.Members) > q.Limit {
 		out.Members = out.Members[:q.Limit]
 		out.Next = out.Members[q.Limit-1].Client
@@ -148,13 +164,27 @@ func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQ
 	return out, nil
 }
 
+// eachClientOnce takes a sorted list. Two nodes may both have named a client that moves, and the routing table decides
+// between them.
+func (s *Service) eachClientOnce(tenant string, members []admin.GroupMember) []admin.GroupMember {
+	once := members[:0]
+	for _, m := range members {
+		if last := len(once) - 1; last < 0 || once[last].Client != m.Client {
+			once = append(once, m)
+		} else if route, ok := s.Table.Lookup(wire.ClientID{Tenant: tenant, ID: m.Client}); ok && s.Table.NameOf(route.Node) == m.Node {
+			once[last] = m
+		}
+	}
+	return once
+}
+
 func (s *Service) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) (*membersReply, error) {
 	here := s.Host.Topics()
 	if here == nil {
 		return &membersReply{}, nil
 	}
-	ids, total := here.Page(q.Group, q.After, min(max(q.Limit, 0), admin.MaxPage+1))
-	return &membersReply{Count: uint32(total), Clients: ids}, nil
+	ids, _ := here.Page(q.Group, q.After, min(max(q.Limit, 0), admin.MaxPage+1))
+	return &membersReply{Count: s.counted(q.Group, q.UpTo), Clients: ids}, nil
 }
 
 // CloseGroup removes all but lasting members. Clients may join again. It may be repeated.

@@ -156,6 +156,9 @@ func (s *Session) resolveLocked(p *awaited, code wire.Code, due []receipt) []rec
 	}
 	s.traceEnd(p, code)
 	s.dedupe.resolved(p, code)
+	if p.listed {
+		code = ownership.CountedElsewhere
+	}
 	due = append(due, receipt{p.first, code, s.client})
 	for _, w := range p.more {
 		due = append(due, receipt{w, code, s.client})

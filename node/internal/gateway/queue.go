@@ -40,6 +40,7 @@ type awaited struct {
 	toService bool
 	taken     bool // the writer has taken the message: bytes may have left
 	returned  bool // the holder has not begun the message, and never will: see onRefusal
+	listed    bool // see noteListedLocked
 	done      bool // the receipts are given
 	trace     *trace.Step
 }

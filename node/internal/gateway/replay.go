@@ -139,6 +139,9 @@ func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if list != nil {
 		list.Add(o.multicast)
 	}
+	if list != nil && list.Expected() && list.JustFetched() && isCounted(o.multicast) {
+		return ownership.CountedElsewhere
+	}
 	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
 		s.traceAbsent(o.trace, list != nil)
 		return wire.Unavailable // it counts as missed
@@ -148,6 +151,9 @@ func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 	}
 	return code
 }
+
+// isCounted reports whether the result of a message has numbers of recipients. That of an MQTT publish has none.
+func isCounted(c *ownership.Multicast) bool { return len(c.Frame.Frame().Props) == 0 }
 
 // wasOvertakenLocked reports whether a message without ack was dropped as a repeat although the client lacks it. The
 // session remembers only the last id of such messages, and a later one can come first if their sender moves.
@@ -378,6 +384,7 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 	for _, it := range s.replay.held {
 		held[replay.IDOf(it.multicast)] = it
 	}
+	s.noteListedLocked(missed)
 	complete = !s.replay.removals.overflowed
 	for _, c := range missed {
 		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[replay.IDOf(c)] {
@@ -411,6 +418,22 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 		return known[id] && held[id].multicast == it.multicast
 	})
 	return items, complete
+}
+
+// noteListedLocked marks the held messages that the former session's list has too. Their senders' results count the
+// client there.
+func (s *Session) noteListedLocked(missed []*ownership.Multicast) {
+	awaiting := map[wire.MessageID]*awaited{}
+	for _, it := range s.replay.held {
+		if it.p != nil && isCounted(it.multicast) {
+			awaiting[it.p.id] = it.p
+		}
+	}
+	for _, c := range missed {
+		if p := awaiting[idOf(c)]; p != nil {
+			p.listed = true
+		}
+	}
 }
 
 // endHoldLocked queues the missed and the held messages, if the session holds any back.

@@ -305,6 +305,8 @@ func (m *fanoutMessage) Receipt(client wire.ClientID, _ uint64, code wire.Code) 
 	o := wire.Outcome{Code: code, Count: 1}
 	switch code {
 	case wire.Delivered:
+	case ownership.CountedElsewhere:
+		o = wire.Outcome{Code: wire.Delivered}
 	case wire.Forbidden: // only its filter has matched, so it is no recipient
 		m.mu.Lock()
 		m.offered--

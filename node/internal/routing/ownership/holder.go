@@ -93,6 +93,10 @@ type Receipt interface {
 	Receipt(by wire.ClientID, ref uint64, code wire.Code)
 }
 
+// CountedElsewhere is the outcome of a message to many for a client that is between two sessions, if the other session
+// or its replay list reports that client. The message has a recipient, which counts neither as reached nor as missed.
+const CountedElsewhere = wire.AlreadyOnline
+
 // RefusalReceipt is a Receipt that wants to know why an application has refused a message.
 type RefusalReceipt interface {
 	// Refusal takes the place of Receipt with wire.Refused. text has at most wire.MaxStatusText bytes.

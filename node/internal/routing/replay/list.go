@@ -22,10 +22,11 @@ const (
 //
 // Nearly every session has a List, so the parts that an idle one does not need are allocated later.
 type List struct {
-	client  *Client
-	ring    *ring
-	absence *absence    // guarded by Service.mu; nil while the session is open
-	settled atomic.Bool // see Expected
+	client    *Client
+	ring      *ring
+	absence   *absence     // guarded by Service.mu; nil while the session is open
+	settled   atomic.Bool  // see Expected
+	fetchedAt atomic.Int64 // on the clock of package clock; 0: never
 
 	absent bool // guarded by mu, like the fields after it
 	ended  bool
@@ -91,6 +92,14 @@ func (l *List) Unwritten(c *ownership.Multicast) {
 // Expected reports whether the client may still fetch the list, so that senders must count it as missed. Once the next
 // session has the list, that session or its own list is counted instead.
 func (l *List) Expected() bool { return !l.settled.Load() }
+
+// JustFetched reports whether the client's next session has the list's messages, but has not confirmed that yet. All
+// later messages reach that session, so it is the one that counts the client. If no confirmation comes, that session may
+// have ended, and the list counts again.
+func (l *List) JustFetched() bool {
+	at := l.fetchedAt.Load()
+	return at != 0 && clock.Now()-time.Duration(at) < confirmTime
+}
 
 // Has reports whether the list has a message. It is for rare cases, because it searches.
 func (l *List) Has(c *ownership.Multicast) bool {
