@@ -128,6 +128,17 @@ func (c Code) Class() Class {
 	return RetryElsewhere
 }
 
+// IsRefusal reports whether a result claims that the attempt to send had no effect. Every code does, unless it is a
+// success or leaves the outcome open. Such a claim is true only of the attempt that it answers, so whoever has made an
+// earlier attempt without an answer must report Unknown instead.
+func (c Code) IsRefusal() bool {
+	switch c {
+	case None, Delivered, Accepted, Stored, Joined, Left, OK, Timeout, Unknown:
+		return false
+	}
+	return true
+}
+
 // Error is a Code with an explanation. Without Text, the message is the code's name.
 type Error struct {
 	Code Code

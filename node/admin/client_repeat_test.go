@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -43,15 +44,17 @@ func TestRefusalAfterLostAnswer(t *testing.T) {
 	if r, err := send(dies, node(http.StatusOK, `{"result":"stored","code":14}`)); err != nil || r.Code != wire.Stored {
 		t.Errorf("stored after a lost answer: %+v, %v", r, err)
 	}
-	c, err := NewClient(ClientConfig{Addrs: []string{dies, node(http.StatusOK, `{"result":"offline","code":2}`)}})
-	if err != nil {
-		t.Fatal(err)
+	for _, code := range []wire.Code{wire.Offline, wire.OutOfOrder, wire.Forbidden, 999} {
+		c, err := NewClient(ClientConfig{Addrs: []string{dies, node(http.StatusOK, fmt.Sprintf(`{"code":%d}`, code))}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if r, err := c.Send(t.Context(), SendRequest{To: "bob", Payload: new("hi")}); err != nil || r.Code != wire.Unknown {
+			t.Errorf("%v after a lost answer: %+v, %v", code, r, err)
+		}
 	}
-	defer c.Close()
-	if r, err := c.Send(t.Context(), SendRequest{To: "bob", Payload: new("hi")}); err != nil || r.Code != wire.Unknown {
-		t.Errorf("offline after a lost answer: %+v, %v", r, err)
-	}
-	for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests} {
+	for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusForbidden, http.StatusConflict} {
 		if _, err := send(dies, node(status, "")); !IsTimeout(err) {
 			t.Errorf("%d after a lost answer: %v", status, err)
 		}

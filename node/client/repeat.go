@@ -8,15 +8,9 @@ import (
 
 // afterRepeat returns the result of a message that more than one session took. A refusal then
 // concerns only the last attempt, and a caller who sent the message anew could double it.
-func afterRepeat(r Result, stored bool) Result {
-	switch r.Code {
-	case wire.Stored, wire.Timeout, wire.Unknown, wire.BadRequest:
+func afterRepeat(r Result) Result {
+	if !r.Code.IsRefusal() || r.Code == wire.BadRequest { // the first attempt was just as malformed
 		return r
-	case wire.Offline, wire.Unavailable, wire.Overloaded, wire.RateLimited, wire.TooLarge:
-	default:
-		if !stored {
-			return r
-		}
 	}
 	why := inDoubt(&wire.Error{Code: r.Code, Text: r.Text})
 	r.Code, r.Text = why.Code, why.Text

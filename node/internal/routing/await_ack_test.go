@@ -17,7 +17,8 @@ func sentTo(t *inFlightTable, node wire.NodeID) *inFlight {
 }
 
 func inFlightUntil(t *inFlightTable, instance uint64, deadline time.Duration) *inFlight {
-	if !t.reserve(0) {
+	if t.bytes.Add(inFlightCost) > t.limit {
+		t.release(nil, 0)
 		return nil
 	}
 	p := &inFlight{m: wire.Forward{Instance: instance, Counter: 1}, deadline: deadline}
@@ -117,7 +118,7 @@ func TestInFlightWheel(t *testing.T) {
 func TestRefusalAfterMissingReceiptEndsAsUnknown(t *testing.T) {
 	g := newRouterRig(t)
 	alice := g.login("alice", 10)
-	for _, refusal := range []wire.Code{wire.Unavailable, wire.Overloaded, wire.OutOfOrder} {
+	for _, refusal := range []wire.Code{wire.Unavailable, wire.Overloaded, wire.OutOfOrder, wire.Refused, wire.Forbidden, wire.TooLarge} {
 		f := g.await(alice, alice.message(wire.ToClient, "bob", 1, wire.AckOwner), time.Minute)
 		g.inFlight.doubted(f.ref)
 		g.answered(0, wire.Status{Ref: f.ref, Code: refusal})

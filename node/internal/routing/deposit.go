@@ -25,6 +25,7 @@ type deposits struct {
 
 type deposit struct {
 	payload []byte
+	charge  *charge
 	expiry  *time.Timer
 }
 
@@ -34,13 +35,17 @@ func (r *Router) Deposit(id string, payload []byte, ttl time.Duration) bool {
 	ds := &r.deposits
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	if _, used := ds.byID[id]; used || !r.inFlight.reserve(len(payload)) {
+	if _, used := ds.byID[id]; used {
+		return false
+	}
+	charge, ok := r.inFlight.reserve(&wire.Forward{To: id}, len(payload)) // its recipients are not known yet
+	if !ok {
 		return false
 	}
 	if ds.byID == nil {
 		ds.byID = map[string]deposit{}
 	}
-	ds.byID[id] = deposit{payload, time.AfterFunc(min(ttl, wire.MaxTimeout), func() { r.DropDeposit(id) })}
+	ds.byID[id] = deposit{payload, charge, time.AfterFunc(min(ttl, wire.MaxTimeout), func() { r.DropDeposit(id) })}
 	return true
 }
 
@@ -52,7 +57,7 @@ func (r *Router) DropDeposit(id string) {
 	if d, found := ds.byID[id]; found {
 		delete(ds.byID, id)
 		d.expiry.Stop()
-		r.inFlight.release(len(d.payload))
+		r.inFlight.release(d.charge, len(d.payload))
 	}
 }
 

@@ -249,7 +249,7 @@ func TestRouterLimits(t *testing.T) {
 
 	g.inFlight.limit = 10 * inFlightCost
 	for i := uint64(100); i < 120; i++ {
-		g.sendMsg(alice, "nobody", i, wire.AckOwner, patience)
+		g.sendMsg(alice, fmt.Sprint("nobody-", i), i, wire.AckOwner, patience)
 	}
 	over := 0
 	for len(alice.results) > 0 {
@@ -257,7 +257,7 @@ func TestRouterLimits(t *testing.T) {
 			over++
 		}
 	}
-	if over < 10 || over > 11 {
+	if over < 10 || over > 12 {
 		t.Errorf("%d of 20 refused with room for about ten", over)
 	}
 	// The end of the node answers all waiting messages, and no new work starts.

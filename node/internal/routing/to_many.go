@@ -18,6 +18,7 @@ import (
 // or to a prefix. Each node that may have recipients gets the message once and fans it out
 // (fanout.go). There is no retry: a client that is between two nodes depends on its replay list.
 type groupMessage struct {
+	charge      *charge      // while it is in a queue
 	incarnation *Incarnation // of the sender, if the message waits; see incarnationOf
 	tally
 	sender   Sender
@@ -61,15 +62,15 @@ func (r *Router) sendToMany(s Sender, m *wire.Forward, timeout time.Duration) {
 		return
 	}
 	code := wire.Overloaded
-	if r.inFlight.reserve(len(m.Payload)) {
-		g := &groupMessage{sender: s, m: m.Clone(), incarnation: r.incarnationOf(s), deadline: clock.Now() + timeout}
+	if charge, ok := r.inFlight.reserve(m, len(m.Payload)); ok {
+		g := &groupMessage{charge: charge, sender: s, m: m.Clone(), incarnation: r.incarnationOf(s), deadline: clock.Now() + timeout}
 		if code = wire.None; !queued {
 			code = r.start(&qs.tasks, func() { r.runGroupQueue(g.m.Instance) })
 		}
 		if code == wire.None {
 			qs.by[g.m.Instance] = append(waiting, g)
 		} else {
-			r.inFlight.release(len(m.Payload))
+			r.inFlight.release(charge, len(m.Payload))
 		}
 	}
 	qs.mu.Unlock()
@@ -127,7 +128,7 @@ func (r *Router) refreshFor(all []*groupMessage) bool {
 
 // leaveQueue sends g. If g may no longer leave, leaveQueue ends it instead.
 func (r *Router) leaveQueue(g *groupMessage) {
-	r.inFlight.release(len(g.m.Payload))
+	r.inFlight.release(g.charge, len(g.m.Payload))
 	if r.awaitSender(g.sender, g.incarnation, g.deadline) {
 		g.m.LeftMS = uint32(max((g.deadline-clock.Now())/time.Millisecond, 1))
 		r.toNodes(g.sender, &g.m, g.deadline)
@@ -314,6 +315,8 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 	switch {
 	case sum.Code == wire.Overloaded && p.publish && p.found: // a refusal would say that nobody has it
 		sum.Code, sum.Text = wire.Unknown, "a node has no room for the message, and others have delivered it"
+	case sum.Code.IsRefusal() && !p.publish && p.found:
+		sum.Code, sum.Text = wire.Unknown, "some nodes answered "+sum.Code.String()+", and others have recipients: the count is theirs"
 	case sum.Code != wire.None:
 		sum.Text = "some nodes did not answer: the count leaves them out"
 	case sum.Count > 0, p.publish && p.found:

@@ -19,6 +19,7 @@ import (
 // A request that an instance got is never given to another one. If the instance's node ends without
 // an answer, the sender is told "unknown".
 type request struct {
+	charge   *charge
 	r        *Router
 	sender   Sender
 	m        wire.Forward
@@ -49,12 +50,14 @@ func serviceOf(m *wire.Forward) wire.Topic {
 
 func (r *Router) sendToService(s Sender, m *wire.Forward, timeout time.Duration) {
 	m.Instance = wire.MulticastSender(m.Instance, wire.ToService, m.To)
-	if !r.inFlight.reserve(len(m.Payload)) {
+	charge, ok := r.inFlight.reserve(m, len(m.Payload))
+	if !ok {
 		r.tell(s, m.Counter, wire.Outcome{Code: wire.Overloaded, Text: textFull})
 		return
 	}
 	q := &request{
-		r: r, sender: s, m: m.Clone(), began: clock.Now(),
+		charge: charge,
+		r:      r, sender: s, m: m.Clone(), began: clock.Now(),
 		deadline: clock.Now() + timeout, slack: min(timeout/8, 250*time.Millisecond),
 	}
 	q.attempt()
@@ -150,7 +153,7 @@ func (q *request) late() {
 }
 
 func (q *request) end(node wire.NodeID, o wire.Outcome) {
-	q.r.inFlight.release(len(q.m.Payload))
+	q.r.inFlight.release(q.charge, len(q.m.Payload))
 	if q.m.Ack == wire.AckNone && o.Code == wire.Delivered {
 		return
 	}

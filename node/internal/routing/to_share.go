@@ -77,6 +77,7 @@ func (how *Publishing) choose(rows []string) []string {
 // that they have. Then both are repeated after a pause. A sender that wants no outcome gets only the
 // first round. One goroutine at a time works on an offer.
 type offer struct {
+	charge   *charge // if owned
 	r        *Router
 	g        *groupMessage // gets the outcome if it wants one
 	m        wire.Forward
@@ -192,8 +193,10 @@ func (o *offer) hand(h raftfsm.Holder) (code wire.Code, open bool) {
 
 // own makes the offer independent of the sender's memory. It returns false if there is no room.
 func (o *offer) own() bool {
-	if !o.owned && o.r.inFlight.reserve(o.m.Bytes()) {
-		o.m, o.owned = o.m.Clone(), true
+	if !o.owned {
+		if o.charge, o.owned = o.r.inFlight.reserve(&o.m, o.m.Bytes()); o.owned {
+			o.m = o.m.Clone()
+		}
 	}
 	if o.deadline == 0 {
 		o.deadline = clock.Now() + publishTimeout
@@ -239,7 +242,7 @@ func (o *offer) wait() {
 
 func (o *offer) end(code wire.Code) {
 	if o.owned {
-		o.r.inFlight.release(o.m.Bytes())
+		o.r.inFlight.release(o.charge, o.m.Bytes())
 	}
 	out := wire.Outcome{Code: code}
 	switch {
@@ -280,16 +283,18 @@ func (r *Router) receiveForShare(m *wire.Forward, to ownership.Receipt, cork *ow
 	case !r.private(addressOfShare(m)):
 		answer(m, r.giveToShare(m, to, cork, false))
 		return wire.None
-	case !r.inFlight.reserve(m.Bytes()):
+	}
+	charge, ok := r.inFlight.reserve(m, m.Bytes())
+	if !ok {
 		return wire.Overloaded
 	}
 	kept := m.Clone()
 	code := r.start(&r.shares.tasks, func() {
-		defer r.inFlight.release(kept.Bytes())
+		defer r.inFlight.release(charge, kept.Bytes())
 		answer(&kept, r.giveToShare(&kept, to, nil, true))
 	})
 	if code != wire.None {
-		r.inFlight.release(kept.Bytes())
+		r.inFlight.release(charge, kept.Bytes())
 	}
 	return code
 }

@@ -182,7 +182,8 @@ func (r *Router) sendToDevices(
 // The search takes at most half of the message's time-out. The other half is for the answers.
 func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Duration) {
 	counter := m.Counter
-	if !r.inFlight.reserveFor(m) {
+	charge, ok := r.inFlight.reserveFor(m)
+	if !ok {
 		u.partEnded(counter, wire.Outcome{Code: wire.Offline})
 		return
 	}
@@ -196,11 +197,11 @@ func (r *Router) searchDevices(u *userMessage, m *wire.Forward, timeout time.Dur
 		} else {
 			code = wire.Unavailable // the sender learns the outcome for the known devices
 		}
-		r.inFlight.releaseFor(&copied)
+		r.inFlight.releaseFor(charge, &copied)
 		u.partEnded(counter, wire.Outcome{Code: code})
 	})
 	if code != wire.None {
-		r.inFlight.releaseFor(&copied)
+		r.inFlight.releaseFor(charge, &copied)
 		u.partEnded(counter, refusedWith(code))
 	}
 }

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any, Literal, Self
 
 from ._background import PerProcess
-from ._errors import Error, NotAuthorError, UnavailableError, error_for
+from ._errors import Error, Error, NotAuthorError, UnavailableError, error_for
 from ._nodes import Call, Nodes
 from ._pieces import Outbox, PieceSender
 from ._stream import AsyncStream
@@ -46,9 +46,14 @@ def _check_sent(result: Fields) -> None:
         raise error_for(result["result"], result.get("text", ""))
 
 
-def _check_sent_again(result: Fields) -> None:
-    if result["result"] == "offline":
-        raise UnavailableError("unknown", "nobody is online, but an attempt may have arrived")
+def _check_sent_again(outcome: Fields | Error) -> None:
+    """The refusal of a repeat says nothing about the attempt that got no answer."""
+    if not isinstance(outcome, Error):
+        if outcome["result"] == "offline":
+            raise UnavailableError("unknown", "nobody is online, but an attempt may have arrived")
+    elif outcome.reason not in ("bad_request", "not_author", "stopped"):  # true of any attempt
+        text = f"an attempt may have arrived, and its repeat was refused ({outcome})"
+        raise UnavailableError("unknown", text) from outcome
 
 
 def _check_room(settings: Fields) -> None:

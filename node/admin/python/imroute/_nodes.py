@@ -42,7 +42,8 @@ class Call:
     queued: bool = True  # counts against _MAX_REQUESTS
     repeatable: bool = True
     check: Callable[[Fields], None] | None = None  # raises for a failure that has status 200
-    check_repeat: Callable[[Fields], None] | None = None  # likewise, if an attempt may have counted
+    # Gets the result or the refusal, if an earlier attempt may have counted.
+    check_repeat: Callable[[Fields | Error], None] | None = None
 
 
 def _encode(body: Fields) -> bytes:
@@ -70,8 +71,14 @@ def _parse(call: Call, response: Response) -> Any:
         text = response.body[:200].decode(errors="replace")
         what = f"{response.url.host_port_subcomponent} answered {status} {text!r}"
     if status >= 500 or status in (408, 429):
-        raise UnavailableError("unavailable", what, status)
+        was_forwarded = status >= 500 and status != 503  # a proxy's node may have got the call
+        raise UnavailableError("unknown" if was_forwarded else "unavailable", what, status)
     raise Error("bad_response", f"{what}: is that a node's admin port?", status)
+
+
+def _check_repeat(call: Call, failures: list[UnavailableError], outcome: Fields | Error) -> None:
+    if call.check_repeat and any(error.reason in ("timeout", "unknown") for error in failures):
+        call.check_repeat(outcome)
 
 
 def _was_slow(failure: UnavailableError) -> bool:
@@ -121,6 +128,8 @@ class Nodes:
                 return await self._in_order(call, failures)
         except TimeoutError:
             if failures:
+                if failures[-1].reason not in ("timeout", "unknown"):
+                    _check_repeat(call, failures, failures[-1])
                 raise failures[-1] from None
             raise UnavailableError("timeout", f"no answer within {self._timeout:g} s") from None
 
@@ -148,9 +157,11 @@ class Nodes:
                 if not call.repeatable and error.reason != "unreachable":
                     raise
                 failures.append(error)
+            except Error as refusal:
+                _check_repeat(call, failures, refusal)
+                raise
             await asyncio.sleep(min(0.1 * rounds, _MAX_PAUSE) * random.uniform(0.5, 1))
-        if call.check_repeat and any(error.reason in ("timeout", "unknown") for error in failures):
-            call.check_repeat(result)
+        _check_repeat(call, failures, result)
         return result
 
     def _attempt_timeout(self, failures: list[UnavailableError]) -> float:

@@ -200,6 +200,15 @@ def test_offline_after_a_lost_answer_is_unknown(client, proxied, proxy):
     assert raised.value.reason == "unknown"
 
 
+@pytest.mark.parametrize("refusal", ["out_of_order", "forbidden", "too_large"])
+def test_refusal_after_a_lost_answer_is_unknown(proxied, proxy, refusal):
+    responses = [httpx.Response(200, json={"result": refusal}), httpx.Response(504)]
+    proxy.handle = lambda forward: responses.pop()
+    with pytest.raises(imroute.UnavailableError, match=refusal) as raised:
+        proxied.send_live(SHOP, "hello")
+    assert raised.value.reason == "unknown"
+
+
 def test_abandoned_attempt_does_not_follow_its_successor(client, proxied, proxy):
     seq, held = client.send(SHOP, "queued"), []
     proxy.handle = held.append

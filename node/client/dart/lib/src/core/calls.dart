@@ -287,10 +287,7 @@ final class Calls {
       _ when call._attempts == 0 || code == Code.badRequest || error.isOutcomeUnknown => true,
       'append' => true,
       'recall' || 'edit' || 'stop' => [Code.gone, Code.forbidden, Code.notAuthor].contains(code),
-      _ when call._changesStore => false,
-      'send' when code == Code.offline || code == Code.unavailable => false,
-      'send' => ![Code.overloaded, Code.rateLimited, Code.tooLarge].contains(code),
-      _ => true,
+      _ => !call._changesStore && call._type != 'send',
     };
     _fail(call, stands ? error : refusedRepeat(error));
   }

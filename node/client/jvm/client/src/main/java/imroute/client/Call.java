@@ -147,14 +147,7 @@ final class Call {
     if (!inDoubt || code == Code.TIMEOUT || code == Code.UNKNOWN) {
       return false;
     }
-    if (kind == Kind.LIVE) {
-      return code == Code.OFFLINE
-          || code == Code.UNAVAILABLE
-          || code == Code.OVERLOADED
-          || code == Code.RATE_LIMITED
-          || code == Code.TOO_LARGE;
-    }
-    if (kind != Kind.CHANGE || code == Code.BAD_REQUEST) {
+    if ((kind != Kind.LIVE && kind != Kind.CHANGE) || code == Code.BAD_REQUEST) {
       return false;
     }
     switch (frame.type()) {
