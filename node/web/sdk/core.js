@@ -207,7 +207,7 @@ export class Core {
     const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true, receipts: true };
     if (this.cfg.tenant) login.tenant = this.cfg.tenant;
     if (s.token) login.token = s.token;
-    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
+    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.isReturning)) login.if_free = true;
     s.groups = loginGroups(this.groups.names);
     if (s.groups.length) login.groups = s.groups;
     if (this.#stored?.syncs) login.keep = true;

@@ -47,7 +47,11 @@ export function followPage(core) {
   };
   leaveLast();
   document.addEventListener("visibilitychange", leaveLast, { signal: hooks.signal });
-  globalThis.addEventListener("pageshow", () => core.saved?.resume(), { capture: true, signal: hooks.signal });
+  const restore = (/** @type {PageTransitionEvent} */ { persisted }) => {
+    core.saved?.resume();
+    if (persisted) sessions.logInAnew();
+  };
+  globalThis.addEventListener("pageshow", restore, { capture: true, signal: hooks.signal });
   document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
   document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
   globalThis.addEventListener("online", online, { signal: hooks.signal });

@@ -30,6 +30,7 @@ export class Sessions {
   leaving = 0; // why the current node asked to go elsewhere, while that is tried
   epoch = ""; // the highest whose frames were read
   welcomed = false; // there was a session
+  isReturning = false; // the next login continues a session, so it must not replace a newer login of the id
   /** @type {ImrouteError | null} set once the client begins to stop */
   error = null;
   isShutOut = false; // the cluster or tokenSource has ended the client because of who it is
@@ -181,7 +182,7 @@ export class Sessions {
     this.next = null;
     this.dueAt = NEVER;
     this.leaving = this.#failedFetches = 0;
-    s.up = this.welcomed = true;
+    s.up = this.welcomed = this.isReturning = true;
     s.since = core.env.now();
     s.phase = "arriving";
     if (this.current) {
@@ -203,6 +204,16 @@ export class Sessions {
     if (isAfter(s.epoch, this.epoch)) this.epoch = s.epoch;
     this.#core.resume?.ask();
     this.#core.connector.readHeld(s);
+  }
+
+  /**
+   * For a page that the user has gone back to. It takes its id like a page that has just loaded, because the page in between
+   * may still hold that. Its former sessions may have been replaced meanwhile, which must not end the client.
+   */
+  logInAnew() {
+    if (this.error) return;
+    this.isReturning = false;
+    for (const s of this.#live) this.fail(s, codes.connection_lost, "the page was in the browser's cache");
   }
 
   /** Stops reading the former sessions, because the arriving one cannot keep more frames. */

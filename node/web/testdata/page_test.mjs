@@ -30,6 +30,19 @@ for (const [persisted, last] of [[true, "suspend"], [false, "bye"]]) {
   }
 }
 
+for (const persisted of [true, false]) {
+  test(`a page that is ${persisted ? "restored logs in anew" : "loaded keeps its login"}`, () => {
+    const window = new EventTarget();
+    const document = Object.assign(new EventTarget(), { visibilityState: "visible" });
+    Object.assign(globalThis, { document, addEventListener: window.addEventListener.bind(window), removeEventListener: window.removeEventListener.bind(window) });
+    let logins = 0;
+    const stop = followPage(/** @type {any} */ ({ cfg: {}, sessions: { actIfDue() {}, logInAnew: () => logins++ } }));
+    window.dispatchEvent(Object.assign(new Event("pageshow"), { persisted }));
+    stop();
+    assert.equal(logins, Number(persisted));
+  });
+}
+
 test("closed locks no longer listen to the channel", (t) => {
   t.mock.getter(globalThis, "navigator", () => ({})); // without Web Locks
   const { mock } = t.mock.method(BroadcastChannel.prototype, "addEventListener");

@@ -97,8 +97,8 @@ func TestBrowserLeaves(t *testing.T) {
 const cachedPage = `<!doctype html><script type="module">
 import { Client } from "/v1/imroute.js";
 const report = (text) => fetch("/report", { method: "POST", body: text });
-const autoDevice = %t;
-const client = new Client({ addrs: [%q], client: autoDevice ? "ann" : "ann" + location.pathname, autoDevice, storage: localStorage, saveViews: true });
+const naming = %q, autoDevice = naming === "tabs";
+const client = new Client({ addrs: [%q], client: naming === "devices" ? "ann" + location.pathname : "ann", autoDevice, storage: localStorage, saveViews: true });
 const until = async (holds) => { while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 20)); };
 const hasLock = async () => !autoDevice || (await navigator.locks.query()).held.some((lock) => lock.name.endsWith(client.id));
 const store = (text) => (client.inbox.thread("bob").enqueue(text), until(() => client.inbox.unsent.getSnapshot().length === 0));
@@ -115,16 +115,17 @@ else history.back();
 
 // TestBrowserBack checks that a page with a storage returns from the back/forward cache, and then works as before.
 func TestBrowserBack(t *testing.T) {
-	t.Run("tabs", func(t *testing.T) { backStory(t, true) })
-	t.Run("named devices", func(t *testing.T) { backStory(t, false) })
+	for _, naming := range []string{"tabs", "devices", "one id"} {
+		t.Run(naming, func(t *testing.T) { backStory(t, naming) })
+	}
 }
 
-func backStory(t *testing.T, autoDevice bool) {
+func backStory(t *testing.T, naming string) {
 	browser := startBrowser(t)
 	node, reports := startAlone(t).Nodes[0], make(chan string, 1)
 	mux := http.NewServeMux()
 	mux.Handle("GET "+web.PathModule, web.Handler(web.Config{}))
-	mux.HandleFunc("GET /{page}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, cachedPage, autoDevice, node.ClientWS) })
+	mux.HandleFunc("GET /{page}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, cachedPage, naming, node.ClientWS) })
 	mux.HandleFunc("POST /report", func(_ http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body) // a part fails the test
 		reports <- string(text)
