@@ -70,6 +70,8 @@ const (
 	CallDeposit CallKind = 90 // node → node: keep this payload for the messages that follow, or drop it
 
 	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
+
+	CallReturned CallKind = 210 // node → node: the messages that a holder has returned go first
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

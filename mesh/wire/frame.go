@@ -31,7 +31,8 @@ const (
 	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision, first]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
-	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
+	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
+	// A holder that gives up its id sends back the messages that it has not begun: see node/hold/PROTOCOL.md.
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
 	TypeAck     Type = 6 // C → S  instance, id, [code]: of a deliver with ack client, or of one that wants a receipt
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms, before]
@@ -118,7 +119,9 @@ const (
 const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
-	NodeRevision   = 5 // that of this node, and the lowest that the SDK accepts
+	MinRevision    = 5 // the lowest that the SDK accepts
+	ReturnRevision = 6 // a holder may send TypeDeliver
+	NodeRevision   = 6 // that of this node
 )
 
 // ProtocolVersion is the version that a login must name.

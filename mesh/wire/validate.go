@@ -44,7 +44,7 @@ var typeRules = [...]typeRule{
 	TypeWaiting: {name: "waiting", traits: byServer, required: needs{needTimeout}},
 	TypeSend:    {name: "send", traits: byClient | answered | withPayload | withData, required: needs{needRecipient, needID}},
 	TypeDeliver: {
-		name: "deliver", traits: byServer | withPayload | withData,
+		name: "deliver", traits: byBoth | withPayload | withData,
 		required: needs{needFrom, needInstance, needID, needEpoch},
 	},
 	TypeAck:      {name: "ack", traits: byClient, required: needs{needInstance, needID}},

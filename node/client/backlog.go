@@ -7,9 +7,12 @@ import (
 	"imroute/node/internal/transport/handover"
 )
 
-// This file has what a held id does with the messages that wait for its handler. They are of two kinds. The sender
-// of a request, or of a message with ack client, still waits for the handler, so such a message can be returned.
-// The sender of any other live message has been told delivered, so the holder owes it a call of the handler.
+// This file has what a held id does with the messages that wait for its handler. If it gives up the id first, a
+// request fails, and any other live message goes back to the node, which forwards it to the next holder. A node below
+// wire.ReturnRevision takes back only a message with ack client, whose sender still waits for the handler.
+//
+// The sender of a message that is neither has been told delivered, so the holder owes it a call of the handler. A move
+// gives these messages its whole time, because there may be no next holder.
 
 var errNotBegun = &Fault{wire.FaultDropped, "the id has moved or failed before it began this request"}
 
@@ -22,14 +25,11 @@ func (c *Client) returnWaiting() <-chan struct{} {
 	if slot := c.in.slot.Load(); slot != nil {
 		slot.Throttle(func() bool { return false }) // what the node still has follows the id
 	}
-	waiting := c.in.remove(-1, (*Message).awaitsHandler)
+	waiting := c.in.remove(-1, c.isReturnable)
 	results := make(chan struct{}, len(waiting))
 	for _, m := range waiting {
 		c.noteHandler(&m, handover.Skipped)
-		f := faultFrame(m.From, m.ID, errNotBegun)
-		if _, err := c.enqueue(&f, c.cfg.Timeout, func(Result) { results <- struct{}{} }, nil); err != nil {
-			results <- struct{}{} // the session has ended, and the node reports that
-		}
+		c.returnMessage(&m, func() { results <- struct{}{} })
 	}
 	told := make(chan struct{})
 	go func() {
@@ -39,6 +39,40 @@ func (c *Client) returnWaiting() <-chan struct{} {
 		}
 	}()
 	return told
+}
+
+func (c *Client) isReturnable(m *Message) bool {
+	return m.awaitsHandler() || m.At == 0 && c.nodeTakesReturns.Load()
+}
+
+// returnMessage gives back a message that isReturnable. It calls done when nothing has to be waited for any more.
+func (c *Client) returnMessage(m *Message, done func()) {
+	if m.deadline == 0 && m.At == 0 && c.nodeTakesReturns.Load() {
+		c.writeReturn(m)
+		done()
+		return
+	}
+	f := faultFrame(m.From, m.ID, errNotBegun)
+	if _, err := c.enqueue(&f, c.cfg.Timeout, func(Result) { done() }, nil); err != nil {
+		done() // the session has ended, and the node reports that
+	}
+}
+
+// writeReturn needs no limit of its own, because the message has just left the inbox.
+func (c *Client) writeReturn(m *Message) {
+	to := m.Group
+	if m.Kind == wire.ToPrefix {
+		to = c.cfg.Client // a prefix of itself; handlers never see the sender's
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.cur; s != nil {
+		s.out.append(&wire.Frame{
+			Type: wire.TypeDeliver, From: m.From, Instance: m.ID.Instance, ID: m.ID.Counter, Epoch: m.Epoch,
+			Kind: m.Kind, To: to, Payload: m.Payload, Trace: m.Trace,
+		})
+		s.kickLocked()
+	}
 }
 
 func faultFrame(to string, request wire.MessageID, fault *Fault) wire.Frame {

@@ -22,9 +22,9 @@ func (m Message) Deadline() (deadline time.Time, ok bool) {
 func (c *Client) handleHeld(m *Message) (handled bool) {
 	step := handover.Skipped
 	defer func() { c.noteHandler(m, step) }()
-	if !c.cfg.Holder.MayBegin() || m.awaitsHandler() && c.in.returning.Load() {
-		if m.awaitsHandler() {
-			c.reply(m.From, m.ID, nil, errNotBegun)
+	if !c.cfg.Holder.MayBegin() || c.in.returning.Load() && c.isReturnable(m) {
+		if c.isReturnable(m) {
+			c.returnMessage(m, func() {})
 		}
 		return false
 	}

@@ -60,7 +60,7 @@ func (h *Held) onContested() {
 	}
 	defer h.leave()
 	returned := h.link.Return() // first, or the next request would begin when the running handler returns
-	h.change(func() { h.move.returned = returned })
+	h.change(func() { h.move.returned = append(h.move.returned, returned) })
 	h.handlerContext() // later handlers must find it ended
 	h.stopHandlers(errTakenOver)
 	h.goHandlers(h.closeConn) // closing may block, as it does for TLS

@@ -3,6 +3,7 @@ package hold
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -23,8 +24,8 @@ type move struct {
 	handledBefore uint64 // Held.handled when it began
 	owedBefore    uint64 // likewise, the messages that Session.Owed counts as begun
 
-	takeover bool            // a taker has begun it, and not a stop
-	returned <-chan struct{} // see Session.Return; nil: the id has not yielded
+	takeover bool              // a taker has begun it, and not a stop
+	returned []<-chan struct{} // the results of Session.Return so far
 
 	deadline time.Time
 	cutoff   time.Time // no handler but Finish begins after it
@@ -63,18 +64,29 @@ func (h *Held) onTakenOver(left time.Duration) {
 }
 
 func (h *Held) noteSeal(left time.Duration, takeover bool) {
-	h.change(func() {
-		if h.move == nil {
-			var had time.Duration
-			if takeover {
-				had = h.waitedLocked()
-			}
-			m := h.beginMoveLocked(left, had)
-			m.takeover = takeover
-			go h.finish(m)
+	h.change(func() { h.followSealLocked(left, takeover).sealed = true })
+}
+
+// onSealing begins the move while Sealed still waits after a backlog, so that the id can return that in time.
+func (h *Held) onSealing(left time.Duration, takeover bool) {
+	if takeover {
+		h.onContested()
+	}
+	h.change(func() { h.followSealLocked(left, takeover) })
+}
+
+// followSealLocked returns the present move, and begins one if there is none.
+func (h *Held) followSealLocked(left time.Duration, takeover bool) *move {
+	if h.move == nil {
+		var had time.Duration
+		if takeover {
+			had = h.waitedLocked()
 		}
-		h.move.sealed = true
-	})
+		m := h.beginMoveLocked(left, had)
+		m.takeover = takeover
+		go h.finish(m)
+	}
+	return h.move
 }
 
 // beginMoveLocked gives the handlers four fifths of limit, less the time that they have had already.
@@ -121,7 +133,7 @@ func (h *Held) finish(m *move) {
 	h.mu.Unlock()
 	defer cancel()
 	h.await(early, func() bool { return m.sealed })
-	if !h.await(early, h.idleLocked) && !h.advance(m, h.interruptLocked) {
+	if !h.await(early, h.idleLocked) && !(h.returnAtCutoff(m) && h.advance(m, h.interruptLocked)) {
 		return
 	}
 	done := h.await(m.ctx, h.idleLocked)
@@ -131,7 +143,7 @@ func (h *Held) finish(m *move) {
 	done = done && h.save(m)
 	h.link.Flush(m.ctx)
 	var overdue, yielded bool
-	var returned <-chan struct{}
+	var returned []<-chan struct{}
 	if !h.advance(m, func() {
 		h.overdue = h.overdue || !done && !time.Now().Before(m.deadline)
 		overdue, yielded, returned, m.final = h.overdue, h.yielding, m.returned, true
@@ -146,18 +158,29 @@ func (h *Held) finish(m *move) {
 	h.link.Tell(handover.Finished, wire.None, 0)
 }
 
+// returnAtCutoff returns the messages that can no longer begin. A running handler may use up the rest of the time, and
+// the node then ends the session, so they cannot wait for it. The result is false if the move has been called off.
+func (h *Held) returnAtCutoff(m *move) (goesOn bool) {
+	if h.link.Waiting() == 0 {
+		return true
+	}
+	if !h.advance(m, func() { m.final, h.overdue = true, h.overdue || !h.stopped }) {
+		return false
+	}
+	returned := h.link.Return()
+	h.change(func() { m.returned = append(m.returned, returned) })
+	return true
+}
+
 // returnWait limits the time in which the senders of returned messages are told. Their nodes may be down.
 const returnWait = 200 * time.Millisecond
 
-// returnWaiting precedes the end of the session, after which senders would get an unknown outcome. earlier is the
-// result of an earlier Session.Return, or nil.
-func (h *Held) returnWaiting(earlier <-chan struct{}) {
+// returnWaiting precedes the end of the session, after which senders would get an unknown outcome. earlier has the
+// results of earlier calls of Session.Return.
+func (h *Held) returnWaiting(earlier []<-chan struct{}) {
 	ctx, cancel := context.WithTimeout(h.ctx, returnWait)
 	defer cancel()
-	for _, told := range []<-chan struct{}{h.link.Return(), earlier} {
-		if told == nil {
-			continue
-		}
+	for _, told := range append(slices.Clip(earlier), h.link.Return()) {
 		select {
 		case <-told:
 		case <-ctx.Done():

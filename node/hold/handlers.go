@@ -2,6 +2,7 @@ package hold
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -108,7 +109,7 @@ func (h *Held) mayBegin() bool {
 		h.overdue = h.overdue || late && !h.stopped
 		stopped = h.stopped || late
 		if stopped && h.move != nil {
-			h.move.final = true // it drops a message
+			h.move.final = true // it returns a message
 		}
 		return stopped || !h.opening
 	})
@@ -123,8 +124,11 @@ func (h *Held) owns() bool {
 	return h.ctx.Err() == nil
 }
 
+var errNoHandler = errors.New("the recipient has no handler for messages")
+
 func (h *Held) onMessage(m client.Message) {
 	if h.handler.Message == nil {
+		m.Refuse(errNoHandler) // the node refuses direct messages itself, unless it is too old
 		return
 	}
 	began := clock.Now()

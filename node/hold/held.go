@@ -18,7 +18,7 @@ import (
 // costs that call and the id, which is given up without Finish.
 type Handler struct {
 	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
-	// drops them, so that a request waits until its time-out. No call begins after Held.Lost, and
+	// refuses them. No call begins after Held.Lost, and
 	// Message.Context ends with the id. A request is not begun once its caller has cancelled it, or after its
 	// time-out: see Message.Deadline. Message.Refuse reports a failure to the sender.
 	Message func(client.Message)
@@ -29,8 +29,7 @@ type Handler struct {
 	// when the id is lost for any reason, but not if Hold fails. Two things change for such an id:
 	//
 	// A takeover wins at once, without Finish. Conn is closed and Message.Context ends. Requests that have
-	// not begun fail as unavailable, and messages with ack client go to the next holder. The senders of other
-	// live messages were told delivered, so Message still gets those for 100 ms, with the ended context.
+	// not begun fail as unavailable, and the other live messages go to the next holder.
 	//
 	// The id outlasts a short loss of the majority, by default 10 s. Meanwhile no handler begins and its streams
 	// end. If only this instance is cut off, another one can take the id before Held.Lost is closed.
@@ -53,7 +52,7 @@ type Handler struct {
 	// and later messages wait for the successor. Finish is not called after a kick or a failure, or while
 	// Message is still running. ctx ends with FinishTimeout. Finish may be nil.
 	Finish func(ctx context.Context)
-	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it are dropped.
+	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it go to the next holder.
 	// With Finish, the contexts of handlers that are still running end then.
 	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its StepDown
 	// or Close has a later deadline. Without Finish, the move also ends in time for the context of a Hold

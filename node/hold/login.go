@@ -88,7 +88,8 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 	}}
 	h.link = handover.Link{
 		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
-		Description: handler.Description, HidesSender: handler.hidesSender(), Outcomes: &p.counts.outcomes,
+		Description: handler.Description, HidesSender: handler.hidesSender(), Deaf: handler.Message == nil,
+		Outcomes: &p.counts.outcomes,
 	}
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
 	return h
@@ -107,6 +108,8 @@ func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
 func (h holder) Wanted(left time.Duration)    { h.held.onWanted(left) }
 func (h holder) Withdrawn()                   { h.held.onWithdrawn() }
 func (h holder) Contested()                   { h.held.onContested() }
+
+func (h holder) Sealing(left time.Duration, takeover bool) { h.held.onSealing(left, takeover) }
 
 // attempt follows the logins for one id.
 type attempt struct {

@@ -34,7 +34,7 @@ var handlerMetrics = []metric[HandlerStats]{
 		func(s HandlerStats) float64 { return float64(s.Handled) }),
 	counter("imroute_handler_refused_total", "Messages that a handler of this program has refused.",
 		func(s HandlerStats) float64 { return float64(s.Refused) }),
-	counter("imroute_handler_skipped_total", "Messages that this program has dropped before their handler began.",
+	counter("imroute_handler_skipped_total", "Messages that this program has dropped or returned before their handler began.",
 		func(s HandlerStats) float64 { return float64(s.Skipped) }),
 	counter("imroute_handler_panics_total", "Panics in the handlers of this program.",
 		func(s HandlerStats) float64 { return float64(s.Panics) }),

@@ -27,7 +27,7 @@ type HandlerStats struct {
 
 	Handled     uint64        // calls of Handler.Message that have ended
 	Refused     uint64        // of those, the ones that refused their message
-	Skipped     uint64        // messages that were dropped before their handler began
+	Skipped     uint64        // messages that were dropped or returned before their handler began
 	Panics      uint64        // in handlers and in Kind.Open
 	HandlerTime time.Duration // of all calls of Handler.Message
 }

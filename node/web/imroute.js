@@ -88,9 +88,6 @@ function hidesFirstAttempt(frame, code) {
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall" || frame.type === "edit") return code !== codes.gone && code !== codes.forbidden;
   if (frame.type === "stop" || frame.type === "data") return ![codes.gone, codes.forbidden, codes.not_author].includes(code);
-  if (frame.type === "send" && !frame.keep) {
-    return [codes.offline, codes.unavailable, codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
-  }
   return true;
 }
 
@@ -1771,13 +1768,13 @@ class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (wantsReceipt(f) && !core.isCourier) {
-      const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
-      if (isDropped) return this.receipts.refuse(s, key);
-      this.receipts.confirm(s, key);
-    }
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
+    if ((wantsReceipt(f) || f.ack === "client") && !core.isCourier) {
+      const isDropped = isForListeners(f) && !isStored && !core.isHeard && !core.connector.seen.has(key);
+      if (isDropped) return this.receipts.refuse(s, key);
+      if (f.ack === "owner") this.receipts.confirm(s, key);
+    }
     if (isStored) return core.stored.deliver(f);
     const before = core.connector.seen.add(key);
     if (before !== "new") {
@@ -2399,6 +2396,9 @@ function writeHeader(f) {
   const to = checkText(f.to ?? "", "to");
   const toSize = byteLength(to);
   if (toSize > 255) throw new Malformed("to: want at most 255 bytes");
+  const from = checkText(f.from ?? "", "from"); // of a message that a holder returns
+  const fromSize = from ? byteLength(from) : 0;
+  if (fromSize > 255) throw new Malformed("from: want at most 255 bytes");
   const more = presentFields(FIELDS_AFTER_HEADER, f);
   const isAnswer = f.re || f.re_instance || f.fault;
   const flags = (f.instance ? FLAG.instance : 0) | (f.epoch ? FLAG.epoch : 0) | (f.timeout_ms ? FLAG.timeout : 0) | (f.code ? FLAG.code : 0);
@@ -2407,7 +2407,8 @@ function writeHeader(f) {
   out.integer(mode | ACK_FIELD.check(f, "ack"), 1);
   out.integer(KIND_FIELD.check(f, "kind"), 1);
   out.integer(toSize, 1);
-  out.integer(0, 2); // the sizes of from and tenant
+  out.integer(fromSize, 1);
+  out.integer(0, 1); // the size of tenant
   out.long(numeral(f, "id"));
   if (f.instance) out.long(numeral(f, "instance"));
   if (f.epoch) out.long(numeral(f, "epoch"));
@@ -2419,6 +2420,7 @@ function writeHeader(f) {
     out.integer(checkInteger(f, "fault"), 4);
   }
   out.text(to, toSize);
+  if (from) out.text(from, fromSize);
   if (more) writeFields(f, more);
 }
 
@@ -3332,6 +3334,7 @@ class Sessions {
   leaving = 0; // why the current node asked to go elsewhere, while that is tried
   epoch = ""; // the highest whose frames were read
   welcomed = false; // there was a session
+  isReturning = false; // the next login continues a session, so it must not replace a newer login of the id
   /** @type {ImrouteError | null} set once the client begins to stop */
   error = null;
   isShutOut = false; // the cluster or tokenSource has ended the client because of who it is
@@ -3483,7 +3486,7 @@ class Sessions {
     this.next = null;
     this.dueAt = NEVER;
     this.leaving = this.#failedFetches = 0;
-    s.up = this.welcomed = true;
+    s.up = this.welcomed = this.isReturning = true;
     s.since = core.env.now();
     s.phase = "arriving";
     if (this.current) {
@@ -3505,6 +3508,16 @@ class Sessions {
     if (isAfter(s.epoch, this.epoch)) this.epoch = s.epoch;
     this.#core.resume?.ask();
     this.#core.connector.readHeld(s);
+  }
+
+  /**
+   * For a page that the user has gone back to. It takes its id like a page that has just loaded, because the page in between
+   * may still hold that. Its former sessions may have been replaced meanwhile, which must not end the client.
+   */
+  logInAnew() {
+    if (this.error) return;
+    this.isReturning = false;
+    for (const s of this.#live) this.fail(s, codes.connection_lost, "the page was in the browser's cache");
   }
 
   /** Stops reading the former sessions, because the arriving one cannot keep more frames. */
@@ -4809,7 +4822,7 @@ class Core {
     const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true, receipts: true };
     if (this.cfg.tenant) login.tenant = this.cfg.tenant;
     if (s.token) login.token = s.token;
-    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.welcomed)) login.if_free = true;
+    if (this.isCourier || (this.cfg.returnIfFree && this.sessions.isReturning)) login.if_free = true;
     s.groups = loginGroups(this.groups.names);
     if (s.groups.length) login.groups = s.groups;
     if (this.#stored?.syncs) login.keep = true;
@@ -5309,7 +5322,11 @@ function followPage(core) {
   };
   leaveLast();
   document.addEventListener("visibilitychange", leaveLast, { signal: hooks.signal });
-  globalThis.addEventListener("pageshow", () => core.saved?.resume(), { capture: true, signal: hooks.signal });
+  const restore = (/** @type {PageTransitionEvent} */ { persisted }) => {
+    core.saved?.resume();
+    if (persisted) sessions.logInAnew();
+  };
+  globalThis.addEventListener("pageshow", restore, { capture: true, signal: hooks.signal });
   document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
   document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
   globalThis.addEventListener("online", online, { signal: hooks.signal });

@@ -29,6 +29,7 @@ type offer struct {
 
 	answer        bool // it passes a handover: see Session.HandsOver
 	followsStored bool // see wire.Forward.After
+	isForListener bool // it is live and direct, and neither an answer nor for a service
 	malformed     bool // it lacks what the check for repeats needs
 	mostUnacked   int  // messages that may wait for the client's ack; 0: the protocol bounds them
 

@@ -20,6 +20,9 @@ type handoverState struct {
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 	unread  unreadPhase
+	deaf    bool // the holder has no handler for messages
+
+	returned *returnedMessages // nil: there are none
 
 	// Set by seal.
 	finished chan struct{} // closed when done is set, or when the session resumes; nil: it is not sealed
@@ -43,6 +46,10 @@ type sealing struct {
 // closeGrace is how long a sealed session outlasts its work. In that time a takeover replaces its route, so
 // that the id is never offline.
 const closeGrace = 2 * time.Second
+
+// lastFramesGrace is how long a takeover waits beyond a holder's time. The holder may use all of that time, and only
+// then returns the messages that it has not begun.
+const lastFramesGrace = 250 * time.Millisecond
 
 // defaultFinishTimeout is for a holder that names no time to finish.
 const defaultFinishTimeout = 5 * time.Second
@@ -69,6 +76,7 @@ func newHandover(login *wire.Frame, terms *handoverTerms) (h handoverState) {
 	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
 		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
 		h.noteTexts(login.Description, "")
+		h.deaf = login.Code == wire.Refused
 		if login.Handover == handover.Paused {
 			h.refusal = wire.NotReady
 		}
@@ -103,7 +111,7 @@ func (s *Session) HandOver(ctx context.Context) {
 		case <-finished:
 			continue
 		case <-s.fenced:
-		case <-time.After(left):
+		case <-time.After(left + lastFramesGrace):
 		case <-ctx.Done():
 		}
 		return
@@ -200,7 +208,11 @@ func (s *Session) sealLocked(how sealing) bool {
 	}
 	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
 	s.rearmLocked()
-	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: s.handover.terms.deadlineField(limit)})
+	deadline := h.terms.deadlineField(limit)
+	if h.terms == programHandover && !s.dlv.empty() { // its credit may not last until Sealed
+		s.controlLocked(&wire.Frame{Type: wire.TypePong, Code: how.code, Handover: handover.Sealing, TimeoutMS: deadline})
+	}
+	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: deadline})
 	return true
 }
 
@@ -221,7 +233,7 @@ func (s *Session) resume() {
 	}
 }
 
-// handoverRefusalLocked returns why a session that is paused or sealed does not take a message, or None.
+// handoverRefusalLocked returns why a session that is paused, sealed or without a handler does not take a message, or None.
 func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	h := &s.handover
 	refusal := h.refusal
@@ -231,6 +243,9 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	if o.stored && o.multicast != nil && h.finished != nil { // the holder handles nothing after Sealed, so it is for the list
 		h.noteMissed()
 		return wire.NotOwner
+	}
+	if refusal == wire.None && h.deaf && o.isForListener {
+		return wire.Refused
 	}
 	if refusal == wire.None || o.answer || o.stored {
 		return wire.None
@@ -297,6 +312,7 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 	s.mu.Lock()
 	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
 	s.handover.noteTexts(step.Description, "")
+	s.handover.deaf = step.Code == wire.Refused
 	if refusal != wire.None && !s.handover.terms.endsItself {
 		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
 		s.rearmLocked()

@@ -53,7 +53,9 @@ func (s *Session) onAckFrame(f *wire.Frame) {
 func (s *Session) onUnheard(id wire.MessageID) {
 	var due []receipt
 	s.mu.Lock()
-	if p, _ := s.unconfirmed.find(id); p != nil {
+	if p := s.unacked[id]; p != nil && p.taken {
+		due = s.resolveLocked(p, wire.Refused, nil)
+	} else if p, _ := s.unconfirmed.find(id); p != nil {
 		due = s.resolveLocked(p, wire.Refused, nil)
 		s.unconfirmed.popResolved()
 	}

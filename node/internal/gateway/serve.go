@@ -156,6 +156,8 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	switch f.Type {
 	case wire.TypeAck:
 		s.onAckFrame(f)
+	case wire.TypeDeliver:
+		return s.onReturn(f)
 	case wire.TypePing:
 		if f.Handover != 0 && s.HandsOver() {
 			return s.handoverStep(f)

@@ -174,9 +174,9 @@ func (s *Session) writeFailed(err error) {
 // finish is the last act of the last writer. It reports what was not written, and marks the
 // session as fenced.
 func (s *Session) finish() {
-	var due []receipt
 	dropped := 0
 	s.mu.Lock()
+	returned, due := s.takeReturnedLocked(nil)
 	for _, c := range s.dlv.chunks {
 		dropped += len(c.items)
 		s.keepUnwrittenLocked(c)
@@ -206,6 +206,9 @@ func (s *Session) finish() {
 	sendReceipts(due)
 	s.out.beforeFence()
 	s.replay.link.AwaitDone()
+	if len(returned) > 0 {
+		s.g.services.Moves.Forward(s.client, s.Epoch(), returned)
+	}
 	if list != nil {
 		list.AwaitAnnouncement()
 	}

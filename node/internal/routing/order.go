@@ -50,13 +50,14 @@ type path struct {
 type pair struct {
 	instance   uint64
 	tenant, to string
+	returnedBy wire.Epoch // 0, except for the retry queue of returned messages: see queueKey
 }
 
-func pairOf(m *wire.Forward) pair { return pair{m.Instance, m.Tenant, m.To} }
+func pairOf(m *wire.Forward) pair { return pair{instance: m.Instance, tenant: m.Tenant, to: m.To} }
 
 // ownPair is pairOf with its own memory, for an m that is valid only during the call.
 func ownPair(m *wire.Forward) pair {
-	return pair{m.Instance, strings.Clone(m.Tenant), strings.Clone(m.To)}
+	return pair{instance: m.Instance, tenant: strings.Clone(m.Tenant), to: strings.Clone(m.To)}
 }
 
 // minKept is the size of a map below which resolved entries are not removed.
@@ -197,7 +198,7 @@ func (rec *recipient) sent(m *wire.Forward, l *lane.Session, seq uint64) {
 		return
 	}
 	if rec.path.lane, rec.path.seq = l, seq; l != nil && rec.path.pair.to == "" {
-		rec.path.pair = pair{m.Instance, strings.Clone(m.Tenant), rec.id}
+		rec.path.pair = pair{instance: m.Instance, tenant: strings.Clone(m.Tenant), to: rec.id}
 	}
 }
 

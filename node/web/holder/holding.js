@@ -15,6 +15,7 @@ import { Mailbox } from "./mailbox.js";
 /** The steps of an orderly move, in the field handover. */
 const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12 };
 const NOT_BEGUN = 90; // the fault for a request that its caller may repeat
+const RETURN_REVISION = 6; // of the nodes that forward returned messages to the next holder
 
 const FINISH_TIMEOUT = 5_000;
 const MAX_FINISH_TIMEOUT = 60_000;
@@ -66,6 +67,7 @@ export class Holding {
   #opening;
   /** @type {Slot | undefined} of the latest welcome */
   #slot;
+  #takesReturns = false; // its node does
   #mailbox = new Mailbox(this);
   #requests = 0; // without an answer
   /** @type {"no" | "asked" | "sealed" | "stopped" | "finished"} how far the id is with leaving */
@@ -177,18 +179,22 @@ export class Holding {
     return { ...fields, wait_ms: Math.max(1, Math.floor(this.#heldAt + this.#holdTimeout - performance.now())) };
   }
 
-  /** @param {Slot} slot */
-  welcomed(slot) {
+  /** @type {(slot: Slot, welcome: Frame) => void} */
+  welcomed(slot, welcome) {
     clearTimeout(this.#timer);
     this.#first?.resolve();
     this.#timer = this.#first = undefined;
     this.#slot = slot;
     this.epoch = slot.epoch;
+    this.#takesReturns = Number(welcome.revision) >= RETURN_REVISION;
   }
 
   /** @param {Message} m */
   received(m) {
-    if (this.hasHandler) this.#mailbox.add({ message: m, deadline: this.#deadlineOf(m) });
+    if (!this.hasHandler) return;
+    const frame = this.arriving?.id === m.id && this.arriving.instance === m.instance ? this.arriving : undefined;
+    const deadline = frame?.timeout_ms ? performance.now() + frame.timeout_ms : Infinity; // only a request has a time-out
+    this.#mailbox.add({ message: m, deadline, frame });
   }
 
   /** @param {Frame} f the answer with which a caller cancels its request */
@@ -234,15 +240,6 @@ export class Holding {
   mayBegin() {
     if (!this.owns() || this.#opening || this.#leaving === "stopped" || this.#leaving === "finished") return false;
     return this.context.turns?.admit(this.#mailbox) ?? true;
-  }
-
-  /**
-   * Only a request has a time-out in its frame.
-   * @param {Message} m
-   */
-  #deadlineOf(m) {
-    const f = this.arriving;
-    return f?.timeout_ms && f.id === m.id && f.instance === m.instance ? performance.now() + f.timeout_ms : Infinity;
   }
 
   /**
@@ -307,17 +304,21 @@ export class Holding {
     if (this.fenced) {
       if (deadline !== Infinity) m.replyFault(faults.internal, "the handler failed");
       if (m.at) m.ack();
-      this.#dropWaiting();
+      this.#returnWaiting();
     }
     this.unfinished = true;
     this.#close(new ImrouteError(codes.internal, "a handler failed", { cause: err }));
   }
 
-  /** Tells the callers of requests that will never begin. In a move, messages with the ack client follow the id. */
-  #dropWaiting() {
-    for (const { message, deadline } of this.#mailbox.clear()) {
-      const returns = deadline !== Infinity || (message.wantsAck && this.#leaving === "stopped");
-      if (returns) message.replyFault(NOT_BEGUN, "the id has ended before it could begin this request");
+  /** Fails the requests that will never begin, and lets the other live messages follow the id. */
+  #returnWaiting() {
+    for (const { message, deadline, frame } of this.#mailbox.clear()) {
+      if (frame && deadline === Infinity && !message.at && this.#takesReturns) {
+        const { from, instance, id, kind, to, traceparent, payload, payload_b64 } = frame;
+        this.#slot?.write({ type: "deliver", epoch: this.epoch, from, instance, id, kind, to, traceparent, payload, payload_b64 });
+      } else if (deadline !== Infinity || (message.wantsAck && this.#leaving === "stopped")) {
+        message.replyFault(NOT_BEGUN, "the id has ended before it could begin this request");
+      }
     }
   }
 
@@ -403,7 +404,7 @@ export class Holding {
     const cutShort = !handled && yields() && this.#wanted <= performance.now();
     if (cutShort) deadline = Math.min(deadline, performance.now() + RETURN_WITHIN);
     this.#leaving = "stopped";
-    this.#dropWaiting();
+    this.#returnWaiting();
     const quiet = !cutShort && (await this.#until(() => !this.#opening && !this.#mailbox.running, deadline));
     const saved = quiet && (await this.#save(deadline));
     await this.#until(() => this.held.pending === 0, deadline);

@@ -94,7 +94,7 @@ export interface Handlers {
    */
   onFinish?(options: { signal: AbortSignal }): unknown;
   /**
-   * Limits such a move. With `onFinish`, messages that have not begun after four fifths of it are dropped.
+   * Limits such a move. With `onFinish`, messages that have not begun after four fifths of it go to the next holder.
    * Without it, a taker gets the id within its `holdTimeout`, unless delivered messages wait for `onMessage`.
    * Default 5000, at most 60000.
    */

@@ -79,10 +79,10 @@ export class Logins {
     });
   }
 
-  /** @param {Slot} slot */
-  welcomed(slot) {
+  /** @type {(slot: Slot, welcome: import("./types.js").Frame) => void} */
+  welcomed(slot, welcome) {
     this.#hadBadToken = false;
-    this.#holding.welcomed(slot);
+    this.#holding.welcomed(slot, welcome);
   }
 
   /** @param {Slot} slot */

@@ -9,7 +9,7 @@ const MAX_CANCELLED = 1024;
 
 /**
  * A message that waits. Its deadline is on the monotonic clock, and Infinity unless it is a request.
- * @typedef {{message: Message, deadline: number}} Call
+ * @typedef {{message: Message, deadline: number, frame?: import("./types.js").Frame}} Call
  */
 
 /**
@@ -80,7 +80,7 @@ export class Mailbox {
   }
 
   /**
-   * Whether it is working through messages whose senders were told delivered, and that cannot be returned.
+   * Whether it is working through messages whose senders were told delivered. There may be no next holder for them.
    * @param {number} since a handler that began earlier does not count
    */
   hasBacklog(since) {

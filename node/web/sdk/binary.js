@@ -157,6 +157,9 @@ function writeHeader(f) {
   const to = checkText(f.to ?? "", "to");
   const toSize = byteLength(to);
   if (toSize > 255) throw new Malformed("to: want at most 255 bytes");
+  const from = checkText(f.from ?? "", "from"); // of a message that a holder returns
+  const fromSize = from ? byteLength(from) : 0;
+  if (fromSize > 255) throw new Malformed("from: want at most 255 bytes");
   const more = presentFields(FIELDS_AFTER_HEADER, f);
   const isAnswer = f.re || f.re_instance || f.fault;
   const flags = (f.instance ? FLAG.instance : 0) | (f.epoch ? FLAG.epoch : 0) | (f.timeout_ms ? FLAG.timeout : 0) | (f.code ? FLAG.code : 0);
@@ -165,7 +168,8 @@ function writeHeader(f) {
   out.integer(mode | ACK_FIELD.check(f, "ack"), 1);
   out.integer(KIND_FIELD.check(f, "kind"), 1);
   out.integer(toSize, 1);
-  out.integer(0, 2); // the sizes of from and tenant
+  out.integer(fromSize, 1);
+  out.integer(0, 1); // the size of tenant
   out.long(numeral(f, "id"));
   if (f.instance) out.long(numeral(f, "instance"));
   if (f.epoch) out.long(numeral(f, "epoch"));
@@ -177,6 +181,7 @@ function writeHeader(f) {
     out.integer(checkInteger(f, "fault"), 4);
   }
   out.text(to, toSize);
+  if (from) out.text(from, fromSize);
   if (more) writeFields(f, more);
 }
 

@@ -85,9 +85,6 @@ export function hidesFirstAttempt(frame, code) {
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall" || frame.type === "edit") return code !== codes.gone && code !== codes.forbidden;
   if (frame.type === "stop" || frame.type === "data") return ![codes.gone, codes.forbidden, codes.not_author].includes(code);
-  if (frame.type === "send" && !frame.keep) {
-    return [codes.offline, codes.unavailable, codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
-  }
   return true;
 }
 

@@ -43,13 +43,13 @@ export class Receiver {
       if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
       core.sessions.epoch = numeral(f, "epoch");
     }
-    if (wantsReceipt(f) && !core.isCourier) {
-      const isDropped = isForListeners(f) && !f.at && !core.isHeard && !core.connector.seen.has(key);
-      if (isDropped) return this.receipts.refuse(s, key);
-      this.receipts.confirm(s, key);
-    }
     const isStored = numeral(f, "at") !== "";
     if (key.toMany) core.resume?.count(isStored);
+    if ((wantsReceipt(f) || f.ack === "client") && !core.isCourier) {
+      const isDropped = isForListeners(f) && !isStored && !core.isHeard && !core.connector.seen.has(key);
+      if (isDropped) return this.receipts.refuse(s, key);
+      if (f.ack === "owner") this.receipts.confirm(s, key);
+    }
     if (isStored) return core.stored.deliver(f);
     const before = core.connector.seen.add(key);
     if (before !== "new") {

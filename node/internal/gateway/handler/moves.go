@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 // wait for a successor, and lets the programs finish before the node stops. The move of a single id is in
 // package gateway. node/hold/DESIGN.md explains the steps.
 
-// Limits of Announce. A node that misses the notice answers offline until the successor holds the id.
+// Limits of tellOthers. A node that misses the notice of Announce answers offline until the successor holds the id.
 const (
 	noticesAtOnce = 32
 	noticeWait    = 500 * time.Millisecond
@@ -44,16 +45,19 @@ type MovesConfig struct {
 	Gateway *gateway.Gateway
 	Starter *ondemand.Starter
 	Router  *routing.Router
+	Log     *slog.Logger
+	Go      func(task func()) // the node waits for the task when it closes
 }
 
 // Moves is safe for concurrent use.
 type Moves struct {
-	cfg       MovesConfig
-	ctx       context.Context
-	notifying chan struct{} // one place for each running Announce
-	closing   atomic.Bool
-	stuck     ondemand.StuckIDs
-	last      atomic.Int64 // when an id last left, on the clock of package clock
+	cfg        MovesConfig
+	ctx        context.Context
+	notifying  chan struct{} // one place for each running tellOthers
+	closing    atomic.Bool
+	forwarding atomic.Int64 // calls of Forward whose messages are under way
+	stuck      ondemand.StuckIDs
+	last       atomic.Int64 // when an id last left, on the clock of package clock
 }
 
 // NewMoves returns the Moves of a node that ends with ctx.
@@ -68,6 +72,11 @@ func (m *Moves) Announce(id wire.ClientID) {
 		return
 	}
 	m.cfg.Router.Expect(id)
+	m.tellOthers(wire.CallMoving, id)
+}
+
+// tellOthers gives the other nodes a notice, as far as they take it within noticeWait.
+func (m *Moves) tellOthers(kind wire.CallKind, notice any) {
 	ctx, cancel := context.WithTimeout(m.ctx, noticeWait)
 	defer cancel()
 	select {
@@ -78,7 +87,7 @@ func (m *Moves) Announce(id wire.ClientID) {
 	}
 	allnodes.Each(m.cfg.Table.Nodes(), func(_ int, peer raftfsm.Node) {
 		if peer.ID != m.cfg.Self && peer.State != raftfsm.Down {
-			_ = m.cfg.Quorum.Ask(ctx, peer.ID, wire.CallMoving, id, &struct{}{})
+			_ = m.cfg.Quorum.Ask(ctx, peer.ID, kind, notice, &struct{}{})
 		}
 	})
 }
@@ -117,6 +126,8 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	m.cfg.Program.Shutdown(ctx)
 	for m.hasSession(isRemote) && clock.Sleep(remote, 20*time.Millisecond) {
 	}
+	for m.forwarding.Load() > 0 && clock.Sleep(ctx, 20*time.Millisecond) {
+	}
 	if last := time.Duration(m.last.Load()); last != 0 {
 		clock.Sleep(ctx, last+staleRoutes-clock.Now())
 	}
@@ -127,7 +138,7 @@ func (m *Moves) Closing() bool { return m.closing.Load() }
 
 // Pending reports whether a drain still waits for a program.
 func (m *Moves) Pending() bool {
-	return m.hasSession(func(s *gateway.Session) bool {
+	return m.forwarding.Load() > 0 || m.hasSession(func(s *gateway.Session) bool {
 		return s.HandsOver() && !m.cfg.Program.Streaming(s.Client()) || isGuest(s)
 	})
 }

@@ -264,7 +264,7 @@ func TestCallsToManyIDsWaitForRoom(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		r.ok(r.node(0).Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(context.Context, *hold.Held) (hold.Handler, error) {
 			time.Sleep(time.Second)
-			return hold.Handler{}, nil
+			return hold.Handler{Message: func(client.Message) {}}, nil
 		}}))
 		payload := make([]byte, 1_000_000)
 		atOnce(80, func(i int) { // more than the node takes
@@ -357,7 +357,7 @@ func TestLoginLastsAsLongAsItsCallers(t *testing.T) {
 func TestCallsEndInTime(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		t.Log("a request whose holder dies")
-		r.hold(r.node(1), "silent", hold.Handler{})
+		r.hold(r.node(1), "silent", hold.Handler{Message: func(client.Message) {}})
 		time.AfterFunc(time.Second, func() { r.c.Net.Isolate(1) })
 		began := time.Now()
 		_, err := r.node(0).Request(r.ctx, client.ToClient("silent"), nil, client.WithTimeout(time.Minute))

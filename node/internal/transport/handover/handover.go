@@ -43,6 +43,7 @@ const (
 
 	// In a pong that overtakes messages, and only to a Go program.
 	Contested uint32 = 14 // a taker waits, and a Sealed for it may come late or never
+	Sealing   uint32 = 15 // with the code and deadline of a Sealed that waits after a backlog
 
 	// In a pong to a Go program, just before a message that an operator traces. The other fields describe that message.
 	Traced uint32 = 20

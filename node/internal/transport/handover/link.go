@@ -15,6 +15,7 @@ type Link struct {
 
 	Login       uint32 // Offer, Paused or 0
 	Timeout     time.Duration
+	Deaf        bool   // the id has no handler for messages. Like Description, it goes with the login or with Ready
 	Syncs       bool   // Sync will follow the login
 	Description string // goes with the login, or with Ready
 	HidesSender bool   // likewise
@@ -40,6 +41,7 @@ type Holder interface {
 	// These report the node's steps. TakenOver stands for Sealed if a takeover has sealed the session.
 	Sealed(left time.Duration)
 	TakenOver(left time.Duration)
+	Sealing(left time.Duration, takeover bool)
 	Wanted(left time.Duration)
 	Withdrawn()
 	Contested()
@@ -57,8 +59,8 @@ type Session interface {
 	Sync(maxAge time.Duration)
 	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
 	Owed() (waiting int, begun uint64)
-	// Return gives back the waiting messages whose senders wait for the handler, and lets no such message begin any
-	// more. told is closed when the senders' nodes know.
+	// Return gives back the live messages that wait, and lets none begin any more. told is closed when the callers
+	// of requests know.
 	Return() (told <-chan struct{})
 	// Abort ends the session without waiting for the node.
 	Abort(wire.Code)

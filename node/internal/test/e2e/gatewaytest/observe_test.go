@@ -109,9 +109,9 @@ func (s *site) sendEachOutcome(h *node.Held) {
 
 func TestHandlersHaveMetrics(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
-		for _, at := range s.instances() {
+		for i, at := range s.instances() {
 			s.hold(at, "idle", node.Handler{})
-			s.sendEachOutcome(s.hold(at, "tracker", node.Handler{Message: misbehave}))
+			s.sendEachOutcome(s.hold(at, fmt.Sprint("tracker-", i), node.Handler{Message: misbehave}))
 			registry := prometheus.NewRegistry()
 			registry.MustRegister(at.(interface{ Metrics() prometheus.Collector }).Metrics())
 			want := map[string]float64{

@@ -49,7 +49,7 @@ func TestListHasInstancesAndDescriptions(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.placements(func(id string, at hold.IDs) { s.hold(at, id, node.Handler{Description: "about " + id}) })
 		s.Must(s.nodes[2].Declare(s.Ctx, node.Kind{Pattern: "room-*", Open: func(context.Context, *node.Held) (node.Handler, error) {
-			return node.Handler{Description: "about room-1"}, nil
+			return node.Handler{Description: "about room-1", Message: func(node.Message) {}}, nil
 		}}))
 		_, err := s.nodes[0].Send(s.Ctx, "room-1", nil)
 		s.Must(err)

@@ -132,8 +132,8 @@ func TestNewConnectionWinsAtOnce(t *testing.T) {
 			s.expect(id+": a request", request(), wire.Unavailable)
 			s.expect(id+": the first message", first(), wire.OK)
 			s.expect(id+": the second message", second(), wire.OK)
-			s.expectWritten(id, old, "block", "plain")
-			s.expectWritten(id, next, "first", "second")
+			s.expectWritten(id, old, "block")
+			s.expectWritten(id, next, "first", "plain", "second")
 			if err := held.Release(); err != nil || old.closes.Load() != 1 {
 				t.Errorf("%s: closed %d times: %v", id, old.closes.Load(), err)
 			}

@@ -324,7 +324,7 @@ func TestStart(t *testing.T) {
 		if a := nodes[0].Bound(); a.ClientTCP+a.ClientWS+a.Admin != "" {
 			t.Errorf("it listens at %+v", a)
 		}
-		h, err := nodes[0].Hold(c.Ctx, "agent", hold.Handler{})
+		h, err := nodes[0].Hold(c.Ctx, "agent", hold.Handler{Message: func(client.Message) {}})
 		if err != nil {
 			t.Fatal(err)
 		}

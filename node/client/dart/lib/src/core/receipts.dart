@@ -27,6 +27,9 @@ final class Receipts {
       deliver.optional('at') == null &&
       const {'', 'client', 'service'}.contains(deliver.text('kind'));
 
+  static bool _needsAck(Frame deliver) =>
+      deliver.text('ack') == 'client' && deliver.optional('at') == null;
+
   void onRead(Frame deliver) {
     if (!_needsReceipt(deliver)) return;
     if (now < _withheldUntil) return _restart();
@@ -34,12 +37,11 @@ final class Receipts {
     _unconfirmed = deliver;
   }
 
-  /// An app that has never listened refuses the message, so that its requests keep their session.
+  /// A message that finds no listener is refused. One that finds the queue full may come again.
   void onDropped(Frame deliver) {
-    if (!_needsReceipt(deliver)) return;
-    if (_events.mayBeWanted) {
-      _withheldUntil = now + _longestTimeoutMillis;
-    } else {
+    if (_events.isWanted) {
+      if (_needsReceipt(deliver)) _withheldUntil = now + _longestTimeoutMillis;
+    } else if (_needsReceipt(deliver) || _needsAck(deliver)) {
       _link.send({..._ackOf(deliver), 'code': Code.refused.number});
     }
   }

@@ -14,7 +14,7 @@ public final class Message {
   /** The most by which a caller waits longer than its request says. */
   private static final long GRACE_MILLIS = 250;
 
-  private final Frame frame;
+  final Frame frame;
   private final Payload payload;
 
   /** Null if a test has made the message. */

@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +35,9 @@ final class Receiver {
 
   /** Whether answers take no credit, as on a fenced connection. */
   boolean answersAreFree;
+
+  /** Whether the node forwards to the next holder what the listener will not begin. */
+  volatile boolean returnsMessages;
 
   /** Set when a client is closed or an id is abandoned. What still waits is then dropped. */
   volatile boolean closed;
@@ -117,7 +121,39 @@ final class Receiver {
     Message message = new Message(delivery.frame, delivery.payload, session);
     retain(delivery);
     waiting.add(message, delivery);
-    queue.execute(() -> deliverOnce(from, delivery, message, seen));
+    queue.execute(new Turn(from, delivery, message, seen));
+  }
+
+  /** The place of a message in the listener's queue. */
+  private final class Turn implements Runnable {
+    private final Channel from;
+    private final Delivery delivery;
+    private final Message message;
+    private final Repeats.Reader seen;
+    private boolean isReturned;
+
+    Turn(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
+      this.from = from;
+      this.delivery = delivery;
+      this.message = message;
+      this.seen = seen;
+    }
+
+    @Override
+    public void run() {
+      if (isReturned) {
+        settle(from, delivery, false);
+      } else {
+        deliverOnce(from, delivery, message, seen);
+      }
+    }
+
+    void returnIfOwed() {
+      if (!isReturned && !delivery.isStored && !Waiting.isAwaited(message, delivery)) {
+        isReturned = true;
+        giveBack(message);
+      }
+    }
   }
 
   private void deliverOnce(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
@@ -141,6 +177,8 @@ final class Receiver {
     } else {
       if (message.isRequest() && !message.isExpired()) {
         drop(message);
+      } else if (!message.isRequest() && !delivery.isStored && returnsMessages) {
+        giveBack(message);
       } else if (!message.isRequest() && !message.wantsAck()) {
         logDrop();
       }
@@ -148,9 +186,34 @@ final class Receiver {
     }
   }
 
-  /** Fails the waiting requests, and lets messages with the ack client follow the id. */
+  /** Fails the waiting requests, and lets the other live messages follow the id. */
   void returnWaiting() {
-    waiting.takeReturnable().forEach(Receiver::drop);
+    for (Message message : waiting.takeReturnable()) {
+      if (returnsMessages && !message.isRequest()) {
+        giveBack(message);
+      } else {
+        drop(message);
+      }
+    }
+    if (returnsMessages) {
+      queue.forEachWaiting(task -> {
+        if (task instanceof Turn) {
+          ((Turn) task).returnIfOwed();
+        }
+      });
+    }
+  }
+
+  private void giveBack(Message message) {
+    shared.loop.post(() -> {
+      Channel channel = session.channel();
+      if (channel == null) {
+        logDrop();
+      } else {
+        Frame deliver = message.frame.copy().put("to_slots", Collections.emptyList());
+        channel.write(deliver.putLong("epoch", session.epoch()));
+      }
+    });
   }
 
   private static void drop(Message message) {

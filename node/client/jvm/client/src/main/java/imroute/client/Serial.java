@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Runs tasks on an executor, one at a time and in their order. It has no thread of its own. */
@@ -56,6 +57,13 @@ final class Serial implements Executor {
       waiting.add(tasks.remove());
     }
     return waiting;
+  }
+
+  /** Shows the tasks that have not begun. A task sees what {@code action} has written to it. */
+  synchronized void forEachWaiting(Consumer<Runnable> action) {
+    if (tasks != null) {
+      tasks.forEach(action);
+    }
   }
 
   boolean isCurrentThread() {

@@ -404,6 +404,9 @@ final class Session {
       from.returnCredit();
     } else if (delivery.isStored && sync != null) {
       sync.deliver(from, delivery);
+    } else if (!hasListener && !delivery.isStored && frame.getString("ack").equals("client")) {
+      from.link.receipts.refuse(from, frame);
+      from.returnCredit();
     } else {
       receiver.deliver(from, delivery);
     }

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * the listener blocks.
  *
  * <p>The sender of a request, or of a direct message with the ack client, still waits for the
- * listener, so such a message can be returned. All others are owed to the listener, and are only
- * counted.
+ * listener, so such a message can be withdrawn. All others are owed to the listener, and are only
+ * counted here.
  */
 final class Waiting {
   private static final int MAX_CANCELLED = 1024;
@@ -27,7 +27,7 @@ final class Waiting {
 
   /** Runs in the loop. */
   void add(Message message, Delivery delivery) {
-    if (!isReturnable(message, delivery)) {
+    if (!isAwaited(message, delivery)) {
       owedAdded++;
       return;
     }
@@ -41,7 +41,7 @@ final class Waiting {
 
   /** Runs in the listener's queue. Returns false if the message was returned or cancelled. */
   boolean begin(Message message, Delivery delivery) {
-    if (!isReturnable(message, delivery)) {
+    if (!isAwaited(message, delivery)) {
       owedBegun++;
       return true;
     }
@@ -57,7 +57,7 @@ final class Waiting {
     }
   }
 
-  private static boolean isReturnable(Message message, Delivery delivery) {
+  static boolean isAwaited(Message message, Delivery delivery) {
     return message.isRequest() || (message.wantsAck() && delivery.audience == null);
   }
 

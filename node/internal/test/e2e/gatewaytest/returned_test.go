@@ -1,0 +1,138 @@
+package gatewaytest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/client"
+	"imroute/node/hold"
+)
+
+// numbered sends the texts "0", "1" and so on without waiting for their results, which it returns.
+func (s *site) numbered(from *node.Held, id string, first, count, size int) (texts []string, results chan wire.Code) {
+	results = make(chan wire.Code, count)
+	for i := first; i < first+count; i++ {
+		text := fmt.Sprint(i) + strings.Repeat(" ", size)
+		_, err := from.SendToAsync(client.ToClient(id), []byte(text), wire.AckOwner, time.Minute, func(r client.Result) { results <- r.Code })
+		s.Must(err)
+		texts = append(texts, text)
+	}
+	time.Sleep(100 * time.Millisecond)
+	return texts, results
+}
+
+func (s *site) expectDelivered(id string, results chan wire.Code) {
+	s.T.Helper()
+	for range cap(results) {
+		s.expect(id, <-results, wire.Delivered)
+	}
+}
+
+// A handler is stuck while its id is taken over. With the larger size, its inbox is full, so the seal does not reach it.
+func TestTakeoverForwardsWaitingMessagesInOrder(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		s.placements(func(place string, holder hold.IDs) {
+			for _, size := range []int{0, 40_000} {
+				id := fmt.Sprint(place, "-", size)
+				old := newHalfOpen()
+				defer old.Close()
+				s.holdBlocked(holder, id, old, node.Handler{Message: old.write, FinishTimeout: time.Second})
+				request := s.beginRequest(s.Ctx, id, "request")
+				before, results := s.numbered(sender, id, 0, 40, size)
+				next := newHalfOpen()
+				taken := begin(func() error {
+					_, err := s.nodes[2].Hold(s.Ctx, id, node.Handler{Message: next.write})
+					return err
+				})
+				during, later := s.numbered(sender, id, 40, 10, 0)
+				s.expect(id+": the takeover", taken(), wire.OK)
+				s.expect(id+": a request that was never begun", request(), wire.Unavailable)
+				s.expectDelivered(id, results)
+				s.expectDelivered(id, later)
+				time.Sleep(100 * time.Millisecond)
+				s.expectWritten(id, next, slices.Concat(before, during)...)
+			}
+		})
+	})
+}
+
+// Each holder is replaced before it has handled what its predecessor returned.
+func TestQuickTakeoversKeepEachMessageOnceAndInOrder(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender, all := s.hold(s.nodes[0], "sender", node.Handler{}), newHalfOpen()
+		slow := func(m node.Message) {
+			all.write(m)
+			time.Sleep(30 * time.Millisecond)
+		}
+		var sent []string
+		var results []chan wire.Code
+		for i := range 9 {
+			s.hold(s.nodes[i%3], "device", node.Handler{Conn: newHalfOpen(), Message: slow})
+			texts, outcomes := s.numbered(sender, "device", len(sent), 20, 0)
+			sent, results = append(sent, texts...), append(results, outcomes)
+		}
+		for _, outcomes := range results {
+			s.expectDelivered("device", outcomes)
+		}
+		time.Sleep(10 * time.Second)
+		s.expectWritten("device", all, sent...)
+	})
+}
+
+func TestPanicLeavesWaitingMessagesToTheNextHolder(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		s.placements(func(id string, holder hold.IDs) {
+			fail := make(chan struct{})
+			held := s.hold(holder, id, node.Handler{Message: func(node.Message) {
+				<-fail
+				panic("on purpose")
+			}})
+			texts, results := s.numbered(sender, id, 0, 5, 0)
+			s.expectDelivered(id, results)
+			close(fail)
+			<-held.Lost()
+			time.Sleep(time.Second)
+			next := newHalfOpen()
+			s.hold(s.nodes[2], id, node.Handler{Message: next.write})
+			time.Sleep(time.Second)
+			s.expectWritten(id, next, texts[1:]...)
+		})
+	})
+}
+
+func TestTakeoverKeepsWaitingMessagesToAGroup(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.placements(func(id string, holder hold.IDs) {
+			old, next, groups := newHalfOpen(), newHalfOpen(), []string{"of-" + id}
+			sender := s.hold(s.nodes[0], "sender-to-"+id, node.Handler{})
+			s.holdBlocked(holder, id, old, node.Handler{Conn: old, Message: old.write, Groups: groups})
+			for _, text := range []string{"one", "two"} {
+				_, err := sender.SendToAsync(client.ToGroup(groups[0]), []byte(text), wire.AckOwner, time.Minute, nil)
+				s.Must(err)
+			}
+			time.Sleep(time.Second)
+			s.hold(s.nodes[2], id, node.Handler{Message: next.write, Groups: groups})
+			time.Sleep(time.Second)
+			s.expectWritten(id, next, "one", "two")
+		})
+	})
+}
+
+func TestIDWithoutHandlerRefusesMessages(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.placements(func(id string, holder hold.IDs) {
+			s.hold(holder, id, node.Handler{})
+			for _, ack := range []wire.AckMode{wire.AckOwner, wire.AckClient} {
+				s.expect(id+" with the ack "+ack.String(), s.beginSend(id, "hello", ack)(), wire.Refused)
+			}
+			s.expect(id+": a request", s.beginRequest(s.Ctx, id, "hello")(), wire.Refused)
+		})
+	})
+}
