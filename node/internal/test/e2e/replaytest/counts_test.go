@@ -12,15 +12,23 @@ import (
 
 var roomTopic = wire.Topic{Kind: wire.TopicGroup, Name: "room"}
 
-// The slow path makes the nodes answer at different moments, and stretches each step of a return.
-func TestMembersCountOnceWhileTheyMove(t *testing.T) {
+// A slow path to the former node stretches the time in which a client has both a list and a session.
+func TestResultsCountAMovingMemberOnce(t *testing.T) { countWhileMoving(t, 1, "a result") }
+
+// A slow path to a next node lets it answer after the clients that the former node has named have arrived.
+func TestListsCountAMovingMemberOnce(t *testing.T) {
+	countWhileMoving(t, 2, "the list of members", "the list of groups")
+}
+
+// countWhileMoving keeps asking the first node while the second one stops.
+func countWhileMoving(t *testing.T, slow int, sources ...string) {
 	const members = 12
 	three(t, func(t *testing.T, r *rig) {
 		for i := range members {
 			r.member(r.config(fmt.Sprint("m", i), i%3, i%2 == 0, "room"))
 		}
 		ann := r.app(r.config("ann", 0, true))
-		r.setPath(0, 2, simnet.Path{Delay: 10 * time.Millisecond})
+		r.setPath(0, slow, simnet.Path{Delay: 10 * time.Millisecond})
 		counts := map[string]func() int{
 			"a result": func() int {
 				result := ann.say(room, "x")
@@ -38,7 +46,8 @@ func TestMembersCountOnceWhileTheyMove(t *testing.T) {
 				return n
 			},
 		}
-		for what, count := range counts {
+		for _, what := range sources {
+			count := counts[what]
 			r.Until(what+" has all members", func() error {
 				if n := count(); n != members {
 					return fmt.Errorf("%d", n)
