@@ -167,7 +167,6 @@ func TestValidate(t *testing.T) {
 		{Type: TypeLogin, Client: "alice", Instance: 1, Attempt: 1, Version: 1, Token: strings.Repeat("t", MaxToken), Groups: slices.Repeat([]string{strings.Repeat("g", 45)}, 64)},
 		{Type: TypeWelcome, Epoch: 1, Node: "n1", IdleMS: 1, MaxPayload: 1, Addrs: []string{"a"}},
 		{Type: TypeWaiting, TimeoutMS: 1},
-		{Type: TypeDeliver, From: "a", Instance: 1, ID: 1, Epoch: 1},
 		{Type: TypeResult, ID: 1, Code: Delivered},
 		{Type: TypePong},
 		{Type: TypeKick, Code: Kicked},

@@ -9382,7 +9382,7 @@ webhooks:
             application/json:
               schema:
                 $ref: '#/components/schemas/HookRefusal'
-          description: Refused. 408, 425 and 429 count as a failure of the back end instead
+          description: Refused. 401, 407, 408, 425 and 429 count as a failure of the back end instead, and so does a 404 without a reason
         "200":
           content:
             application/json:
@@ -9390,7 +9390,11 @@ webhooks:
                 $ref: '#/components/schemas/FriendsHookAnswer'
           description: The friends
         "404":
-          description: The client has no friends
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/HookRefusal'
+          description: With a reason, the client has no friends. Without one, the back end has failed
       security: []
       summary: A request for a client's friends, posted to --friends-webhook
       tags:
@@ -9417,7 +9421,7 @@ webhooks:
             application/json:
               schema:
                 $ref: '#/components/schemas/HookRefusal'
-          description: Refused. 408, 425 and 429 count as a failure of the back end instead
+          description: Refused. 401, 407, 408, 425 and 429 count as a failure of the back end instead, and so does a 404 without a reason
         "200":
           content:
             application/json:
@@ -9452,7 +9456,7 @@ webhooks:
             application/json:
               schema:
                 $ref: '#/components/schemas/HookRefusal'
-          description: Refused. 408, 425 and 429 count as a failure of the back end instead
+          description: Refused. 401, 407, 408, 425 and 429 count as a failure of the back end instead, and so does a 404 without a reason
         "200":
           content:
             application/json:
@@ -9485,7 +9489,7 @@ webhooks:
             application/json:
               schema:
                 $ref: '#/components/schemas/HookRefusal'
-          description: Refused. 408, 425 and 429 count as a failure of the back end instead
+          description: Refused. 401, 407, 408, 425 and 429 count as a failure of the back end instead, and so does a 404 without a reason
         "200":
           content:
             application/json:
