@@ -384,7 +384,6 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 	for _, it := range s.replay.held {
 		held[replay.IDOf(it.multicast)] = it
 	}
-	s.noteListedLocked(missed)
 	complete = !s.replay.removals.overflowed
 	for _, c := range missed {
 		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[replay.IDOf(c)] {
@@ -393,6 +392,9 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 		id, f := replay.IDOf(c), c.Frame.Frame()
 		known[id] = true
 		if it, isHeld := held[id]; isHeld {
+			if it.p != nil {
+				it.p.listed = isCounted(c)
+			}
 			items = append(items, it)
 			continue
 		}
@@ -418,22 +420,6 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 		return known[id] && held[id].multicast == it.multicast
 	})
 	return items, complete
-}
-
-// noteListedLocked marks the held messages that the former session's list has too. Their senders' results count the
-// client there.
-func (s *Session) noteListedLocked(missed []*ownership.Multicast) {
-	awaiting := map[wire.MessageID]*awaited{}
-	for _, it := range s.replay.held {
-		if it.p != nil && isCounted(it.multicast) {
-			awaiting[it.p.id] = it.p
-		}
-	}
-	for _, c := range missed {
-		if p := awaiting[idOf(c)]; p != nil {
-			p.listed = true
-		}
-	}
 }
 
 // endHoldLocked queues the missed and the held messages, if the session holds any back.
