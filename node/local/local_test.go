@@ -15,7 +15,7 @@ func TestStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := other.Hold(t.Context(), "room", node.Handler{})
+	second, err := other.Hold(t.Context(), "room", node.Handler{Message: func(node.Message) {}})
 	if err != nil {
 		t.Fatal(err)
 	}

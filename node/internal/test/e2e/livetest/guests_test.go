@@ -241,7 +241,7 @@ func TestManyGuests(t *testing.T) {
 				return
 			}
 			guests[i] = g
-			if _, err := g.Hold(c.Ctx, fmt.Sprint("agent-", i), hold.Handler{}); err != nil {
+			if _, err := g.Hold(c.Ctx, fmt.Sprint("agent-", i), hold.Handler{Message: func(client.Message) {}}); err != nil {
 				t.Error(err)
 			}
 		})

@@ -48,7 +48,7 @@ func BenchmarkHold(b *testing.B) {
 	}
 	b.Run("by=program", func(b *testing.B) {
 		each(b, func(id string) (*client.Client, error) {
-			h, err := nodes[1].Hold(c.Ctx, id, hold.Handler{})
+			h, err := nodes[1].Hold(c.Ctx, id, hold.Handler{Message: func(client.Message) {}})
 			if err != nil {
 				return nil, err
 			}

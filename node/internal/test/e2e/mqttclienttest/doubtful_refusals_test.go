@@ -57,7 +57,7 @@ func TestProxyAnswersForTheHook(t *testing.T) {
 			meter.Send(&packet.Publish{Topic: topic, QoS: 1, PacketID: 1})
 			expect(t, fmt.Sprint("acknowledged after ", a, topic), meter.NextOrEnd() != nil, deliberate)
 		}
-		if a.status == http.StatusUnauthorized { // a failure for every client
+		if !deliberate { // a failure for every client
 			meter := c.device(t, 0, hello("meter"))
 			meter.Send(&packet.Publish{Topic: "meters/a", QoS: 1, PacketID: 1})
 			expect(t, "the answer to MQTT 5", meter.Next().Type(), packet.DISCONNECT)
