@@ -6,7 +6,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/routing/ownership"
-	"imroute/node/internal/transport"
 )
 
 // coarseExpiry is the time-out from which on a message expires by the coarse clock. Reading the
@@ -91,7 +90,7 @@ func (s *Session) Uncork() {
 func (s *Session) Awaits(id wire.MessageID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unacked[id] != nil {
+	if s.outcomes.unacked[id] != nil {
 		return true
 	}
 	if from := s.dedupe.sender(id.Instance); from != nil {
@@ -113,7 +112,7 @@ func (s *Session) onAck(id wire.MessageID) {
 	due := some[:0]
 	var confirmed []wire.MessageID // for the journal
 	s.mu.Lock()
-	if p := s.unacked[id]; p == nil {
+	if p := s.outcomes.unacked[id]; p == nil {
 		due, confirmed = s.confirmLocked(id, code, due)
 	} else if p.taken { // the client cannot have what was not written
 		due = s.resolveLocked(p, code, due)
@@ -121,7 +120,7 @@ func (s *Session) onAck(id wire.MessageID) {
 			confirmed = []wire.MessageID{id}
 		}
 	}
-	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.outcomes.expectsAck()
 	s.mu.Unlock()
 	if code == wire.Delivered && len(confirmed) > 0 {
 		s.journal("told", checked, confirmed)
@@ -135,24 +134,10 @@ func (s *Session) onAck(id wire.MessageID) {
 	}
 }
 
-// expectsAckLocked reports whether the client may have a message that it has yet to acknowledge.
-func (s *Session) expectsAckLocked() bool {
-	for _, p := range s.unacked {
-		if p.taken {
-			return true
-		}
-	}
-	return s.unconfirmed.first != nil
-}
-
 // resolveLocked sets the outcome of p and appends the receipts to be given.
 func (s *Session) resolveLocked(p *awaited, code wire.Code, due []receipt) []receipt {
-	if p.done {
+	if !s.outcomes.resolve(p) {
 		return due
-	}
-	p.done = true
-	if p.confirm == transport.WhenAcked {
-		delete(s.unacked, p.id)
 	}
 	s.traceEnd(p, code)
 	s.dedupe.resolved(p, code)
@@ -170,7 +155,7 @@ func (s *Session) resolveLocked(p *awaited, code wire.Code, due []receipt) []rec
 // expireUnackedLocked gives up on written messages whose sender no longer waits for the
 // acknowledgement or the receipt.
 func (s *Session) expireUnackedLocked(now time.Duration, due []receipt) []receipt {
-	for _, p := range s.unacked {
+	for _, p := range s.outcomes.unacked {
 		if p.taken && p.expires != 0 && p.expires <= now {
 			due = s.resolveLocked(p, wire.Timeout, due)
 		}

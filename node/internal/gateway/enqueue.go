@@ -108,9 +108,9 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		}
 		o.sender = sender
 	}
-	if s.owesTooManyLocked(o) {
+	if s.outcomes.areTooMany(o) {
 		o.dueReceipts = s.expireUnackedLocked(s.g.coarseNow(), o.dueReceipts)
-		if s.owesTooManyLocked(o) {
+		if s.outcomes.areTooMany(o) {
 			s.g.st.drop(DropUnacked, 1)
 			return wire.Overloaded, false
 		}
@@ -124,14 +124,6 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		s.g.st.drop(DropQueueFull, 1)
 	}
 	return wire.Overloaded, false
-}
-
-// owesTooManyLocked reports whether too many messages like this one wait for the client's ack or receipt.
-func (s *Session) owesTooManyLocked(o *offer) bool {
-	if o.confirm == transport.WhenRead {
-		return s.unconfirmed.count >= maxUnconfirmed
-	}
-	return o.ack == wire.AckClient && o.mostUnacked > 0 && len(s.unacked) >= o.mostUnacked
 }
 
 func (s *Session) hasRoomLocked(o *offer) bool {
@@ -214,11 +206,6 @@ func (s *Session) acceptLocked(o *offer) item {
 // awaitLocked notes that the sender of a message waits for its outcome.
 func (s *Session) awaitLocked(o *offer) *awaited {
 	p := &awaited{id: o.id, first: o.waiter, expires: o.expires, confirm: o.confirm, toService: o.repeats == anyOrder, trace: o.trace}
-	if p.confirm == transport.WhenAcked {
-		if s.unacked == nil {
-			s.unacked = make(map[wire.MessageID]*awaited)
-		}
-		s.unacked[o.id] = p
-	}
+	s.outcomes.accepted(p)
 	return p
 }

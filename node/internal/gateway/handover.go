@@ -12,6 +12,10 @@ import (
 )
 
 // handoverState is the node's side of an orderly move: see node/hold/DESIGN.md. Its zero value refuses nothing.
+//
+// Invariant: the step Sealed follows the last message that the holder must handle. Later ones go to the successor,
+// through their senders' retry queues or the replay list. A move is called off only if the holder has missed none that
+// nobody repeats.
 type handoverState struct {
 	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
 

@@ -91,7 +91,7 @@ func TestIdleCostsNothing(t *testing.T) {
 	wait.Until(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= before+n })
 	for _, s := range sessions {
 		s.mu.Lock()
-		if s.writing || s.dlv.chunks != nil || s.dlv.cost != 0 || s.ctl.chunks != nil || s.ctl.cost != 0 || len(s.unacked) != 0 {
+		if s.writing || s.dlv.chunks != nil || s.dlv.cost != 0 || s.ctl.chunks != nil || s.ctl.cost != 0 || len(s.outcomes.unacked) != 0 {
 			t.Fatalf("an idle session holds %+v %+v", s.dlv, s.ctl)
 		}
 		s.mu.Unlock()

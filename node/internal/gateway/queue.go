@@ -34,7 +34,7 @@ type awaited struct {
 	first     waiter
 	more      []waiter // repeats of the same message
 	peer      *peer    // where dedupe keeps the result; may be nil
-	next      *awaited // in Session.unconfirmed
+	next      *awaited // in outcomes.unconfirmed
 	expires   time.Duration
 	confirm   transport.Confirm
 	toService bool
@@ -260,39 +260,3 @@ func (q *queue) take() *chunk {
 // loan is how many bytes a session borrows at a time, so that not every message touches the shared
 // counter.
 const loan = 64 << 10
-
-// fitsLocked reports whether a deliver frame of size bytes may be queued. Each session may queue
-// queueBytes, and borrows from the reserve up to most. So a client that falls behind for a
-// moment loses nothing. Clients that do not read take no more than queueBytes each and the reserve
-// together. One message may exceed that: an empty queue accepts any, and the size of JSON is an
-// estimate.
-func (s *Session) fitsLocked(size, most int) bool {
-	cfg := &s.g.cfg
-	more := s.dlv.cost - s.replay.backlog + size + itemCost - cfg.queueBytes - s.borrowed
-	if s.dlv.cost == 0 || more <= 0 {
-		return true
-	}
-	s.out.borrowLocked()
-	most += 2 * max(0, cfg.MaxPayload-wire.MaxPayload) // so that the largest message needs no empty queue
-	left := most - cfg.queueBytes - s.borrowed
-	if more > left {
-		return false
-	}
-	more = min(max(more, loan), left)
-	if !s.g.reserve.Take(more) {
-		return false
-	}
-	s.borrowed += more
-	return true
-}
-
-// giveBackLocked returns what was borrowed once the queue fits without.
-func (s *Session) giveBackLocked() {
-	s.drainedLocked()
-	s.out.recountLocked()
-	s.replay.shrink(s.dlv.cost)
-	if s.borrowed > 0 && s.dlv.cost-s.replay.backlog <= s.g.cfg.queueBytes {
-		s.g.reserve.Give(s.borrowed)
-		s.borrowed = 0
-	}
-}

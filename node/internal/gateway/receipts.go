@@ -11,7 +11,7 @@ import (
 // services that has AckOwner, as soon as it has read the frame, and Delivered waits for that. The application has no
 // part in it, so two handlers can wait for each other's results.
 //
-// Invariant: Session.unconfirmed has these messages in the order of their bytes on the connection. A client reads them
+// Invariant: outcomes.unconfirmed has these messages in the order of their bytes on the connection. A client reads them
 // in that order, so a receipt for one message confirms all before it.
 
 // maxUnconfirmed bounds the written messages of a session that wait for a receipt.
@@ -75,22 +75,22 @@ func (s *Session) confirmOfDirect(m *wire.Forward) transport.Confirm {
 
 // confirmLocked gives a result to the messages that a receipt covers. With a journal, it also returns their ids.
 func (s *Session) confirmLocked(id wire.MessageID, code wire.Code, due []receipt) (_ []receipt, ids []wire.MessageID) {
-	_, covered := s.unconfirmed.find(id)
+	_, covered := s.outcomes.unconfirmed.find(id)
 	for range covered {
-		p := s.unconfirmed.pop()
+		p := s.outcomes.unconfirmed.pop()
 		if s.g.cfg.Journal != nil && !p.done {
 			ids = append(ids, p.id)
 		}
 		due = s.resolveLocked(p, code, due)
 	}
-	s.unconfirmed.popResolved()
+	s.outcomes.unconfirmed.popResolved()
 	return due, ids
 }
 
 // expireUnconfirmedLocked gives up on the oldest messages, as far as their senders no longer wait.
 func (s *Session) expireUnconfirmedLocked(now time.Duration, due []receipt) []receipt {
-	for p := s.unconfirmed.first; p != nil && (p.done || p.expires != 0 && p.expires <= now); p = s.unconfirmed.first {
-		due = s.resolveLocked(s.unconfirmed.pop(), wire.Timeout, due)
+	for p := s.outcomes.unconfirmed.first; p != nil && (p.done || p.expires != 0 && p.expires <= now); p = s.outcomes.unconfirmed.first {
+		due = s.resolveLocked(s.outcomes.unconfirmed.pop(), wire.Timeout, due)
 	}
 	return due
 }
@@ -99,8 +99,8 @@ func (s *Session) expireUnconfirmedLocked(now time.Duration, due []receipt) []re
 // logged in again, it drops repeats, so the sender's node may send it such a message once more. A request to a service
 // could reach another instance that way.
 func (s *Session) abandonUnconfirmedLocked(due []receipt) []receipt {
-	for s.unconfirmed.first != nil {
-		p, code := s.unconfirmed.pop(), wire.Unknown
+	for s.outcomes.unconfirmed.first != nil {
+		p, code := s.outcomes.unconfirmed.pop(), wire.Unknown
 		if s.code == wire.Superseded && !p.toService {
 			code = wire.Superseded
 		}

@@ -92,7 +92,7 @@ func TestNoReceiptIsExpectedForARefusedMessage(t *testing.T) {
 	acknowledge(t, c, 1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.expectsAckLocked() {
+	if s.outcomes.expectsAck() {
 		t.Error("the session expects a receipt, although both messages have their results")
 	}
 }

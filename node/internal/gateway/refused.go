@@ -12,7 +12,7 @@ import (
 // the successor, but only when this session has ended, which would take it for a repeat.
 func (s *Session) onRefusal(f *wire.Frame) bool {
 	s.mu.Lock()
-	p := s.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
+	p := s.outcomes.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
 	if p == nil || !p.taken || p.toService { // a service acknowledges a request, and answers it too
 		s.mu.Unlock()
 		return false
@@ -23,7 +23,7 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 	} else {
 		due = s.resolveLocked(p, wire.Refused, nil)
 	}
-	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.outcomes.expectsAck()
 	s.mu.Unlock()
 	text := clipTo(string(f.Payload), wire.MaxStatusText)
 	if s.g.cfg.Backend.ScreensMessages(s) { // no hook sees a refusal
@@ -53,13 +53,13 @@ func (s *Session) onAckFrame(f *wire.Frame) {
 func (s *Session) onUnheard(id wire.MessageID) {
 	var due []receipt
 	s.mu.Lock()
-	if p := s.unacked[id]; p != nil && p.taken {
+	if p := s.outcomes.unacked[id]; p != nil && p.taken {
 		due = s.resolveLocked(p, wire.Refused, nil)
-	} else if p, _ := s.unconfirmed.find(id); p != nil {
+	} else if p, _ := s.outcomes.unconfirmed.find(id); p != nil {
 		due = s.resolveLocked(p, wire.Refused, nil)
-		s.unconfirmed.popResolved()
+		s.outcomes.unconfirmed.popResolved()
 	}
-	end, last := s.deferredEnd, s.deferredEnd != nil && !s.expectsAckLocked()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !s.outcomes.expectsAck()
 	s.mu.Unlock()
 	sendRefusals(due, "the recipient has no listener for messages")
 	if last {

@@ -18,7 +18,10 @@ import (
 // With resume, the client counts these frames, and the count is an index into the list. So each enters the list when it
 // enters the queue, and none expires there. If one is dropped nevertheless, the ticket is void.
 
-// replayState is guarded by Session.mu.
+// replayState is the session's part in a return. Session.mu guards it.
+//
+// Invariant: while holding is set, the session writes no message that a replay could have to precede. The end of the
+// hold queues the missed messages and the held ones together, each once and in its sender's order.
 type replayState struct {
 	link     replay.Link                     // fixed before the session opens
 	forbids  func(*ownership.Multicast) bool // likewise; may be nil

@@ -82,7 +82,7 @@ func (s *Session) takeReturnedLocked(due []receipt) (forward []Returned, _ []rec
 	slices.SortStableFunc(r.all, func(a, b wire.Forward) int { return cmp.Compare(a.Counter, b.Counter) })
 	hasLater := map[uint64]bool{} // by sender
 	for _, m := range slices.Backward(r.all) {
-		p := s.unacked[wire.MessageID{Instance: m.Instance, Counter: m.Counter}]
+		p := s.outcomes.unacked[wire.MessageID{Instance: m.Instance, Counter: m.Counter}]
 		switch {
 		case m.Kind.Cast():
 			due = s.listReturnedLocked(&m, p, due)

@@ -85,39 +85,26 @@ type Session struct {
 	fenced chan struct{} // closed by the last writer: see Fenced
 
 	mu          sync.Mutex
-	timer       timer         // nil before run and after Close
-	timerAt     time.Duration // when timer fires
 	phase       phase
 	epoch       wire.Epoch
 	closing     bool
 	deferredEnd *wire.Error // with which it closes after ackWait; nil: it does not wait
-	writing     bool        // a writer exists; stays true once closing
-	sending     load        // of a write that has its deadline and has not ended
-	welcomed    bool        // the writer has written welcome
-	parked      bool        // deliver frames wait for the lease
-	writeClosed bool        // see closeWrite
 	code        wire.Code
 	text        string
-	tokenEnds   time.Duration // 0: never
-	goawayAt    time.Duration // 0: never
-	goawayCode  wire.Code
-	opened      time.Time       // when the registration was told; a login may wait for a fence first
-	heldBy      *ownership.Cork // the last one that will call Uncork
+	opened      time.Time // when the registration was told; a login may wait for a fence first
 	cancelLogin context.CancelCauseFunc
 	earlyLeaves []*wire.Frame // that wait for the welcome; only the login's groups can have one
-	ctl         queue         // all frames but deliver frames
-	room        chan struct{} // the read goroutine waits for ctl to empty; nil: it does not
-	dlv         queue         // deliver frames
-	drained     chan struct{} // see Drained; nil: nobody waits
-	refused     int           // size of the last frame that Queue had no room for
-	borrowed    int           // bytes taken from the reserve
-	unacked     map[wire.MessageID]*awaited
-	unconfirmed unconfirmed
 	open        openMessages
 	dedupe      dedupe
 	latest      latest
-	handover    handoverState
-	replay      replayState
+
+	// Each of these parts keeps one invariant, which its type states. mu guards them too.
+	outbox
+	writerState
+	deadlines
+	outcomes outcomes
+	handover handoverState
+	replay   replayState
 }
 
 // newSession returns the session of a connection.
@@ -272,8 +259,8 @@ func (s *Session) Close(code wire.Code, text string) {
 		code, text = s.deferredEnd.Code, s.deferredEnd.Text
 	}
 	moved := code == wire.Superseded && s.goawayAt != 0 && !s.writeClosed
-	owesReceipt := code == wire.Replaced && s.unconfirmed.first != nil && !s.writeClosed
-	if s.deferredEnd == nil && (owesReceipt || moved && s.expectsAckLocked()) {
+	owesReceipt := code == wire.Replaced && s.outcomes.unconfirmed.first != nil && !s.writeClosed
+	if s.deferredEnd == nil && (owesReceipt || moved && s.outcomes.expectsAck()) {
 		s.deferredEnd = &wire.Error{Code: code, Text: text}
 		s.g.cfg.clock.AfterFunc(ackWait, func() { s.Close(code, text) })
 		s.mu.Unlock()
@@ -292,82 +279,9 @@ func (s *Session) Close(code wire.Code, text string) {
 	s.conn.Interrupt()
 	cancel := s.cancelLogin
 	s.out.wakeLocked()
-	if s.timer != nil {
-		s.timer.Stop()
-		s.timer = nil
-	}
+	s.stopTimer()
 	s.mu.Unlock()
 	if cancel != nil {
 		cancel(&wire.Error{Code: code, Text: text})
-	}
-}
-
-// nextDeadlineLocked returns when the session needs its timer next.
-func (s *Session) nextDeadlineLocked() time.Duration {
-	switch s.phase {
-	case handshaking:
-		return s.since.Sub(s.g.start) + s.g.cfg.handshakeTimeout
-	case loggingIn: // the login's context has the deadline
-		return s.g.now() + s.g.cfg.LoginTimeout
-	case carrying:
-		return never
-	}
-	at := min(s.out.deadlineLocked(), s.carrier.lapsesLocked())
-	if s.tokenEnds != 0 {
-		at = min(at, s.tokenEnds)
-	}
-	if s.goawayAt != 0 {
-		at = min(at, s.goawayEndsLocked())
-	}
-	return at
-}
-
-// rearmLocked sets the timer for the next deadline.
-func (s *Session) rearmLocked() {
-	at := s.nextDeadlineLocked()
-	if s.closing || at == s.timerAt || !s.out.needsTimerLocked(at) {
-		return
-	}
-	s.timerAt = at
-	if wait := at - s.g.now(); s.timer == nil {
-		s.timer = s.g.cfg.clock.AfterFunc(wait, s.onTimer)
-	} else {
-		s.timer.Reset(wait)
-	}
-}
-
-// onTimer does what is due and sets the timer for the next deadline. It runs on a goroutine of its
-// own.
-func (s *Session) onTimer() {
-	now := s.g.now()
-	var due []receipt
-	s.mu.Lock()
-	if s.closing {
-		s.mu.Unlock()
-		return
-	}
-	s.g.wg.Add(1) // safe while the session is not closing: its read goroutine still counts
-	defer s.g.wg.Done()
-	code, text := s.out.checkLineLocked(now)
-	switch {
-	case s.phase == handshaking:
-		code, text = wire.LoginTimeout, "no login frame within "+s.g.cfg.handshakeTimeout.String()
-	case code != wire.None:
-	case s.phase == open && now >= s.carrier.lapsesLocked():
-		code, text = wire.LeaseLost, "the lease of this connection has ended: send ping with sent twice per second"
-	case s.tokenEnds != 0 && now >= s.tokenEnds:
-		code, text = wire.TokenExpired, "log in again with a new token, and renew tokens before they expire"
-	case s.goawayAt != 0 && now >= s.goawayEndsLocked():
-		code = s.goawayCode
-	default:
-		due = s.expireUnackedLocked(now, due)
-		s.dedupe.age(now)
-		s.timerAt = 0
-		s.rearmLocked()
-	}
-	s.mu.Unlock()
-	sendReceipts(due)
-	if code != wire.None {
-		s.Close(code, text)
 	}
 }

@@ -29,21 +29,7 @@ func (s *Session) QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire
 func (s *Session) Drained() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.drained == nil {
-		s.drained = make(chan struct{})
-	}
-	c := s.drained
+	c := s.drainSignal()
 	s.drainedLocked()
 	return c
-}
-
-func (s *Session) drainedLocked() {
-	if s.drained == nil {
-		return
-	}
-	// The reserve may be used up, so it does not count. An empty queue takes any frame.
-	if most := s.g.cfg.queueBytes; s.closing || s.dlv.cost <= max(0, min(most/2, most-s.refused-itemCost)) {
-		close(s.drained)
-		s.drained = nil
-	}
 }

@@ -7,11 +7,26 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/transport"
 )
 
 // This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, reports its
 // messages after the write, and in the end fences the session.
+
+// writerState says who writes to a session's client. Session.mu guards it.
+//
+// Invariant: a session has at most one writer, which is whoever has set writing. Once the session is closing, writing
+// stays set, so the writer of that moment is the last one, and only it fences the session. That is why no byte of a
+// message can leave after the fence.
+type writerState struct {
+	writing     bool
+	sending     load            // of a write that has its deadline and has not ended
+	welcomed    bool            // the writer has written welcome
+	parked      bool            // deliver frames wait for the lease
+	writeClosed bool            // see closeWrite
+	heldBy      *ownership.Cork // the last one that will call Uncork
+}
 
 // hasAnswersLocked reports whether the writer has work that does not depend on the session's own messages.
 func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
@@ -77,10 +92,7 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	}
 	for i := range c.items {
 		if p := c.items[i].p; p != nil {
-			p.taken = true
-			if p.confirm == transport.WhenRead {
-				s.unconfirmed.push(p)
-			}
+			s.outcomes.taken(p)
 		}
 	}
 	epoch := s.epoch
@@ -189,7 +201,7 @@ func (s *Session) finish() {
 		c.release()
 	}
 	due = s.out.dropLocked(due)
-	for _, p := range s.unacked { // the others were written
+	for _, p := range s.outcomes.unacked { // the others were written
 		code := wire.Unknown
 		if p.returned {
 			code = wire.NotOwner
@@ -199,7 +211,7 @@ func (s *Session) finish() {
 	due = s.abandonUnconfirmedLocked(due)
 	list := s.listLocked()
 	s.leavePositionLocked(list)
-	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
+	s.dlv, s.dedupe, s.outcomes = queue{}, dedupe{}, outcomes{}
 	s.giveBackLocked()
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
