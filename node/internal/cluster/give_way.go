@@ -121,9 +121,9 @@ func (m *Member) findSuccessor(ctx context.Context, candidates []discover.Announ
 // awaitAcceptance announces an offer, and returns the wanted rivals that have accepted it. A rival below the feature
 // level for offers counts at once, because it never gives way by itself.
 func (m *Member) awaitAcceptance(ctx context.Context, id uint64, wanted func(discover.Announcement) bool) ([]discover.Announcement, error) {
-	m.offering.Lock()
-	defer m.offering.Unlock()
-	m.self.lan.offer.Store(id)
+	if !m.self.lan.offer.CompareAndSwap(0, id) {
+		return nil, errors.New("this node is already asking another cluster to accept its nodes")
+	}
 	defer m.self.lan.offer.Store(0)
 	if agent := m.self.lan.agent; agent != nil {
 		agent.AnnounceSoon()

@@ -94,8 +94,7 @@ type Member struct {
 
 	stranger atomic.Pointer[stranger] // the latest; nil: none
 
-	decided  chan struct{} // capacity 1: this node has given way, or an operator lets it serve again
-	offering sync.Mutex    // held during an offer of this node
+	decided chan struct{} // capacity 1: this node has given way, or an operator lets it serve again
 
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 	disk   diskProbe
