@@ -18,7 +18,7 @@ func TestNodeThatIsTooOld(t *testing.T) {
 		}()
 		fc := n.nodes["a:1"].accept()
 		fc.want(wire.TypeLogin)
-		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "n1", Revision: wire.MinRevision - 1})
+		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "n1", Revision: wire.MinRevision})
 		why := wire.ErrorOf(<-dialled, wire.None)
 		if why.Code != wire.Refused || !strings.Contains(why.Text, "node n1 is too old for this SDK: upgrade the cluster") {
 			t.Errorf("Dial returns %v", why)
