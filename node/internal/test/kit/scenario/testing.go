@@ -38,7 +38,10 @@ func TestSeeds(t *testing.T, driver ...string) {
 }
 
 // withdrawn lists the scenarios of the last release whose rule has an upgrade step in docs/changelog.md.
-var withdrawn = []string{"holder/old-node.txt"}
+var withdrawn = []string{
+	"holder/old-node.txt",
+	"core/answer-check.txt", "core/request.txt", "core/request-once.txt", "core/serve-again.txt", "inbox/receipt-refused.txt", // serve without a grant
+}
 
 // TestReleased is Test with the scenarios of a release, whose files are in the temporary folder source.
 func TestReleased(t *testing.T, source string, driver ...string) {
