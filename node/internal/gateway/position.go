@@ -40,8 +40,6 @@ func (q *replayQueue) Inherit(p replay.Position) {
 	}
 }
 
-func (q *replayQueue) Epoch() wire.Epoch { return (*Session)(q).Epoch() }
-
 // inheritLocked drops the messages that a predecessor was given from the missed and the held ones, and makes the session
 // refuse later copies. It returns the other missed messages.
 func (s *Session) inheritLocked(missed []*ownership.Multicast) (rest []*ownership.Multicast, due []receipt) {
