@@ -247,7 +247,10 @@ func TestDial(t *testing.T) {
 func TestUnreadStreams(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n1, n2, _ := c.Three()
-		h, err := n1.Hold(c.Ctx, "room", hold.Handler{Stream: func(ctx context.Context, _ net.Conn) { <-ctx.Done() }})
+		h, err := n1.Hold(c.Ctx, "room", hold.Handler{
+			Message: func(client.Message) {},
+			Stream:  func(ctx context.Context, _ net.Conn) { <-ctx.Done() },
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
