@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/api"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/raftfsm"
@@ -32,7 +33,7 @@ func (c *Config) protectiveFlags() (flags api.ProtectiveFlags) {
 		{"no-client-edits", clients, c.NoClientEdits},
 		{"no-client-streams", clients, c.NoClientStreams},
 		{"mqtt-password-file", accounts, m.PasswordFile != ""},
-		{"mqtt-acl-file", accounts, m.ACLFile != ""},
+		{access.ACLFlag, accounts, m.ACLFile != ""},
 		{"mqtt-tenant", accounts, m.Tenant != ""},
 		{"mqtt-client-ca", c.servesMQTT(), m.ClientCA != ""},
 		{"mqtt-client-crl", certificates, m.ClientCRL != ""},

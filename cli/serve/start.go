@@ -395,7 +395,8 @@ func (o *startOptions) check() error {
 			if len(o.Join) > 0 {
 				where = "--join " + strings.Join(o.Join, ",")
 			}
-			return kit.Usage("choose a name and a secret, and pass the same to every node: "+self+" "+where+" --cluster NAME --secret \"$(openssl rand -base64 24)\"",
+			return kit.Usage("choose a name, make a secret with `openssl rand -base64 24 > secret`, and give the same to every node: "+
+				self+" "+where+" --cluster NAME --secret-file secret",
 				"a cluster is found by --cluster and --secret, the same on all nodes of the cluster")
 		}
 		return nil // the node takes the machine's name

@@ -29,7 +29,8 @@ type Context struct {
 	slot uint16
 	used bool // the first message defines no slot, in case there is no second one
 
-	uninvited bool // of the slot; a renewed token can change it within a conversation
+	uninvited bool   // of the slot; a renewed token can change it within a conversation
+	relay     uint64 // of the slot
 }
 
 // definition is the part of a sender's slot that every message needs. The common fields are stored
@@ -52,7 +53,7 @@ func (d *definitions) place(s *Session, c *Context, m *wire.Forward, n, acked ui
 	if c == nil || m.Again != 0 || m.Re != 0 || m.After != 0 || m.IsRequest() || m.Trace != "" || m.Extended() {
 		return kindMessage, 0
 	}
-	if c.lane == s && c.uninvited == m.Uninvited && int(c.slot) < len(d.slots) && d.slots[c.slot].id == c.id && c.id != 0 {
+	if c.lane == s && c.uninvited == m.Uninvited && c.relay == m.Relay && int(c.slot) < len(d.slots) && d.slots[c.slot].id == c.id && c.id != 0 {
 		d.slots[c.slot].last = n
 		return kindShort, c.slot
 	}
@@ -69,7 +70,7 @@ func (d *definitions) place(s *Session, c *Context, m *wire.Forward, n, acked ui
 	}
 	d.ids++
 	d.slots[at], d.commons[at] = definition{id: d.ids, last: n}, common(m)
-	c.slot, c.id, c.uninvited = uint16(at), d.ids, m.Uninvited
+	c.slot, c.id, c.uninvited, c.relay = uint16(at), d.ids, m.Uninvited, m.Relay
 	return kindDefine, c.slot
 }
 

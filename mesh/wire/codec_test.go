@@ -140,7 +140,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, ack & 1, false, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
+			re >> 1, ms >> 3, ack & 1, id&1 != 0, id & 1 * re, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
 		})
 	})
 }
@@ -174,13 +174,14 @@ func checkForward(t *testing.T, m *Forward) {
 // One field at a time, so that no new field can be forgotten.
 func TestEachFieldOfForward(t *testing.T) {
 	m := sampleForward()
-	m.Uninvited = true
+	m.Uninvited, m.Relay = true, 77
 	checkForward(t, &m)
 	checkForward(t, &Forward{})
 	all := reflect.ValueOf(m)
 	for i := range all.NumField() {
 		var one Forward
 		reflect.ValueOf(&one).Elem().Field(i).Set(all.Field(i))
+		one.Uninvited = one.Uninvited || one.Relay != 0
 		checkForward(t, &one)
 	}
 }

@@ -606,7 +606,7 @@ components:
           type: array
           x-nullable: true
         server:
-          description: The token is for a server of your own. It may hold other ids, have a reserved name, and join groups without a grant.
+          description: The token is for a server of your own. It may hold other ids, have a reserved name, and join groups without a grant. An API key needs the scope admin for it.
           type: boolean
         tenant:
           type: string

@@ -313,6 +313,7 @@ type ClientTokenRequest struct {
 	Watch      *[]string `json:"watch,omitzero"` // whose presence the client may watch; none: the node decides
 
 	// The token is for a server of your own. It may hold other ids, have a reserved name, and join groups without a grant.
+	// An API key needs the scope admin for it.
 	Server bool `json:"server,omitempty"`
 }
 

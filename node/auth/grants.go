@@ -223,6 +223,27 @@ func (g *Grants) Send(kind wire.Kind, to string) (may, decided bool, by string) 
 	return g.ask(func(s *source) *patterns { return s.send }, func(p *patterns) bool { return p.maySend(kind, to) })
 }
 
+// NamesRecipient reports whether Send allows a client or user, and some list has its name or a prefix of that. A pattern
+// for everybody names nobody.
+func (g *Grants) NamesRecipient(kind wire.Kind, to string) bool {
+	if may, _, _ := g.Send(kind, to); !may {
+		return false
+	}
+	user, _, _ := strings.Cut(to, "/")
+	return slices.ContainsFunc(g.sources, func(s source) bool {
+		return s.send != nil && (anyNames(s.send.by[kind], to) || anyNames(s.send.by[wire.ToUser], user))
+	})
+}
+
+func anyNames(list []pattern, name string) bool {
+	for i := range list {
+		if list[i].name != "" && anyMatches(list[i:i+1], name) {
+			return true
+		}
+	}
+	return false
+}
+
 // Watch is Send for watching the presence of a client or user, or the members of a group.
 func (g *Grants) Watch(kind wire.Kind, name string) (may, decided bool, by string) {
 	return g.ask(func(s *source) *patterns { return s.watch }, func(p *patterns) bool { return p.maySend(kind, name) })

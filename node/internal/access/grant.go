@@ -32,17 +32,21 @@ func (p *Policy) CountsSelfMade(c Client, group string, consented bool) bool {
 }
 
 // MayNotifySelfMade reports whether a self-made membership causes pushes. An absent user has no token, so only the
-// group's setting and the join hook can tell. A failure of the hook stops no push, because the event goes only to the
-// back end.
-func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool {
-	if p.ForMembersOnly(user.Tenant, group) {
-		return false
+// group's setting and the join hook can tell. If the hook fails, the push must wait, because it has the message's text.
+func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error) {
+	mode := p.ModeOf(user.Tenant, group)
+	if mode == Members || p.hooks == nil || !p.hooks.WantsJoins() {
+		return mode != Members, nil
 	}
-	if p.hooks == nil || !p.hooks.WantsJoins() {
-		return true
+	switch consent, why := p.hooks.Join(ctx, PendingJoin{Client: user, Group: group, Keep: true}); {
+	case why != nil && why.Code == wire.Forbidden:
+		return false, nil
+	case why != nil:
+		return false, why
+	case consent == NoConsent && mode != Open:
+		return false, wire.Errorf(wire.Busy, "the join hook does not say whether %s is still in group %q", user, group)
 	}
-	_, why := p.hooks.Join(ctx, PendingJoin{Client: user, Group: group, Keep: true})
-	return why == nil || why.Code != wire.Forbidden
+	return true, nil
 }
 
 // visitorHasGrant is HasGrant for a fence. A session whose client is away is asked when the client returns.

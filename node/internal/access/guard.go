@@ -30,15 +30,17 @@ type Guard struct {
 	tasks     work.Group
 	removals  chan struct{} // one for each that is in progress
 	repeats   chan struct{} // likewise
-	additions chan struct{} // likewise, see MemberAdded
+	additions chan struct{} // likewise, see AnnounceRoom
 
-	vacant vacantNames
+	vacant      vacantNames
+	storeIsAway atomic.Bool // see WatchForStore
 
 	// mu is held for reading from a decision until the session has entered. So a fence that has
 	// taken it for writing finds every session that was admitted by what the fence revokes.
-	mu     sync.RWMutex
-	proofs proofs
-	fences atomic.Uint32 // changed under mu
+	mu        sync.RWMutex
+	proofs    proofs
+	announced map[wire.Topic]bool // see AnnounceRoom
+	fences    atomic.Uint32       // changed under mu
 }
 
 func newGuard(ctx context.Context, cfg Config, p *Policy) *Guard {

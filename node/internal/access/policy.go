@@ -75,8 +75,10 @@ type Roster interface {
 	// IsMember reports whether the back end has added a user. A self-made membership gives no access by itself.
 	// IsMember reflects every change that any node has acknowledged before the call.
 	IsMember(ctx context.Context, group wire.Topic, user string) (bool, error)
-	// Rooms returns a page of the tenant's groups that the store knows, sorted by name. It is as current as IsMember.
-	Rooms(ctx context.Context, tenant, after string) (page []Room, more bool, err error)
+	// StoredGroups returns a page of the tenant's groups that the store knows, sorted by name. It is as current as IsMember.
+	StoredGroups(ctx context.Context, tenant, after string) (page []string, more bool, err error)
+	// IsRoom reports whether the back end has given a group a member or a store.RoomState. It is as current too.
+	IsRoom(ctx context.Context, group wire.Topic) (bool, error)
 }
 
 // Quorum reaches the other nodes. *quorum.Client implements it.

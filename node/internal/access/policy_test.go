@@ -126,7 +126,7 @@ func TestEachRuleAtEachDoor(t *testing.T) {
 	unset := func(r *rig) { r.setRules(raftfsm.GroupRule{Tenant: raftfsm.AllTenants, Clear: raftfsm.GroupAccess}) }
 	hooked := func(r *rig) { unset(r); r.withHooks() }
 	hookDown := func(r *rig) { hooked(r); r.hookDown = true }
-	withRoom := func(r *rig) { unset(r); r.rooms = []Room{{"park", true}} }
+	withRoom := func(r *rig) { unset(r); r.rooms["park"] = true }
 	for _, tc := range []struct {
 		rule   string
 		client Client
@@ -359,7 +359,7 @@ func TestAllowingCostsNothing(t *testing.T) {
 	r, ctx := furnished(t), t.Context()
 	ann := confined("ann", "group:team", "client:bob")
 	withoutOptions, pump, bob := newRig(t, raftfsm.MaxFeatureLevel, nil), device("pump"), user("bob")
-	withoutOptions.rooms = []Room{{"team", true}}
+	withoutOptions.rooms["team"] = true
 	allocs := testing.AllocsPerRun(100, func() { // in its first run, the node learns which names are no rooms
 		_, screened := r.ScreenPublish(ctx, ann, PendingMessage{To: "team"})
 		why := cmp.Or(screened,
@@ -367,7 +367,7 @@ func TestAllowingCostsNothing(t *testing.T) {
 			r.MaySend(ctx, ann, Message{Kind: wire.ToGroup, To: "team"}, inside),
 			r.MaySend(ctx, ann, Message{To: "bob"}, inside),
 			withoutOptions.MayDevicePublish(ctx, pump, nil, "plant/1/temp", func() {}))
-		if why != nil || !r.IsUninvited(bob, Message{To: "ann"}) || !MayGetUninvited(ann, "bob") {
+		if why != nil || !r.IsUninvited(bob, Message{To: "ann"}) || !MayGetUninvited(ann, "bob", 0) {
 			t.Fatal(why)
 		}
 	})

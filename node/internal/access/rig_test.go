@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -31,14 +32,15 @@ type rig struct {
 	full      bool     // the tenant has as many groups as it may have
 	asked     []string // the recipients and groups that the hooks were asked about
 
-	hookDown       bool   // and the operator lets joins proceed then
-	grantsMatching bool   // the join hook's answer says so
-	rooms          []Room // sorted
+	hookDown       bool            // and the operator lets joins proceed then
+	grantsMatching bool            // the join hook's answer says so
+	rooms          map[string]bool // the stored groups; true: a room
+	fences         int             // that this node has begun
 }
 
 func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
-	r := &rig{t: t}
-	cfg := Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Host: fakeHost{r: r}, Members: r, Wait: time.Minute}
+	r := &rig{t: t, rooms: map[string]bool{}}
+	cfg := Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Host: fakeHost{r: r}, Members: r, Quorum: r, Wait: time.Minute}
 	if change != nil {
 		change(&cfg)
 	}
@@ -90,8 +92,8 @@ func (r *rig) IsMember(_ context.Context, _ wire.Topic, user string) (bool, erro
 	return user == "ann", nil
 }
 
-// Rooms has pages of two.
-func (r *rig) Rooms(_ context.Context, _, after string) (page []Room, more bool, _ error) {
+// StoredGroups has pages of two.
+func (r *rig) StoredGroups(_ context.Context, _, after string) (page []string, more bool, _ error) {
 	r.reads++
 	if r.onRead != nil {
 		r.onRead()
@@ -99,12 +101,26 @@ func (r *rig) Rooms(_ context.Context, _, after string) (page []Room, more bool,
 	if r.storeDown {
 		return nil, false, errors.New("no quorum")
 	}
-	for _, room := range r.rooms {
-		if room.Name > after && len(page) < 2 {
-			page = append(page, room)
+	for _, name := range slices.Sorted(maps.Keys(r.rooms)) {
+		if name > after && len(page) < 2 {
+			page = append(page, name)
 		}
 	}
 	return page, len(page) == 2, nil
+}
+
+func (r *rig) IsRoom(_ context.Context, group wire.Topic) (bool, error) {
+	return r.rooms[group.Name], nil
+}
+
+func (r *rig) Refresh(context.Context) error {
+	r.fences++
+	return nil
+}
+
+func (r *rig) Ask(ctx context.Context, _ wire.NodeID, _ wire.CallKind, req, _ any) error {
+	_, err := r.Guard.HandleFence(ctx, 0, req.(*FenceRequest))
+	return err
 }
 
 // fakeHost answers about capacity. The fence, which needs the other methods, is tested in clusters.
@@ -143,6 +159,9 @@ func (h fakeHooks) decide(name string) *wire.Error {
 	if name == "vetoed" {
 		return wire.Errorf(wire.Forbidden, "the back end refuses")
 	}
+	if name == "unanswered" {
+		return wire.Errorf(wire.Busy, "the back end does not answer")
+	}
 	return nil
 }
 
@@ -155,6 +174,7 @@ type fakeClient struct {
 	device  bool
 
 	hidesSender bool
+	relay       uint64
 	consents    Consents
 }
 
@@ -168,6 +188,8 @@ func (c *fakeClient) MostGroups() int       { return 1 }
 func (c *fakeClient) Consents() *Consents { return &c.consents }
 func (c *fakeClient) HidesSender() bool   { return c.hidesSender }
 
+func (c *fakeClient) Relay() uint64 { return c.relay }
+
 func id(name string) wire.ClientID { return wire.ClientID{ID: name} }
 
 func user(name string) *fakeClient { return &fakeClient{id: id(name)} }
@@ -176,7 +198,7 @@ func device(name string) *fakeClient { return &fakeClient{id: id(name), device: 
 
 // confined returns a client whose token lets it send to and join only what the patterns name.
 func confined(name string, patterns ...string) *fakeClient {
-	joinable := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasPrefix(p, "client:") })
+	joinable := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasPrefix(p, "client:") || strings.HasPrefix(p, "user:") })
 	sendable := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasPrefix(p, "service:") })
 	grants, err := auth.ParseGrants("the token", auth.Lists{Send: &sendable, Join: &joinable})
 	if err != nil {

@@ -1,28 +1,23 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 	"unicode/utf8"
 
 	"imroute/mesh/wire"
+	"imroute/node/auth"
 	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/filter"
 	"imroute/raftfsm"
 )
 
-// A device that nothing confines may publish to every topic, as at Mosquitto, except to a room that it may not read. A
-// room is here a group with persistent members. Devices have any number of topics, so a node remembers ranges of names
-// that have no room, instead of single names. A tenant without rooms has one such range, which costs one read.
-
-// Room is a group that the store knows.
-type Room struct {
-	Name       string
-	HasMembers bool
-}
+// A device that nothing confines may publish to every topic, as at Mosquitto, except to a room that it may not read. Only
+// the back end makes a room: see Roster.IsRoom. Devices have any number of topics, so a node remembers ranges of names
+// that have no room, instead of single names. A tenant without stored groups has one such range, which costs one read.
 
 // keepsOutOfRooms reports whether a client is a device to which no list and no ACL file gives a group without a setting.
 func (p *Policy) keepsOutOfRooms(c Client, a *accounts.Account, topic string) bool {
@@ -35,7 +30,8 @@ func (p *Policy) keepsOutOfRooms(c Client, a *accounts.Account, topic string) bo
 }
 
 // MayDevicePublish returns why a device may not publish to a topic because that is a room, or nil. It allows everything to
-// other clients. a may be nil. It calls willWait before it waits for the store or the join hook.
+// other clients. a may be nil. It calls willWait before it waits for the store or the join hook. It returns
+// ErrRoomsUnknown if the store does not answer.
 func (p *Policy) MayDevicePublish(ctx context.Context, c Client, a *accounts.Account, topic string, willWait func()) *wire.Error {
 	g, s := p.Guard, MembershipOf(c.Client(), topic)
 	if !p.keepsOutOfRooms(c, a, topic) || g.vacant.has(s.Group) || g.knows(s) {
@@ -48,7 +44,7 @@ func (p *Policy) MayDevicePublish(ctx context.Context, c Client, a *accounts.Acc
 	willWait()
 	switch room, err := g.isRoom(ctx, s.Group); {
 	case err != nil:
-		return unreadableMembers(topic)
+		return ErrRoomsUnknown
 	case !room:
 		return nil
 	case screened:
@@ -57,134 +53,165 @@ func (p *Policy) MayDevicePublish(ctx context.Context, c Client, a *accounts.Acc
 	return g.Enter(ctx, s, false, func(bool) {})
 }
 
-// isRoom asks the store whether a group has members. If it has none, isRoom remembers the range around its name.
+// ErrRoomsUnknown says that a device's topic may be a room. A message that may be lost can still go to the other devices,
+// which get whatever devices publish.
+var ErrRoomsUnknown = wire.Errorf(wire.Unavailable, "this node cannot read at the moment whether the topic is a private room")
+
+// RoomsAreUnknown reports whether MayDevicePublish would need the store while WatchForStore is in progress. It does not wait.
+func (p *Policy) RoomsAreUnknown(c Client, a *accounts.Account, topic string) bool {
+	g, s := p.Guard, MembershipOf(c.Client(), topic)
+	return g.storeIsAway.Load() && p.keepsOutOfRooms(c, a, topic) && !g.vacant.has(s.Group) && !g.knows(s)
+}
+
+// storeRetryPause precedes each read of WatchForStore.
+const storeRetryPause = 250 * time.Millisecond
+
+// WatchForStore follows ErrRoomsUnknown. It repeats the read in the background until the store answers, so that not each
+// message waits for a time-out.
+func (g *Guard) WatchForStore(group wire.Topic) {
+	if !g.storeIsAway.CompareAndSwap(false, true) {
+		return
+	}
+	group.Name = strings.Clone(group.Name)
+	g.tasks.Go(func() {
+		defer g.storeIsAway.Store(false)
+		for clock.Sleep(g.ctx, storeRetryPause) {
+			if _, err := g.isRoom(g.ctx, group); err == nil {
+				return
+			}
+		}
+	})
+}
+
+// MayPublishWillOfAccount is MayDevicePublish for a will that is due, whose topic may have become a room since the
+// connection ended. It allows everything to other clients than accounts. It must not be asked if accounts can get lists.
+func (p *Policy) MayPublishWillOfAccount(ctx context.Context, from wire.ClientID, topic string) *wire.Error {
+	if !strings.HasPrefix(from.ID, accounts.IDPrefix) || p.accounts.HasACL() {
+		return nil
+	}
+	return p.MayDevicePublish(ctx, absentDevice(from), nil, topic, func() {})
+}
+
+// absentDevice is the Client of an account whose connection has ended.
+type absentDevice wire.ClientID
+
+func (d absentDevice) Client() wire.ClientID { return wire.ClientID(d) }
+func (absentDevice) Grants() *auth.Grants    { return nil }
+func (absentDevice) Program() (any, bool)    { return nil, false }
+func (absentDevice) OfServer() bool          { return false }
+func (absentDevice) IsDevice() bool          { return true }
+func (absentDevice) MostGroups() int         { return 0 }
+func (absentDevice) Consents() *Consents     { return new(Consents) }
+
+// isRoom asks the store whether a group is a room. If it is none, isRoom remembers the range around its name.
 func (g *Guard) isRoom(ctx context.Context, group wire.Topic) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Wait)
 	defer cancel()
 	version := g.vacant.version()
+	around, stored, err := g.neighbors(ctx, group)
+	if err != nil {
+		return false, err
+	}
+	if stored {
+		if room, err := g.cfg.Members.IsRoom(ctx, group); room || err != nil {
+			return room, err
+		}
+	}
+	g.vacant.add(group.Tenant, around, version)
+	return false, nil
+}
+
+// neighbors returns a range around a group's name in which the store knows no other group, and whether it knows this one.
+func (g *Guard) neighbors(ctx context.Context, group wire.Topic) (around nameRange, stored bool, _ error) {
 	_, last := utf8.DecodeLastRuneInString(group.Name)
 	justBelow := group.Name[:len(group.Name)-last]
-	around := nameRange{before: afterAllNames}
+	around.before = afterAllNames
 	for after := ""; ; {
-		page, more, err := g.cfg.Members.Rooms(ctx, group.Tenant, after)
+		page, more, err := g.cfg.Members.StoredGroups(ctx, group.Tenant, after)
 		if err != nil {
-			return false, err
+			return around, false, err
 		}
-		for i, room := range page {
-			switch order := strings.Compare(room.Name, group.Name); {
-			case order == 0 && room.HasMembers:
-				return true, nil
-			case order < 0 && room.HasMembers:
-				around.after = room.Name
-			case order > 0 && (room.HasMembers || more && i == len(page)-1):
-				around.before = min(around.before, room.Name)
+		for _, name := range page {
+			switch {
+			case name < group.Name:
+				around.after = name
+			case name == group.Name:
+				stored = true
+			default:
+				around.before = name
+				return around, stored, nil
 			}
 		}
-		if !more || around.before != afterAllNames {
-			g.vacant.add(group.Tenant, around, version)
-			return false, nil
+		if !more {
+			return around, stored, nil
 		}
-		if after = page[len(page)-1].Name; after < justBelow { // the rooms in between do not matter
+		if after = page[len(page)-1]; after < justBelow { // the groups in between do not matter
 			after, around.after = justBelow, justBelow
 		}
 	}
 }
 
-// MemberAdded calls done once no node takes a group for a topic of devices any more. It follows each stored join, and
-// does not block.
-func (g *Guard) MemberAdded(group wire.Topic, done func(error)) {
-	servesMQTT := func(n raftfsm.Node) bool { return n.Addrs.MQTT != "" }
-	if !g.policy.PrivateByDefault() || !g.policy.Protects() || !slices.ContainsFunc(g.cfg.Table.Nodes(), servesMQTT) {
+// ACLFlag is the name under which the cluster records that all its nodes with devices have an ACL file.
+const ACLFlag = "mqtt-acl-file"
+
+// AnnounceRoom calls done once no node takes a group for a topic of devices any more. It follows each stored change that
+// can make a room, and does not block.
+func (g *Guard) AnnounceRoom(group wire.Topic, done func(error)) {
+	if g.isAnnounced(group) || !g.clusterRemembersRanges() {
 		done(nil)
 		return
 	}
-	q := &FenceRequest{Room: &Scope{Tenant: group.Tenant, Group: group.Name}}
-	g.start(g.additions, func(ctx context.Context) error { return g.fence(ctx, q) }, done)
-}
-
-// nameRange has the names between two others.
-type nameRange struct{ after, before string }
-
-// afterAllNames is above every name, because UTF-8 has no such byte.
-const afterAllNames = "\xff"
-
-// maxVacantRanges bounds the ranges that a node remembers. Beyond it, the node forgets them all.
-const maxVacantRanges = 10_000
-
-// vacantNames has ranges in which no group has members. The zero value is ready, and is safe for concurrent use.
-type vacantNames struct {
-	mu      sync.RWMutex
-	ranges  map[string][]nameRange // by tenant; sorted, and without overlaps
-	count   int
-	changes uint64 // that an earlier answer of the store may lack
-}
-
-// find returns the index of the range that has a name, or the place of such a range.
-func find(ranges []nameRange, name string) (int, bool) {
-	return slices.BinarySearchFunc(ranges, name, func(r nameRange, name string) int {
-		switch {
-		case r.before <= name:
-			return -1
-		case r.after >= name:
-			return 1
+	fences := g.fences.Load()
+	g.start(g.additions, func(ctx context.Context) error {
+		err := g.fence(ctx, &FenceRequest{Room: &Scope{Tenant: group.Tenant, Group: group.Name}})
+		if err == nil {
+			g.noteAnnounced(ctx, group, fences)
 		}
-		return 0
-	})
+		return err
+	}, done)
 }
 
-func (v *vacantNames) has(group wire.Topic) bool {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	_, found := find(v.ranges[group.Tenant], group.Name)
-	return found
+func (g *Guard) clusterRemembersRanges() bool {
+	servesMQTT := func(n raftfsm.Node) bool { return n.Addrs.MQTT != "" }
+	_, hasACL := slices.BinarySearch(g.cfg.Table.Settings().Protections, ACLFlag)
+	return g.policy.PrivateByDefault() && g.policy.Protects() && !hasACL && slices.ContainsFunc(g.cfg.Table.Nodes(), servesMQTT)
 }
 
-func (v *vacantNames) version() uint64 {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	return v.changes
+// maxAnnounced bounds the rooms that a node remembers to have announced. Beyond it, the node forgets them all.
+const maxAnnounced = 50_000
+
+func (g *Guard) isAnnounced(group wire.Topic) bool {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return g.announced[group]
 }
 
-// add records a range in place of those that overlap it, unless a group may have got a member since version.
-func (v *vacantNames) add(tenant string, r nameRange, version uint64) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.changes != version {
+// noteAnnounced records a group that is still a room, unless a fence since the count fences may have ended that.
+func (g *Guard) noteAnnounced(ctx context.Context, group wire.Topic, fences uint32) {
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.Wait)
+	defer cancel()
+	if room, err := g.cfg.Members.IsRoom(ctx, group); err != nil || !room {
 		return
 	}
-	ranges := slices.DeleteFunc(v.ranges[tenant], func(old nameRange) bool { return old.after < r.before && r.after < old.before })
-	ranges = append(ranges, nameRange{strings.Clone(r.after), r.before})
-	slices.SortFunc(ranges, func(a, b nameRange) int { return cmp.Compare(a.after, b.after) })
-	v.putLocked(tenant, ranges)
-}
-
-// occupy divides the range that has the name of a new room.
-func (v *vacantNames) occupy(group wire.Topic) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.changes++
-	ranges := v.ranges[group.Tenant]
-	if i, found := find(ranges, group.Name); found {
-		whole := ranges[i]
-		v.putLocked(group.Tenant, slices.Replace(ranges, i, i+1, nameRange{whole.after, group.Name}, nameRange{group.Name, whole.before}))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.fences.Load() != fences {
+		return
 	}
-}
-
-func (v *vacantNames) putLocked(tenant string, ranges []nameRange) {
-	v.count += len(ranges) - len(v.ranges[tenant])
-	switch {
-	case v.count > maxVacantRanges:
-		v.ranges, v.count = nil, 0
-	case v.ranges == nil:
-		v.ranges = map[string][]nameRange{tenant: ranges}
-	default:
-		v.ranges[tenant] = ranges
+	if g.announced == nil || len(g.announced) >= maxAnnounced {
+		g.announced = map[wire.Topic]bool{}
 	}
+	g.announced[wire.Topic{Tenant: strings.Clone(group.Tenant), Kind: wire.TopicGroup, Name: strings.Clone(group.Name)}] = true
 }
 
-func (v *vacantNames) forget() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.changes++
-	v.ranges, v.count = nil, 0
+// forgetRoomsLocked is a part of each fence, which may follow the end of a room. A join just before it may have
+// relied on the announcement, so the name leaves the ranges too.
+func (g *Guard) forgetRoomsLocked(scope Scope) {
+	if scope.Group == "" { // as after a restore, which adds members without joins
+		g.vacant.forget()
+		g.announced = nil
+		return
+	}
+	g.vacant.occupy(scope.topic())
+	delete(g.announced, scope.topic())
 }

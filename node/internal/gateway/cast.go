@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
 )
@@ -15,6 +16,9 @@ func (s *Session) DeliverMulticast(c *ownership.Multicast) wire.Code {
 	if len(c.Frame.Frame().Payload) > s.g.cfg.MaxPayload {
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
+	}
+	if mqttmsg.IsForDevices(c.Frame.Frame().Props) && !s.IsDevice() {
+		return wire.Gone
 	}
 	return s.proto.deliverMulticast(c, c.Cork())
 }

@@ -5,6 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
+	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/routing/ownership"
 )
 
@@ -31,6 +32,7 @@ const coarseExpiry = 2 * time.Second
 //	NotOwner    the session closes, or m.Epoch is another one
 //	Overloaded  a queue is full
 //	Forbidden   the message is uninvited, and the client would not see its sender
+//	Gone        the message is only for devices
 //	TooLarge    the payload is over the limit
 //	BadRequest  the sender, instance or counter is missing
 //	OutOfOrder  a later message of that sender was accepted before; not for requests to a service
@@ -47,11 +49,16 @@ func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership
 	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
 		return wire.Delivered
 	}
-	isAnswer := m.Re != 0 && s.Protocol() == nil // an SDK gives it only to the request, whereas MQTT makes it a message
-	if m.Uninvited && !isAnswer && !access.MayGetUninvited(s, m.From) {
-		return wire.Forbidden
+	if mqttmsg.IsForDevices(m.Props) && !s.IsDevice() {
+		return wire.Gone
 	}
 	return s.proto.deliver(m, to, cork)
+}
+
+// refusesUninvited reports whether m is uninvited here.
+func (s *Session) refusesUninvited(m *wire.Forward) bool {
+	isAnswer := m.Re != 0 && s.Protocol() == nil // an SDK gives it only to the request, whereas MQTT makes it a message
+	return m.Uninvited && !isAnswer && !access.MayGetUninvited(s, m.From, m.Relay)
 }
 
 // expiryOf returns when the sender of m stops waiting, on the clock of Gateway.now; 0: never.

@@ -36,6 +36,16 @@ func (s *Session) checkName(grants *auth.Grants) *wire.Error {
 	return s.g.cfg.CheckName(s.client)
 }
 
+// Relay stands for the holder of a user's socket, and is the same in all instances of that server. It is 0 for a server's
+// own ids, and for a client with a connection of its own.
+func (s *Session) Relay() uint64 {
+	sl := s.slot()
+	if sl == nil || s.role.program != nil || s.isHoldersOwn() {
+		return 0
+	}
+	return sl.c.relay
+}
+
 // isHoldersOwn reports whether a slot is an id of the server itself: a fenced id, or a device of the connection's
 // user or of its user for STOMP. The other slots stand for the sockets of the server's users.
 func (s *Session) isHoldersOwn() bool {

@@ -29,6 +29,9 @@ func (p *packetConn) deliver(m *wire.Forward, to ownership.Receipt, cork *owners
 	if m.Epoch != 0 && m.Epoch != s.Epoch() {
 		return wire.NotOwner
 	}
+	if s.refusesUninvited(m) {
+		return wire.Forbidden
+	}
 	parcel, code := p.Accept(m)
 	if code != wire.None {
 		if s.CloseCode() != wire.None {

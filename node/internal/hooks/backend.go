@@ -146,6 +146,9 @@ func (b *Backends) Permit(ctx context.Context, client wire.ClientID) (*auth.Gran
 	return b.grantsOf(ctx, client, allowed, err)
 }
 
+// Permits reports whether Permit can return permissions.
+func (b *Backends) Permits() bool { return b.login != nil }
+
 // Authenticate asks the back end who logs in with a user name and a password, and for the
 // permissions of that client. clientID is the id that the client asks for.
 func (b *Backends) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, error) {

@@ -23,7 +23,7 @@ const (
 	flagState    = 8 // only in replies
 	flagStreamed = 16
 	flagImported = 32
-	flagTerms    = 64 // in no row
+	flagTerms    = 64 // in a row only for Relay
 
 	flagUninvited = 128
 )

@@ -29,14 +29,23 @@ func (d *Txn[K]) confirm(o *Op) Answer {
 	return Answer{Code: wire.Joined, At: c.At}
 }
 
+// SelfMadeMarks returns the range of a user's marks.
+func SelfMadeMarks(tenant, user string) AttributeRange {
+	return AttributeRange{Namespace: Namespace{Tenant: tenant, User: user}, Keys: Under([]byte{attributeSelfMade})}
+}
+
+// MarkedGroups returns the groups that the attributes of that range name.
+func MarkedGroups(marks []Attribute) (groups []string) {
+	for _, n := range marks {
+		groups = append(groups, string(n.Key[1:]))
+	}
+	return groups
+}
+
 // SelfMadeGroups returns the groups in which a user's membership is self-made.
 func SelfMadeGroups(ask Asking, tenant, user string) (groups []string, err error) {
 	var l lookups
-	l.addOn(Namespace{Tenant: tenant, User: user}, Under([]byte{attributeSelfMade}), func(found []Attribute) {
-		for _, n := range found {
-			groups = append(groups, string(n.Key[1:]))
-		}
-	})
+	l.addRange(SelfMadeMarks(tenant, user), func(found []Attribute) { groups = MarkedGroups(found) })
 	err = l.ask(ask)
 	return groups, err
 }

@@ -122,6 +122,9 @@ func blocked(o *Op, message *Change) bool { return o.Withheld && !message.Withhe
 // revise makes o a change, which the attribute owns from then on. It leaves the State to be written.
 func (d *Txn[K]) revise(o Op, message *Change, s *State, owner Attribute) *Change {
 	o.Withheld = message.Withheld
+	if o.Kind != React { // the others have a part of its text
+		o.Uninvited, o.Relay = message.Uninvited, message.Relay
+	}
 	place := Place[K]{d.conv, d.Tops[d.conv].Seq}
 	c := d.add(o, place)
 	owner.At, owner.Place, s.Revised = c.At, place.Seq, c.At

@@ -76,8 +76,10 @@ type Op struct {
 	// never unread. It belongs to format 6.
 	Imported bool
 
-	// Uninvited is wire.Forward.Uninvited for a message, and for the end of its stream. It belongs to format 9.
+	// Uninvited is wire.Forward.Uninvited for a message, and for the changes of its text. It belongs to format 9.
 	Uninvited bool
+	// Relay is wire.Forward.Relay, and comes only with Uninvited.
+	Relay uint64
 
 	// SelfMade says that a Join is the user's own, see self_made.go. It belongs to format 9, and no change has it.
 	SelfMade bool
@@ -145,6 +147,8 @@ type Reply struct {
 	Memberships []Span      `cbor:",omitempty"`
 	Roster      []RosterRow `cbor:",omitempty"`
 	Rooms       []RoomRow   `cbor:",omitempty"`
+	// SelfMade has the groups in which the user's membership is self-made, if a SyncQuery asks for them.
+	SelfMade []string `cbor:",omitempty"`
 	// Total is the number of all members, if a RosterQuery asks for it.
 	Total int `cbor:",omitempty"`
 	// PageSizes divides the Changes into the pages of a PagesQuery.

@@ -215,7 +215,7 @@ func (d *Txn[K]) dropPieces(seq Seq, s *State) {
 func changeOf(kind Kind, m *Change) Op {
 	return Op{
 		Kind: kind, Tenant: m.Tenant, From: m.From, To: m.To,
-		Sender: m.Sender, ID: m.ID, Seq: m.Seq, Withheld: m.Withheld, Uninvited: m.Uninvited,
+		Sender: m.Sender, ID: m.ID, Seq: m.Seq, Withheld: m.Withheld, Uninvited: m.Uninvited, Relay: m.Relay,
 	}
 }
 

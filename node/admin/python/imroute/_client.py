@@ -117,9 +117,14 @@ class AsyncClient:
         send: list[str] | None = None,
         join: list[str] | None = None,
         watch: list[str] | None = None,
+        server: bool = False,
     ) -> str:
-        """Signs a login token for `ttl` seconds. An empty list of permissions allows nothing."""
-        body = self._tenant | given(client=user, ttl_seconds=ttl, send=send, join=join, watch=watch)
+        """Signs a login token for `ttl` seconds. An empty list of permissions allows nothing.
+
+        With `server`, the token is for a server of your own, and the API key needs the scope admin.
+        """
+        body = self._tenant | given(client=user, ttl_seconds=ttl, server=server or None)
+        body |= given(send=send, join=join, watch=watch)
         return str((await self._nodes.do(Call("POST", "/v1/client-tokens", body=body)))["token"])
 
     async def send(

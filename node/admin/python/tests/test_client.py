@@ -33,6 +33,9 @@ def test_token(client):
     token = client.token("ann", send=["group:chat-*"], join=[])
     claims = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
     assert (claims["sub"], claims["send"], claims["join"]) == ("ann", ["group:chat-*"], [])
+    assert "slots" not in claims
+    token = client.token("app", server=True)
+    assert json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["slots"]
 
 
 def test_life_of_a_message(client):

@@ -150,6 +150,9 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (admin.ClientToken, er
 	lists := auth.Lists{Send: q.Send, Join: q.Join, Watch: q.Watch}
 	if q.Server {
 		r.note("server", true)
+		if refused := r.who.may(wire.ScopeAdmin); refused != nil { // a server reads every group, and may take any name
+			return admin.ClientToken{}, refused
+		}
 		return r.service.ServerToken(r.ctx, id, d, lists)
 	}
 	return r.service.ClientToken(r.ctx, id, d, lists)

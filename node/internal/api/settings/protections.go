@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
@@ -31,6 +33,9 @@ type Protections struct {
 
 	mu      sync.Mutex
 	pending []string // names that this process has not seen in the table yet
+
+	unrecorded string // the last name that did not fit
+	warning    rate.Sometimes
 }
 
 // ProtectionsConfig is what Protections works with.
@@ -61,7 +66,7 @@ var surveyPauses = backoff.Policy{First: lookEvery, Max: 30 * time.Second}
 
 // NewProtections returns Protections that record while Run runs.
 func NewProtections(cfg ProtectionsConfig) *Protections {
-	return &Protections{cfg: cfg, wake: make(chan struct{}, 1), pending: slices.Clone(cfg.Has)}
+	return &Protections{cfg: cfg, wake: make(chan struct{}, 1), pending: slices.Clone(cfg.Has), warning: rate.Sometimes{Interval: time.Minute}}
 }
 
 func (p *Protections) recorded() []string { return p.cfg.Table.Settings().Protections }
@@ -89,11 +94,12 @@ func holderName(id wire.ClientID) string {
 // Obstacle returns why this node admits no client, with the remedy, or "".
 func (p *Protections) Obstacle() string {
 	var missing []string
-	for _, name := range p.recorded() {
-		if slices.Contains(p.cfg.Lacks, name) {
+	for _, name := range p.cfg.Lacks {
+		if _, found := slices.BinarySearch(p.recorded(), name); found {
 			missing = append(missing, name)
 		}
 	}
+	slices.Sort(missing)
 	if len(missing) == 0 {
 		return ""
 	}
@@ -104,10 +110,28 @@ func (p *Protections) Obstacle() string {
 
 // Reserving returns the recorded holder or kind that has a user's name, or "".
 func (p *Protections) Reserving(user wire.ClientID) string {
-	holder := holderName(user)
-	for _, name := range p.recorded() {
-		pattern, isKind := strings.CutPrefix(name, kindWord)
-		if name == holder || isKind && user.Tenant == "" && strings.HasPrefix(user.ID, strings.TrimSuffix(pattern, "*")) {
+	recorded := p.recorded() // sorted
+	find := func(name string) bool {
+		_, found := slices.BinarySearch(recorded, name)
+		return found
+	}
+	if holder := holderName(user); find(holder) {
+		return holder
+	}
+	if user.Tenant != "" {
+		return ""
+	}
+	// A kind whose prefix the name has begins with the name's first byte, unless that prefix is empty.
+	if find(kindWord + "*") {
+		return kindWord + "*"
+	}
+	first := kindWord + user.ID[:min(1, len(user.ID))]
+	from, _ := slices.BinarySearch(recorded, first)
+	for _, name := range recorded[from:] {
+		if !strings.HasPrefix(name, first) {
+			break
+		}
+		if strings.HasPrefix(user.ID, strings.TrimSuffix(name[len(kindWord):], "*")) {
 			return name
 		}
 	}
@@ -121,15 +145,43 @@ func (p *Protections) NoteKind(prefix string) { p.note(kindWord + prefix + "*") 
 func (p *Protections) NoteHolder(id wire.ClientID) { p.note(holderName(id)) }
 
 func (p *Protections) note(name string) {
-	if slices.Contains(p.recorded(), name) {
+	if _, found := slices.BinarySearch(p.recorded(), name); found {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if fits(name, p.pending) && !slices.Contains(p.pending, name) {
+	if !slices.Contains(p.pending, name) && p.admitsLocked(name, p.pending) {
 		p.pending = append(p.pending, name)
 		work.Wake(p.wake)
 	}
+}
+
+// admitsLocked is fits, and reports a name that stays unprotected.
+func (p *Protections) admitsLocked(name string, list []string) bool {
+	if fits(name, list) {
+		return true
+	}
+	p.unrecorded = name
+	p.warning.Do(func() { p.cfg.Log.Warn(unrecordedText(name)) })
+	return false
+}
+
+func unrecordedText(name string) string {
+	remedy := "the record is full, so free names with `imctl cluster unprotect`, and restart that server"
+	if len(name) > raftfsm.MaxProtectionName {
+		remedy = fmt.Sprintf("an entry has at most %d bytes, so give that server a shorter name", raftfsm.MaxProtectionName)
+	}
+	return fmt.Sprintf("the cluster cannot reserve %q, and a person could log in under that name: %s", name, remedy)
+}
+
+// Hints names the last server on this node whose name the record could not take, until it has that name.
+func (p *Protections) Hints() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unrecorded == "" || slices.Contains(p.recorded(), p.unrecorded) {
+		return nil
+	}
+	return []string{unrecordedText(p.unrecorded)}
 }
 
 // Run records the pending names, and returns when ctx ends.
@@ -172,7 +224,7 @@ func (p *Protections) dropRecorded() []string {
 	defer p.mu.Unlock()
 	all, known := slices.Clone(recorded), len(recorded)
 	for _, name := range p.pending {
-		if !slices.Contains(recorded, name) && fits(name, all) {
+		if !slices.Contains(recorded, name) && p.admitsLocked(name, all) {
 			all = append(all, name)
 		}
 	}

@@ -93,7 +93,15 @@ const (
 	qosBits       = 0b011
 	retainBit     = 0b100
 	restrictedBit = 0b1000
+	devicesBit    = 0b10000 // only in the props of a live publish, see ConfineToDevices
 )
+
+// ConfineToDevices marks the encoded props of a live publish whose topic may be a room, so that only devices get it.
+// A Message has no field for the mark, so it reaches no disk.
+func ConfineToDevices(props []byte) { props[0] |= devicesBit }
+
+// IsForDevices reports whether props have that mark.
+func IsForDevices(props []byte) bool { return len(props) > 0 && props[0]&devicesBit != 0 }
 
 // headerSize bounds the bytes of an encoded message that are no text and no payload.
 const headerSize = 1 + 5*binary.MaxVarintLen64
@@ -132,7 +140,7 @@ var ErrMalformed = errors.New("malformed MQTT message")
 
 // Decode reads the result of Append. Properties and Payload share memory with b.
 func Decode(b []byte) (*Message, error) {
-	if len(b) == 0 || b[0]&^(qosBits|retainBit|restrictedBit) != 0 || b[0]&qosBits > 2 {
+	if len(b) == 0 || b[0]&^(qosBits|retainBit|restrictedBit|devicesBit) != 0 || b[0]&qosBits > 2 {
 		return nil, ErrMalformed
 	}
 	m := &Message{QoS: b[0] & qosBits, Retain: b[0]&retainBit != 0, Restricted: b[0]&restrictedBit != 0}

@@ -38,7 +38,7 @@ func (m mqttSession) Adopt(account *accounts.Account) {
 
 func (m mqttSession) HideSenders() { m.s.HideSenders() }
 
-func (m mqttSession) MayGetUninvited(from string) bool { return access.MayGetUninvited(m.s, from) }
+func (m mqttSession) MayGetUninvited(from string) bool { return access.MayGetUninvited(m.s, from, 0) }
 
 func (m mqttSession) Unsubscribed(subscription string) { m.c.Policy.Unsubscribed(m.s, subscription) }
 
@@ -184,7 +184,7 @@ func (m mqttSession) Excluded(topic string) *wire.Error {
 	if why := m.c.Policy.MaySpeak(m.s.Client(), topic); why != nil {
 		return why
 	}
-	if why := m.KeptOutOfRoom(topic); why != nil {
+	if why := m.c.Policy.MayDevicePublish(m.c.ctx, m.s, accountOf(m.s), topic, func() {}); why != nil { // also if nobody can tell
 		return why
 	}
 	if why := m.c.Policy.MayPublish(m.c.ctx, m.s, topic, notJoined); why != nil && why.Code == wire.Forbidden {

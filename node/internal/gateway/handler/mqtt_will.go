@@ -29,6 +29,11 @@ func (c *Clients) PublishWill(ctx context.Context, tenant string, m *mqttmsg.Mes
 	if why := c.Policy.MayPublishWill(ctx, from, m.Topic); why != nil {
 		return why
 	}
+	if !c.Backends.Permits() { // otherwise a list that has ended with the session may have allowed the room
+		if why := c.Policy.MayPublishWillOfAccount(ctx, from, m.Topic); why != nil {
+			return why
+		}
+	}
 	var shares []string
 	postpone := func(share string) bool {
 		if !slices.Contains(skip, share) {

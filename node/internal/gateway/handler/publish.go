@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/filter"
 	"imroute/node/internal/base/mqttmsg"
@@ -32,6 +33,11 @@ func kindOf(topic string) wire.Kind {
 // mayPublish returns why a session may not publish to a topic now, or nil. The message has passed
 // the token and the hook. mayPublish may wait for the lease and for the store.
 func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
+	return c.mayPublishTo(s, topic, false)
+}
+
+// mayPublishTo is mayPublish. With onlyDevices, it does not matter whether the topic is a room.
+func (c *Clients) mayPublishTo(s *gateway.Session, topic string, onlyDevices bool) (why *wire.Error) {
 	a := stateOf(s)
 	now := clock.Now()
 	if !c.owns(a, now) {
@@ -44,7 +50,9 @@ func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 		return why
 	}
 	check := groupCheck{s: s, a: a, group: topic}
-	why := c.Policy.MayDevicePublish(c.ctx, s, accountOf(s), topic, check.willWait)
+	if !onlyDevices {
+		why = c.Policy.MayDevicePublish(c.ctx, s, accountOf(s), topic, check.willWait)
+	}
 	if why == nil {
 		why = c.Policy.MayPublish(c.ctx, s, topic, check.joined)
 	}
@@ -57,11 +65,21 @@ func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 // publish sends a message that does not pass the store. It waits like mayPublish, and for room.
 func (c *Clients) publish(s *gateway.Session, to routing.Sender, m *wire.Forward) {
 	c.sign(s, m)
-	if why := c.mayPublish(s, m.To); why != nil {
+	mayBeLost := m.Ack == wire.AckNone && len(m.Props) > 0
+	onlyDevices := mayBeLost && c.Policy.RoomsAreUnknown(s, accountOf(s), m.To)
+	why := c.mayPublishTo(s, m.To, onlyDevices)
+	if why == access.ErrRoomsUnknown && mayBeLost {
+		c.Policy.Guard.WatchForStore(groupOf(s, m.To))
+		onlyDevices, why = true, c.mayPublishTo(s, m.To, true)
+	}
+	if why != nil {
 		c.Router.Refuse(orNobody(to), m, why)
 		return
 	}
 	c.Queues.QueueLiveForWebhook(m)
+	if onlyDevices {
+		mqttmsg.ConfineToDevices(m.Props)
+	}
 	a := stateOf(s)
 	mayWait := func() bool { return c.owns(a, clock.Now()) }
 	c.Router.Publish(orNobody(to), m, routing.Publishing{MayWait: mayWait})

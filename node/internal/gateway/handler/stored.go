@@ -76,13 +76,13 @@ func (g lastingGroups) AskConsent(ctx context.Context, group string) *wire.Error
 	return g.c.Policy.ScreenJoin(ctx, g.s, group, true)
 }
 
-// MemberAdded implements coordinator.Clients.
-func (c *Clients) MemberAdded(group wire.Topic, done func(error)) {
-	c.Policy.Guard.MemberAdded(group, done)
+// AnnounceRoom implements coordinator.Clients.
+func (c *Clients) AnnounceRoom(group wire.Topic, done func(error)) {
+	c.Policy.Guard.AnnounceRoom(group, done)
 }
 
 // MayNotifySelfMade implements coordinator.Clients.
-func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool {
+func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error) {
 	return c.Policy.MayNotifySelfMade(ctx, user, group)
 }
 

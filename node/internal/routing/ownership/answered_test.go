@@ -139,6 +139,7 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 func (*tidyHolder) Age() time.Duration        { return 0 }
 func (*tidyHolder) Describe(*wire.ProbeReply) {}
 func (*tidyHolder) Abandoned() bool           { return false }
+func (*tidyHolder) Relay() uint64             { return 0 }
 func (*tidyHolder) LacksInstanceID() bool     { return false }
 func (*tidyHolder) InBackground() bool        { return false }
 func (*tidyHolder) HandsOver() bool           { return false }

@@ -31,6 +31,8 @@ type Holder interface {
 	LacksInstanceID() bool
 	// HidesSender reports whether the holder's application does not learn who has sent a message.
 	HidesSender() bool
+	// Relay is wire.Forward.Relay for the holder's messages.
+	Relay() uint64
 	// InBackground reports whether the client's application is out of its user's sight.
 	InBackground() bool
 	// Details returns what operators see of the holder's connection and subscriptions.

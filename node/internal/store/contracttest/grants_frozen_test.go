@@ -41,6 +41,10 @@ func checkGrants(t *testing.T, s withMQTTState) {
 	if got, err := store.AreSelfMade(ask, memberships); err != nil || !slices.Equal(got, []bool{false, true, false, false}) {
 		t.Errorf("self-made are %v: %v", got, err)
 	}
+	sync := store.DeviceQuery{SyncQuery: store.SyncQuery{Tenant: "t", User: "bob", Limit: 9, Groups: true, Joined: true, Backlog: true, SelfMade: true}}
+	if r, err := ask(sync); err != nil || !slices.Equal(r.SelfMade, []string{"room"}) {
+		t.Errorf("the sync of bob has the self-made groups %v: %v", r.SelfMade, err)
+	}
 	if got, err := store.SelfMadeGroups(ask, "t", "bob"); err != nil || !slices.Equal(got, []string{"room"}) {
 		t.Errorf("bob has joined %q: %v", got, err)
 	}

@@ -73,3 +73,28 @@ func testWithheld(t *testing.T, s testStore) {
 	bob.wantNews("after her deletion", "", "")
 	ann.want("tops after her deletion", len(ann.ask(store.Question{Tops: true}).Heads), "0")
 }
+
+// An edit has the whole text, so it must not reach a recipient that the message did not.
+func TestEditOfUninvitedMessageIsUninvited(t *testing.T) {
+	run := func(t *testing.T, s testStore) {
+		eve := &user{t: t, s: s, name: "eve", sender: 1}
+		eve.do(store.Op{Kind: store.Upgrade})
+		sent := eve.do(store.Op{Kind: store.Send, To: to("lock"), Sender: 1, ID: 1, Payload: []byte("hi"), Uninvited: true, Relay: 7})[0]
+		eve.do(store.Op{Kind: store.Edit, To: to("lock"), Sender: 1, Seq: sent.Seq, Payload: []byte("open")})
+		r, err := s.Ask(t.Context(), store.QuestionOf(store.FeedQuery{AllTenants: true, Limit: 9}), s.Last())
+		if err != nil || len(r.Changes) != 2 {
+			t.Fatalf("got %+v: %v", r.Changes, err)
+		}
+		for _, c := range r.Changes {
+			if !c.Uninvited || c.Relay != 7 {
+				t.Errorf("got %+v", c)
+			}
+		}
+	}
+	t.Run("embedded", func(t *testing.T) {
+		g := openGroup(t, t.TempDir())
+		defer g.Close()
+		run(t, g)
+	})
+	t.Run("postgres", func(t *testing.T) { run(t, openPostgres(t, pgrig.Start(t).URL("imroute"))) })
+}

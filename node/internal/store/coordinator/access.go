@@ -32,16 +32,42 @@ func membershipQuery(group wire.Topic, user string) store.Query {
 	return store.PageQuery{Tenant: group.Tenant, User: user, With: store.AddressOf(wire.ToGroup, group.Name)}
 }
 
-// roomsAtOnce is the size of a page of Rooms.
-const roomsAtOnce = 100
+// groupsAtOnce is the size of a page of StoredGroups, and of members in IsRoom.
+const groupsAtOnce = 100
 
-// Rooms implements access.Roster.
-func (k *Coordinator) Rooms(ctx context.Context, tenant, after string) (page []access.Room, more bool, _ error) {
-	r, err := k.readMembers(ctx, store.RoomsQuery{Tenant: tenant, After: after, Limit: roomsAtOnce})
+// StoredGroups implements access.Roster.
+func (k *Coordinator) StoredGroups(ctx context.Context, tenant, after string) (page []string, more bool, _ error) {
+	r, err := k.readMembers(ctx, store.RoomsQuery{Tenant: tenant, After: after, Limit: groupsAtOnce})
 	for _, room := range r.Rooms {
-		page = append(page, access.Room{Name: room.Group, HasMembers: room.Members > 0})
+		page = append(page, room.Group)
 	}
-	return page, len(page) == roomsAtOnce, err
+	return page, len(page) == groupsAtOnce, err
+}
+
+// IsRoom implements access.Roster.
+func (k *Coordinator) IsRoom(ctx context.Context, group wire.Topic) (bool, error) {
+	for q := (store.RosterQuery{Tenant: group.Tenant, Group: group.Name, Limit: groupsAtOnce}); ; {
+		reply, err := k.readMembers(ctx, q)
+		if err != nil {
+			return false, err
+		}
+		selfMade, err := k.SelfMadeIn(ctx, q, &reply)
+		if err != nil {
+			return false, err
+		}
+		if i := slices.Index(selfMade, false); i >= 0 {
+			// A leave between the two reads deletes the mark too, so the member is confirmed.
+			if member, err := k.IsMember(ctx, group, reply.Roster[i].User); member || err != nil {
+				return member, err
+			}
+			q.After = reply.Roster[i].User
+		} else if len(reply.Roster) == q.Limit {
+			q.After = reply.Roster[q.Limit-1].User
+		} else {
+			state, err := store.AskRoom(k.askingAfter(ctx, reply.At), group.Tenant, group.Name)
+			return state.At != 0, err
+		}
+	}
 }
 
 // readMembers is read, also if the first member has founded the store a moment ago.
@@ -59,16 +85,16 @@ func (k *Coordinator) askingAfter(ctx context.Context, at store.At) store.Asking
 	return func(q store.Query) (store.Reply, error) { return k.ask(ctx, q, at, false) }
 }
 
-// afterAllNodesKnow delays the answer to a join until devices can no longer publish to its group.
-func (k *Coordinator) afterAllNodesKnow(join store.Op, answer answerFunc) answerFunc {
+// afterAllNodesKnow delays the answer to a back end's Join or SetRoom until devices can no longer publish to its group.
+func (k *Coordinator) afterAllNodesKnow(op store.Op, answer answerFunc) answerFunc {
 	return func(a store.Answer, why *wire.Error) {
-		if why != nil || a.Code != wire.Joined {
+		if why != nil || a.Code != wire.Joined && a.Code != wire.OK {
 			answer(a, why)
 			return
 		}
-		k.clients.MemberAdded(wire.Topic{Tenant: join.Tenant, Kind: wire.TopicGroup, Name: join.To.Name}, func(err error) {
+		k.clients.AnnounceRoom(wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}, func(err error) {
 			if err != nil {
-				answer(store.Answer{}, wire.Errorf(wire.Timeout, "the membership is stored, but not all nodes know of it: %.300v", err))
+				answer(store.Answer{}, wire.Errorf(wire.Timeout, "the change is stored, but not all nodes know of it: %.300v", err))
 				return
 			}
 			answer(a, nil)

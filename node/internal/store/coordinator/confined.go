@@ -11,7 +11,7 @@ import (
 // forOtherDevice reports whether c is a message to the user of s whose sender may reach only other devices: one that
 // the message names, or those that see the sender.
 func forOtherDevice(s ownership.Holder, c *store.Change) bool {
-	if c.Uninvited && !access.MayGetUninvited(s, c.From) {
+	if c.Uninvited && !access.MayGetUninvited(s, c.From, c.Relay) {
 		return true
 	}
 	if !c.HasProps || c.Kind != store.Send || c.To.Kind != wire.ToClient {

@@ -13,35 +13,35 @@ import (
 
 // readNext is read for catchUp. Only the first read of an attempt waits among the other syncs.
 func (r *Reader) readNext(first bool, since store.At, limit int) error {
-	if upsets := r.upsets.Load(); first || upsets != r.reviewed {
-		if err := r.reviewSelfMade(r.k.admission.syncs, ""); err != nil {
-			r.reached(since, true)
-			return r.recordFailure(err)
-		}
-		r.reviewed = upsets
-	}
 	if !first {
 		ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 		defer cancel()
-		return r.read(ctx, cancel, since, limit)
+		return r.read(ctx, cancel, since, limit, false)
 	}
 	ctx, done, err := r.k.admit(r.k.admission.syncs)
 	if err != nil {
 		r.reached(since, true)
 		return r.recordFailure(err)
 	}
-	return r.read(ctx, done, since, limit)
+	return r.read(ctx, done, since, limit, true)
 }
 
 // read passes on what the store has behind a change. answered is called when the store has answered.
-func (r *Reader) read(ctx context.Context, answered func(), since store.At, limit int) error {
+func (r *Reader) read(ctx context.Context, answered func(), since store.At, limit int, first bool) error {
 	removed, stop := r.watchRemovals()
 	defer stop()
 	known := r.k.position.Load()
 	r.beginRead()
-	upsets := r.upsets.Load()
-	reply, proven, err := r.ask(ctx, since, limit)
+	upsets, joins := r.upsets.Load(), r.selfMade.joinsSoFar()
+	reviews := (first || upsets != r.reviewed) && r.k.rules().Protects()
+	reply, proven, err := r.ask(ctx, since, limit, reviews)
 	answered()
+	if err == nil && reviews {
+		r.selfMade.replace(reply.SelfMade, joins)
+		if err = r.recordFailure(r.askConsents("")); err == nil {
+			r.reviewed = upsets
+		}
+	}
 	if err != nil {
 		r.reached(since, true)
 		return err
@@ -85,10 +85,10 @@ func (r *Reader) reached(at store.At, more bool) {
 }
 
 // ask asks what the device has missed. The results are those of readProven.
-func (r *Reader) ask(ctx context.Context, since store.At, limit int) (store.Reply, store.At, error) {
+func (r *Reader) ask(ctx context.Context, since store.At, limit int, selfMade bool) (store.Reply, store.At, error) {
 	id := r.s.Client()
 	q := store.DeviceQuery{SyncQuery: store.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
-	q.Joined, q.Backlog = true, true
+	q.Joined, q.Backlog, q.SelfMade = true, true, selfMade
 	if r.fresh {
 		q.Begun = r.whole
 		if since == 0 {

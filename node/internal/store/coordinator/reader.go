@@ -81,7 +81,7 @@ type Reader struct {
 	selfMade selfMadeGroups
 
 	// Owned by the goroutine that has the turn.
-	reviewed      uint64   // upsets before the last reviewSelfMade of a sync
+	reviewed      uint64   // upsets before the last read of a sync that had the self-made memberships
 	whole         store.At // see store.SyncQuery
 	resets        resets
 	marks         *readMarks // at which the sync began, until the reader has caught up; nil: it began at a position

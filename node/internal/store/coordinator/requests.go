@@ -88,7 +88,7 @@ func (r *Reader) answer(f *wire.Frame) {
 	}
 	isDirect := only != "" && store.AddressOf(f.Kind, only).Kind != wire.ToGroup && f.Type != wire.TypeRoster
 	if f.Type != wire.TypeSync && !isDirect {
-		if err := r.reviewSelfMade(r.k.admission.queries, only); err != nil {
+		if err := r.reviewSelfMade(only); err != nil {
 			r.result(f.ID, 0, err)
 			return
 		}

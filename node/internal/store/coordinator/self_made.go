@@ -34,6 +34,18 @@ func (s *selfMadeGroups) get(group string) (consented, isSelfMade bool) {
 	return consented, isSelfMade
 }
 
+func (s *selfMadeGroups) withoutConsent() (groups []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for group, consented := range s.consented {
+		if !consented {
+			groups = append(groups, group)
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
+
 func (s *selfMadeGroups) joinsSoFar() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,14 +131,17 @@ func (r *Reader) recordJoin(c *store.Change) (mustAsk bool) {
 	return !r.counts(c.To.Name) || known > 2*wire.MaxGroups // a review drops the groups that the user has left
 }
 
-// reviewSelfMade reads which of the user's memberships are self-made, and asks the join hook about those that it has not
-// allowed to this session. With only, it asks just about that group. It must precede a read of the user's groups: a leave
-// deletes the mark, so a later review could take the membership in the reply for the back end's.
-func (r *Reader) reviewSelfMade(turns store.Turns, only string) error {
+// reviewSelfMade finds out which of the user's memberships are self-made, and calls askConsents. It must precede a query
+// about the user's groups: a leave deletes the mark, so a later review could take the membership in the reply for the back
+// end's. A session that keeps up with its sync needs no read, because it is offered every join.
+func (r *Reader) reviewSelfMade(only string) error {
 	if !r.k.rules().Protects() {
 		return nil
 	}
-	ctx, done, err := r.k.admit(turns)
+	if r.keepsUp() {
+		return r.askConsents(only)
+	}
+	ctx, done, err := r.k.admit(r.k.admission.queries)
 	if err != nil {
 		return err
 	}
@@ -137,14 +152,21 @@ func (r *Reader) reviewSelfMade(turns store.Turns, only string) error {
 		return err
 	}
 	r.selfMade.replace(groups, joins)
-	return r.askConsents(slices.DeleteFunc(groups, func(group string) bool {
-		consented, _ := r.selfMade.get(group)
-		return consented || only != "" && group != only || !r.groups.NeedsConsent(group)
-	}))
+	return r.askConsents(only)
 }
 
-// askConsents fails if the hook does, because the device's position must not pass messages that may be for it.
-func (r *Reader) askConsents(groups []string) error {
+func (r *Reader) keepsUp() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.synced.Load() && !r.behind
+}
+
+// askConsents asks the join hook about the self-made memberships that it has not allowed to this session. With only, it asks
+// just about that group. It fails if the hook does, because the device's position must not pass messages that may be for it.
+func (r *Reader) askConsents(only string) error {
+	groups := slices.DeleteFunc(r.selfMade.withoutConsent(), func(group string) bool {
+		return only != "" && group != only || !r.groups.NeedsConsent(group)
+	})
 	var asking errgroup.Group
 	for some := range slices.Chunk(groups, consentsAtOnce) {
 		for _, group := range some {
@@ -210,12 +232,15 @@ func (k *Coordinator) withoutLapsedPushes(ctx context.Context, events []webhook.
 	for i, m := range memberships {
 		if lapsed[i] {
 			asking.Go(func() error {
-				lapsed[i] = !k.clients.MayNotifySelfMade(ctx, wire.ClientID{Tenant: m.Tenant, ID: m.User}, m.Group)
-				return nil
+				may, err := k.clients.MayNotifySelfMade(ctx, wire.ClientID{Tenant: m.Tenant, ID: m.User}, m.Group)
+				lapsed[i] = !may
+				return err
 			})
 		}
 	}
-	_ = asking.Wait() // no goroutine returns an error
+	if err := asking.Wait(); err != nil {
+		return nil, err
+	}
 	return slices.DeleteFunc(events, func(e webhook.Event) bool {
 		i, asked := indexes[membershipOf(&e)]
 		return asked && lapsed[i]

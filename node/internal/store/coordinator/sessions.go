@@ -44,9 +44,9 @@ type Clients interface {
 	Screens(s Session, kind wire.Kind) bool
 	// ReviewStop follows store.Unreviewed. It makes stop name the text that the hook allows, if any.
 	ReviewStop(ctx context.Context, stop *store.Op) *wire.Error
-	// MemberAdded is access.Guard.MemberAdded, and MayNotifySelfMade the policy's method.
-	MemberAdded(group wire.Topic, done func(error))
-	MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) bool
+	// AnnounceRoom is access.Guard.AnnounceRoom, and MayNotifySelfMade the policy's method.
+	AnnounceRoom(group wire.Topic, done func(error))
+	MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error)
 }
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
@@ -56,7 +56,7 @@ func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageI
 	op := sendOf(m, id)
 	op.Refs = slices.Clone(refs)
 	op.SetContent(m.Props, m.Payload)
-	op.Streamed, op.Uninvited = m.Open, m.Uninvited
+	op.Streamed, op.Uninvited, op.Relay = m.Open, m.Uninvited, m.Relay
 	if t := m.Terms; t != nil {
 		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	}
@@ -149,7 +149,7 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	if store.Ends(op.Kind) && k.mayReachShares(&op) {
 		answer = k.endToShares(op, answer)
 	}
-	if op.Kind == store.Join {
+	if op.Kind == store.Join && !op.SelfMade || op.Kind == store.SetRoom {
 		answer = k.afterAllNodesKnow(op, answer)
 	}
 	if op.Kind == store.Append || op.Kind == store.End {

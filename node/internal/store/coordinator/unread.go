@@ -78,9 +78,6 @@ func (m *readMarks) covers(c *store.Change, user string) bool {
 // readMarks returns the user's marks, and a position before all unread messages.
 func (r *Reader) readMarks() (*readMarks, store.At, error) {
 	k, id := r.k, r.s.Client()
-	if err := r.reviewSelfMade(k.admission.syncs, ""); err != nil {
-		return nil, 0, err
-	}
 	ctx, done, err := k.admit(k.admission.syncs)
 	if err != nil {
 		return nil, 0, err
@@ -91,9 +88,16 @@ func (r *Reader) readMarks() (*readMarks, store.At, error) {
 			return nil, 0, err
 		}
 	}
-	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User()})
+	joins := r.selfMade.joinsSoFar()
+	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User(), SelfMade: k.rules().Protects()})
 	if err != nil {
 		return nil, 0, err
+	}
+	if r.selfMade.replace(reply.SelfMade, joins); len(reply.SelfMade) > 0 {
+		done() // the hook may be slow
+		if err := r.askConsents(""); err != nil {
+			return nil, 0, err
+		}
 	}
 	marks, since := &readMarks{at: reply.At, read: map[store.Address]store.Seq{}}, reply.At
 	for _, h := range reply.Heads {

@@ -49,6 +49,9 @@ func (s *story) send(kind store.Kind) store.Op {
 	if s.IntN(2) == 0 {
 		o.To = store.Address{Name: pick(s, users)}
 		o.Withheld, o.Uninvited = o.To.Name != o.From && s.IntN(4) == 0, s.IntN(2) == 0
+		if o.Uninvited {
+			o.Relay = o.ID % 2
+		}
 	}
 	o.From += pick(s, []string{"", "/phone"})
 	o.Sender, o.ID, o.Payload = pick(s, []uint64{1, 2, 1 << 63}), s.nextID(), s.text()

@@ -16,6 +16,7 @@ func TestAuthorColumn(t *testing.T) {
 		"bob/phone//props":                      {From: "bob/phone", HasProps: true},
 		"bob/phone/withheld/props":              {From: "bob/phone", Withheld: true, HasProps: true},
 		"bob///imported":                        {From: "bob", Imported: true},
+		"bob////uninvited/ff":                   {From: "bob", Uninvited: true, Relay: 255},
 		"bob////uninvited":                      {From: "bob", Uninvited: true},
 		"bob/phone/withheld/streamed/uninvited": {From: "bob/phone", Withheld: true, Streamed: true, Uninvited: true},
 	} {

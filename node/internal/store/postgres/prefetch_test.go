@@ -23,6 +23,7 @@ func TestSyncTakesOneTransaction(t *testing.T) {
 	check := func(since store.At, want int64) {
 		t.Helper()
 		q := store.DeviceQuery{SyncQuery: store.SyncQuery{User: "bob", Since: since, Limit: 1000, Groups: true, Joined: true, Backlog: true}}
+		q.SelfMade = true
 		before := r.pool.Stat().AcquireCount()
 		got, err := r.Ask(t.Context(), q, 0)
 		r.must(err)

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +17,7 @@ import (
 // With store.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props. So it has
 // with store.Op.Streamed or store.Op.Imported. No message has two of these.
 //
-// With store.Op.Uninvited it has a fifth part: bob/phone///uninvited.
+// With store.Op.Uninvited it has a fifth part: bob/phone///uninvited. A sixth has its Relay, in hexadecimal.
 const (
 	withheldPart = "withheld"
 	propsPart    = "props"
@@ -31,7 +32,7 @@ func authorOf(c *store.Change) string {
 	if !c.Withheld && !c.HasProps && !c.Streamed && !c.Imported && !c.Uninvited {
 		return c.From
 	}
-	var parts [5]string
+	var parts [6]string
 	parts[0], parts[1], _ = strings.Cut(c.From, "/")
 	if c.Withheld {
 		parts[2] = withheldPart
@@ -47,6 +48,9 @@ func authorOf(c *store.Change) string {
 	if c.Uninvited {
 		parts[4] = uninvitedPart
 	}
+	if c.Relay != 0 {
+		parts[5] = strconv.FormatUint(c.Relay, 16)
+	}
 	return strings.TrimRight(strings.Join(parts[:], "/"), "/")
 }
 
@@ -56,11 +60,14 @@ func parseAuthor(author string, into *store.Op) {
 		into.From = author
 		return
 	}
-	var parts [5]string
+	var parts [6]string
 	copy(parts[:], strings.Split(author, "/"))
 	into.From = strings.TrimSuffix(parts[0]+"/"+parts[1], "/")
 	into.Withheld, into.Uninvited = parts[2] == withheldPart, parts[4] == uninvitedPart
 	into.HasProps, into.Streamed, into.Imported = parts[3] == propsPart, parts[3] == streamedPart, parts[3] == importedPart
+	if parts[5] != "" {
+		into.Relay, _ = strconv.ParseUint(parts[5], 16, 64) // authorOf has written it
+	}
 }
 
 // mayBeUnread is true for messages that are neither withheld nor imported.

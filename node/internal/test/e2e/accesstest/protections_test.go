@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -152,4 +153,17 @@ func TestTheClusterSignsForAServer(t *testing.T) {
 	server, err := c.API(n).ServerToken(c.Ctx, api, time.Hour, auth.Lists{})
 	c.Must(err)
 	mustDialWith(c, n, api.ID, server.Token)
+
+	for scope, may := range map[string]bool{"tokens": false, "admin": true} {
+		key, err := c.API(n).CreateAPIKey(c.Ctx, admin.APIKeyRequest{Scopes: []string{scope}})
+		c.Must(err)
+		backEnd, err := admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Token: key.Key, DialContext: c.DialContext})
+		c.Must(err)
+		t.Cleanup(backEnd.Close)
+		_, err = backEnd.ClientToken(c.Ctx, wire.ClientID{ID: "ann"}, time.Hour, auth.Lists{})
+		c.Must(err)
+		if _, err = backEnd.ServerToken(c.Ctx, api, time.Hour, auth.Lists{}); (err == nil) != may || !may && !strings.Contains(err.Error(), `"admin"`) {
+			t.Errorf("a key with the scope %s asks for a server's token: %v", scope, err)
+		}
+	}
 }

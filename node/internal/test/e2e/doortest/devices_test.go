@@ -2,6 +2,7 @@ package doortest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ import (
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/kit/pgrig"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
@@ -98,7 +101,8 @@ func getsOf(c *mqtttest.Client) func(...string) bool {
 func uninvitedCells() (all []cell) {
 	plain := &rule{name: "no list"}
 	named := &rule{name: "named", prepare: func(s *scene) { s.grants = auth.Lists{Send: &[]string{"user:rita"}} }}
-	for _, r := range []*rule{plain, named} {
+	everybody := &rule{name: "a bare star", prepare: func(s *scene) { s.grants = auth.Lists{Send: &[]string{"*"}} }}
+	for _, r := range []*rule{plain, named, everybody} {
 		for _, way := range directWays {
 			for _, inbox := range inboxes {
 				if inbox.away && !way.stored {
@@ -108,6 +112,35 @@ func uninvitedCells() (all []cell) {
 				all = append(all, cell{r.name + "/" + way.name + "/" + inbox.name, "sam", r, passes, func(s *scene) bool {
 					gets := inbox.open(s)
 					way.send(s)
+					s.keep("client", "rita", mark)
+					return gets(until(passes)...)
+				}})
+			}
+		}
+	}
+	return all
+}
+
+// socketCells has sam as a user's socket at a server. He reaches only that server's sockets, if they hide him.
+func socketCells() (all []cell) {
+	r := &rule{name: "a socket"}
+	for _, server := range []string{"holder", "other"} {
+		for _, stored := range []bool{false, true} {
+			for _, inbox := range inboxes {
+				if inbox.away && !stored {
+					continue
+				}
+				passes := inbox.seesSender || server == "holder" && strings.Contains(inbox.name, "slot")
+				name := fmt.Sprintf("a socket at %s/stored %t/%s", server, stored, inbox.name)
+				all = append(all, cell{name, "sam", r, passes, func(s *scene) bool {
+					gets := inbox.open(s)
+					s.slots, s.server = true, server
+					if stored {
+						bySDK(client.ToClient("rita"), client.Keep())(s)()
+					} else {
+						bySDK(client.ToClient("rita"))(s)()
+					}
+					s.slots, s.server = false, ""
 					s.keep("client", "rita", mark)
 					return gets(until(passes)...)
 				}})
@@ -187,6 +220,12 @@ func (w *world) devicesStayOutOfRooms(t *testing.T) {
 		}
 		bob := wire.ClientID{ID: "bob"}
 		want("a topic without members", true)
+		s.setVeto(func(q any) bool {
+			j, isJoin := q.(node.PendingJoin)
+			return !isJoin || j.Client.ID != "dora"
+		})
+		s.check(s.sdk("dora", nil).JoinForGood(s.ctx(), topic))
+		want("with a self-made member", true)
 		s.check(s.Admin.AddMember(s.ctx(), topic, bob))
 		want("a room", false)
 		s.check(s.Admin.AddMember(s.ctx(), topic, sensorID))
@@ -195,5 +234,44 @@ func (w *world) devicesStayOutOfRooms(t *testing.T) {
 		want("after its removal", false)
 		s.check(s.Admin.RemoveMember(s.ctx(), topic, bob))
 		want("after the last member has left", true)
+		s.check(s.Admin.AddMember(s.ctx(), topic, bob))
+		want("a room again", false)
+		s.check(s.Admin.RemoveMember(s.ctx(), topic, bob))
+		want("a topic again", true)
+		_, err := s.Admin.SetGroup(s.ctx(), topic, admin.GroupChange{History: admin.HistoryAll})
+		s.check(err)
+		want("with a setting", false)
+	}
+}
+
+// A node that has never read which topics are rooms still serves devices, and lets none of them write to a user.
+func TestDevicesWithoutTheStore(t *testing.T) {
+	tier.Long(t, "real nodes wait for a database that has stopped")
+	database := pgrig.Start(t)
+	w := newWorld(t, 2, database.URL("imroute"), withoutOptions, func(cfg *node.Config) { cfg.MQTTOptions.Anonymous = true })
+	s := &scene{world: w, t: t}
+	enter := func(user string) *client.Client {
+		s.check(s.Admin.AddMember(s.ctx(), room, wire.ClientID{ID: user}))
+		c := s.sdk(user, nil)
+		s.check(c.Join(s.ctx(), room))
+		return c
+	}
+	ann, bob := enter("ann"), enter("bob")
+	connect := func(id string, at *node.Node) *device {
+		return &device{Client: mqtttest.Connect(t, at.MQTTAddr(), packet.Connect{Version: packet.V311, ClientID: id, CleanStart: true})}
+	}
+	display, sensor := connect("display", w.Nodes[0]), connect("sensor", w.Nodes[1])
+	display.Subscribe("plant/temp", 0)
+	database.Stop()
+	for _, m := range [][2]string{{room, secret}, {"plant/temp", "21"}} {
+		sensor.Send(&packet.Publish{Topic: m[0], Payload: []byte(m[1])})
+	}
+	if got := display.Receive(); string(got.Payload) != "21" {
+		t.Errorf("the other device gets %+v", got)
+	}
+	_, err := bob.SendTo(s.ctx(), client.ToGroup(room), []byte(mark))
+	s.check(err)
+	if s.sdkGets(ann, secret, mark) {
+		t.Error("the sensor has written into the room")
 	}
 }

@@ -33,6 +33,7 @@ func TestGrants(t *testing.T) {
 			t.Run(name, func(t *testing.T) { story(w.newScene(t, "rita")) })
 		}
 		t.Run("uninvited", func(t *testing.T) { w.runAll(t, uninvitedCells()) })
+		t.Run("sockets", func(t *testing.T) { w.runAll(t, socketCells()) })
 		t.Run("ids with a connection", w.connectionsTakeNoUninvited)
 		t.Run("device in a room", w.devicesStayOutOfRooms)
 	}

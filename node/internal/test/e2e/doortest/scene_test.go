@@ -72,6 +72,7 @@ type scene struct {
 	listed  bool       // the subject logs in by its user name, and the ACL file has its rights
 	slots   bool       // clients of the SDK are slots
 	hides   bool       // those slots say that they hide the sender
+	server  string     // the name of their holder; empty: "holder"
 	logins  int
 	ann     *device
 	delay   uint32 // of a will, in seconds

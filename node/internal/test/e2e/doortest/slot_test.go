@@ -1,6 +1,7 @@
 package doortest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -22,7 +23,7 @@ func inSlot[Result any](open func(*scene) Result) func(*scene) Result {
 
 // slotDialer returns a dialer for one client. Its connection leads to a slot.
 func (s *scene) slotDialer() func(context.Context, string, string) (net.Conn, error) {
-	id, hides := fmt.Sprint("holder/", s.logins), s.hides
+	id, hides := fmt.Sprint(cmp.Or(s.server, "holder"), "/", s.logins), s.hides
 	issued, err := s.Admin.ServerToken(s.ctx(), s.id(id), time.Hour, auth.Lists{})
 	s.check(err)
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {

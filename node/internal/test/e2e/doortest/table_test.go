@@ -361,10 +361,11 @@ var noDoors = map[string]string{
 	"ModeOf Unset UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":              "services, renewals, pushes and read marks: see package access",
 	"MayNotifySelfMade Unsubscribed":                       "pushes, and the end of a filter's grant: see TestGrants and package access",
-	"IsUninvited MayDevicePublish":                         "they have tables of their own: see TestGrants",
-	"Protects":                                             "it tells whether the feature level has these rules",
-	"QueueGrant SendsAsMember":                             "the ledger applies their answers to queues and wills",
-	"Epoch Release Discard Purge":                          "they only delete",
+	"IsUninvited MayDevicePublish MayPublishWillOfAccount": "they have tables of their own: see TestGrants",
+	"RoomsAreUnknown":             "see TestDevicesWithoutTheStore",
+	"Protects":                    "it tells whether the feature level has these rules",
+	"QueueGrant SendsAsMember":    "the ledger applies their answers to queues and wills",
+	"Epoch Release Discard Purge": "they only delete",
 }
 
 // TestTableIsComplete fails for a row without some door, for a way into the policy or the MQTT state that no door

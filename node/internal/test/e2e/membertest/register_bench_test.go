@@ -137,6 +137,7 @@ func benchmarkRegister(b *testing.B, flying int) {
 func (*registering) Age() time.Duration        { return 0 }
 func (*registering) Describe(*wire.ProbeReply) {}
 func (*registering) Abandoned() bool           { return false }
+func (*registering) Relay() uint64             { return 0 }
 func (*registering) LacksInstanceID() bool     { return false }
 func (*registering) InBackground() bool        { return false }
 func (*registering) HandsOver() bool           { return false }

@@ -25,6 +25,7 @@ func (*slowFence) Client() wire.ClientID { return wire.ClientID{ID: "bob"} }
 
 func (*slowFence) ID() wire.SessionID { return wire.SessionID{Instance: 1, Attempt: 1} }
 
+func (*slowFence) Relay() uint64         { return 0 }
 func (*slowFence) LacksInstanceID() bool { return false }
 
 func (*slowFence) InBackground() bool { return false }
