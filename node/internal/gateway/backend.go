@@ -124,9 +124,8 @@ type Program interface {
 type Moves interface {
 	// Announce is called before a program gives up an id that is likely to get a successor. It may wait briefly.
 	Announce(wire.ClientID)
-	// Forward sends the next holder of an id what the holder of this epoch has returned. It precedes the fence, and
-	// may wait briefly.
-	Forward(id wire.ClientID, epoch wire.Epoch, messages []Returned)
+	// Forward sends the next holder of an id what its holder has returned. It precedes the fence, and may wait briefly.
+	Forward(Returns)
 	// ReportStuck is called when a holder reports a handler that does not return.
 	ReportStuck(wire.ClientID)
 }

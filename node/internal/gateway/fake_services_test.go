@@ -42,9 +42,9 @@ func (p fakeProgram) Announce(ctx context.Context, in ondemand.Instance) error {
 
 type noMoves struct{}
 
-func (noMoves) Announce(wire.ClientID)                        {}
-func (noMoves) Forward(wire.ClientID, wire.Epoch, []Returned) {}
-func (noMoves) ReportStuck(wire.ClientID)                     {}
+func (noMoves) Announce(wire.ClientID)    {}
+func (noMoves) Forward(r Returns)         { r.Done() }
+func (noMoves) ReportStuck(wire.ClientID) {}
 
 type noBlocks struct{}
 

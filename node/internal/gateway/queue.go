@@ -40,7 +40,7 @@ type awaited struct {
 	toService bool
 	taken     bool // the writer has taken the message: bytes may have left
 	returned  bool // the holder has not begun the message, and never will: see onRefusal
-	listed    bool // the former session's list has it too, so the sender's result counts the client there
+	listed    bool // the former session or its list has it too, so the sender's result counts the client there
 	done      bool // the receipts are given
 	trace     *trace.Step
 }

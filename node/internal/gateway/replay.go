@@ -45,11 +45,12 @@ type replayState struct {
 // noReplay is the replay.Link of a session that is connected with no other one.
 type noReplay struct{}
 
-func (noReplay) Resumes() bool            { return false }
-func (noReplay) Opened(replay.Queue) bool { return false }
-func (noReplay) NewList() *replay.List    { return nil }
-func (noReplay) CountGap()                {}
-func (noReplay) AwaitDone()               {}
+func (noReplay) Resumes() bool             { return false }
+func (noReplay) Opened(replay.Queue) bool  { return false }
+func (noReplay) NewList() *replay.List     { return nil }
+func (noReplay) ReturnedAfter(uint64) bool { return false }
+func (noReplay) CountGap()                 {}
+func (noReplay) AwaitDone()                {}
 
 // heldResultWait is how long senders wait for a session that holds their messages back. Most holds are far shorter, but
 // one lasts for seconds if the client's line falls silent during its return.
@@ -87,6 +88,9 @@ func (s *Session) beginHoldLocked(welcome *wire.Frame) {
 // addSharedLocked queues an admitted frame, or holds it back. It appends the receipts to be given.
 func (s *Session) addSharedLocked(it item, due []receipt) []receipt {
 	r := &s.replay
+	if it.p != nil {
+		it.p.listed = s.formerSessionCountsLocked(it.multicast)
+	}
 	if it.multicast == nil || !r.holding {
 		s.queueSharedLocked(it)
 		return due
@@ -132,6 +136,15 @@ func (s *Session) canReorderLocked(o *offer) bool {
 
 // multicastRefusedLocked returns the result for the sender of a message that was not admitted with this code.
 func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
+	code = s.listRefusedLocked(o, code)
+	if code != wire.None && code != wire.NotOwner && code != wire.Gone && s.formerSessionCountsLocked(o.multicast) {
+		return ownership.CountedElsewhere
+	}
+	return code
+}
+
+// listRefusedLocked adds such a message to the list or voids the ticket, and returns what it means for this session.
+func (s *Session) listRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.wasOvertakenLocked(o) {
 		s.voidTicketLocked()
 	}
@@ -142,7 +155,7 @@ func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if list != nil {
 		list.Add(o.multicast)
 	}
-	if list != nil && list.Expected() && list.JustFetched() && isCounted(o.multicast) {
+	if list != nil && list.Expected() && list.FetcherHoldsID() && isCounted(o.multicast) {
 		return ownership.CountedElsewhere
 	}
 	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
@@ -157,6 +170,12 @@ func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 
 // isCounted reports whether the result of a message has numbers of recipients. That of an MQTT publish has none.
 func isCounted(c *ownership.Multicast) bool { return len(c.Frame.Frame().Props) == 0 }
+
+// formerSessionCountsLocked reports whether a message chose its recipients before the client moved here. However late it
+// comes, it has reached the former session or its list too, and the result counts the client there.
+func (s *Session) formerSessionCountsLocked(c *ownership.Multicast) bool {
+	return c != nil && c.ChosenAt != 0 && s.replay.link.ReturnedAfter(c.ChosenAt)
+}
 
 // wasOvertakenLocked reports whether a message without ack was dropped as a repeat although the client lacks it. The
 // session remembers only the last id of such messages, and a later one can come first if their sender moves.
@@ -205,6 +224,8 @@ func (s *Session) movesLocked() bool {
 	switch {
 	case s.phase != open || s.carrier != nil: // a holder's next connection has another id
 		return false
+	case s.handover.returned != nil && s.handover.returned.toMany: // as after a failed handler, which needs no seal
+		return true
 	case s.HandsOver():
 		how := s.handover.required // nil in a takeover
 		return s.handover.finished != nil && (how == nil || how.code == wire.Replaced || how.expected)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
 )
 
@@ -14,25 +16,27 @@ import (
 // their senders may have been told delivered. The session collects them, and hands them on when it ends: messages to
 // many to its replay list, and direct ones to Moves.Forward. node/hold/DESIGN.md explains why that keeps their order.
 
-const (
-	// mostReturned limits the bytes that one session collects. They count in the gateway's reserve too.
-	mostReturned = 32 << 20
-	// returnedTimeout is how long the next holder may take to accept a message whose sender no longer waits.
-	returnedTimeout = 30 * time.Second
-)
+// mostReturned limits the bytes that one session collects. They count in the gateway's reserve until they are forwarded.
+const mostReturned = 32 << 20
 
 // returnedMessages is guarded by Session.mu.
 type returnedMessages struct {
-	all   []wire.Forward
-	bytes int
+	all     []wire.Forward
+	bytes   int
+	dropped int  // for lack of memory
+	toMany  bool // one of them needs a replay list, however the session ends
 }
 
-// Returned is a direct message for the next holder of an id.
-type Returned struct {
-	Message wire.Forward
-	Timeout time.Duration
-	// Report passes the outcome to a sender that still waits for it. It is nil if the sender has its result.
-	Report func(wire.Outcome)
+// Returns is what the holder of an id has returned.
+type Returns struct {
+	ID    wire.ClientID
+	Epoch wire.Epoch // of that holder
+
+	Direct  []routing.Returned // each sender's in their order
+	Listed  int                // messages to many, which the next holder finds in the replay list
+	Dropped int                // messages that the session could not keep
+
+	Done func() // must be called once Direct is no longer needed
 }
 
 // onReturn takes a deliver frame from the holder. An error ends the session.
@@ -61,64 +65,73 @@ func (s *Session) onReturn(f *wire.Frame) *wire.Error {
 		s.g.st.drop(DropClosed, 1)
 	case r.bytes+size > mostReturned || !s.g.reserve.Take(size):
 		s.g.st.drop(DropQueueFull, 1)
+		r.dropped++
 	default:
 		r.all, r.bytes = append(r.all, m), r.bytes+size
+		r.toMany = r.toMany || m.Kind.Cast()
 	}
 	return nil
 }
 
-// takeReturnedLocked precedes the outcomes of the messages that are open at the session's end. It returns the direct
-// messages that this node must forward, and appends the receipts to be given.
+// takeReturnedLocked precedes the outcomes of the messages that are open at the session's end. It returns what this node
+// must forward, or nil, and appends the receipts to be given.
 //
 // The sender's node still has a message whose ack is open, and repeats it itself. But that repeat would come after the
 // forwarded messages, so a message is forwarded too if a later one of its sender is.
-func (s *Session) takeReturnedLocked(due []receipt) (forward []Returned, _ []receipt) {
+func (s *Session) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
 	r := s.handover.returned
 	if r == nil {
 		return nil, due
 	}
 	s.handover.returned = nil
-	s.g.reserve.Give(r.bytes)
+	out := &Returns{ID: s.client, Epoch: s.epoch, Dropped: r.dropped, Done: func() { s.g.reserve.Give(r.bytes) }}
 	slices.SortStableFunc(r.all, func(a, b wire.Forward) int { return cmp.Compare(a.Counter, b.Counter) })
 	hasLater := map[uint64]bool{} // by sender
 	for _, m := range slices.Backward(r.all) {
 		p := s.outcomes.unacked[wire.MessageID{Instance: m.Instance, Counter: m.Counter}]
 		switch {
 		case m.Kind.Cast():
-			due = s.listReturnedLocked(&m, p, due)
+			due = s.listReturnedLocked(out, &m, p, due)
 		case p == nil:
 			m.Ack, hasLater[m.Instance] = wire.AckOwner, true
-			forward = append(forward, Returned{Message: m, Timeout: returnedTimeout})
+			out.Direct = append(out.Direct, routing.Returned{Message: m})
 		case hasLater[m.Instance]:
-			forward = append(forward, s.forwardAwaitedLocked(m, p))
+			out.Direct = append(out.Direct, s.forwardAwaitedLocked(m, p))
 		default:
 			p.returned = true
 		}
 	}
-	slices.Reverse(forward)
-	return forward, due
+	slices.Reverse(out.Direct)
+	return out, due
 }
 
-// listReturnedLocked treats a message to many like one that was never written. p may be nil.
-func (s *Session) listReturnedLocked(m *wire.Forward, p *awaited, due []receipt) []receipt {
-	if list := s.listLocked(); list != nil {
+// listReturnedLocked treats a message to many like one that was never written, and counts it in out unless its sender
+// learns of that. p may be nil.
+func (s *Session) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, due []receipt) []receipt {
+	list := s.listLocked()
+	if list != nil {
 		list.Unwritten(ownership.NewMulticast(m, 0, nil))
 	}
-	if p == nil {
-		return due
+	switch {
+	case p != nil:
+		return s.resolveLocked(p, wire.Unavailable, due) // it counts as missed
+	case list != nil:
+		out.Listed++
+	default:
+		out.Dropped++
 	}
-	return s.resolveLocked(p, wire.Unavailable, due) // it counts as missed
+	return due
 }
 
 // forwardAwaitedLocked leaves the outcome of p to the next holder.
-func (s *Session) forwardAwaitedLocked(m wire.Forward, p *awaited) Returned {
+func (s *Session) forwardAwaitedLocked(m wire.Forward, p *awaited) routing.Returned {
 	m.Ack = wire.AckClient
-	timeout := returnedTimeout
+	var deadline time.Duration
 	if p.expires != 0 {
-		timeout = p.expires - s.g.now()
+		deadline = clock.Now() + p.expires - s.g.now()
 	}
 	waiting := s.resolveLocked(p, wire.NotOwner, nil)
-	return Returned{Message: m, Timeout: timeout, Report: func(o wire.Outcome) {
+	return routing.Returned{Message: m, Deadline: deadline, Report: func(o wire.Outcome) {
 		for i := range waiting {
 			waiting[i].code = o.Code
 		}

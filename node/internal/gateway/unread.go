@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"slices"
+
 	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
 )
@@ -23,11 +25,19 @@ func (s *Session) AboutUnread(f *wire.Frame) bool {
 }
 
 // beginCatchingUp follows a login with keep, and the sync of an id that was started on demand. That sync precedes
-// the step Ready, so no live message slips in between.
+// the step Ready, so no live message slips in between. The stored messages that such an id has held back would pass older
+// ones. It gets them again, by sync or from its predecessor's list.
 func (s *Session) beginCatchingUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.handover.unread = catchingUp
+	s.replay.held = slices.DeleteFunc(s.replay.held, func(it item) bool {
+		stored := it.multicast.Content().At != 0
+		if stored {
+			s.dropHeldLocked(it, nil) // nobody awaits its receipt
+		}
+		return stored
+	})
 }
 
 // CaughtUp admits live messages, which now follow all stored ones that have waited.

@@ -218,8 +218,8 @@ func (s *Session) finish() {
 	sendReceipts(due)
 	s.out.beforeFence()
 	s.replay.link.AwaitDone()
-	if len(returned) > 0 {
-		s.g.services.Moves.Forward(s.client, s.Epoch(), returned)
+	if returned != nil {
+		s.g.services.Moves.Forward(*returned)
 	}
 	if list != nil {
 		list.AwaitAnnouncement()

@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,8 +28,8 @@ const (
 	rememberedPairs = 1 << 17
 )
 
-// lastStored has the last stored message of each sender here to each address. Pairs that share a hash only wait for
-// each other's messages.
+// lastStored has the last stored message of each sender here to each address, and an entry without a position for the
+// sender itself. Pairs that share a hash only wait for each other's messages.
 type lastStored struct {
 	seed maphash.Seed
 
@@ -60,6 +61,7 @@ func (l *lastStored) key(from string, m *wire.Forward) uint64 {
 type remembering struct {
 	Sender
 	last *lastStored
+	from string
 	key  uint64
 }
 
@@ -72,6 +74,7 @@ func (s remembering) Ended(counter uint64, o wire.Outcome) {
 			position = max(position, former.position)
 		}
 		l.by.Put(s.key, storedMessage{position, now + rememberTime})
+		l.by.Put(maphash.String(l.seed, s.from), storedMessage{until: now + rememberTime})
 		l.mu.Unlock()
 	}
 	s.Sender.Ended(counter, o)
@@ -80,7 +83,16 @@ func (s remembering) Ended(counter uint64, o wire.Outcome) {
 // RememberStored returns the Sender that must get the outcome of a stored message. from is the From of the same sender's
 // live messages.
 func (r *Router) RememberStored(s Sender, from string, m *wire.Forward) Sender {
-	return remembering{s, &r.lastStored, r.lastStored.key(from, m)}
+	return remembering{s, &r.lastStored, from, r.lastStored.key(from, m)}
+}
+
+// HasStored reports whether OrderAfterStored may still have an effect for a sender, such as one that has reconnected.
+func (r *Router) HasStored(from string) bool {
+	l := &r.lastStored
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last, known := l.by.Get(maphash.String(l.seed, from))
+	return known && clock.Now() < last.until
 }
 
 // OrderAfterStored precedes Send if the sender may have stored a message. It sets m.After.
@@ -119,5 +131,20 @@ func (m *fanoutMessage) awaitStored() {
 	ctx, cancel := context.WithTimeout(m.r.ctx, left)
 	defer cancel()
 	poll(ctx, func() bool { return !m.mustWait() })
+	f := &m.r.fanout
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	m.after = 0
+}
+
+// placeLocked returns where a message joins the queue. The subscribers of MQTT filters get stored messages through the
+// same queue, so such a message goes before the live ones that wait for it.
+func (q *fanoutQueue) placeLocked(m *fanoutMessage) int {
+	if m.stored {
+		position := m.multicast.Content().At
+		if i := slices.IndexFunc(q.messages, func(live *fanoutMessage) bool { return live.after != 0 && live.after >= position }); i >= 0 {
+			return i
+		}
+	}
+	return len(q.messages)
 }

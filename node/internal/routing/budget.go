@@ -109,6 +109,9 @@ func (b *budget) reserveFor(m *wire.Forward) (_ *charge, ok bool) {
 	return c, ok
 }
 
+// reserveAlways is reserveFor for a message that another limit bounds, and that shares no payload. It has no charge.
+func (b *budget) reserveAlways(m *wire.Forward) { b.bytes.Add(int64(m.Bytes() + inFlightCost)) }
+
 // releaseFor undoes reserveFor.
 func (b *budget) releaseFor(c *charge, m *wire.Forward) { b.release(c, unshare(m)) }
 

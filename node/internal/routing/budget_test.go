@@ -90,3 +90,17 @@ func TestBudgetAllocatesNothingWithoutLoad(t *testing.T) {
 		t.Errorf("%v allocations, shares %v", n, b.byTenant)
 	}
 }
+
+func TestReturnedMessageNeedsNoShare(t *testing.T) {
+	g := newRouterRig(t)
+	m := wire.Forward{To: "nobody", From: "ann", Instance: 1, Counter: 1, Ack: wire.AckOwner, Payload: make([]byte, 1000)}
+	for ok := true; ok; {
+		_, ok = g.inFlight.reserveFor(&m)
+	}
+	used := g.inFlight.bytes.Load()
+	var got wire.Code
+	g.SendReturned(1, []Returned{{Message: m, Report: func(o wire.Outcome) { got = o.Code }}})
+	if left := g.inFlight.bytes.Load(); got != wire.Offline || left != used {
+		t.Errorf("%v with %d bytes in use, want offline with %d", got, left, used)
+	}
+}

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -165,6 +166,9 @@ func (r *Router) receiveForMany(m *wire.Forward, via wire.NodeID, reply func(wir
 		msg.multicast = ownership.NewMulticast(unawaited(m), 0, msg)
 	} else {
 		msg.multicast, queue = ownership.NewMulticast(m, 0, msg), a // the only copy until sessions write the message
+		if m.Epoch != wire.WholeSender {
+			msg.multicast.ChosenAt = uint64(m.Epoch)
+		}
 	}
 	msg.multicast.Via = via
 	f.r.stats.FanoutArrived.Add(1)
@@ -208,7 +212,11 @@ func (f *fanout) add(queue address, m *fanoutMessage) {
 		f.ready = append(f.ready, q)
 		f.startLocked()
 	}
-	q.messages = append(q.messages, m)
+	place := q.placeLocked(m)
+	if place < len(q.messages) {
+		q.served -= m.bytes // so that AwaitFanout still waits for those that m passes
+	}
+	q.messages = slices.Insert(q.messages, place, m)
 	q.bytes += m.bytes
 }
 

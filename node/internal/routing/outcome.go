@@ -89,6 +89,11 @@ func (t *tally) add(o wire.Outcome) (last bool) {
 	}
 	t.found = t.found || o.Code == wire.Delivered
 	t.sum.Count += min(o.Count, ^uint32(0)-t.sum.Count)
+	for _, id := range o.Missed.IDs {
+		if o.Missed.Count > 0 && slices.Contains(t.sum.Missed.IDs, id) { // its replay list and its next session both name it
+			o.Missed.Count--
+		}
+	}
 	t.sum.Missed.Join(o.Missed)
 	if severity(o.Code) > severity(t.sum.Code) {
 		t.sum.Code, t.sum.Text = o.Code, o.Text

@@ -1,6 +1,8 @@
 package routing
 
 import (
+	"cmp"
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -69,6 +71,13 @@ func (ys *yielding) holdsBack(s Sender, m *wire.Forward) bool {
 	return slices.ContainsFunc(ys.byID[wire.ClientID{Tenant: m.Tenant, ID: m.To}], func(y yield) bool { return y.epoch > own })
 }
 
+// has reports whether returned messages are under way to the recipient of m.
+func (ys *yielding) has(m *wire.Forward) bool {
+	ys.mu.Lock()
+	defer ys.mu.Unlock()
+	return len(ys.byID[wire.ClientID{Tenant: m.Tenant, ID: m.To}]) > 0
+}
+
 // returnedBy is the Sender of a returned message.
 type returnedBy struct {
 	epoch wire.Epoch
@@ -91,11 +100,93 @@ func queueKey(f *inFlight) pair {
 	return k
 }
 
-// SendReturned sends a message that the holder of this epoch has returned to the id's next holder. m.Ack must ask for
-// an outcome, which ended gets. It must not block. The caller passes each sender's messages in their order, after all
-// routers have been told to Yield.
-func (r *Router) SendReturned(m *wire.Forward, epoch wire.Epoch, timeout time.Duration, ended func(wire.Outcome)) {
-	if f := r.await(returnedBy{epoch, ended}, m, timeout); f != nil {
-		r.retries.add(r, f, 0, nil)
+// retryIfReturned turns Overloaded into a refusal after which f is sent again, if f is a returned message. Its sender
+// may have been told delivered, and could not repeat it. f may be nil.
+func retryIfReturned(f *inFlight, code wire.Code) wire.Code {
+	if code == wire.Overloaded && f != nil && returnerOf(f.sender) != 0 {
+		return wire.NotReady
 	}
+	return code
+}
+
+const (
+	// returnedWindow is how many bytes of an id's returned messages are under way at a time. The queue of a session takes
+	// that much without the node's reserve.
+	returnedWindow = 256 << 10
+	// returnedTimeout is how long the next holder may take to accept one window.
+	returnedTimeout = 30 * time.Second
+)
+
+// Returned is a direct message for the next holder of an id. Its Ack asks for an outcome.
+type Returned struct {
+	Message wire.Forward
+	// Report passes the outcome to a sender that still waits for it. It must not block, and is nil if the sender has
+	// its result.
+	Report func(wire.Outcome)
+	// Deadline is when that sender stops waiting, on the clock of package clock. 0: there is none.
+	Deadline time.Duration
+}
+
+// SendReturned sends the messages that the holder of this epoch has returned to the id's next holder. It returns when
+// all have their outcomes, with the number of those that have failed although their senders were told delivered. The
+// caller passes each sender's messages in their order, after all routers have been told to Yield.
+//
+// If the next holder cannot be opened, or does not take a window in time, the rest fails too. Otherwise it would follow
+// a hole, and hold up all other messages to the id for one time-out after another.
+func (r *Router) SendReturned(epoch wire.Epoch, messages []Returned) (lost int) {
+	var failed atomic.Int64
+	var stalled atomic.Bool
+	for len(messages) > 0 {
+		var outcomes sync.WaitGroup
+		givenUp := stalled.Load()
+		for bytes := 0; len(messages) > 0 && bytes < returnedWindow; messages = messages[1:] {
+			m := &messages[0]
+			bytes += m.Message.Bytes() + inFlightCost
+			outcomes.Add(1)
+			f := r.awaitReturned(m, returnedBy{epoch, func(o wire.Outcome) {
+				defer outcomes.Done()
+				if m.Report != nil {
+					m.Report(o)
+				} else if o.Code != wire.Delivered {
+					failed.Add(1)
+					stalled.CompareAndSwap(false, o.Code == wire.Timeout || o.Code == wire.Unavailable)
+				}
+			}})
+			if givenUp {
+				r.finish(f.ref, 0, wire.Outcome{Code: wire.Unavailable, Text: "the id's next holder has not taken the earlier messages"})
+			} else {
+				r.retries.add(r, f, 0, nil)
+			}
+		}
+		outcomes.Wait()
+	}
+	return int(failed.Load())
+}
+
+// awaitReturned is await without a limit but the window. The messages that yield may have used up the recipient's share.
+func (r *Router) awaitReturned(m *Returned, s returnedBy) *inFlight {
+	now := clock.Now()
+	f := &inFlight{m: m.Message, sender: s, incarnation: r.incarnationOf(s), began: now, deadline: cmp.Or(m.Deadline, now+returnedTimeout)}
+	r.inFlight.reserveAlways(&f.m)
+	r.inFlight.add(f)
+	return f
+}
+
+// AwaitSuccessor reports whether an id gets a later holder than that of an epoch, within the time for which it is expected
+// back. It starts an id of a kind.
+func (r *Router) AwaitSuccessor(id wire.ClientID, epoch wire.Epoch) (found bool) {
+	ctx, cancel := context.WithTimeout(r.ctx, returnWait)
+	defer cancel()
+	poll(ctx, func() bool {
+		route, held := r.Table.Lookup(id)
+		if !held {
+			route, _ = r.Starter.Start(ctx, id, nil) // after an error, somebody else may still hold it
+		}
+		found = route.Epoch > epoch
+		return found
+	})
+	if route, _ := r.Table.Lookup(id); route.Epoch > epoch { // it is still being opened
+		return true
+	}
+	return found
 }

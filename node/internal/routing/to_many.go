@@ -199,7 +199,7 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	defer r.sending.begin().Add(-1)
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
-	incarnation := r.Incarnation()
+	incarnation, chosenAt := r.Incarnation(), r.Table.Applied()
 	to, shares := r.targets(m, room[:0])
 	if m.Ack == wire.AckNone && len(shares) == 0 { // nothing outlives the call
 		r.withoutAck(s, m, to, nil)
@@ -208,6 +208,9 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	g := &groupMessage{sender: s, m: *m, deadline: deadline}
 	if m.Ack != wire.AckNone {
 		g.chosenIn, g.returning = incarnation, r.returningRecipients(m)
+		if !skipsWholeSender(m) {
+			g.m.Epoch = wire.Epoch(chosenAt) // see ownership.Multicast.ChosenAt
+		}
 	}
 	r.toTargets(g, to, new(Publishing).choose(shares), nil)
 }
@@ -266,9 +269,13 @@ func (r *Router) toTargets(g *groupMessage, to []raftfsm.Holder, shares []string
 	m.Payload, m.Props = nil, nil // g lives until the outcome is known, and its bytes are not reserved any more
 }
 
+func skipsWholeSender(m *wire.Forward) bool {
+	return m.Kind == wire.ToOthers && m.Epoch == wire.WholeSender
+}
+
 // toNode hands m to one node. It returns None if the node, or the lane to it, took m.
 func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
-	if m.Incarnation = h.Incarnation; m.Kind != wire.ToOthers || m.Epoch != wire.WholeSender {
+	if m.Incarnation = h.Incarnation; !skipsWholeSender(m) && (m.Ack == wire.AckNone || published(m)) {
 		m.Epoch = 0
 	}
 	if h.Node == r.Self {

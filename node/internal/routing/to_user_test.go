@@ -120,10 +120,10 @@ func TestTextBelongsToCode(t *testing.T) {
 	var told wire.Outcome
 	all := &userMessage{sender: outcomes(func(o wire.Outcome) { told = o }), ack: wire.AckOwner}
 	all.open = 3
-	for _, o := range []wire.Outcome{
+	for i, o := range []wire.Outcome{
 		{Code: wire.Timeout, Text: "it may have been delivered"}, {Code: wire.Overloaded, Text: "no room"}, {Code: wire.Offline},
 	} {
-		(&device{userMessage: all, id: "eve/phone"}).Ended(1, o)
+		(&device{userMessage: all, id: fmt.Sprint("eve/", i)}).Ended(1, o)
 	}
 	if told.Code != wire.Timeout || told.Text != "it may have been delivered" || told.Missed.Count != 2 {
 		t.Errorf("told %+v", told)

@@ -43,6 +43,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		return 0, &wire.Error{Code: wire.Draining, Text: "this node leaves the cluster"}
 	}
 	a := &state{account: account, incarnation: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
+	a.hasStored = s.ID().Attempt > 1 && c.Router.HasStored(s.Client().ID)
 	a.replay = l.Replay.NewClient(a.member, s, f.Resume != 0, s.HandsOver())
 	s.UseReplay(a.replay)
 	s.CheckReplayWith(a.replay.Forbids)

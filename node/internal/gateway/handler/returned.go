@@ -2,7 +2,6 @@ package handler
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -17,34 +16,31 @@ type YieldRequest struct {
 	Over   bool          `cbor:"3,keyasint,omitempty"` // all returned messages have their outcome
 }
 
-// Forward sends the next holder of an id what the holder of this epoch has returned. When it returns, the other
-// nodes hold back their messages to the id. A node that misses the notice may overtake these, which are then lost.
-func (m *Moves) Forward(id wire.ClientID, epoch wire.Epoch, messages []gateway.Returned) {
+// Forward sends the next holder of an id what its holder has returned. When it returns, the other nodes hold back their
+// messages to the id. A node that misses the notice may overtake the returned ones, which are then lost.
+func (m *Moves) Forward(r gateway.Returns) {
 	m.forwarding.Add(1)
-	q := YieldRequest{Client: id, Epoch: epoch}
-	m.askToYield(q)
-	m.cfg.Router.Expect(id)
-	var open, lost atomic.Int64
-	open.Store(int64(len(messages)))
-	done := make(chan struct{})
-	for _, r := range messages {
-		report := r.Report
-		m.cfg.Router.SendReturned(&r.Message, epoch, r.Timeout, func(o wire.Outcome) {
-			if report != nil {
-				report(o)
-			} else if o.Code != wire.Delivered {
-				lost.Add(1)
-			}
-			if open.Add(-1) == 0 {
-				close(done)
-			}
+	q, sent := YieldRequest{Client: r.ID, Epoch: r.Epoch}, make(chan struct{})
+	if len(r.Direct) > 0 {
+		m.askToYield(q)
+		m.cfg.Router.Expect(r.ID)
+		m.forwarding.Add(1)
+		m.cfg.Go(func() {
+			defer m.forwarding.Add(-1)
+			m.yieldUntil(sent, q)
 		})
 	}
 	m.cfg.Go(func() {
 		defer m.forwarding.Add(-1)
-		m.yieldUntil(done, q)
-		if n := lost.Load(); n > 0 {
-			m.cfg.Log.Warn("an id was given up with waiting messages, and no next holder has confirmed them", "client", id.String(), "messages", n)
+		lost := r.Dropped
+		if r.Listed > 0 && !m.cfg.Router.AwaitSuccessor(r.ID, r.Epoch) {
+			lost += r.Listed
+		}
+		lost += m.cfg.Router.SendReturned(r.Epoch, r.Direct)
+		close(sent)
+		r.Done()
+		if lost > 0 {
+			m.cfg.Log.Warn("an id was given up with waiting messages, and no next holder has confirmed them", "client", r.ID.String(), "messages", lost)
 		}
 	})
 }

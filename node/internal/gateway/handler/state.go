@@ -45,7 +45,7 @@ type state struct {
 	watcher *presence.Watcher // nil until the client watches another client
 	queue   *admission.Queue  // nil until a frame waits for a hook
 
-	hasStored bool // likewise; the session has sent a message with keep
+	hasStored bool // likewise; the session, or its predecessor here, has sent a message with keep
 
 	counted bool // by Config.Seen, once the login has succeeded
 }

@@ -8,6 +8,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing"
+	"imroute/node/internal/routing/replay"
 	"imroute/node/internal/store"
 )
 
@@ -30,6 +31,9 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		return
 	}
 	if f.Type == wire.TypeSync {
+		if s.AboutUnread(f) {
+			a.replay.UseLateSync(func() replay.Sync { return c.Coordinator.ExpectUnread(s, lastingGroups{a.member, c, s}) })
+		}
 		a.replay.UseSync(c.Coordinator.ReaderOf(s, lastingGroups{a.member, c, s}))
 	}
 	switch unread := s.AboutUnread(f); {

@@ -137,6 +137,7 @@ type Multicast struct {
 	Ref      uint64      // for Receipt
 	Deadline time.Time   // when the sender stops waiting; zero: never
 	Via      wire.NodeID // the node that sent it here, for traces; 0: this one, or unknown
+	ChosenAt uint64      // index of the routing table in which the sender's node chose the recipients; 0: unknown
 
 	Number atomic.Uint64 // belongs to the replay lists; 0: none has the message
 }

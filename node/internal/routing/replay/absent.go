@@ -24,8 +24,6 @@ const (
 	returnTime = 10 * time.Second
 	// loginTime is the same for other clients, and for the successor of a program's id.
 	loginTime = 2 * time.Second
-	// confirmTime is how long a fetch usually takes at most to be followed by stepDone.
-	confirmTime = time.Second
 	// crowdTime prolongs that wait after each fetch, because a crowd returns only as fast as nodes can log it in.
 	crowdTime = 4 * time.Second
 

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
 )
@@ -24,9 +25,9 @@ const (
 type List struct {
 	client    *Client
 	ring      *ring
-	absence   *absence     // guarded by Service.mu; nil while the session is open
-	settled   atomic.Bool  // see Expected
-	fetchedAt atomic.Int64 // on the clock of package clock; 0: never
+	absence   *absence      // guarded by Service.mu; nil while the session is open
+	settled   atomic.Bool   // see Expected
+	fetchedBy atomic.Uint64 // the epoch of the session that has fetched it last; 0: none
 
 	absent bool // guarded by mu, like the fields after it
 	ended  bool
@@ -93,12 +94,15 @@ func (l *List) Unwritten(c *ownership.Multicast) {
 // session has the list, that session or its own list is counted instead.
 func (l *List) Expected() bool { return !l.settled.Load() }
 
-// JustFetched reports whether the client's next session has the list's messages, but has not confirmed that yet. All
-// later messages reach that session, so it is the one that counts the client. If no confirmation comes, that session may
-// have ended, and the list counts again.
-func (l *List) JustFetched() bool {
-	at := l.fetchedAt.Load()
-	return at != 0 && clock.Now()-time.Duration(at) < confirmTime
+// FetcherHoldsID reports whether the session that has fetched the list's messages still has the id. All later messages
+// reach that session, so it is the one that counts the client. If it ends without a confirmation, the list counts again.
+func (l *List) FetcherHoldsID() bool {
+	by := wire.Epoch(l.fetchedBy.Load())
+	if by == 0 {
+		return false
+	}
+	route, held := l.client.sv.cfg.Table.Lookup(l.client.member.Client())
+	return held && route.Epoch <= by // the table here may lag
 }
 
 // Has reports whether the list has a message. It is for rare cases, because it searches.

@@ -35,6 +35,20 @@ func (c *Client) UseSync(s Sync) {
 	}
 }
 
+// UseLateSync precedes the sync of a held id. One that is opened on demand has not announced that in its login. For such
+// an id, expect makes the Sync, which then waits for Merge.
+func (c *Client) UseLateSync(expect func() Sync) {
+	c.releasing.Lock()
+	defer c.releasing.Unlock()
+	if c.syncing() != nil {
+		return
+	}
+	c.UseSync(expect())
+	if !c.returning.Load() {
+		c.merge(nil, nil, 0)
+	}
+}
+
 // syncing returns nil for a session that does not use sync.
 func (c *Client) syncing() Sync {
 	if s := c.sync.Load(); s != nil {

@@ -1,6 +1,7 @@
 package gatewaytest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -122,6 +123,125 @@ func TestTakeoverKeepsWaitingMessagesToAGroup(t *testing.T) {
 			time.Sleep(time.Second)
 			s.expectWritten(id, next, "one", "two")
 		})
+	})
+}
+
+// The slot returns far more than its successor's queue and inbox take. A small message would fit after a large one was refused.
+func TestReturnedMessagesWaitForASlowSuccessor(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		for _, successor := range s.nodes[1:] {
+			id := "to-" + successor.Name()
+			s.holdSlot(s.nodes[1], id, nil, nil)
+			var sent []string
+			for i := range 60 {
+				texts, results := s.numbered(sender, id, len(sent), 2, 200_000*(i%2))
+				s.expectDelivered(id, results)
+				sent = append(sent, texts...)
+			}
+			next := newHalfOpen()
+			s.hold(successor, id, node.Handler{Message: func(m node.Message) {
+				next.write(m)
+				time.Sleep(50 * time.Millisecond)
+			}})
+			time.Sleep(10 * time.Second)
+			if got := next.written(); !slices.Equal(got, sent) {
+				t.Errorf("%s: handled %d of %d messages: %.3q", id, len(got), len(sent), got)
+			}
+		}
+	})
+}
+
+func (s *site) sendToGroup(from *node.Held, group string, texts ...string) {
+	s.T.Helper()
+	for _, text := range texts {
+		_, err := from.SendTo(s.Ctx, client.ToGroup(group), []byte(text), client.WithAck(wire.AckOwner))
+		s.Must(err)
+	}
+	time.Sleep(100 * time.Millisecond)
+}
+
+func TestFailedSlotLeavesMessagesToAGroup(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		groups, next := []string{"lobby"}, newHalfOpen()
+		slot := s.holdSlot(s.nodes[1], "room", groups, nil)
+		s.sendToGroup(s.hold(s.nodes[0], "sender", node.Handler{}), "lobby", "one", "two")
+		slot.fail()
+		time.Sleep(time.Second)
+		s.hold(s.nodes[2], "room", node.Handler{Message: next.write, Groups: groups})
+		time.Sleep(time.Second)
+		s.expectWritten("room", next, "one", "two")
+	})
+}
+
+// Nobody calls the id after the panic. With direct messages, it also takes longer to open than a successor is expected.
+func TestIDOfAKindIsOpenedForReturnedMessages(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		for _, id := range []string{"direct-1", "group-1"} {
+			fail, log := make(chan struct{}), newHalfOpen()
+			open := func(context.Context, *node.Held) (node.Handler, error) {
+				if id == "direct-1" {
+					time.Sleep(3 * time.Second)
+				}
+				return node.Handler{Groups: []string{"of-" + id}, Message: func(m node.Message) {
+					if string(m.Payload) == "panic" {
+						<-fail
+						panic("on purpose")
+					}
+					log.write(m)
+				}}, nil
+			}
+			s.Must(s.nodes[1].Declare(s.Ctx, node.Kind{Pattern: id[:len(id)-1] + "*", Open: open}))
+			_, err := sender.SendTo(s.Ctx, client.ToClient(id), []byte("panic"))
+			s.Must(err)
+			if id == "direct-1" {
+				_, results := s.numbered(sender, id, 0, 2, 0)
+				s.expectDelivered(id, results)
+			} else {
+				s.sendToGroup(sender, "of-"+id, "0", "1")
+			}
+			close(fail)
+			time.Sleep(5 * time.Second)
+			s.expectWritten(id, log, "0", "1")
+		}
+	})
+}
+
+// The id has only joined the group, so its sync brings none of these messages.
+func TestIDOnDemandWithSyncGetsTheReplay(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender, log := s.hold(s.nodes[0], "sender", node.Handler{}), &commandLog{site: s}
+		store := func(text string) {
+			_, err := sender.SendTo(s.Ctx, client.ToGroup("lobby"), []byte(text), client.Keep(), storeTimeout)
+			s.Must(err)
+		}
+		opened := make(chan *node.Held, 2)
+		s.Must(s.nodes[1].Declare(s.Ctx, node.Kind{Pattern: "room-*", Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+			err := h.Join(ctx, "lobby")
+			opened <- h
+			time.Sleep(500 * time.Millisecond)
+			return log.handler(func(m node.Message) {
+				if string(m.Payload) == "panic" {
+					panic("on purpose")
+				}
+			}), err
+		}}))
+		s.ask("room-1", "first")
+		first := <-opened
+		store("before")
+		log.wants("first", "before")
+		s.beginSend("room-1", "panic", wire.AckOwner)()
+		<-first.Lost()
+		store("between")
+		s.store(s.nodes[0], "room-1", "direct")
+		second := s.beginRequest(s.Ctx, "room-1", "second")
+		<-opened
+		store("while opening")
+		s.store(s.nodes[0], "room-1", "direct while opening")
+		s.expect("the request", second(), wire.OK)
+		store("after")
+		log.wants("first", "before", "panic", "between", "direct", "while opening", "direct while opening", "second", "after")
 	})
 }
 

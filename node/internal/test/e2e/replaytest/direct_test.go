@@ -9,6 +9,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/test/kit/simnet"
+	"imroute/testdata/kit/wait"
 )
 
 var toBob = client.ToClient("bob")
@@ -68,6 +69,21 @@ func TestLiveMessageFollowsAStoredOne(t *testing.T) {
 			_, err := backEnd.Send(r.Ctx, admin.SendRequest{To: "bob", Payload: &text, Keep: text == "stored"})
 			r.Must(err)
 		}
+		bob.sees("stored", "live")
+	})
+}
+
+func TestLiveMessageFollowsAStoredOneOfTheFormerSession(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann, bob, writer := r.laggingBob()
+		ann.pinned.Store(r.Nodes[(writer+1)%3])
+		r.setPath(writer, (writer+2)%3, simnet.Path{Delay: 800 * time.Millisecond})
+		former := ann.State().Epoch
+		ann.store("stored", toBob)
+		ann.Cut()
+		ann.Restore()
+		wait.Until(t, "the login", func() bool { return ann.State().Epoch > former })
+		ann.say(toBob, "live")
 		bob.sees("stored", "live")
 	})
 }
