@@ -112,8 +112,9 @@ faults: ## cause each fault of node/internal/test/faults/FAULTS.md once; ONLY=TE
 	$(if $(BESIDE_LIST),$(OVERLOAD))
 	$(if $(BESIDE_LIST),$(COMBINATIONS),true) & $(FAULT_LIST); status=$$?; wait $$! && exit $$status
 
-sim: ## simulate clusters in virtual time with random seeds, for five minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length
+sim: ## simulate faults, and then messages through moves, with random seeds, for six minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length of each
 	$(SEARCH) $(or $(ARGS),-for 5m) $(FAULTS) '^TestSimulation$$'
+	$(SEARCH) $(or $(ARGS),-for 1m) ./node/internal/test/e2e/gatewaytest '^TestEveryMessageOnceAndInOrder$$'
 
 sim-fleet: ## simulate 500 events of an autoscaling group, with two random seeds; ARGS as for sim
 	$(SEARCH) $(or $(ARGS),-seeds 2) $(FAULTS) '^TestFleet$$' -args -size 500

@@ -17,7 +17,7 @@ import (
 	"imroute/testdata/kit/seed"
 )
 
-// Live and stored messages flow to clients and held ids, directly and through groups. Meanwhile connections break, ids
+// Live and stored messages flow to clients, programs' ids and a holder's slots, directly and through groups. Meanwhile connections break, ids
 // are taken over in quick succession, links become slow, and a node drains. The ledger follows every message.
 func TestEveryMessageOnceAndInOrder(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
@@ -30,7 +30,7 @@ func TestEveryMessageOnceAndInOrder(t *testing.T) {
 		}
 		defer senders.Wait()
 		defer stop()
-		events := []func(){w.breakConnection, w.takeOver, w.takeOver, w.slowDownLink}
+		events := []func(){w.breakConnection, w.takeOver, w.takeOver, w.takeOverSlot, w.slowDownLink}
 		for range 30 {
 			events[w.random.IntN(len(events))]()
 			time.Sleep(w.upTo(500 * time.Millisecond))
@@ -58,6 +58,7 @@ type movingWorld struct {
 	lines   []*livecheck.Line // of the clients with resume
 	ids     []*movingID
 	holders []hold.IDs
+	slot    *recipient
 }
 
 type movingID struct {
@@ -74,6 +75,9 @@ func newMovingWorld(s *site, seed uint64) *movingWorld {
 		w.addID(fmt.Sprint("id-sync-", syncs), syncs, "room", "club")
 		w.addID(fmt.Sprint("id-without-groups-sync-", syncs), syncs)
 	}
+	w.slot = w.addRecipient("slot", false, "room", "club")
+	w.Must(w.Admin.AddMember(w.Ctx, "club", wire.ClientID{ID: w.slot.id}))
+	w.moveSlotTo(w.nodes[1])
 	time.Sleep(time.Second) // for the clients' first tickets
 	return w
 }
@@ -166,6 +170,17 @@ func (w *movingWorld) takeOver() {
 	}
 }
 
+func (w *movingWorld) takeOverSlot() {
+	for range 1 + w.random.IntN(4) {
+		w.moveSlotTo(w.nodes[w.random.IntN(len(w.nodes))])
+		time.Sleep(w.upTo(10 * time.Millisecond))
+	}
+}
+
+func (w *movingWorld) moveSlotTo(n *node.Node) {
+	w.holdSlot(n, w.slot.id, []string{"room", "club"}, w.slot.receive)
+}
+
 // slowDownLink lets one node lag behind the others, in its live messages or its stored ones.
 func (w *movingWorld) slowDownLink() {
 	from := w.random.IntN(len(w.nodes))
@@ -176,6 +191,7 @@ func (w *movingWorld) slowDownLink() {
 
 // drain returns when every id has moved from the second node to the third.
 func (w *movingWorld) drain() {
+	w.moveSlotTo(w.nodes[2]) // its holder does not follow a drain
 	errs := make([]error, len(w.ids))
 	var standbys sync.WaitGroup
 	for i, id := range w.ids {
