@@ -82,7 +82,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	if code := s.handoverRefusalLocked(o); code != wire.None {
 		return code, false
 	}
-	if code := s.unreadRefusalLocked(o); code != wire.None {
+	if code := s.handover.unreadRefusal(o, s.client, s.id.Instance); code != wire.None {
 		return code, false
 	}
 	if o.stored && o.multicast != nil && s.replay.position.hasReplayed(o.shared.Frame()) {
@@ -97,7 +97,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 			return wire.BadRequest, false
 		}
 		state, sender, first := s.dedupe.look(o.id.Instance, o.id.Counter)
-		if state == overtaken && s.canReorderLocked(o) {
+		if state == overtaken && s.replay.canReorder(o) && s.dedupe.hasEarlier(o.id) {
 			state, o.repeats = fresh, reordered
 		}
 		if o.repeats == anyOrder && state != repeated {
@@ -180,7 +180,7 @@ func (s *Session) acceptLocked(o *offer) item {
 	case o.confirm == transport.WhenQueued:
 		o.dueReceipts = append(o.dueReceipts, receipt{o.waiter, wire.Delivered, s.client})
 	default:
-		it.p = s.awaitLocked(o)
+		it.p = s.outcomes.await(o)
 	}
 	switch o.repeats {
 	case inOrder:
@@ -201,11 +201,4 @@ func (s *Session) acceptLocked(o *offer) item {
 		s.g.cfg.Trace.Add(*o.trace)
 	}
 	return it
-}
-
-// awaitLocked notes that the sender of a message waits for its outcome.
-func (s *Session) awaitLocked(o *offer) *awaited {
-	p := &awaited{id: o.id, first: o.waiter, expires: o.expires, confirm: o.confirm, toService: o.repeats == anyOrder, trace: o.trace}
-	s.outcomes.accepted(p)
-	return p
 }

@@ -270,6 +270,15 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	return refusal
 }
 
+// moves reports whether the id is likely to get a successor that needs a replay list.
+func (h *handoverState) moves() bool {
+	if h.returned != nil && h.returned.toMany { // as after a failed handler, which needs no seal
+		return true
+	}
+	how := h.required // nil in a takeover
+	return h.finished != nil && (how == nil || how.code == wire.Replaced || how.expected)
+}
+
 // noteMissed follows when a sealed holder has missed a message that nobody repeats. Its move can no longer be called
 // off, because only Lost would tell it of the gap.
 func (h *handoverState) noteMissed() {

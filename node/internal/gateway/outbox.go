@@ -1,6 +1,10 @@
 package gateway
 
-import "imroute/mesh/wire"
+import (
+	"slices"
+
+	"imroute/mesh/wire"
+)
 
 // outbox has the frames that wait to be written to a session's client. Session.mu guards it.
 //
@@ -35,6 +39,39 @@ func (o *outbox) signalDrained(limit int, closing bool) {
 	}
 }
 
+// keepAnswers saves the first n frames of a chunk for flushFinal, after a write that failed before its first byte.
+// Otherwise the client would get later answers without these.
+func (o *outbox) keepAnswers(c *chunk, n int) {
+	if n == 0 {
+		return
+	}
+	kept := &chunk{buf: slices.Clone(c.buf[:c.items[n-1].end]), items: slices.Clone(c.items[:n])}
+	o.ctl.chunks = slices.Insert(o.ctl.chunks, 0, kept)
+	o.ctl.cost += kept.cost()
+}
+
+// borrow reports whether the reserve has lent at least more bytes, without raising the whole loan above most.
+func (o *outbox) borrow(g *Gateway, more, most int) bool {
+	left := most - o.borrowed
+	if more > left {
+		return false
+	}
+	more = min(max(more, loan), left)
+	if !g.reserve.Take(more) {
+		return false
+	}
+	o.borrowed += more
+	return true
+}
+
+// repay returns the loan once the queue fits without it. backlog is the part of the queue that a replay accounts for.
+func (o *outbox) repay(g *Gateway, backlog int) {
+	if o.borrowed > 0 && o.dlv.cost-backlog <= g.cfg.queueBytes {
+		g.reserve.Give(o.borrowed)
+		o.borrowed = 0
+	}
+}
+
 func (s *Session) drainedLocked() { s.signalDrained(s.g.cfg.queueBytes, s.closing) }
 
 // fitsLocked reports whether a deliver frame of size bytes may be queued. Each session may queue
@@ -50,16 +87,7 @@ func (s *Session) fitsLocked(size, most int) bool {
 	}
 	s.out.borrowLocked()
 	most += 2 * max(0, cfg.MaxPayload-wire.MaxPayload) // so that the largest message needs no empty queue
-	left := most - cfg.queueBytes - s.borrowed
-	if more > left {
-		return false
-	}
-	more = min(max(more, loan), left)
-	if !s.g.reserve.Take(more) {
-		return false
-	}
-	s.borrowed += more
-	return true
+	return s.borrow(s.g, more, most-cfg.queueBytes)
 }
 
 // giveBackLocked returns what was borrowed once the queue fits without.
@@ -67,8 +95,5 @@ func (s *Session) giveBackLocked() {
 	s.drainedLocked()
 	s.out.recountLocked()
 	s.replay.shrink(s.dlv.cost)
-	if s.borrowed > 0 && s.dlv.cost-s.replay.backlog <= s.g.cfg.queueBytes {
-		s.g.reserve.Give(s.borrowed)
-		s.borrowed = 0
-	}
+	s.repay(s.g, s.replay.backlog)
 }

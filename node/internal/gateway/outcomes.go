@@ -16,15 +16,16 @@ type outcomes struct {
 	unconfirmed unconfirmed                 // those that wait for a receipt, from their write on
 }
 
-// accepted follows when the session has queued a message.
-func (o *outcomes) accepted(p *awaited) {
-	if p.confirm != transport.WhenAcked {
-		return
+// await notes that the sender of an accepted message waits for its outcome.
+func (o *outcomes) await(m *offer) *awaited {
+	p := &awaited{id: m.id, first: m.waiter, expires: m.expires, confirm: m.confirm, toService: m.repeats == anyOrder, trace: m.trace}
+	if p.confirm == transport.WhenAcked {
+		if o.unacked == nil {
+			o.unacked = make(map[wire.MessageID]*awaited)
+		}
+		o.unacked[p.id] = p
 	}
-	if o.unacked == nil {
-		o.unacked = make(map[wire.MessageID]*awaited)
-	}
-	o.unacked[p.id] = p
+	return p
 }
 
 // taken follows when the writer has taken a message, so that its bytes may leave.

@@ -32,6 +32,33 @@ func (p *position) hasReplayed(f *wire.Frame) bool {
 	return f.At <= p.replayed
 }
 
+// given returns the last message of each sender that the session or a predecessor has accepted.
+func (p *position) given(accepted *dedupe) replay.Position {
+	given := replay.Position{replay.StoredSender: p.stored}
+	for instance, sender := range accepted.peers.All {
+		if !sender.direct {
+			given[instance] = sender.last
+		}
+	}
+	return given
+}
+
+// takeInherited makes the session refuse later copies of what its predecessors were given, and returns that position.
+func (p *position) takeInherited(accepted *dedupe) replay.Position {
+	given := p.inherited
+	if len(given) == 0 {
+		return nil
+	}
+	p.inherited, p.replayed = nil, given[replay.StoredSender]
+	p.stored = max(p.stored, p.replayed)
+	for sender, last := range given {
+		if state, known, _ := accepted.look(sender, last); sender != replay.StoredSender && state == fresh {
+			accepted.passed(known, sender, last)
+		}
+	}
+	return given
+}
+
 func (q *replayQueue) Inherit(p replay.Position) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -43,16 +70,10 @@ func (q *replayQueue) Inherit(p replay.Position) {
 // inheritLocked drops the messages that a predecessor was given from the missed and the held ones, and makes the session
 // refuse later copies. It returns the other missed messages.
 func (s *Session) inheritLocked(missed []*ownership.Multicast) (rest []*ownership.Multicast, due []receipt) {
-	r, given := &s.replay, s.replay.position.inherited
-	if len(given) == 0 {
+	r := &s.replay
+	given := r.position.takeInherited(&s.dedupe)
+	if given == nil {
 		return missed, nil
-	}
-	r.position.inherited, r.position.replayed = nil, given[replay.StoredSender]
-	r.position.stored = max(r.position.stored, r.position.replayed)
-	for sender, last := range given {
-		if state, known, _ := s.dedupe.look(sender, last); sender != replay.StoredSender && state == fresh {
-			s.dedupe.passed(known, sender, last)
-		}
 	}
 	r.held = slices.DeleteFunc(r.held, func(it item) bool {
 		if !given.Covers(replay.IDOf(it.multicast)) {
@@ -96,17 +117,9 @@ func (s *Session) sendReceiptsLater(due []receipt) {
 
 // leavePositionLocked gives a holder's list its position, once the last write has ended.
 func (s *Session) leavePositionLocked(list *replay.List) {
-	p := &s.replay.position
-	if list == nil || !s.HandsOver() || p.abandoned {
-		return
+	if p := &s.replay.position; list != nil && s.HandsOver() && !p.abandoned {
+		list.Advance(p.given(&s.dedupe))
 	}
-	given := replay.Position{replay.StoredSender: p.stored}
-	for instance, sender := range s.dedupe.peers.All {
-		if !sender.direct {
-			given[instance] = sender.last
-		}
-	}
-	list.Advance(given)
 }
 
 // MarkVisitedRead takes a holder's read mark in a group of which its user is no member: see replay.List.MarkRead.

@@ -89,7 +89,7 @@ func (s *Session) beginHoldLocked(welcome *wire.Frame) {
 func (s *Session) addSharedLocked(it item, due []receipt) []receipt {
 	r := &s.replay
 	if it.p != nil {
-		it.p.listed = s.formerSessionCountsLocked(it.multicast)
+		it.p.listed = r.formerSessionCounts(it.multicast)
 	}
 	if it.multicast == nil || !r.holding {
 		s.queueSharedLocked(it)
@@ -127,17 +127,16 @@ func (s *Session) answerHeldLocked(p *awaited, due []receipt) []receipt {
 	return s.resolveLocked(p, wire.Unavailable, due)
 }
 
-// canReorderLocked reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
+// canReorder reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
 // session has written no message to many, and endHoldLocked restores each sender's order.
-func (s *Session) canReorderLocked(o *offer) bool {
-	r := &s.replay
-	return o.multicast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes() && s.dedupe.hasEarlier(o.id)
+func (r *replayState) canReorder(o *offer) bool {
+	return o.multicast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes()
 }
 
 // multicastRefusedLocked returns the result for the sender of a message that was not admitted with this code.
 func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 	code = s.listRefusedLocked(o, code)
-	if code != wire.None && code != wire.NotOwner && code != wire.Gone && s.formerSessionCountsLocked(o.multicast) {
+	if code != wire.None && code != wire.NotOwner && code != wire.Gone && s.replay.formerSessionCounts(o.multicast) {
 		return ownership.CountedElsewhere
 	}
 	return code
@@ -145,7 +144,7 @@ func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
 
 // listRefusedLocked adds such a message to the list or voids the ticket, and returns what it means for this session.
 func (s *Session) listRefusedLocked(o *offer, code wire.Code) wire.Code {
-	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.wasOvertakenLocked(o) {
+	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.replay.wasOvertaken(o) {
 		s.voidTicketLocked()
 	}
 	if code != wire.NotOwner || s.epoch == 0 {
@@ -171,16 +170,15 @@ func (s *Session) listRefusedLocked(o *offer, code wire.Code) wire.Code {
 // isCounted reports whether the result of a message has numbers of recipients. That of an MQTT publish has none.
 func isCounted(c *ownership.Multicast) bool { return len(c.Frame.Frame().Props) == 0 }
 
-// formerSessionCountsLocked reports whether a message chose its recipients before the client moved here. However late it
+// formerSessionCounts reports whether a message chose its recipients before the client moved here. However late it
 // comes, it has reached the former session or its list too, and the result counts the client there.
-func (s *Session) formerSessionCountsLocked(c *ownership.Multicast) bool {
-	return c != nil && c.ChosenAt != 0 && s.replay.link.ReturnedAfter(c.ChosenAt)
+func (r *replayState) formerSessionCounts(c *ownership.Multicast) bool {
+	return c != nil && c.ChosenAt != 0 && r.link.ReturnedAfter(c.ChosenAt)
 }
 
-// wasOvertakenLocked reports whether a message without ack was dropped as a repeat although the client lacks it. The
+// wasOvertaken reports whether a message without ack was dropped as a repeat although the client lacks it. The
 // session remembers only the last id of such messages, and a later one can come first if their sender moves.
-func (s *Session) wasOvertakenLocked(o *offer) bool {
-	r := &s.replay
+func (r *replayState) wasOvertaken(o *offer) bool {
 	switch {
 	case o.repeats != withoutResult || !r.link.Resumes():
 		return false
@@ -224,11 +222,8 @@ func (s *Session) movesLocked() bool {
 	switch {
 	case s.phase != open || s.carrier != nil: // a holder's next connection has another id
 		return false
-	case s.handover.returned != nil && s.handover.returned.toMany: // as after a failed handler, which needs no seal
-		return true
 	case s.HandsOver():
-		how := s.handover.required // nil in a takeover
-		return s.handover.finished != nil && (how == nil || how.code == wire.Replaced || how.expected)
+		return s.handover.moves()
 	}
 	return s.role.movesWith.askedToGo.Load()
 }
@@ -386,16 +381,21 @@ func (r *replayState) shrink(left int) {
 	}
 }
 
+// writtenSignal returns a channel that is closed when the backlog is empty.
+func (r *replayState) writtenSignal() <-chan struct{} {
+	if r.written == nil {
+		r.written = make(chan struct{})
+	}
+	written := r.written
+	r.shrink(r.backlog)
+	return written
+}
+
 // ReplayWritten returns a channel that is closed once the messages of the client's former session have left the queue.
 func (s *Session) ReplayWritten() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.replay.written == nil {
-		s.replay.written = make(chan struct{})
-	}
-	written := s.replay.written
-	s.replay.shrink(s.replay.backlog)
-	return written
+	return s.replay.writtenSignal()
 }
 
 // admitMissedLocked counts the missed messages like held ones. If a message is held too, the held copy takes its place

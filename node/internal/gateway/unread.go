@@ -47,14 +47,14 @@ func (s *Session) CaughtUp() {
 	s.handover.unread = caughtUp
 }
 
-// unreadRefusalLocked returns why a message must not pass the stored ones, or None. Messages to many pass, because
+// unreadRefusal returns why a message must not pass the stored ones, or None. Messages to many pass, because
 // nobody would repeat them. So do those for which the handler may be waiting: answers, and its own.
-func (s *Session) unreadRefusalLocked(o *offer) wire.Code {
-	switch phase := s.handover.unread; {
+func (h *handoverState) unreadRefusal(o *offer, holder wire.ClientID, instance uint64) wire.Code {
+	switch phase := h.unread; {
 	case phase == withoutSync:
 	case o.stored && o.multicast != nil: // it was dispatched to a session without sync, and the sync will bring it
 		return wire.Superseded
-	case phase == catchingUp && o.epoch != 0 && !o.answer && o.id.Instance != wire.Sender(s.client, s.id.Instance):
+	case phase == catchingUp && o.epoch != 0 && !o.answer && o.id.Instance != wire.Sender(holder, instance):
 		return wire.NotReady
 	}
 	return wire.None

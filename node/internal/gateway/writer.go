@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/ownership"
@@ -54,23 +53,12 @@ func (s *Session) answered(c *chunk, touched int, err error) {
 	s.mu.Lock()
 	s.sending = nothing
 	s.ctl.cost -= c.cost()
-	if err != nil && touched == 0 {
-		s.keepAnswersLocked(c, len(c.items))
+	if err != nil && touched == 0 && !s.writeClosed {
+		s.keepAnswers(c, len(c.items))
 	}
 	s.crowdedLocked()
 	s.mu.Unlock()
 	c.release()
-}
-
-// keepAnswersLocked saves the first n frames of a chunk for flushFinal, after a write that failed before
-// its first byte. Otherwise the client would get later answers without these.
-func (s *Session) keepAnswersLocked(c *chunk, n int) {
-	if n == 0 || s.writeClosed {
-		return
-	}
-	kept := &chunk{buf: slices.Clone(c.buf[:c.items[n-1].end]), items: slices.Clone(c.items[:n])}
-	s.ctl.chunks = slices.Insert(s.ctl.chunks, 0, kept)
-	s.ctl.cost += kept.cost()
 }
 
 // takeMessages begins the write of a chunk of deliver frames, if the lease holds. It returns nil if there is none,
@@ -133,8 +121,8 @@ func (s *Session) written(c *chunk, touched int, err error) {
 	if err != nil {
 		s.keepUnwrittenLocked(c)
 	}
-	if err != nil && touched == 0 {
-		s.keepAnswersLocked(c, c.answers)
+	if err != nil && touched == 0 && !s.writeClosed {
+		s.keepAnswers(c, c.answers)
 	}
 	s.sending = nothing
 	s.replay.inWrite = inWrite{}
