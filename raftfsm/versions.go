@@ -52,10 +52,14 @@ func (v Versions) Include(other Versions) bool {
 // unless it is listed here.
 func (c *Command) isDurable() bool {
 	switch c.Kind {
-	case KindInit, KindFeatureLevel, KindTokenCreate, KindTokenRevoke, KindBansEnd, KindFormerKeysDate,
-		KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeRemove, KindNodeRole, KindNodeDown, KindNodeKeys,
+	case KindInit, KindFeatureLevel, KindTokenCreate, KindBansEnd, KindFormerKeysDate,
+		KindNodeJoin, KindNodeUp, KindNodeExpire, KindNodeDrain, KindNodeDown, KindNodeKeys,
 		KindNodeStop, KindNodeSpare, KindNodeSigns, KindOffer, KindAcceptOffer, KindGiveWay:
 		return false
+	case KindNodeRole: // a copy would still accept the node that an operator has removed
+		return c.Role == RoleRemoved
+	case KindNodeRemove:
+		return !c.Automatic
 	case KindProtect: // nodes derive it from their flags, in any cluster
 		return false
 	case KindFormerKeysEnd:

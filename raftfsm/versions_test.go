@@ -51,6 +51,28 @@ func TestVersionsOfCopies(t *testing.T) {
 	expect("after changes in both", false, false)
 }
 
+func TestRevocationsAreSomethingToLose(t *testing.T) {
+	for name, test := range map[string]struct {
+		cmd     Command
+		durable bool
+	}{
+		"a revoked join token":  {Command{Kind: KindTokenRevoke, ID: "t"}, true},
+		"an operator's removal": {Command{Kind: KindNodeRole, Node: 2, Role: RoleRemoved}, true},
+		"the end of a leave":    {Command{Kind: KindNodeRemove, Node: 2, By: 2}, true},
+		"a demotion":            {Command{Kind: KindNodeRole, Node: 2, Role: RoleNonVoter}, false},
+		"an automatic removal":  {Command{Kind: KindNodeRemove, Node: 2, By: 1, Automatic: true}, false},
+	} {
+		c := withVersions(t)
+		c.join(2)
+		c.want(wire.OK, &Command{Kind: KindTokenCreate, ID: "t", Hash: []byte{1}, ExpiresUnix: 5})
+		before := c.table.Versions
+		c.want(wire.OK, &test.cmd)
+		if before.Include(c.table.Versions) == test.durable {
+			t.Errorf("%s: the versions were %x, and are %x", name, before, c.table.Versions)
+		}
+	}
+}
+
 func TestOfferStopsDurableChanges(t *testing.T) {
 	c := withVersions(t)
 	offer := &Command{Kind: KindOffer, Seq: 7, Node: 1, Incarnation: 1}
