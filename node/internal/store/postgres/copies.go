@@ -12,6 +12,10 @@ import (
 // A copy of a data folder has the ids of its cluster and its node, so the owner's record fits it too. But a heartbeat
 // names the folder that its process has locked, and the node's address. A process uses the database only once all
 // heartbeats that it cannot account for have stood still.
+//
+// From then on it ignores those of other ids, so that a copy cannot displace a running node. But two sides can both get
+// that far: one was silent for a while, or ignores the other as a removed member. The writer then decides, because it
+// deletes the heartbeats of all nodes that are not its members. A process whose heartbeat is gone starts over.
 
 // heartbeat is the value under a node's id. Up to release 0.9.0, that was only a random text.
 type heartbeat struct {
@@ -38,7 +42,7 @@ type copyWatch struct {
 	table  members
 
 	mu       sync.Mutex
-	admitted bool                   // from then on, only another process under this node's id counts
+	admitted bool                   // while its heartbeat lasts, only another process under this node's id counts
 	watches  map[string]*ownerWatch // by the key of a heartbeat that this process cannot account for
 }
 
@@ -47,6 +51,9 @@ type copyWatch struct {
 func (c *copyWatch) isAlone(beats map[string]string, current bool, now time.Duration) (alone, copyRuns bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if _, kept := beats[c.self.String()]; !kept {
+		c.admitted = false
+	}
 	alone = true
 	watches := map[string]*ownerWatch{}
 	for key, value := range beats {

@@ -53,6 +53,24 @@ func TestWhichHeartbeatsHoldANodeUp(t *testing.T) {
 	}
 }
 
+func TestOnlyTheWriterDisplacesARunningNode(t *testing.T) {
+	w := copyWatch{self: 1, folder: "own", table: twoMembers{}}
+	own, unknown := wire.NodeID(1).String(), wire.NodeID(4).String()
+	for i, step := range []struct {
+		beats map[string]string
+		alone bool
+	}{
+		{map[string]string{}, true},
+		{map[string]string{own: `{"Folder":"own"}`, unknown: "a"}, true},
+		{map[string]string{own: `{"Folder":"own"}`, unknown: "b"}, true},
+		{map[string]string{unknown: "c"}, false},
+	} {
+		if alone, _ := w.isAlone(step.beats, true, time.Duration(i)*beatEvery); alone != step.alone {
+			t.Errorf("with %q, the node is alone: %t", step.beats, alone)
+		}
+	}
+}
+
 func TestFrozenHeartbeat(t *testing.T) {
 	frozen, _ := os.ReadFile("../../../../testdata/formats/10/database-heartbeat.json")
 	want := heartbeat{"6f1e0a52-0c0b-4c57-9d3e-5a1b2c3d4e5f/2049/131075", "10.0.0.1:7900", "N5XW4Y3F"}

@@ -63,10 +63,12 @@ func TestWhoSucceedsAnOwner(t *testing.T) {
 }
 
 func TestFrozenOwnerRecord(t *testing.T) {
-	frozen, _ := os.ReadFile("../../../../testdata/formats/9/database-owner.json")
-	want := record{store.Owner{Cluster: math.MaxUint64, Recovery: 2, Secret: "ab12"}, 7}
-	var got record
-	if err := json.Unmarshal(frozen, &got); err != nil || got != want {
-		t.Errorf("got %+v, %v", got, err)
+	for format, writer := range map[string]wire.NodeID{"9": 0, "10": 3} {
+		frozen, _ := os.ReadFile("../../../../testdata/formats/" + format + "/database-owner.json")
+		want := record{store.Owner{Cluster: math.MaxUint64, Recovery: 2, Secret: "ab12"}, 7, writer}
+		var got record
+		if err := json.Unmarshal(frozen, &got); err != nil || got != want {
+			t.Errorf("format %s: got %+v, %v", format, got, err)
+		}
 	}
 }

@@ -129,6 +129,52 @@ func TestCopiedFolderLeavesTheDatabaseAlone(t *testing.T) {
 	writesToBob(c, real, given, "three")
 }
 
+func TestKilledClusterIsAwaitedOnce(t *testing.T) {
+	db := newDatabase(t)
+	c, given := testcluster.Parallel(t), &numbers{t: t}
+	writesToBob(c, c.Found("killed", db.group), given, "one")
+	c.Until("the owner is recorded", db.hasOwner)
+	db.exec("create table beats as select * from imroute.note where conversation = 'owner' and key > ''")
+	c.StopAll()
+	db.exec("insert into imroute.note select * from beats") // a killed node does not delete its heartbeat
+
+	next := c.Found("next", db.group)
+	awaitDatabase(c, next)
+	db.exec("do $$ begin assert not exists (select from imroute.note join beats using (conversation, key)), 'a heartbeat is left'; end $$")
+	writesToBob(c, next, given, "two")
+}
+
+func TestRemovedNodesFolderStartsFirst(t *testing.T) {
+	db := newDatabase(t)
+	c := testcluster.Parallel(t)
+	first := c.Found("first", db.store)
+	awaitDatabase(c, first)
+	cfg, stale := c.Again("first", first.Addrs()), c.Config("first")
+	cfg.Store, stale.Store, stale.Data = db.url, db.url, c.TempDir()
+	c.Stop(first)
+	c.Must(os.CopyFS(stale.Data, os.DirFS(cfg.Data)))
+
+	first = c.StartNode(cfg)
+	real := c.Join("real", first, db.store)
+	c.Must(first.Leave(c.Ctx))
+	awaitDatabase(c, real)
+	term := real.Parts().Store.Term()
+	cfg = c.Again("real", real.Addrs())
+	cfg.Store = db.url
+	c.StopAll()
+
+	old := c.StartNode(stale)
+	for old.Parts().Store.Term() < term+3 { // above the term of production's next start
+		c.Stop(old)
+		old = c.StartNode(stale)
+	}
+	awaitDatabase(c, old)
+	real = c.StartNode(cfg)
+	c.AwaitProblem(old, "a copy of a data folder")
+	expectNoAccess(c, old)
+	writesToBob(c, real, &numbers{t: t}, "one")
+}
+
 // Releases before 0.9.0 left neither a record nor heartbeats.
 func TestUsedDatabaseWithoutARecord(t *testing.T) {
 	db := newDatabase(t)
