@@ -26,7 +26,8 @@ func newClusterGiveUpCmd(a *kit.App) *cobra.Command {
 		Long: `If two clusters with one name and secret meet, and each has data that the other lacks, both keep
 serving, and "cluster health" says what each has. Run give-up at a node of the one that you do not
 keep. Its nodes set their data aside and join the other cluster, and its clients follow. The data
-is not merged, so the command needs --backup or --no-backup.
+is not merged, so the command needs --backup or --no-backup. The cluster stores nothing from the
+start of the backup on. If the command is killed meanwhile, run it again, or with --cancel.
 
 Release 0.9.0 stopped one of the two clusters. Give that one up in the same way. To keep it instead,
 run give-up --cancel there, and then give up the other.`,
@@ -35,7 +36,7 @@ run give-up --cancel there, and then give up the other.`,
 	}
 	flagkind.File(c.Flags(), &o.backup, "backup", "first write a backup of this cluster to this file, as \"cluster backup\" does")
 	c.Flags().BoolVar(&o.noBackup, "no-backup", false, "make no backup")
-	c.Flags().BoolVar(&o.cancel, "cancel", false, "let a cluster that has stopped serving serve again")
+	c.Flags().BoolVar(&o.cancel, "cancel", false, "let a cluster that has stopped serving or storing go on")
 	return c
 }
 
@@ -44,7 +45,7 @@ func (o *giveUpOptions) run(ctx context.Context) error {
 	case o.cancel && (o.backup != "" || o.noBackup):
 		return kit.Usage("", "--cancel takes neither --backup nor --no-backup")
 	case o.cancel:
-		return o.choose(ctx, (*admin.Client).ResumeCluster, "the nodes start again, and serve")
+		return o.choose(ctx, (*admin.Client).ResumeCluster, "the cluster goes on")
 	case o.backup == stdio:
 		return kit.Usage("name a file", "--backup cannot write to the standard output")
 	case o.noBackup == (o.backup != ""):
@@ -60,12 +61,31 @@ func (o *giveUpOptions) run(ctx context.Context) error {
 	if err := o.Confirm(ctx, fmt.Sprintf("give up cluster %s, which has node %s?", status.ClusterID, status.Node)); err != nil {
 		return err
 	}
+	var prepared admin.GiveUpOffer
 	if o.backup != "" {
-		if err := (&backupOptions{App: o.App, file: o.backup, quiet: true}).run(ctx); err != nil {
+		if prepared, err = o.backUp(ctx); err != nil {
 			return err
 		}
 	}
-	return o.choose(ctx, (*admin.Client).GiveUpCluster, "the nodes join the other cluster")
+	giveUp := func(c *admin.Client, ctx context.Context) (admin.ClusterChoice, error) {
+		return c.GiveUpCluster(ctx, prepared)
+	}
+	return o.choose(ctx, giveUp, "the nodes join the other cluster")
+}
+
+// backUp stops the cluster's durable changes, and writes the backup. After a failure, the cluster stores again.
+func (o *giveUpOptions) backUp(ctx context.Context) (admin.GiveUpOffer, error) {
+	prepared, err := kit.Call(ctx, o.App, (*admin.Client).PrepareGiveUp)
+	if err != nil {
+		return prepared, err
+	}
+	err = (&backupOptions{App: o.App, file: o.backup, quiet: true}).run(ctx)
+	if err != nil && prepared.ID != 0 {
+		if _, stuck := kit.Call(context.WithoutCancel(ctx), o.App, (*admin.Client).ResumeCluster); stuck != nil {
+			o.Note("the cluster may still store nothing (%v): run the command again, or with --cancel", stuck)
+		}
+	}
+	return prepared, err
 }
 
 func (o *giveUpOptions) choose(ctx context.Context, call func(*admin.Client, context.Context) (admin.ClusterChoice, error), outcome string) error {

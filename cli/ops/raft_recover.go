@@ -117,7 +117,7 @@ func (o *raftRecoverOptions) explain(err error) error {
 	case errors.Is(err, member.ErrRecoverRunning):
 		return kit.Fail("running", "stop the node first. If the cluster still has a leader, do not recover: see \""+o.Program()+" cluster health\"", "%w", err)
 	case errors.Is(err, member.ErrRecoverNeedless):
-		return kit.Fail("cluster_works", "start this node with --join and that address, or empty its data folder and let it join again. "+
+		return kit.Fail("cluster_works", "start this node with --join and that address, or move its data folder aside and let it join again. "+
 			"If the majority is lost all the same, stop all remaining nodes first. --force skips this check", "%w", err)
 	case errors.Is(err, member.ErrRecoverPeers):
 		return kit.Fail("peers", peersHint, "%w", err)

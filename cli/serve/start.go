@@ -456,7 +456,7 @@ func (o *startOptions) startError(err error) error {
 	f := kit.AsFailure(err, o.Timeout.String())
 	text := err.Error()
 	switch {
-	case errors.Is(err, member.ErrRemoved), errors.Is(err, member.ErrGivenUp):
+	case errors.Is(err, member.ErrRemoved):
 		f.Exit = int(o.removedExit)
 	case errors.Is(err, fs.ErrPermission) && strings.Contains(text, kit.Absolute(o.Data)):
 		f.Hint = o.ownerHint()

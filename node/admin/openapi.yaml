@@ -1393,6 +1393,14 @@ components:
         - tenant
         - user
       type: object
+    GiveUpOffer:
+      description: GiveUpOffer identifies a period in which a cluster stores nothing, because it is about to be given up.
+      properties:
+        id:
+          description: ID is 0 if the cluster has already stopped serving.
+          pattern: ^[0-9]+$
+          type: string
+      type: object
     GroupChange:
       additionalProperties: false
       description: GroupChange changes the settings of a group. Those that are left out stay as they are.
@@ -5369,10 +5377,16 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Have a cluster serve again that release 0.9.0 has stopped in favour of another one
+      summary: Undo prepareGiveUp, or have a cluster serve again that release 0.9.0 has stopped in favour of another one
       x-scope: admin
     post:
       operationId: giveUpCluster
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/GiveUpOffer'
+        required: true
       responses:
         "200":
           content:
@@ -5401,6 +5415,38 @@ paths:
         "504":
           $ref: '#/components/responses/Timeout'
       summary: Have all nodes set their data aside and join another cluster with the same name and secret
+      x-scope: admin
+  /v1/cluster/give-up/prepare:
+    post:
+      operationId: prepareGiveUp
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GiveUpOffer'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Refuse durable changes until the cluster is given up or resumed, so that a backup has everything
       x-scope: admin
   /v1/cluster/protections/{protection}:
     delete:

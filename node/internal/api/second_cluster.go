@@ -6,9 +6,15 @@ import (
 	"imroute/node/admin"
 )
 
+// PrepareGiveUp stops durable changes until GiveUp or Resume.
+func (s *Service) PrepareGiveUp(ctx context.Context) (admin.GiveUpOffer, error) {
+	id, err := s.Member.PrepareGiveUp(ctx)
+	return admin.GiveUpOffer{ID: id}, err
+}
+
 // GiveUp lets the nodes of this cluster join another one with its name and secret. It needs no quorum.
-func (s *Service) GiveUp(ctx context.Context) (admin.ClusterChoice, error) {
-	missed, err := s.Member.GiveUp(ctx)
+func (s *Service) GiveUp(ctx context.Context, prepared admin.GiveUpOffer) (admin.ClusterChoice, error) {
+	missed, err := s.Member.GiveUp(ctx, prepared.ID)
 	return admin.ClusterChoice{Missed: missed}, err
 }
 

@@ -89,6 +89,9 @@ func (m *Member) lookForPeers(ctx context.Context) {
 func (m *Member) connectFound(answers []answer, successors bool) {
 	for _, a := range answers {
 		switch _, known := m.self.Peers.Addr(a.node); {
+		case m.Lineage.Count() != 0 && a.standing.Lineage > m.Lineage.Count():
+			m.self.laterLineage.Store(&stranger{addr: a.addr, at: clock.Now()})
+			continue
 		case a.err != nil:
 			m.log.Debug("no member of this cluster answers", "addr", a.addr, "err", a.err)
 			if a.refuses() {

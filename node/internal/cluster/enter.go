@@ -72,6 +72,9 @@ type Self struct {
 
 	superseded atomic.Pointer[supersession]            // nil while this node may serve
 	probed     atomic.Pointer[[]discover.Announcement] // see probeForCopies
+
+	laterLineage   atomic.Pointer[stranger] // the last contact with a cluster that was recovered from this one
+	earlierLineage atomic.Pointer[stranger] // likewise with a working cluster from which this one was recovered
 }
 
 // Enter makes a data folder a member's: it founds a cluster, joins one, or loads what an earlier

@@ -36,8 +36,8 @@ func (m *Member) watchRivals(ctx context.Context) {
 		case m.self.Superseded() || !m.self.leased.Load():
 		case offer.Final: // the node that made the offer has not reached this one
 			m.supersede(decision{Joins: true})
-		case offer.Node == m.self.ID: // its attempt has failed
-			err = m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindOffer, Seq: offer.ID, Cancel: true})
+		case offer.Node == m.self.ID && offer.ID != m.operatorOffer.Load(): // its attempt has failed
+			err = m.withdrawOffer(ctx, offer.ID)
 		case offer.ID == 0:
 			err = m.acceptOffer(ctx)
 			if clock.Now() >= retryAt && slices.ContainsFunc(m.self.rivals(), m.givesWayTo) {
@@ -84,8 +84,7 @@ func (m *Member) giveWay(ctx context.Context) error {
 		return err
 	}
 	id := wire.NewID()
-	incarnation, _ := m.Table.Incarnation(m.self.ID)
-	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindOffer, Seq: id, Node: m.self.ID, Incarnation: incarnation}); err != nil {
+	if err := m.recordOffer(ctx, id); err != nil {
 		return err
 	}
 	if err := m.Everywhere(ctx, m.Table.Applied()); err != nil {
@@ -106,6 +105,15 @@ func (m *Member) giveWay(ctx context.Context) error {
 	return nil
 }
 
+func (m *Member) recordOffer(ctx context.Context, id uint64) error {
+	incarnation, _ := m.Table.Incarnation(m.self.ID)
+	return m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindOffer, Seq: id, Node: m.self.ID, Incarnation: incarnation})
+}
+
+func (m *Member) withdrawOffer(ctx context.Context, id uint64) error {
+	return m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindOffer, Seq: id, Cancel: true})
+}
+
 // findSuccessor returns a candidate that has everything which this cluster has acknowledged so far.
 func (m *Member) findSuccessor(ctx context.Context, candidates []discover.Announcement) (_ discover.Announcement, err error) {
 	own := m.self.asAnnounced()
@@ -119,7 +127,7 @@ func (m *Member) findSuccessor(ctx context.Context, candidates []discover.Announ
 }
 
 // awaitAcceptance announces an offer, and returns the wanted rivals that have accepted it. A rival below the feature
-// level for offers counts at once, because it never gives way by itself.
+// level for offers counts at once, and so does one that a probe has found, because neither can give way.
 func (m *Member) awaitAcceptance(ctx context.Context, id uint64, wanted func(discover.Announcement) bool) ([]discover.Announcement, error) {
 	if !m.self.lan.offer.CompareAndSwap(0, id) {
 		return nil, errors.New("this node is already asking another cluster to accept its nodes")
@@ -141,28 +149,4 @@ func (m *Member) awaitAcceptance(ctx context.Context, id uint64, wanted func(dis
 			return nil, errNoRival
 		}
 	}
-}
-
-// GiveUp makes this cluster give way whatever it has, because an operator has chosen the other one. It needs no quorum,
-// and returns the names of the members that it could not tell.
-func (m *Member) GiveUp(ctx context.Context) (missed []string, _ error) {
-	offering, cancel := context.WithTimeout(ctx, offerTime)
-	defer cancel()
-	acceptors, err := m.awaitAcceptance(offering, wire.NewID(), func(discover.Announcement) bool { return true })
-	if err != nil {
-		return nil, wire.Errorf(wire.Refused, "nothing was changed, because %v. Start the cluster that you keep. "+
-			"If that has stopped serving, first run `imctl cluster give-up --cancel` there", err)
-	}
-	return m.decideForAll(ctx, decision{rival: rivalOf(acceptors[0]), Joins: true}), nil
-}
-
-// Resume lets a cluster serve again that has stopped without giving way. It returns like GiveUp.
-func (m *Member) Resume(ctx context.Context) (missed []string, _ error) {
-	switch s := m.self.superseded.Load(); {
-	case s == nil:
-		return nil, wire.Errorf(wire.Refused, "this node has not stopped serving")
-	case s.Joins:
-		return nil, wire.Errorf(wire.Refused, "this cluster has given way, and its nodes join the other one")
-	}
-	return m.decideForAll(ctx, decision{Resumes: true}), nil
 }

@@ -24,16 +24,14 @@ func (m *Member) Standing(to wire.NodeID) mesh.Standing {
 // VerifyPeer fails if the peer has seen a later start of this node than the data folder knows.
 func (m *Member) VerifyPeer(theirs mesh.Standing) error { return m.Owner.CheckBoot(theirs.Seen) }
 
-// OnRejected ends this process, because another process runs as the same node, or because the cluster
-// goes on without it. Two processes of one node could vote twice and deliver twice. It may precede Attach.
+// OnRejected ends this process if another one runs as the same node, because the two could vote twice and deliver
+// twice. It only notes a refusal by a recovered cluster. It may precede Attach.
 func (m *Member) OnRejected(err error) {
 	switch {
 	case m.ctx.Err() != nil:
 		return // the process is ending already
 	case errors.Is(err, mesh.ErrRecovered):
-		if !m.self.servesAnnounced() {
-			m.stop(ErrGivenUp)
-		}
+		m.self.laterLineage.Store(&stranger{at: clock.Now()})
 		return
 	}
 	dir := m.self.cfg.Dir

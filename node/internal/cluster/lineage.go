@@ -26,27 +26,23 @@ import (
 // applied.
 //
 // Each node therefore remembers its lineage: the recovery from which its Raft state descends. No
-// Raft message passes between two lineages. A node with the lower generation learns at the first
-// contact that it was given up, and stops.
+// Raft message passes between two lineages. Neither side stops, because each may have acknowledged
+// changes that the other lacks. They report each other, and an operator chooses.
 
-// ErrGivenUp ends a node whose cluster was recovered without it.
-var ErrGivenUp = errors.New("the cluster was recovered after a lost majority, and this node's data is from before that: " +
-	"if the file that was given to `imctl raft recover` names this node, run it here with the same file and the --generation that it named, " +
-	"and start the node again; otherwise keep a copy, which may have later messages, " +
-	"then empty its data folder and let it join again as a new member (--join HOST:PORT --token-file FILE)")
-
-// errNeedlessRecovery ends a recovered node whose cluster has never lost its majority.
-var errNeedlessRecovery error = needlessRecoveryError{}
-
-type needlessRecoveryError struct{}
-
-func (needlessRecoveryError) Error() string {
-	return "`imctl raft recover` was run on this node, but its cluster works, with voters that joined after this node's last contact: " +
-		"keep a copy of the data folder, which has what was stored here since, " +
-		"then empty it and let the node join again as a new member, with a token or the cluster's secret"
+// otherLineage describes a recent contact with the other side of a recovery, with the remedy. It is empty if there was none.
+func (s *Self) otherLineage() string {
+	const giveUp = "At the cluster that you do not keep, run `imctl cluster give-up` if the nodes have a secret. " +
+		"Otherwise stop its nodes, save its data with `imctl cluster backup FILE --data DIR`, and let them join with new data folders"
+	if s.laterLineage.Load().isRecent() {
+		return "another cluster was recovered from this one with `imctl raft recover`, and each may have changes that the other lacks. " +
+			"If the file for that command names this node, stop the node, and recover it with the same file and --generation. " + giveUp
+	}
+	if earlier := s.earlierLineage.Load(); earlier.isRecent() {
+		return "another cluster, from which this one was recovered, still works (" + earlier.addr + "), " +
+			"and each may have changes that the other lacks. " + giveUp
+	}
+	return ""
 }
-
-func (needlessRecoveryError) Unwrap() error { return ErrGivenUp }
 
 // errLineage refuses a stream.
 var errLineage = errors.New("raft: the peer descends from another recovery of the cluster")
@@ -57,7 +53,6 @@ type Lineage struct {
 	dir   *datadir.Dir
 	log   *slog.Logger
 	empty func() bool
-	stop  func(error)
 	// givenUp has the members without which this very folder was recovered; empty: it was not, or they are unknown.
 	givenUp string
 
@@ -68,8 +63,8 @@ type Lineage struct {
 
 // NewLineage returns this node's lineage: the recovery from which its Raft state descends, as dir
 // remembers it. Empty tells whether the node has no Raft state yet. Such a node takes on the
-// lineage of the leader that sends it some. Stop is called with ErrGivenUp.
-func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, empty func() bool, stop func(error)) (*Lineage, error) {
+// lineage of the leader that sends it some.
+func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, empty func() bool) (*Lineage, error) {
 	own, err := dir.Recovered()
 	if err != nil {
 		return nil, err
@@ -78,13 +73,13 @@ func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, em
 		return nil, fmt.Errorf("recovering %s was interrupted: run `imctl raft recover` on it again, with the same file, before it is started", dir.Path())
 	}
 	givenUp, _ := dir.Secret(datadir.GivenUp) // most folders have none
-	return &Lineage{StreamLayer: streams, dir: dir, log: log, empty: empty, stop: stop, own: own, givenUp: string(givenUp)}, nil
+	return &Lineage{StreamLayer: streams, dir: dir, log: log, empty: empty, own: own, givenUp: string(givenUp)}, nil
 }
 
-// checkRecovery keeps a node that was recovered from an outdated state away from its cluster, which it would stop.
-// A peer of an earlier lineage is spared if the recovery gave up none of its voters, and did not know some of
-// them. If the peer's majority works too, the recovery was a mistake, and with mayStop this node stops.
-func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool, mayStop bool) error {
+// checkRecovery hides a node that was recovered from an outdated state from its cluster, whose nodes would report the
+// recovery, or stop if they run release 0.9.0. A peer of an earlier lineage is spared if the recovery gave up none of
+// its voters, and did not know some of them.
+func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool) error {
 	if l.givenUp == "" || theirs.Lineage == 0 || theirs.Lineage >= l.Count() {
 		return nil
 	}
@@ -92,9 +87,6 @@ func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bo
 	if slices.ContainsFunc(voters, func(id wire.NodeID) bool { return strings.Contains(l.givenUp, id.String()) }) ||
 		!slices.ContainsFunc(voters, func(id wire.NodeID) bool { return !known(id) }) {
 		return nil
-	}
-	if theirs.Quorum.Works && mayStop {
-		l.stop(errNeedlessRecovery)
 	}
 	return errors.New("this node was recovered from a state that lacks the peer's voters")
 }
@@ -161,16 +153,13 @@ func (l *Lineage) check(peer net.Addr, theirs datadir.Recovered, accepted bool) 
 	}
 	if theirs != l.reported {
 		l.reported = theirs
-		text, hint := "a peer of another recovery is refused", "it was given up: move its data folder aside and let it join again"
+		hint := "`imctl cluster health` at the peer says what to do"
 		if newer {
-			text, hint = "the cluster was recovered without this node", "see the end of this node"
+			hint = "`imctl cluster health` says what to do"
 		} else if theirs.Generation == l.own.Generation {
 			hint = "both were recovered, but with different files or from different states: recover both again with the same --peers and the same, higher --generation"
 		}
-		l.log.Error(text, "peer", peer, "generation", theirs.Generation, "own_generation", l.own.Generation, "hint", hint)
-	}
-	if newer {
-		l.stop(ErrGivenUp)
+		l.log.Error("a peer of another recovery is refused", "peer", peer, "generation", theirs.Generation, "own_generation", l.own.Generation, "hint", hint)
 	}
 	return errLineage
 }

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,12 +22,7 @@ func (l tcpLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, 
 
 const patience = 20 * time.Second
 
-type lineageEnd struct {
-	*Lineage
-	given atomic.Bool
-}
-
-func newLineageEnd(t *testing.T, own datadir.Recovered, empty bool) *lineageEnd {
+func newLineageEnd(t *testing.T, own datadir.Recovered, empty bool) *Lineage {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,13 +35,7 @@ func newLineageEnd(t *testing.T, own datadir.Recovered, empty bool) *lineageEnd 
 			t.Fatal(err)
 		}
 	}
-	e := &lineageEnd{}
-	e.Lineage, err = NewLineage(dir, tcpLayer{ln}, slog.New(slog.DiscardHandler), func() bool { return empty }, func(err error) {
-		if !errors.Is(err, ErrGivenUp) {
-			t.Error(err)
-		}
-		e.given.Store(true)
-	})
+	e, err := NewLineage(dir, tcpLayer{ln}, slog.New(slog.DiscardHandler), func() bool { return empty })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +43,7 @@ func newLineageEnd(t *testing.T, own datadir.Recovered, empty bool) *lineageEnd 
 }
 
 // talk dials from one end to the other and says a word each way.
-func talk(t *testing.T, from, to *lineageEnd) (there, back error) {
+func talk(t *testing.T, from, to *Lineage) (there, back error) {
 	t.Helper()
 	conn, err := from.Dial(raft.ServerAddress(to.Addr().String()), patience)
 	if err != nil {
@@ -94,29 +82,25 @@ func talk(t *testing.T, from, to *lineageEnd) (there, back error) {
 func TestLineage(t *testing.T) {
 	none, first, other, second := datadir.Recovered{}, datadir.Recovered{Generation: 1, Mark: 7}, datadir.Recovered{Generation: 1, Mark: 8}, datadir.Recovered{Generation: 2, Mark: 7}
 	for _, c := range []struct {
-		name             string
-		from, to         datadir.Recovered
-		empty            bool // the one that is dialled
-		ok               bool
-		fromOver, toOver bool
-		becameTo         datadir.Recovered
+		name     string
+		from, to datadir.Recovered
+		empty    bool // the one that is dialled
+		ok       bool
+		becameTo datadir.Recovered
 	}{
 		{name: "never recovered", ok: true},
 		{name: "of one recovery", from: first, to: first, ok: true, becameTo: first},
-		{name: "an old one dials", from: none, to: first, fromOver: true, becameTo: first},
-		{name: "an old one is dialled", from: second, to: first, toOver: true, becameTo: first},
+		{name: "an old one dials", from: none, to: first, becameTo: first},
+		{name: "an old one is dialled", from: second, to: first, becameTo: first},
 		{name: "two recoveries at once", from: first, to: other, becameTo: other},
 		{name: "a joiner", from: first, to: none, empty: true, ok: true, becameTo: first},
-		{name: "an old one dials a joiner that was told", from: none, to: first, empty: true, fromOver: true, becameTo: first},
+		{name: "an old one dials a joiner that was told", from: none, to: first, empty: true, becameTo: first},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			from, to := newLineageEnd(t, c.from, false), newLineageEnd(t, c.to, c.empty)
 			there, back := talk(t, from, to)
 			if (there == nil) != c.ok || (back == nil) != c.ok || !c.ok && (!errors.Is(there, errLineage) || !errors.Is(back, errLineage)) {
 				t.Errorf("there %v, back %v, want success: %t", there, back, c.ok)
-			}
-			if from.given.Load() != c.fromOver || to.given.Load() != c.toOver {
-				t.Errorf("given up: %t and %t, want %t and %t", from.given.Load(), to.given.Load(), c.fromOver, c.toOver)
 			}
 			if kept, err := to.dir.Recovered(); to.get() != c.becameTo || kept != c.becameTo || err != nil {
 				t.Errorf("the dialled one is of %+v, wrote down %+v (%v), want %+v", to.get(), kept, err, c.becameTo)

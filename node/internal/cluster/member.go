@@ -94,7 +94,8 @@ type Member struct {
 
 	stranger atomic.Pointer[stranger] // the latest; nil: none
 
-	decided chan struct{} // capacity 1: this node has given way, or an operator lets it serve again
+	operatorOffer atomic.Uint64 // the id of the last offer that this node has made for an operator
+	decided       chan struct{} // capacity 1: this node has given way, or an operator lets it serve again
 
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 	disk   diskProbe

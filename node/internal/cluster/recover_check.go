@@ -47,14 +47,14 @@ func CheckMajorityLost(ctx context.Context, data string, listen mesh.PacketListe
 const recoveryCheckEvery = 15 * time.Second
 
 // watchRecovery lets a recovered node look for the cluster that it came from. If that has removed the node, none of
-// its members dials it, and it would go on as a second cluster.
+// its members dials it, and nobody would report that there are two clusters.
 func (m *Member) watchRecovery(ctx context.Context) {
 	if m.Lineage.givenUp == "" {
 		return
 	}
 	for pause := time.Second; clock.Sleep(ctx, pause); pause = min(2*pause, recoveryCheckEvery) {
 		for _, a := range m.self.probeAll(ctx, atAny(m.placesToLook(ctx)), m.Lineage.Count()) {
-			_ = m.OnHello(a.node, a.addr, a.standing) // it stops the node, and there is no connection to refuse
+			_ = m.OnHello(a.node, a.addr, a.standing) // it notes the other cluster, and there is no connection to refuse
 		}
 	}
 }

@@ -164,6 +164,9 @@ func (m *Member) isDisowned(ctx context.Context) (disowned bool, answers []answe
 	if m.self.cfg.Dir.LastBoot() == 0 {
 		return false, answers // it never came up, so the others may not have heard of it yet
 	}
+	if m.self.laterLineage.Load().isRecent() {
+		return false, answers // a removal by a recovered cluster does not count in this one
+	}
 	refusals, strange := 0, 0
 	for _, a := range answers {
 		if a.refuses() {

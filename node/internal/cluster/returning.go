@@ -102,32 +102,44 @@ type stranger struct {
 // strangerTime is how long a stranger counts after the last contact.
 const strangerTime = 30 * time.Second
 
-// OnHello notes a working cluster whose nodes this one does not know, and refuses a peer that this node would stop.
+func (s *stranger) isRecent() bool { return s != nil && clock.Now()-s.at <= strangerTime }
+
+// OnHello notes a working cluster whose nodes this one does not know, or that is on the other side of a recovery. It
+// refuses a peer of a later recovery.
 func (m *Member) OnHello(peer wire.NodeID, addr string, theirs mesh.Standing) error {
-	if theirs.Quorum == nil || m.Table.Removed(peer) {
+	if theirs.Quorum == nil {
 		return nil
+	}
+	contact, own := &stranger{addr: addr, at: clock.Now()}, m.Lineage.Count()
+	if theirs.Quorum.Works && theirs.Lineage != 0 && theirs.Lineage < own {
+		m.self.earlierLineage.Store(contact)
+	}
+	if m.Table.Removed(peer) {
+		return nil
+	}
+	if own != 0 && theirs.Lineage > own {
+		m.self.laterLineage.Store(contact)
+		return errLineage
 	}
 	known := func(id wire.NodeID) bool {
 		_, member := m.self.Peers.Addr(id)
 		return member
 	}
 	if theirs.Quorum.Works && !known(peer) {
-		m.stranger.Store(&stranger{addr: addr, at: clock.Now()})
+		m.stranger.Store(contact)
 	}
-	// A cluster that serves may have acknowledged changes since the recovery. If the discovery can show it to the other
-	// one, they remain two clusters until one gives way.
-	if theirs.Lineage > m.Lineage.Count() && m.self.servesAnnounced() {
-		return errLineage
-	}
-	return m.Lineage.checkRecovery(theirs, known, m.self.lan.agent == nil)
+	return m.Lineage.checkRecovery(theirs, known)
 }
 
 // LeftBehind explains why a node without a leader does not find its cluster, although that seems to work. It is
 // empty if nothing suggests that.
 func (m *Member) LeftBehind() string {
-	s := m.stranger.Load()
-	if _, led := m.Store.Leader(); led || s == nil || clock.Now()-s.at > strangerTime {
+	if _, led := m.Store.Leader(); led {
 		return ""
+	}
+	s := m.stranger.Load()
+	if why := m.self.otherLineage(); why != "" || !s.isRecent() {
+		return why
 	}
 	if s.refuses {
 		return fmt.Sprintf("the node at %s belongs to this cluster, and does not count node %s as a member. "+

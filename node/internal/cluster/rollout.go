@@ -41,7 +41,7 @@ func (m *Member) RolloutObstacle() string {
 	if m.rollout.passed.Load() {
 		return ""
 	}
-	if len(m.self.rivals()) > 0 { // a rollout of machines would delete one of the two
+	if len(m.self.rivals()) > 0 || m.self.otherLineage() != "" { // a rollout of machines would delete one of the two
 		return "another cluster has this one's name and secret: `imctl cluster health` says what to do"
 	}
 	why := cmp.Or(m.rollout.obstacle(), reasonIn(&m.rollout.unprepared))

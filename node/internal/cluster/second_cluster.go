@@ -72,18 +72,20 @@ func (s *Self) IsMember(id wire.NodeID, mesh string) bool {
 	return !s.isCurrent() || known && n.State != raftfsm.Down && n.Addrs.Mesh == mesh
 }
 
-// servesAnnounced tells whether this node has a lease, and other clusters can discover it.
-func (s *Self) servesAnnounced() bool { return s.lan.agent != nil && s.leased.Load() }
-
 // Foreign lists the members of other clusters with the same name and secret, and of copies of this one.
 func (s *Self) Foreign() []discover.Announcement {
 	if s.lan.agent != nil {
 		return s.lan.agent.Foreign()
 	}
-	if probed := s.probed.Load(); probed != nil {
-		return slices.Clone(*probed)
+	probed := s.probed.Load()
+	if probed == nil {
+		return nil
 	}
-	return nil
+	// A node may have joined, and even left again, since the probe began.
+	return slices.DeleteFunc(slices.Clone(*probed), func(a discover.Announcement) bool {
+		_, member := s.cfg.Table.Node(a.Node)
+		return member || s.cfg.Table.Removed(a.Node)
+	})
 }
 
 // rivals returns those of Foreign that serve.
@@ -95,13 +97,14 @@ const probeEvery = 10 * time.Second
 
 // probeForCopies replaces the discovery on a node without a secret. Such a node can authenticate only its own cluster.
 // While it is the only member, any other node of that cluster with a lease belongs to a copy. The node does not learn
-// what that copy has.
+// what that copy has. A copy answers only if it counts this node among its members, so it has several, makes no probes
+// itself, and never gives way.
 func (m *Member) probeForCopies(ctx context.Context) {
 	for m.self.lan.agent == nil && len(m.self.cfg.Join) > 0 && clock.Tick(ctx, probeEvery) {
 		var found []discover.Announcement
 		if len(m.Table.Nodes()) == 1 && m.self.leased.Load() {
 			for _, a := range m.self.probeAll(ctx, atAny(m.placesToLook(ctx)), 0) {
-				if q := a.standing.Quorum; q != nil && q.Works && a.node != m.self.ID && !m.Table.Removed(a.node) {
+				if q := a.standing.Quorum; q != nil && q.Works {
 					other := discover.Announcement{Node: a.node, Name: a.node.String(), Cluster: m.self.Identity().Cluster, Mesh: a.addr}
 					other.Summary.Serving = true
 					found = append(found, other)
@@ -132,6 +135,13 @@ func (s *Self) OtherClusters() (problems []string) {
 		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), has this cluster's name and secret. "+
 			"This cluster, %016x, has %s. The other has %s. %s. Run `imctl cluster give-up` at the one that you do not keep",
 			other.Cluster, other.Name, other.Mesh, own.Cluster, describeCluster(own, other), describeCluster(other, own), state))
+	}
+	if why := s.otherLineage(); why != "" && len(problems) == 0 && s.leased.Load() { // otherwise see LeftBehind
+		problems = append(problems, why)
+	}
+	if offer := s.cfg.Table.Offer(); offer.ID != 0 && !offer.Final {
+		problems = append(problems, "this cluster stores nothing, because it is about to give way to another one. "+
+			"If `imctl cluster give-up` was interrupted, run it again, or with --cancel")
 	}
 	return problems
 }

@@ -37,6 +37,22 @@ func TestWhichClusterGivesWay(t *testing.T) {
 	}
 }
 
+// An empty cluster would give way to its own member.
+func TestNodeThatJoinsDuringAProbeIsNoCopy(t *testing.T) {
+	e := entries{t: t, fsm: newTable(t)}
+	e.apply(&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 7})
+	s := &Self{cfg: Config{Table: e.fsm}}
+	s.probed.Store(&[]discover.Announcement{{Node: 2, Summary: discover.Summary{Serving: true}}})
+	if len(s.rivals()) != 1 {
+		t.Fatal("an unknown node is no rival")
+	}
+	for _, cmd := range []*raftfsm.Command{{Kind: raftfsm.KindNodeJoin, Node: 2, Name: "n2"}, {Kind: raftfsm.KindNodeRemove, Node: 2}} {
+		if e.apply(cmd); len(s.rivals()) != 0 {
+			t.Errorf("the node is a rival after %v", cmd.Kind)
+		}
+	}
+}
+
 func TestFrozenSupersession(t *testing.T) {
 	frozen, _ := os.ReadFile("../../../testdata/formats/9/superseded.json")
 	want := supersession{Node: 2, By: rival{math.MaxUint64, "o1", "10.0.0.1:7900"}, Joins: true}

@@ -119,12 +119,16 @@ func clusterRoutes() []route {
 			id: "removeProtection", summary: "Remove a recorded protection, so that nodes without its flag admit clients",
 		},
 		{
-			endpoint: "POST /v1/cluster/give-up", action: "cluster.give-up", stopped: true, handler: ask((*api.Service).GiveUp),
+			endpoint: "POST /v1/cluster/give-up/prepare", action: "cluster.prepare-give-up", stopped: true, handler: ask((*api.Service).PrepareGiveUp),
+			id: "prepareGiveUp", summary: "Refuse durable changes until the cluster is given up or resumed, so that a backup has everything",
+		},
+		{
+			endpoint: "POST /v1/cluster/give-up", action: "cluster.give-up", stopped: true, handler: body(giveUp), example: `{}`,
 			id: "giveUpCluster", summary: "Have all nodes set their data aside and join another cluster with the same name and secret",
 		},
 		{
 			endpoint: "DELETE /v1/cluster/give-up", action: "cluster.resume", stopped: true, handler: ask((*api.Service).Resume),
-			id: "resumeCluster", summary: "Have a cluster serve again that release 0.9.0 has stopped in favour of another one",
+			id: "resumeCluster", summary: "Undo prepareGiveUp, or have a cluster serve again that release 0.9.0 has stopped in favour of another one",
 		},
 		{
 			endpoint: "GET /v1/cluster/backup", action: "cluster.backup", handler: download((*api.Service).Backup),

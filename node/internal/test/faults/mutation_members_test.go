@@ -24,7 +24,7 @@ func membershipMutations() []mutation {
 		rule("inquiry-any-lineage", "only a node's own lineage proves its removal", nodes, "TestInquiryNeedsTokenAndLineage"),
 		rule("successors-unknown", "a node that knows nobody accepts the successors", nodes, "TestNodeThatKnowsNobodyReturns"),
 		rule("recovery-unchecked", "a recovery is refused while the cluster works", nodes, "TestRecoverRefusesWhileTheClusterWorks"),
-		rule("needless-recovery-wins", "a recovery from an outdated state stops only its node", nodes, "TestNeedlessRecoveryStopsOnlyItsNode"),
+		rule("needless-recovery-wins", "a recovery from an outdated state concerns only its node", nodes, "TestNeedlessRecoveryConcernsOnlyItsNode"),
 		rule("rebalance-at-once", "a rebalance waits until the nodes have stopped changing", nodes, "TestNewNodesGetTheirShare"),
 	}
 }

@@ -69,7 +69,7 @@ func (m *simMachines) splitDNS(f *fleet) (kind string) {
 				s.blame("%s of the younger cluster, which has a message: %s", n.Name, why)
 			}
 		}
-		if missed, err := younger[machines[0].Index].Parts().Member.GiveUp(s.ctx); err != nil || len(missed) > 0 {
+		if missed, err := younger[machines[0].Index].Parts().Member.GiveUp(s.ctx, 0); err != nil || len(missed) > 0 {
 			s.t.Fatalf("giving the younger cluster up: %v; not told: %q", err, missed)
 		}
 	}

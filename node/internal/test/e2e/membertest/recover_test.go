@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -179,20 +180,15 @@ func TestRecover(t *testing.T) {
 	})
 }
 
-// givenUp waits until n has ended because the cluster was recovered without n.
+// givenUp checks that n reports the recovery of its cluster, and keeps running. It then stops n, as an operator would.
 func givenUp(c *testcluster.Cluster, n *node.Node) {
 	c.T.Helper()
-	ended := make(chan error, 1)
-	go func() { ended <- n.Wait() }()
-	select {
-	case err := <-ended:
-		if !errors.Is(err, cluster.ErrGivenUp) || testcluster.IsError(err, "empty its data folder", "--generation") != nil {
-			c.T.Errorf("%s ended with %v", n.Name(), err)
-		}
-	case <-time.After(patience):
-		c.T.Errorf("%s, which was given up, continues", n.Name())
-	}
+	c.AwaitProblem(n, "another cluster was recovered from this one")
+	c.AwaitProblem(n, "--generation")
 	c.Stop(n)
+	if err := n.Wait(); err != nil {
+		c.T.Errorf("%s ended with %v", n.Name(), err)
+	}
 }
 
 // The lost majority comes back as a majority, with entries of its own, in every order.
@@ -237,7 +233,7 @@ func TestGivenUpMajorityReturns(t *testing.T) {
 			t.Errorf("alice: %v", alice.State())
 		}
 
-		t.Log("two nodes of the old cluster meet while n3 is away, and continue that cluster until n3 returns")
+		t.Log("two nodes of the old cluster meet while n3 is away, and keep their data and their service when n3 returns")
 		c.Stop(n3)
 		for i, name := range []string{"n1", "n2"} {
 			var err error
@@ -248,7 +244,19 @@ func TestGivenUpMajorityReturns(t *testing.T) {
 		c.AwaitReady(old[0])
 		c.AwaitReady(old[1])
 		c.Dial("past", old[0]).HangUp()
+		mustKeepAt(c, old[0])
 		n3 = c.StartNode(c.Again("n3", addrs["n3"]))
+		c.AwaitProblem(n3, "from which this one was recovered, still works")
+		for _, name := range []string{"n1", "n2"} { // the old cluster's own members must not end for these
+			c.Must(n3.Parts().RemoveNode(c.Ctx, name, true))
+		}
+		c.Stop(old[0])
+		time.Sleep(20 * time.Second) // n2 has no lease
+		old[0] = c.StartNode(c.Again("n1", addrs["n1"]))
+		mustKeepAt(c, old[1])
+		if why := old[0].Parts().Member.RolloutObstacle(); !strings.Contains(why, "another cluster") {
+			t.Errorf("the obstacle to a rollout is %q", why)
+		}
 		givenUp(c, old[0])
 		givenUp(c, old[1])
 		if r := c.Route(n3, "past"); r.Found {

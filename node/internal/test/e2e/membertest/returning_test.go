@@ -64,7 +64,7 @@ func TestNodeThatKnowsNobodyReturns(t *testing.T) {
 	})
 }
 
-func TestNeedlessRecoveryStopsOnlyItsNode(t *testing.T) {
+func TestNeedlessRecoveryConcernsOnlyItsNode(t *testing.T) {
 	t.Run("member", func(t *testing.T) { recoverNeedlessly(t, false) })
 	t.Run("removed", func(t *testing.T) { recoverNeedlessly(t, true) })
 }
@@ -80,10 +80,13 @@ func recoverNeedlessly(t *testing.T, removed bool) {
 		c.Must(err)
 		away, err := c.Open(cfg)
 		c.Must(err)
-		if err := c.AwaitEnd(away); !errors.Is(err, cluster.ErrGivenUp) || testcluster.IsError(err, "its cluster works") != nil {
-			t.Errorf("it ended with %v", err)
-		}
+		c.AwaitProblem(away, "from which this one was recovered, still works")
+		c.AwaitReady(away)
+		mustKeepAt(c, away)
 		for _, n := range present {
+			if st, err := n.Parts().ClusterStatus(c.Ctx); err != nil || strings.Contains(strings.Join(st.Problems, ""), "another cluster") {
+				t.Errorf("the health at %s: %q, %v", n.Name(), st.Problems, err)
+			}
 			c.Dial("at-"+n.Name(), n).Sends("nobody", "hello", wire.AckOwner, wire.Offline, patience)
 		}
 	})

@@ -209,7 +209,7 @@ func TestOperatorGivesAClusterUp(t *testing.T) {
 		m.ban(&m.a)
 		m.store(&m.b)
 		api := c.API(m.b.nodes[0])
-		if _, err := api.GiveUpCluster(c.Ctx); testcluster.IsError(err, "nothing was changed") != nil {
+		if _, err := api.GiveUpCluster(c.Ctx, admin.GiveUpOffer{}); testcluster.IsError(err, "nothing was changed") != nil {
 			t.Errorf("without another cluster: %v", err)
 		}
 		c.Net.Paths.Heal()
@@ -223,7 +223,7 @@ func TestOperatorGivesAClusterUp(t *testing.T) {
 			t.Error("a new node has chosen a cluster")
 		}
 
-		if choice, err := api.GiveUpCluster(c.Ctx); err != nil || len(choice.Missed) > 0 {
+		if choice, err := api.GiveUpCluster(c.Ctx, admin.GiveUpOffer{}); err != nil || len(choice.Missed) > 0 {
 			t.Fatalf("giving up: %+v, %v", choice, err)
 		}
 		m.expectOne(&m.a, &m.b)
@@ -271,7 +271,7 @@ func TestOperatorDecidesForAStoppedCluster(t *testing.T) {
 					m.b.nodes = rejoin(c, m.b.nodes, m.b.cfgs...)
 					m.expectOne(&m.b, &m.a)
 				} else {
-					_, err := api.GiveUpCluster(c.Ctx)
+					_, err := api.GiveUpCluster(c.Ctx, admin.GiveUpOffer{})
 					c.Must(err)
 					m.expectOne(&m.a, &m.b)
 				}

@@ -175,10 +175,25 @@ func (m *meeting) meet() {
 	switch {
 	case m.a.own && m.b.own:
 		m.expectBothServe()
+		m.restart(&m.a)
+		m.expectBothServe()
 	case m.b.own:
 		m.expectOne(&m.b, &m.a)
 	default:
 		m.expectOne(&m.a, &m.b)
+	}
+}
+
+// restart starts the first node, which votes, last. So the others meet the other cluster without a lease.
+func (m *meeting) restart(s *side) {
+	for _, n := range s.nodes {
+		m.Stop(n)
+	}
+	for i, cfg := range slices.Backward(s.cfgs) {
+		n, err := m.Open(cfg)
+		m.Must(err)
+		s.nodes[i] = n
+		time.Sleep(10 * time.Second)
 	}
 }
 
@@ -187,6 +202,10 @@ func (m *meeting) expectBothServe() {
 	for _, s := range []side{m.a, m.b} {
 		m.AwaitProblem(s.nodes[0], "Both keep serving")
 		m.Until("the rollout to be held up", func() error {
+			// Health may have the report from another node, and a node that has once passed the check always does.
+			if err := testcluster.IsError(errors.New(strings.Join(s.nodes[0].Parts().Secrets.OtherClusters(), "")), "Both keep serving"); err != nil {
+				return err
+			}
 			return testcluster.IsError(errors.New(s.nodes[0].Parts().Member.RolloutObstacle()), "another cluster")
 		})
 	}
