@@ -21,7 +21,7 @@ const logKeys = `
 	action addr admin again_in asked_at asked_by before boot change client client_tcp client_ws
 	clients cluster code conn detail dev_mode dialled differences dropped entry epoch err events
 	expect expires file flags for founded free_bytes from generation hint host id incarnation index
-	joiner key key_name kind lane lasted layer left_out listener mesh method moved name names nodes
+	joiner key key_name kind lane lasted layer left_out listener mesh messages method moved name names nodes
 	now ok origin own_generation panic part path peer proto rate reason remote repaired result
 	routes rows seq session sessions stack target term text times tls to token token_id took_ms transport
 	type url version via wait was

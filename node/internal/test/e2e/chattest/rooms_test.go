@@ -290,7 +290,7 @@ func membersListTheMembers(w *world) {
 	w.same("the members after bob", members, "[{cy 0}]")
 	page, err := w.Admin.GroupMembers(w.ctx(), "board", admin.GroupQuery{Tenant: w.tenant, Lasting: true, Cursor: "ann", Limit: 1})
 	w.check(err)
-	w.same("a page for the back end", fmt.Sprint(page.Members, page.Count, " ", page.Next), fmt.Sprintf("[{bob  %d}] 3 bob", seq))
+	w.same("a page for the back end", fmt.Sprint(page.Members, page.Count, " ", page.Next), fmt.Sprintf("[{bob  %d false}] 3 bob", seq))
 
 	visitor := w.device("eve")
 	w.check(visitor.Join(w.ctx(), "board"))

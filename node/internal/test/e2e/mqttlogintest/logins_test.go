@@ -210,7 +210,7 @@ func reservedIDs(s *scene) {
 	}
 	hello := as("", "mqtt~bob~valve")
 	hello.Password = []byte(s.token("mqtt~bob~valve"))
-	if got := s.answerTo(hello); got != packet.NotAuthorized {
+	if got := s.answerTo(hello); got != packet.BadUserNameOrPassword {
 		s.t.Errorf("an MQTT client with a token: %v", got)
 	}
 	device.Ping()
