@@ -17,6 +17,10 @@ import (
 // line in the changelog. A key is a pattern for "go test -skip".
 var outdated = map[string]string{
 	"^TestRooms$/./^members_list_the_members$": "The list of members has `self_made`",
+	"^TestProxyAnswersForTheHook$":             "a 404 without a reason",
+	"^TestListHasInstancesAndDescriptions$":    "without `Handler.Message` refuses messages",
+	"^TestHandlersHaveMetrics$":                "go to its next holder",
+	"^TestNewConnectionWinsAtOnce$":            "go to its next holder",
 }
 
 // shellStories are those in testdata/script that are about clients and back ends.
@@ -42,7 +46,7 @@ func TestStoriesOfTheLastRelease(t *testing.T) {
 	stories("ids of Go programs", e2e+"gatewaytest", ".")
 
 	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.
-	const sdkStories = "^Test(BothSDKs|Inbox|InboxRaces|ListLimit)$"
+	const sdkStories = "^Test(Inbox|InboxRaces|InboxOffline|ListLimit)$"
 	stories("the old JavaScript SDK", e2e+"webtest", sdkStories)
 	beside.Wait() // no build may see the file change
 	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))

@@ -29,12 +29,12 @@ const releasedModule = "imroute/node/released"
 var clusterKit = []string{"node/internal/test/kit/testcluster", "node/internal/test/kit/simnet"}
 
 // redirect gives a release's tests today's clusterKit, and today's package for each public one that still
-// exists. They keep the others for themselves: their clients, codecs and rigs, which no promise covers.
+// exists. They keep the others for themselves: their clients, codecs, rigs and routing table, which no promise covers.
 func redirect(quoted []byte) []byte {
 	pkg := string(releasedImport.FindSubmatch(quoted)[1])
 	folders := strings.Split(pkg, "/")
 	sources, _ := filepath.Glob(filepath.Join(today, pkg, "*.go")) // the pattern is valid
-	public := len(sources) > 0 && !slices.Contains(folders, "internal") && !slices.Contains(folders, "testdata")
+	public := len(sources) > 0 && !slices.Contains(folders, "internal") && !slices.Contains(folders, "testdata") && folders[0] != "raftfsm"
 	if public || slices.Contains(clusterKit, pkg) {
 		return []byte(todaysImport + pkg + `"`)
 	}
