@@ -3,8 +3,6 @@
 package member
 
 import (
-	"errors"
-
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/routing/ownership"
 )
@@ -19,8 +17,4 @@ var (
 	ErrRemoved = ownership.ErrRemoved
 	// ErrStartOver is an ErrRemoved without an operator. A new node in the same folder may join as a new member.
 	ErrStartOver = cluster.ErrStartOver
-	// ErrGivenUp ended a node whose cluster was recovered without it.
-	//
-	// Deprecated: Such a node keeps running, and its health reports the recovery.
-	ErrGivenUp = errors.New("the cluster was recovered without this node")
 )

@@ -17,7 +17,7 @@ var imroute = offer{
 		"./node/local":   nil,
 		"./node/passwd":  nil,
 		"./node/webhook": nil,
-		"./node/member":  {"ErrDisk", "ErrGivenUp", "ErrRemoved", "ErrRestart", "ErrStartOver"},
+		"./node/member":  {"ErrDisk", "ErrRemoved", "ErrRestart", "ErrStartOver"},
 	},
 	plumbing: map[string][]string{
 		"./node": {

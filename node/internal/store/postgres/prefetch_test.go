@@ -25,7 +25,7 @@ func TestSyncTakesOneTransaction(t *testing.T) {
 		q := store.DeviceQuery{SyncQuery: store.SyncQuery{User: "bob", Since: since, Limit: 1000, Groups: true, Joined: true, Backlog: true}}
 		q.SelfMade = true
 		before := r.pool.Stat().AcquireCount()
-		got, err := r.Ask(t.Context(), q, 0)
+		got, err := r.Store.Ask(t.Context(), q, 0)
 		r.must(err)
 		if took := r.pool.Stat().AcquireCount() - before; took != want {
 			t.Errorf("a sync after %d took %d transactions, want %d", since, took, want)

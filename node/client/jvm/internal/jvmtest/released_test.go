@@ -12,6 +12,12 @@ import (
 	"imroute/node/internal/test/kit/scenario"
 )
 
+// removedNames have an upgrade step in docs/changelog.md.
+var removedNames = []string{
+	"imroute.client.Imroute$Builder: public imroute.client.Imroute$Builder returnIfFree();",
+	"imroute.client.Settings<B: public B resume();",
+}
+
 // The last release's driver is a program that uses nearly all of the SDK. It is compiled against
 // that release, as a library would be.
 func TestReleasedProgram(t *testing.T) {
@@ -24,7 +30,7 @@ func TestReleasedProgram(t *testing.T) {
 	t.Run("names", func(t *testing.T) {
 		kept := publicNames(t, jvm+"/[cs]*/target/classes")
 		for _, name := range publicNames(t, sdk) {
-			if !slices.Contains(kept, name) {
+			if !slices.Contains(kept, name) && !slices.Contains(removedNames, name) {
 				t.Errorf("the last release had %s", name)
 			}
 		}

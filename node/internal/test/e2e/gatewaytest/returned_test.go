@@ -12,6 +12,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/testdata/kit/tier"
 )
 
 // numbered sends the texts "0", "1" and so on without waiting for their results, which it returns.
@@ -148,6 +149,27 @@ func TestReturnedMessagesWaitForASlowSuccessor(t *testing.T) {
 			if got := next.written(); !slices.Equal(got, sent) {
 				t.Errorf("%s: handled %d of %d messages: %.3q", id, len(got), len(sent), got)
 			}
+		}
+	})
+}
+
+func TestLimitOfReturnedMessages(t *testing.T) {
+	tier.Long(t, "sends 36 MB twice")
+	withSite(t, func(t *testing.T, s *site) {
+		const id, size, fitting = "full", 1_000_000, 32 << 20 / 1_000_000
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		s.holdSlot(s.nodes[1], id, nil, nil)
+		var sent []string
+		for range fitting + 3 {
+			texts, results := s.numbered(sender, id, len(sent), 1, size)
+			s.expectDelivered(id, results)
+			sent = append(sent, texts...)
+		}
+		next := newHalfOpen()
+		s.hold(s.nodes[2], id, node.Handler{Message: next.write})
+		time.Sleep(10 * time.Second)
+		if got := next.written(); !slices.Equal(got, sent[:fitting]) {
+			t.Errorf("handled %d of %d messages: %.3q", len(got), len(sent), got)
 		}
 	})
 }

@@ -46,6 +46,7 @@ func merge(parts ...map[string]trial) map[string]trial {
 // elsewhere names the tests of limits that need a clock or a store of their own, or more
 // connections than one process may have.
 var elsewhere = map[string]string{
+	"messages that a holder returns in one move":                    "node/internal/test/e2e/gatewaytest TestLimitOfReturnedMessages",
 	"messages at a node that wait for their outcome":                "node/internal/routing TestRecipientsLeaveCapacityToTheirTenant",
 	"how long the key of a deleted message is remembered":           "node/internal/store/contracttest TestIdleSendersAreRetired",
 	"pieces of a streamed message":                                  "node/internal/store TestLimitOfPieces",

@@ -35,7 +35,8 @@ final class ChatIT {
   }
 
   private Imroute connect(String id, Imroute.Builder builder) throws Exception {
-    builder.url(url()).client(id).token(() -> signer.token(id)).timeoutMillis(Await.MILLIS);
+    TokenSigner own = id.equals("echo") ? signer.claim("join", List.of("service:echo")) : signer;
+    builder.url(url()).client(id).token(() -> own.token(id)).timeoutMillis(Await.MILLIS);
     Imroute client = builder.start();
     clients.add(client);
     Await.result(client.connected());
