@@ -35,7 +35,7 @@ final class ChatIT {
   }
 
   private Imroute connect(String id, Imroute.Builder builder) throws Exception {
-    TokenSigner own = id.equals("echo") ? signer.claim("join", List.of("service:echo")) : signer;
+    TokenSigner own = id.equals("echo") ? signer.allow("join", List.of("service:echo")) : signer;
     builder.url(url()).client(id).token(() -> own.token(id)).timeoutMillis(Await.MILLIS);
     Imroute client = builder.start();
     clients.add(client);
