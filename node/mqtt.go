@@ -198,7 +198,7 @@ func (n *Node) prepareMQTTListeners(shared *tls.Config) (all []*mqtt.Listener, e
 		all = append(all, l)
 	}
 	if c.MQTT.Bind != "" {
-		all = append(all, &mqtt.Listener{Spec: listener.Spec{WebSocket: true}, Advertised: true})
+		all = append(all, &mqtt.Listener{WebSocket: true, Advertised: true})
 	}
 	return all, nil
 }

@@ -186,7 +186,7 @@ func (m *model) do(index, term uint64, c *Command) Result {
 			delete(m.nodes, other.ID)
 			m.removed[other.ID] = true
 		}
-		m.nodes[c.Node] = &modelNode{Node: Node{ID: c.Node, Name: c.Name, Addrs: c.Addrs, Version: c.Version, Role: token.Role}}
+		m.nodes[c.Node] = &modelNode{ID: c.Node, Name: c.Name, Addrs: c.Addrs, Version: c.Version, Role: token.Role}
 		if c.ID != "" {
 			token.Uses--
 			m.tokens[c.ID] = token

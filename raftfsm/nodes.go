@@ -69,9 +69,9 @@ func (t *Table) nodeJoin(index uint64, c *Command) (Result, []Event) {
 		token.Uses--
 		t.tokens[c.ID] = token
 	}
-	m = &member{Node: Node{
+	m = &member{
 		ID: c.Node, Name: c.Name, Addrs: c.Addrs, Version: c.Version, Role: cmp.Or(token.Role, c.Role), Keys: c.Keys, Zone: c.Zone,
-	}}
+	}
 	t.nodes[c.Node], t.byName[c.Name] = m, m
 	return r, append(events, nodeChanged(m)...)
 }

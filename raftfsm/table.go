@@ -75,7 +75,7 @@ type lastBatch struct {
 // KindInit.
 func NewTable() *Table {
 	t := &Table{
-		meta:    meta{FeatureLevel: BaseFeatureLevel, Settings: Settings{Voters: DefaultVoters}},
+		FeatureLevel: BaseFeatureLevel, Settings: Settings{Voters: DefaultVoters},
 		nodes:   make(map[wire.NodeID]*member),
 		byName:  make(map[string]*member),
 		removed: make(map[wire.NodeID]uint64),

@@ -14,12 +14,12 @@ func TestCrowdLeavesRoomForADeadNode(t *testing.T) {
 		{100_000, 20_000, 7, 6},
 		{100_000, 1 << 20, 3, 1},
 	} {
-		o := crowdOptions{runOptions: runOptions{nodes: 3}, clients: c.clients}
+		o := crowdOptions{nodes: 3, clients: c.clients}
 		if err := o.divide(c.files, false); err != nil || o.nodes != c.nodes || o.generators != c.generators {
 			t.Errorf("%+v: %d nodes, %d generators, %v", c, o.nodes, o.generators, err)
 		}
 	}
-	o := crowdOptions{runOptions: runOptions{nodes: 6}, clients: 100_000}
+	o := crowdOptions{nodes: 6, clients: 100_000}
 	if o.divide(20_000, true) == nil {
 		t.Error("five survivors cannot hold the crowd")
 	}

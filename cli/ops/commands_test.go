@@ -44,7 +44,7 @@ func golden(t *testing.T, name, got string) {
 var (
 	node1 = admin.Node{
 		Name: "n1", ID: 0xa1, Role: admin.RoleLeader, State: admin.StateUp, Incarnation: 3, Voter: true, Leader: true, AppliedIndex: 120, Clients: 7, Version: "v1",
-		Addrs: wire.Addrs{Mesh: "10.0.0.1:7900", ClientTCP: "10.0.0.1:7901", ClientWS: "10.0.0.1:7902", Admin: "10.0.0.1:7903"},
+		Mesh: "10.0.0.1:7900", ClientTCP: "10.0.0.1:7901", ClientWS: "10.0.0.1:7902", Admin: "10.0.0.1:7903",
 	}
 	node2 = admin.Node{Name: "node-two", ID: 0xa2, Role: admin.RoleVoter, State: admin.StateDown, Incarnation: 4, Voter: true, AppliedIndex: 99}
 	bob   = admin.Route{
@@ -436,7 +436,7 @@ func TestConfirm(t *testing.T) {
 // know yet.
 func TestLeaveAsksOthers(t *testing.T) {
 	stays := clitest.NewAPI(t, nil)
-	there := admin.Node{Name: "n2", ID: 0xa2, State: admin.StateUp, Addrs: wire.Addrs{Admin: stays.Addr()}}
+	there := admin.Node{Name: "n2", ID: 0xa2, State: admin.StateUp, Admin: stays.Addr()}
 	stays.Set("GET /v1/nodes", 200, []admin.Node{there})
 	leaves := clitest.NewAPI(t, map[string]any{
 		"GET /v1/nodes":    []admin.Node{node1, there}, // this node never learns that it has left
@@ -464,7 +464,7 @@ func TestOneVoterIsTold(t *testing.T) {
 // TestPresenceOfStrangers: an id or a node name cannot produce a separate output line.
 func TestPresenceOfStrangers(t *testing.T) {
 	var out clitest.Buffer
-	o := &presenceWatchOptions{LoginOptions: kit.LoginOptions{App: newWorld(t).App(&out, nil)}}
+	o := &presenceWatchOptions{App: newWorld(t).App(&out, nil)}
 	if err := o.show(client.Presence{Client: "eve\nbob  online", Online: true, Node: "n1\u2028"}); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestAdviceChangesNoExitCode(t *testing.T) {
 	advised := func(unset1, unset2 []string) (checks []string) {
 		t.Helper()
 		node := func(name string, unset []string) admin.NodeDetail {
-			return admin.NodeDetail{Node: admin.Node{Name: name, ID: 1, State: admin.StateUp}, Reachable: true, Detail: &admin.Detail{UnsetFlags: unset}}
+			return admin.NodeDetail{Name: name, ID: 1, State: admin.StateUp, Reachable: true, Detail: &admin.Detail{UnsetFlags: unset}}
 		}
 		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{
 			Cluster: cluster, Nodes: []admin.NodeDetail{node("n1", unset1), node("n2", unset2)},

@@ -25,11 +25,11 @@ func busyCluster(t *testing.T) *httptest.Server {
 			At:      time.Unix(int64(n), 0),
 			Cluster: admin.ClusterStatus{Health: admin.HealthDegraded, Leader: "n1", NodesUp: 2, Problems: []string{"node n\x1b2 does not answer: start it again"}},
 			Nodes: []admin.NodeDetail{
-				{Node: admin.Node{Name: "n1", ID: 1, State: admin.StateUp, Role: admin.RoleLeader, Clients: 7}, Reachable: true, Detail: &admin.Detail{
+				{Name: "n1", ID: 1, State: admin.StateUp, Role: admin.RoleLeader, Clients: 7, Reachable: true, Detail: &admin.Detail{
 					Sends: 1000 + 512*n, LeaseLeftMS: 3400, Links: []admin.Link{{To: "n2", RTTUS: 1500, Sent: 100 * n, Lost: 10 + 5*n}},
 					Slots: 6, Holders: []admin.HolderSlots{{Holder: admin.Holder{Client: "server/1", Tenant: "acme"}, Addr: "10.0.0.7:51200", Slots: 6}},
 				}},
-				{Node: admin.Node{Name: "n2", ID: 2, State: admin.StateUp, Role: admin.RoleVoter}},
+				{Name: "n2", ID: 2, State: admin.StateUp, Role: admin.RoleVoter},
 			},
 		})
 	}))

@@ -65,7 +65,7 @@ func TestUpgradeRefused(t *testing.T) {
 func TestDrainWait(t *testing.T) {
 	api := clitest.NewAPI(t, answers())
 	node := func(state string, clients uint32, reachable bool) admin.NodeDetail {
-		return admin.NodeDetail{Node: admin.Node{Name: "n1", ID: 0xa1, State: state, Clients: clients, Addrs: wire.Addrs{}}, Reachable: reachable}
+		return admin.NodeDetail{Name: "n1", ID: 0xa1, State: state, Clients: clients, Addrs: wire.Addrs{}, Reachable: reachable}
 	}
 	const path = "GET /v1/nodes/00000000000000a1"
 	start := func(args ...string) (asked func(n int), end func() (int, string, string)) {

@@ -48,7 +48,7 @@ func slowCluster(t *testing.T, takes time.Duration, copies bool) (addr string) {
 	began := sync.OnceValue(time.Now)
 	left := func() uint32 { return uint32(max(0, takes-time.Since(began())) / time.Second) }
 	n1 := func() admin.NodeDetail {
-		n := admin.NodeDetail{Node: admin.Node{Name: "n1", ID: 0xa1, State: admin.StateDraining, Incarnation: 1}, Reachable: true, Spare: true}
+		n := admin.NodeDetail{Name: "n1", ID: 0xa1, State: admin.StateDraining, Incarnation: 1, Reachable: true, Spare: true}
 		if !copies {
 			n.Clients = left()
 		}

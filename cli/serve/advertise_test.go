@@ -38,8 +38,10 @@ func TestMeshFollowsAdvertiseAfterRestart(t *testing.T) {
 		{"10.0.0.1:7900", true, "a", true},
 		{"10.0.0.1:7900", true, "", true},
 	} {
-		s := settings{follows: c.followed, advertise: "former"}
-		s.Data = t.TempDir()
+		s := settings{
+			follows: c.followed, advertise: "former",
+			Data: t.TempDir(),
+		}
 		if err := rememberBinds(s, wire.Addrs{Mesh: c.former, ClientTCP: ":1", ClientWS: ":2", Admin: ":3"}); err != nil {
 			t.Fatal(err)
 		}

@@ -55,7 +55,7 @@ func TestPortZeroIsNotRemembered(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(data, listenFile), []byte(`{"mesh":"127.0.0.1:0","client_tcp":"`+former+`","client_ws":"127.0.0.1:0","admin":"127.0.0.1:0"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := settings{Config: node.Config{Data: data}}
+	s := settings{Data: data}
 	if err := chooseBinds(&s, [4]bool{}); err != nil || !fixedPort(s.Mesh.Bind) || s.ClientTCP.Bind != former || !fixedPort(s.ClientWS.Bind) || !fixedPort(s.Admin.Bind) {
 		t.Errorf("%v %+v", err, s)
 	}
@@ -70,7 +70,7 @@ func TestDefaultPortTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	s := settings{Config: node.Config{Data: t.TempDir(), ClientTCP: node.Bind{Bind: "127.0.0.1:8901"}}}
+	s := settings{Data: t.TempDir(), ClientTCP: node.Bind{Bind: "127.0.0.1:8901"}}
 	if err := chooseBinds(&s, s.givenBinds()); err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestFormerPortIsTriedAtEachStart(t *testing.T) {
 			data, former := t.TempDir(), *kit.Listeners(&defaultBinds)[i]
 			start := func(given string) (addr, problems string) {
 				t.Helper()
-				s := settings{Config: node.Config{Data: data}}
+				s := settings{Data: data}
 				binds(&s.Config)[i].Bind = given
 				chosen := s.givenBinds()
 				// The second choice is that of a further try, and the third that of a reopened node.

@@ -133,7 +133,7 @@ func TestChatBound(t *testing.T) {
 // TestChatLines reads plain streams. A last line without a line end counts too. After the end of
 // the input, every read returns the end.
 func TestChatLines(t *testing.T) {
-	o := &chatOptions{LoginOptions: kit.LoginOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("one\ntwo")})}}
+	o := &chatOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("one\ntwo")})}
 	l := o.openChatLines()
 	restore, err := o.takeTerminal(l, nil)
 	if err != nil {
@@ -170,7 +170,7 @@ func (s *chatWire) SendTo(_ context.Context, _ client.Address, payload []byte, _
 func TestChatCommands(t *testing.T) {
 	r := newChatRig()
 	r.shown = nil
-	o := &chatOptions{LoginOptions: kit.LoginOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("/foo bar\n //me waves\n/help\n/who\n  \nhello /quit\n/quit\nnot any more\n")})}}
+	o := &chatOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("/foo bar\n //me waves\n/help\n/who\n  \nhello /quit\n/quit\nnot any more\n")})}
 	o.Timeout = time.Second
 	if err := o.sayAll(t.Context(), r.chatRoom, o.openChatLines()); err != nil {
 		t.Fatal(err)
@@ -193,7 +193,7 @@ func TestChatUnderLimits(t *testing.T) {
 		r.expect("* the others were not told that you joined (rate_limited)")
 		r.announced(client.Result{Code: wire.Delivered})
 		r.expect("")
-		o := &chatOptions{LoginOptions: kit.LoginOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("one\ntwo\nthree\n")})}}
+		o := &chatOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("one\ntwo\nthree\n")})}
 		o.Timeout = time.Second
 		lines := o.openChatLines()
 		next := func(refuse int) {

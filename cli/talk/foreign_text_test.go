@@ -19,8 +19,8 @@ func TestStrangersTextIsOneLine(t *testing.T) {
 	var out, errs clitest.Buffer
 	a := newWorld(t).App(&out, &errs)
 	why := &wire.Error{Code: wire.Kicked, Text: forged}
-	connect := &connectOptions{LoginOptions: kit.LoginOptions{App: a, As: "bob"}}
-	serve := &serveOptions{LoginOptions: kit.LoginOptions{App: a, As: "s/1"}}
+	connect := &connectOptions{App: a, As: "bob"}
+	serve := &serveOptions{App: a, As: "s/1"}
 	for what, c := range map[string]struct {
 		show  func() error
 		begin string
@@ -59,7 +59,7 @@ func TestStrangersTextIsOneLine(t *testing.T) {
 // TestAnswerText: a program receives the unchanged answer. On a terminal, control characters are
 // replaced.
 func TestAnswerText(t *testing.T) {
-	o := &requestOptions{sendOptions: sendOptions{LoginOptions: kit.LoginOptions{App: newWorld(t).App(nil, nil)}}}
+	o := &requestOptions{App: newWorld(t).App(nil, nil)}
 	for _, c := range []struct{ payload, raw, shown string }{
 		{"12:00\n", "12:00\n", "12:00\n"},
 		{"a\x1b[2J\nb", "a\x1b[2J\nb\n", `a\u001b[2J` + "\n| b\n"},

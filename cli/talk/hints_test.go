@@ -18,7 +18,7 @@ import (
 )
 
 func TestSendHintNamesTheTenant(t *testing.T) {
-	o := &sendOptions{LoginOptions: kit.LoginOptions{App: newWorld(t).App(nil, nil), Tenant: "acme"}, to: "bob"}
+	o := &sendOptions{App: newWorld(t).App(nil, nil), Tenant: "acme", to: "bob"}
 	var f *kit.Failure
 	if err := o.show(client.Result{Code: wire.Offline}, nil); !errors.As(err, &f) || !strings.Contains(f.Hint, "--as bob --tenant acme") {
 		t.Errorf("%v", f)
@@ -26,7 +26,7 @@ func TestSendHintNamesTheTenant(t *testing.T) {
 }
 
 func TestFullStoreIsNamed(t *testing.T) {
-	o := &sendOptions{LoginOptions: kit.LoginOptions{App: newWorld(t).App(nil, nil)}, to: "bob"}
+	o := &sendOptions{App: newWorld(t).App(nil, nil), to: "bob"}
 	var f *kit.Failure
 	if err := o.show(client.Result{Code: wire.Full}, nil); !errors.As(err, &f) || !strings.Contains(f.Text, "the store has no room") || !strings.Contains(f.Hint, "cluster health") {
 		t.Errorf("%v", f)
@@ -37,7 +37,7 @@ func TestFullStoreIsNamed(t *testing.T) {
 func TestRefusedHasNoID(t *testing.T) {
 	for _, output := range []string{"table", "json"} {
 		var out bytes.Buffer
-		o := &sendOptions{LoginOptions: kit.LoginOptions{App: newWorld(t).App(&out, nil, "--output="+output)}, to: "bob"}
+		o := &sendOptions{App: newWorld(t).App(&out, nil, "--output="+output), to: "bob"}
 		if err := o.show(client.Result{}, &wire.Error{Code: wire.TooLarge}); err == nil {
 			t.Error("no error")
 		}

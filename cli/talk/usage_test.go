@@ -8,7 +8,6 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -16,7 +15,7 @@ import (
 // text.
 func TestUsage(t *testing.T) {
 	api := clitest.NewAPI(t, map[string]any{"POST /v1/client-tokens": admin.ClientToken{Client: "bob", Token: "ey.J.x"}})
-	refuses := clitest.NewAPI(t, map[string]any{"GET /v1/nodes": []admin.Node{{ID: 1, State: admin.StateUp, Addrs: wire.Addrs{ClientTCP: "127.0.0.1:1"}}}})
+	refuses := clitest.NewAPI(t, map[string]any{"GET /v1/nodes": []admin.Node{{ID: 1, State: admin.StateUp, ClientTCP: "127.0.0.1:1"}}})
 	refuses.Refuse("POST /v1/client-tokens", http.StatusUnauthorized, admin.StatusUnauthorized, "the token is wrong", "")
 	for _, c := range []struct {
 		args     string

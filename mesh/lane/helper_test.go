@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -152,9 +153,9 @@ func (r *recorder) await(t testing.TB, what string, cond func([]event) bool) {
 func (r *recorder) awaitAcked(t testing.TB, upto uint64) {
 	t.Helper()
 	r.await(t, "ack", func(es []event) bool {
-		for i := len(es) - 1; i >= 0; i-- {
-			if es[i].what == "acked" {
-				return es[i].seq >= upto
+		for _, e := range slices.Backward(es) {
+			if e.what == "acked" {
+				return e.seq >= upto
 			}
 		}
 		return false

@@ -32,8 +32,8 @@ func TestNumbersInJSON(t *testing.T) {
 			return
 		}
 		seen[typ] = true
-		for i := range typ.NumField() {
-			f := typ.Field(i)
+		for f := range typ.Fields() {
+			f := f
 			name, opts, _ := strings.Cut(f.Tag.Get("json"), ",")
 			where := path + "." + f.Name
 			if name == "" && !f.Anonymous {

@@ -207,7 +207,7 @@ func TestTokenGrants(t *testing.T) {
 	key := Key{"k", AlgHS256, bytes.Repeat([]byte{1}, 32)}
 	a := verifier(t, key)
 	sign := func(tenant string, send, join *[]string) (string, error) {
-		return Sign(key, Token{Client: wire.ClientID{Tenant: tenant, ID: "bob"}, Lists: Lists{Send: send, Join: join}, Begins: time.Now(), TTL: time.Hour})
+		return Sign(key, Token{Client: wire.ClientID{Tenant: tenant, ID: "bob"}, Send: send, Join: join, Begins: time.Now(), TTL: time.Hour})
 	}
 	token, err := sign("acme", &[]string{"user:*"}, &[]string{})
 	if err != nil {

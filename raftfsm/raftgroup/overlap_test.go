@@ -44,7 +44,7 @@ func TestOverlapEndsWithTerm(t *testing.T) {
 		lead.ProposeNext(num(1), func(any, error) {})
 		<-time.After(100 * time.Millisecond)
 		to := raft.ServerID(next.id.String()) // this request makes a member stand for election
-		if err := lead.trans.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3}}, &raft.TimeoutNowResponse{}); err != nil {
+		if err := lead.trans.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{ProtocolVersion: 3}, &raft.TimeoutNowResponse{}); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(100 * time.Millisecond)

@@ -92,11 +92,9 @@ var errGaveUp = errors.New("gave up waiting")
 // ask writes.
 func (s *Store) await(ctx context.Context, ask func() error) error {
 	answer := make(chan error, 1)
-	s.calls.Add(1) // the caller's begin keeps the counter above 0
-	go func() {
-		defer s.calls.Done()
+	s.calls.Go(func() {
 		answer <- ask()
-	}()
+	})
 	select {
 	case err := <-answer:
 		return err

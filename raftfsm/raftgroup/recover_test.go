@@ -129,8 +129,8 @@ func TestEntriesAfterSnapshotRepeated(t *testing.T) {
 		}
 		id := []byte(lead.trans.LocalAddr())
 		req := &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: id, Addr: id},
-			Term:      lead.Term(), PrevLogEntry: snap.Index, PrevLogTerm: snap.Term,
+			ProtocolVersion: 3, ID: id, Addr: id,
+			Term: lead.Term(), PrevLogEntry: snap.Index, PrevLogTerm: snap.Term,
 		}
 		for i := snap.Index + 1; i <= last; i++ {
 			req.Entries = append(req.Entries, new(raft.Log))

@@ -25,7 +25,7 @@ func newRestRig(t *testing.T) *restRig {
 	}
 	t.Cleanup(func() { _ = r.Close() })
 	r.leader = new(atomic.Pointer[published])
-	r.leader.Store(&published{Leadership: Leadership{Leading: true, Term: 3}, changed: make(chan struct{})})
+	r.leader.Store(&published{Leading: true, Term: 3, changed: make(chan struct{})})
 	r.logGrows(7)
 	r.followers[restPeer] = progress{term: 3, has: 7, lastLog: 7, settled: true, answered: time.Now()}
 	return r
@@ -80,7 +80,7 @@ func TestNewsIsNeverHeldBack(t *testing.T) {
 		"a longer log":    func(r *restRig) { r.logGrows(8) },
 		"a commit":        func(r *restRig) { r.followers[restPeer] = progress{term: 3, has: 7} },
 		"a new term":      func(r *restRig) { r.followers[restPeer] = progress{term: 2, has: 7, settled: true} },
-		"a former leader": func(r *restRig) { r.leader.Store(&published{Leadership: Leadership{Term: 3}}) },
+		"a former leader": func(r *restRig) { r.leader.Store(&published{Term: 3}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

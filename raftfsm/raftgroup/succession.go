@@ -60,7 +60,7 @@ func (s *Store) timeoutNow() {
 	requests := *(*chan raft.RPC)(unsafe.Pointer(&receiving))
 	local := []byte(s.cfg.Local.String())
 	request := raft.RPC{
-		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion, ID: local, Addr: local}},
+		Command:  &raft.TimeoutNowRequest{ProtocolVersion: protocolVersion, ID: local, Addr: local},
 		RespChan: make(chan raft.RPCResponse, 1),
 	}
 	select {

@@ -66,7 +66,7 @@ func (s *Store) handOver(ctx context.Context, lead Leadership, targets []wire.No
 	}
 	err := s.await(ctx, func() error {
 		local, name := []byte(s.cfg.Local.String()), targets[next].String()
-		q := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion, ID: local, Addr: local}}
+		q := raft.TimeoutNowRequest{ProtocolVersion: protocolVersion, ID: local, Addr: local}
 		return s.trans.TimeoutNow(raft.ServerID(name), raft.ServerAddress(name), &q, &raft.TimeoutNowResponse{})
 	})
 	if err != nil {

@@ -163,8 +163,7 @@ func answer(call func(*http.Request) (any, error)) http.HandlerFunc {
 		defer cancel()
 		out, err := call(r.WithContext(ctx))
 		w.Header().Set("Content-Type", "application/json")
-		var f *failure
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*failure](err); ok {
 			w.WriteHeader(f.status)
 			out = f
 		}

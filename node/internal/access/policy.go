@@ -105,13 +105,13 @@ type Policy struct {
 // New returns a Policy whose work ends with ctx. The Run of its Guard must run too.
 func New(ctx context.Context, cfg Config) *Policy {
 	p := &Policy{
-		TableRules: TableRules{Table: cfg.Table, Dev: cfg.Defaults.Dev},
-		defaults:   cfg.Defaults,
-		hooks:      cfg.Hooks,
-		host:       cfg.Host,
-		accounts:   cfg.Accounts,
-		noEdits:    cfg.NoEdits,
-		noStreams:  cfg.NoStreams,
+		Table: cfg.Table, Dev: cfg.Defaults.Dev,
+		defaults:  cfg.Defaults,
+		hooks:     cfg.Hooks,
+		host:      cfg.Host,
+		accounts:  cfg.Accounts,
+		noEdits:   cfg.NoEdits,
+		noStreams: cfg.NoStreams,
 	}
 	p.Guard = newGuard(ctx, cfg, p)
 	return p

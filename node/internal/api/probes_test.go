@@ -25,7 +25,7 @@ type fakeOwner struct {
 
 func (f *fakeOwner) Ask(ctx context.Context, _ wire.NodeID, _ wire.CallKind, req, reply any) error {
 	answer := func(q wire.ProbeRequest) *probeReply {
-		return &probeReply{ProbeReply: wire.ProbeReply{Code: cmp.Or(f.code, wire.OK)}, Slot: uint32(q.Epoch)}
+		return &probeReply{Code: cmp.Or(f.code, wire.OK), Slot: uint32(q.Epoch)}
 	}
 	q, r := req.(probeCall), reply.(*probeReply)
 	f.sizes = append(f.sizes, 1+len(q.Others))

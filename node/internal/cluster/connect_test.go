@@ -43,7 +43,7 @@ func TestMemberThatComesAndGoesUnseenIsForgotten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Member{self: &Self{Peers: peers}, Parts: Parts{Table: e.fsm, Mesh: openMesh(t, peers)}}
+	m := &Member{self: &Self{Peers: peers}, Table: e.fsm, Mesh: openMesh(t, peers)}
 	const stays, goes wire.NodeID = 2, 3
 	e.apply(&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 7})
 	e.apply(&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: stays, Name: "n2"})

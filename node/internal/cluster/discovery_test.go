@@ -33,7 +33,7 @@ func restarted(t *testing.T, stored *discover.Key, given Discover) (*Member, *by
 		t.Fatal(err)
 	}
 	self := &Self{cfg: Config{Dir: dir, Discover: given, Log: slog.New(slog.NewTextHandler(log, nil))}}
-	return &Member{self: self, Parts: Parts{Table: raftfsm.NewFSM(raftfsm.FSMConfig{})}}, log
+	return &Member{self: self, Table: raftfsm.NewFSM(raftfsm.FSMConfig{})}, log
 }
 
 // Argon2 shows in the allocations: it needs 64 MiB.

@@ -22,7 +22,7 @@ func TestAStopWaitsForAnotherGoroutineThatEndsTheMembership(t *testing.T) {
 				dir := folder(t)
 				var stops atomic.Int32
 				m := &Member{
-					Parts: Parts{Table: newTable(t)},
+					Table: newTable(t),
 					stop: func(error) {
 						stops.Add(1)
 						time.Sleep(c.cleanUp)

@@ -88,7 +88,7 @@ func TestNeeded(t *testing.T) {
 func withSpare(change func(*Survey, *coordinator.Copy)) *Survey {
 	s, spare := soundSurvey(3), raftfsm.Node{ID: 4, Spare: true}
 	s.up, s.answers[4], s.spares = append(s.up, spare), replication{}, backlog{4: 0}
-	s.copies = append(s.copies, coordinator.Copy{Node: spare, Status: coordinator.Status{Copy: true}})
+	s.copies = append(s.copies, coordinator.Copy{Node: spare, Copy: true})
 	change(s, &s.copies[3])
 	return s
 }

@@ -21,7 +21,7 @@ func soundSurvey(voters wire.NodeID) *Survey {
 		node := raftfsm.Node{ID: id}
 		s.voters, s.up = append(s.voters, id), append(s.up, node)
 		s.answers[id], s.store[id] = replication{}, 0
-		s.copies = append(s.copies, coordinator.Copy{Node: node, Status: coordinator.Status{Copy: true, Votes: true, Writes: id == 1}})
+		s.copies = append(s.copies, coordinator.Copy{Node: node, Copy: true, Votes: true, Writes: id == 1})
 	}
 	s.able = s.voters
 	return s

@@ -12,7 +12,7 @@ import (
 // A client that logs in again still owes what it used up before.
 func TestDebtOutlivesTheSession(t *testing.T) {
 	clock := newManualClock()
-	both(t, manual(clock, func(c *Config, _ *fakeNode) { c.Limits = Limiting{Limits: Limits{ClientRate: 4}} }), func(t *testing.T, r *rig, dial func() client) {
+	both(t, manual(clock, func(c *Config, _ *fakeNode) { c.Limits = Limiting{ClientRate: 4} }), func(t *testing.T, r *rig, dial func() client) {
 		for round := range 3 {
 			c := dial()
 			s := r.login(c, "bob")

@@ -55,7 +55,7 @@ func TestBucket(t *testing.T) {
 
 // All sessions of a tenant share one rate.
 func TestTenantBucketShared(t *testing.T) {
-	ts := newTenants(Limiting{Limits: Limits{TenantRate: 9000}, Burst: time.Second}, &fakeNode{others: 2}, wire.NewRoom(1))
+	ts := newTenants(Limiting{TenantRate: 9000, Burst: time.Second}, &fakeNode{others: 2}, wire.NewRoom(1))
 	ts.second(0)
 	tn, _, _, err := ts.enter(wire.ClientID{Tenant: "acme", ID: "x"}, 0)
 	if err != nil {
@@ -101,7 +101,7 @@ func TestLimitedMessages(t *testing.T) {
 	change := manual(clock, func(c *Config, n *fakeNode) {
 		sent.Store(0)
 		c.Limits = Limiting{
-			Limits:  Limits{ClientRate: 4, ClientBytes: 1000},
+			ClientRate: 4, ClientBytes: 1000,
 			Tenants: map[string]Limits{"big": {}, "acme": {TenantRate: 6}, "heavy": {TenantBytes: 1000}},
 		}
 		n.send = func(*Session, *wire.Frame) { sent.Add(1) }
@@ -223,7 +223,7 @@ func TestLimitedLogins(t *testing.T) {
 // A client that joins too fast is delayed, but joins every group.
 func TestPacedJoins(t *testing.T) {
 	r := newRig(t, func(c *Config, _ *fakeNode) {
-		c.Limits = Limiting{Limits: Limits{ClientRate: 20}, Burst: 500 * time.Millisecond}
+		c.Limits = Limiting{ClientRate: 20, Burst: 500 * time.Millisecond}
 	})
 	c := r.dial()
 	r.login(c, "bob")
@@ -250,7 +250,7 @@ func TestPacedJoins(t *testing.T) {
 func TestPongsWhileALimitDelaysARequest(t *testing.T) {
 	clock := newManualClock()
 	r := newRig(t, manual(clock, func(c *Config, _ *fakeNode) {
-		c.Limits = Limiting{Limits: Limits{ClientRate: 1}, Burst: time.Second}
+		c.Limits = Limiting{ClientRate: 1, Burst: time.Second}
 	}))
 	plain, withProgress := r.dial(), r.dial()
 	r.login(plain, "ann")
@@ -338,7 +338,7 @@ func TestBadLimits(t *testing.T) {
 }
 
 func BenchmarkCharge(b *testing.B) {
-	ts := newTenants(Limiting{Limits: Limits{ClientRate: 1e7, ClientBytes: 1e9, TenantRate: 1e7, TenantBytes: 1e9}, Burst: time.Minute}, &fakeNode{}, wire.NewRoom(1))
+	ts := newTenants(Limiting{ClientRate: 1e7, ClientBytes: 1e9, TenantRate: 1e7, TenantBytes: 1e9, Burst: time.Minute}, &fakeNode{}, wire.NewRoom(1))
 	tn, _, _, err := ts.enter(wire.ClientID{Tenant: "acme", ID: "x"}, 0)
 	if err != nil {
 		b.Fatal(err)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPiecesLeaveRoomForMessages(t *testing.T) {
-	ts := newTenants(Limiting{Limits: Limits{TenantRate: 30}, Burst: time.Second}, &fakeNode{}, wire.NewRoom(1))
+	ts := newTenants(Limiting{TenantRate: 30, Burst: time.Second}, &fakeNode{}, wire.NewRoom(1))
 	ts.second(0)
 	bot := &Session{g: &Gateway{tenants: ts}, client: wire.ClientID{ID: "bot"}, fenced: make(chan struct{})}
 	close(bot.fenced) // so that no piece waits; the gateway's clock stands still

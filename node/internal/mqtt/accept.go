@@ -114,7 +114,7 @@ func (c *conn) match(m *mqttmsg.Message) (d *delivery, queued, persistent bool) 
 	if !c.node.Admits(m) {
 		fences = 0 // the writer asks
 	}
-	return &delivery{c: c, m: m, how: how, clearance: clearance{fences: fences, matched: true}}, false, c.persistent
+	return &delivery{c: c, m: m, how: how, fences: fences, matched: true}, false, c.persistent
 }
 
 // comesFromStoreLocked reports whether the store has queued a live message for this session. Taking

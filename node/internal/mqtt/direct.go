@@ -170,7 +170,7 @@ func (c *conn) matchDirect(m *mqttmsg.Message, re wire.MessageID, fault uint32) 
 	if re.Counter != 0 && asked == nil {
 		asked = &request{} // still an answer, which nobody answers
 	}
-	return &delivery{c: c, m: c.asDirect(m, topic, asked, fault), how: how, clearance: clearance{direct: true}}
+	return &delivery{c: c, m: c.asDirect(m, topic, asked, fault), how: how, direct: true}
 }
 
 // asDirect returns a copy of m on a topic, which names its sender and tells how to answer it. asked

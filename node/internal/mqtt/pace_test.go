@@ -42,8 +42,8 @@ func charged(t *testing.T, p packet.Packet) *meter {
 		t.Fatal(err)
 	}
 	c := &conn{
-		server: &Server{Config: Config{Rules: allPrivate{}}}, meter: new(sys.Meter), host: m, node: noNode{},
-		terms: terms{version: packet.V5}, header: h, body: b[h.Size:],
+		server: &Server{Rules: allPrivate{}}, meter: new(sys.Meter), host: m, node: noNode{},
+		version: packet.V5, header: h, body: b[h.Size:],
 	}
 	if why := cmp.Or(c.Handle(), c.awaitChanges()); why != nil {
 		t.Fatal(why)

@@ -27,7 +27,7 @@ func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 		{late: true, at: readAt + 1, live: true},
 	} {
 		c := &conn{host: &meter{}, node: unfenced{}}
-		sub := &subscription{Subscription: mqttmsg.Subscription{Filter: "state", QoS: 1}}
+		sub := &subscription{Filter: "state", QoS: 1}
 		c.subs.put(sub)
 		c.placeLocked(&scan{sub: sub, late: row.late}, readAt)
 		d, _, _ := c.match(&mqttmsg.Message{Topic: "state", QoS: 1, Retain: true, At: row.at, Payload: []byte("on")})

@@ -102,9 +102,9 @@ func (c *conn) newAttempt(asked packet.Subscription, id uint32) *attempt {
 	if c.bridge { // or its messages would circle, and lose their retain flag
 		asked.NoLocal, asked.RetainAsPublished = share == "", true
 	}
-	return &attempt{asked: asked, sub: &subscription{Subscription: mqttmsg.Subscription{
+	return &attempt{asked: asked, sub: &subscription{
 		Filter: text, Share: share, QoS: asked.QoS, NoLocal: asked.NoLocal, RetainAsPublished: asked.RetainAsPublished, ID: id,
-	}}}
+	}}
 }
 
 // maxRound limits the subscriptions that begin together.

@@ -113,7 +113,7 @@ func (r *Router) devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Dev
 		for _, id := range c.ending.Devices(user) {
 			if !slices.ContainsFunc(buf, func(d raftfsm.Device) bool { return d.Client == id }) {
 				_, device, _ := strings.Cut(id.ID, "/")
-				buf = append(buf, raftfsm.Device{ID: device, Route: raftfsm.Route{Client: id}})
+				buf = append(buf, raftfsm.Device{ID: device, Client: id})
 			}
 		}
 	}

@@ -105,7 +105,7 @@ func DecodeChange(c *Change, b []byte) (err error) {
 	if len(b) < changeHead {
 		return ErrDamaged
 	}
-	*c = Change{Gone: b[1]&flagGone != 0, Op: Op{Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}}
+	*c = Change{Gone: b[1]&flagGone != 0, Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}
 	c.Withheld, c.HasProps, c.Streamed = b[1]&flagWithheld != 0, b[1]&flagProps != 0, b[1]&flagStreamed != 0
 	c.Imported, c.Uninvited = b[1]&flagImported != 0, b[1]&flagUninvited != 0
 	flags := b[1]

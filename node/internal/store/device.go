@@ -54,7 +54,7 @@ func withoutDeletions(changes []Change) []Change {
 func (q DeviceQuery) notices(past *Reply, since At) (list []Change) {
 	add := func(kind Kind, to Address, seq Seq, at At) {
 		if at > since {
-			list = append(list, Change{At: at, Op: Op{Kind: kind, Tenant: q.Tenant, From: q.User, To: to, Seq: seq}})
+			list = append(list, Change{At: at, Kind: kind, Tenant: q.Tenant, From: q.User, To: to, Seq: seq})
 		}
 	}
 	for _, f := range past.Deletions {

@@ -8,7 +8,7 @@ import (
 func TestUpToLimitKeepsTheReply(t *testing.T) {
 	var all []Change
 	for i, tenant := range []string{"other", "ours", "other", "ours", "other"} {
-		all = append(all, Change{Op: Op{Kind: Send, Tenant: tenant}, At: At(i + 1)})
+		all = append(all, Change{Kind: Send, Tenant: tenant, At: At(i + 1)})
 	}
 	for limit, needed := range map[int]int{1: 2, 2: 4, 3: 5} {
 		q := FeedQuery{Tenant: "ours", Limit: limit}

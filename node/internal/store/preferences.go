@@ -216,7 +216,7 @@ func (q DeviceQuery) mergePrefers(ask Asking, attributes []Attribute, r *Reply) 
 	missed := make([]Change, len(attributes))
 	for i := range attributes {
 		n, c := &attributes[i], &missed[i]
-		*c = Change{At: n.At, Op: Op{Kind: Prefer, Tenant: q.Tenant, From: q.User, To: preferredIn(n), ID: uint64(n.Value[0])}}
+		*c = Change{At: n.At, Kind: Prefer, Tenant: q.Tenant, From: q.User, To: preferredIn(n), ID: uint64(n.Value[0])}
 		details.addPreference(NamespaceOf(&c.Op), attributeOwnData, func(data *Attribute) { c.Payload = data.Value })
 	}
 	if err := details.ask(ask); err != nil {

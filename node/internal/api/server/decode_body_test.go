@@ -20,8 +20,8 @@ func TestBodyTypes(t *testing.T) {
 		}
 		n++
 		typ := rt.in
-		for i := range typ.NumField() {
-			if f := typ.Field(i); fieldWants(f.Type) == "" || f.Tag.Get("json") == "" || f.Anonymous {
+		for f := range typ.Fields() {
+			if f := f; fieldWants(f.Type) == "" || f.Tag.Get("json") == "" || f.Anonymous {
 				t.Errorf("%s: field %s", rt.endpoint, f.Name)
 			}
 		}

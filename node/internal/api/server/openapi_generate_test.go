@@ -130,8 +130,8 @@ func (g *generator) object(t reflect.Type, required []string) map[string]any {
 	always := slices.Clone(required)
 	var add func(t reflect.Type)
 	add = func(t reflect.Type) {
-		for i := range t.NumField() {
-			f := t.Field(i)
+		for f := range t.Fields() {
+			f := f
 			if f.Anonymous {
 				add(f.Type)
 				continue

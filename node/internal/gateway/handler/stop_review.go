@@ -41,7 +41,7 @@ func (c *Clients) ReviewStop(ctx context.Context, stop *store.Op) *wire.Error {
 }
 
 func (c *Clients) judgeStopped(ctx context.Context, tenant string, m *store.Change) *wire.Error {
-	r := &review{streamID: streamID{to: m.To, seq: m.Seq}, from: wire.ClientID{Tenant: tenant, ID: m.From}, kind: wire.ToUser}
+	r := &review{to: m.To, seq: m.Seq, from: wire.ClientID{Tenant: tenant, ID: m.From}, kind: wire.ToUser}
 	if m.To.Kind == wire.ToGroup {
 		r.kind = wire.ToGroup
 	}

@@ -28,7 +28,7 @@ type passwordLogin struct {
 // The id is empty if the answer names none. Then the back end has not looked at the password, and
 // the caller must refuse the login. The status 401 is a *Denied here, because it means a wrong password.
 func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, node string) (id wire.ClientID, lists auth.Lists, err error) {
-	login := passwordLogin{Login: webhook.Login{Client: clientID, Node: node}, UserName: userName, Password: &password}
+	login := passwordLogin{Client: clientID, Node: node, UserName: userName, Password: &password}
 	if !utf8.ValidString(password) {
 		login.Password, login.PasswordB64 = nil, []byte(password)
 	}

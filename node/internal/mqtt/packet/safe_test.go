@@ -37,8 +37,8 @@ func eachString(v reflect.Value, do func(reflect.Value)) {
 	case reflect.Pointer:
 		eachString(v.Elem(), do)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			eachString(v.Field(i), do)
+		for _, field := range v.Fields() {
+			eachString(field, do)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {

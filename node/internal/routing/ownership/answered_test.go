@@ -102,7 +102,7 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 		}
 		l.entries.change(alice, func(c *Entry[Holder]) { c.Begin(all[i]) })
 		ops = append(ops, operation{
-			Op: raftfsm.Op{Kind: raftfsm.Register, Client: alice, Session: all[i].id}, holder: all[i], answer: make(chan answer, 1),
+			Kind: raftfsm.Register, Client: alice, Session: all[i].id, holder: all[i], answer: make(chan answer, 1),
 		})
 		r.Ops = append(r.Ops, res)
 	}

@@ -40,7 +40,7 @@ func runProposer(t *testing.T) (*proposer, chan proposal) {
 }
 
 func addOp(p *proposer, kind raftfsm.OpKind, id string) chan answer {
-	op := operation{Op: raftfsm.Op{Kind: kind, Client: wire.ClientID{ID: id}}}
+	op := operation{Kind: kind, Client: wire.ClientID{ID: id}}
 	if kind == raftfsm.Register {
 		op.answer = make(chan answer, 1)
 	}

@@ -151,7 +151,7 @@ func refusal(r raftfsm.OpResult) error {
 // former owner that no longer delivers; 0: none. may is as for proposer.addIf.
 func (l *Incarnation) register(ctx context.Context, h Holder, fenced wire.Epoch, may func() bool) (answer, error) {
 	op := operation{
-		Op:     raftfsm.Op{Kind: raftfsm.Register, Client: h.Client(), Session: h.ID(), Fenced: fenced},
+		Kind: raftfsm.Register, Client: h.Client(), Session: h.ID(), Fenced: fenced,
 		holder: h, answer: make(chan answer, 1),
 	}
 	if !l.proposer.addIf(op, may) {
@@ -192,7 +192,7 @@ func (l *Incarnation) giveUp(id wire.ClientID, epoch wire.Epoch) *operation {
 
 func (l *Incarnation) unregistration(id wire.ClientID, epoch wire.Epoch) *operation {
 	l.journal("fence", id, epoch, wire.SessionID{})
-	return &operation{Op: raftfsm.Op{Kind: raftfsm.Unregister, Client: id, Epoch: epoch}}
+	return &operation{Kind: raftfsm.Unregister, Client: id, Epoch: epoch}
 }
 
 // openTogether is the number of holders that are opened before other goroutines may run. A higher

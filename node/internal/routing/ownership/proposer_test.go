@@ -70,7 +70,7 @@ func TestProposer(t *testing.T) {
 		add := func(id string) {
 			a := make(chan answer, 1)
 			answers[id] = a
-			p.add(operation{Op: raftfsm.Op{Kind: raftfsm.Register, Client: wire.ClientID{ID: id}}, answer: a})
+			p.add(operation{Kind: raftfsm.Register, Client: wire.ClientID{ID: id}, answer: a})
 		}
 		revoke := func(id string) (inflight uint64) {
 			p.locked(func() {
@@ -151,7 +151,7 @@ func TestProposerRefused(t *testing.T) {
 		p := newProposer(3, 8, propose)
 		answered := func([]operation, raftfsm.Result) { t.Error("told of a batch that was refused") }
 		a := make(chan answer, 1)
-		p.add(operation{Op: raftfsm.Op{Kind: raftfsm.Register, Client: wire.ClientID{ID: "a"}}, answer: a})
+		p.add(operation{Kind: raftfsm.Register, Client: wire.ClientID{ID: "a"}, answer: a})
 		err := p.run(t.Context(), answered, func(uint64, []wire.ClientID) {})
 		if codeOf(err) != wire.BadIncarnation || codeOf((<-a).err) != wire.BadIncarnation {
 			t.Errorf("%v: %v", r.Code, err)
@@ -169,7 +169,7 @@ func TestWhenIdle(t *testing.T) {
 	})
 	a, b := wire.ClientID{ID: "a"}, wire.ClientID{ID: "b"}
 	gone := func(c wire.ClientID) operation {
-		return operation{Op: raftfsm.Op{Kind: raftfsm.Unregister, Client: c, Epoch: 5}}
+		return operation{Kind: raftfsm.Unregister, Client: c, Epoch: 5}
 	}
 	idle := func(c wire.ClientID) bool { return p.whenIdle(c, 9, func() *operation { return nil }) }
 	p.add(gone(a))

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -69,8 +70,7 @@ func (p *power) fail() {
 func (p *power) failLocked() {
 	p.off = true
 	lost := p.IntN(101)
-	for i := len(p.unsynced) - 1; i >= 0; i-- {
-		w := p.unsynced[i]
+	for _, w := range slices.Backward(p.unsynced) {
 		for b := w.before; len(b) > 0; {
 			n := min(len(b), int(sector-w.at%sector))
 			if p.IntN(100) < lost {

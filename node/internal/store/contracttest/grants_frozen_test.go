@@ -41,7 +41,7 @@ func checkGrants(t *testing.T, s withMQTTState) {
 	if got, err := store.AreSelfMade(ask, memberships); err != nil || !slices.Equal(got, []bool{false, true, false, false}) {
 		t.Errorf("self-made are %v: %v", got, err)
 	}
-	sync := store.DeviceQuery{SyncQuery: store.SyncQuery{Tenant: "t", User: "bob", Limit: 9, Groups: true, Joined: true, Backlog: true, SelfMade: true}}
+	sync := store.DeviceQuery{Tenant: "t", User: "bob", Limit: 9, Groups: true, Joined: true, Backlog: true, SelfMade: true}
 	if r, err := ask(sync); err != nil || !slices.Equal(r.SelfMade, []string{"room"}) {
 		t.Errorf("the sync of bob has the self-made groups %v: %v", r.SelfMade, err)
 	}

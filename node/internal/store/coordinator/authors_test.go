@@ -16,7 +16,7 @@ func TestEarlierSDKGetsOnlyTheEndOfASuccessor(t *testing.T) {
 		store.Append: true, store.End: true, store.Stop: true,
 		store.Claim: false, store.Reappend: false, store.SetData: false,
 	} {
-		if got := r.getsLocked(&store.Change{Op: store.Op{Kind: kind}}); got != want {
+		if got := r.getsLocked(&store.Change{Kind: kind}); got != want {
 			t.Errorf("it gets kind %d: %t", kind, got)
 		}
 	}

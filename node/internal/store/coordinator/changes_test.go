@@ -13,7 +13,7 @@ func TestTypesInFeed(t *testing.T) {
 		store.Send: admin.ChangeMessage, store.Recall: admin.ChangeRecall, store.Read: admin.ChangeRead,
 		store.Join: admin.ChangeJoin, store.Leave: admin.ChangeLeave, store.Forget: admin.ChangeDelete, store.Erase: admin.ChangeErase,
 	} {
-		if got := store.FeedEntryOf(&store.Change{Op: store.Op{Kind: kind}}).Type; got != want {
+		if got := store.FeedEntryOf(&store.Change{Kind: kind}).Type; got != want {
 			t.Errorf("kind %d is %q in the feed, want %q", kind, got, want)
 		}
 	}

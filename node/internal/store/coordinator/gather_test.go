@@ -50,7 +50,7 @@ func newGathering() *gathering {
 
 func gatherOne(g *gathering, at store.At, group string, payload []byte, sessions ...*writingSession) {
 	op := store.Op{Kind: store.Send, From: "alice", To: store.AddressOf(wire.ToGroup, group), Payload: payload}
-	c := &live{Change: store.Change{At: at, Op: op}}
+	c := &live{At: at, Op: op}
 	var members []*routing.Member
 	for _, s := range sessions {
 		members = append(members, &routing.Member{Session: s})

@@ -74,7 +74,7 @@ func reachOf(l *mqttstate.State, op *store.Op) mqttstate.Reach {
 	case op.Kind == store.Command:
 		return l.Reach(wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.Payload)
 	case mayFanOut(op):
-		return mqttstate.Reach{Topic: mqttstate.Topic{Tenant: op.Tenant, Name: op.To.Name}, Entries: l.Subscribers(op.Tenant, op.To.Name)}
+		return mqttstate.Reach{Tenant: op.Tenant, Name: op.To.Name, Entries: l.Subscribers(op.Tenant, op.To.Name)}
 	}
 	return mqttstate.Reach{}
 }

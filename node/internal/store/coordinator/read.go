@@ -87,7 +87,7 @@ func (r *Reader) reached(at store.At, more bool) {
 // ask asks what the device has missed. The results are those of readProven.
 func (r *Reader) ask(ctx context.Context, since store.At, limit int, selfMade bool) (store.Reply, store.At, error) {
 	id := r.s.Client()
-	q := store.DeviceQuery{SyncQuery: store.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
+	q := store.DeviceQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}
 	q.Joined, q.Backlog, q.SelfMade = true, true, selfMade
 	if r.fresh {
 		q.Begun = r.whole

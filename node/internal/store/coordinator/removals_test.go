@@ -32,7 +32,7 @@ func (s *recordingSession) Queue(f *wire.Frame) wire.Code {
 }
 
 func change(at store.At, kind store.Kind, from, to string, seq store.Seq) *live {
-	c := &live{Change: store.Change{At: at, Op: store.Op{Kind: kind, From: from, To: store.Address{Name: to}, Seq: seq, Sender: 1}}}
+	c := &live{At: at, Kind: kind, From: from, To: store.Address{Name: to}, Seq: seq, Sender: 1}
 	if kind == store.Send {
 		c.Payload = []byte("text")
 	}

@@ -29,7 +29,7 @@ func TestQueryAfterSyncReadsNoMarks(t *testing.T) {
 	groups := &screenedGroups{}
 	r := &Reader{k: &Coordinator{cfg: atLevel(t, raftfsm.MaxFeatureLevel)}, s: &recordingSession{}, groups: groups}
 	r.synced.Store(true)
-	r.recordJoin(&store.Change{Op: store.Op{Kind: store.Join, To: store.AddressOf(wire.ToGroup, "room"), Sender: 9}})
+	r.recordJoin(&store.Change{Kind: store.Join, To: store.AddressOf(wire.ToGroup, "room"), Sender: 9})
 	if r.counts("room") {
 		t.Error("another device's join counts without the hook")
 	}

@@ -145,7 +145,7 @@ func TestOpsFailAlone(t *testing.T) {
 
 // withTable returns the least that a writer needs.
 func withTable() Config {
-	return Config{Host: store.Host{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Clock: walltime.New(nil)}, Lease: fixedLease(true)}
+	return Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Clock: walltime.New(nil), Lease: fixedLease(true)}
 }
 
 // fixedLease holds always or never.

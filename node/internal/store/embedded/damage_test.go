@@ -25,9 +25,9 @@ const flippedMessages = 300
 func readFlipped(t *testing.T, dir string) (text string, err error) {
 	t.Helper()
 	var fatal atomic.Pointer[error]
-	m := &machine{StateConfig: StateConfig{
+	m := &machine{
 		Dir: dir, FS: vfs.Default, Log: slog.New(slog.DiscardHandler), Fatal: func(err error) { fatal.CompareAndSwap(nil, &err) },
-	}}
+	}
 	if m.state, err = OpenState(m.StateConfig); err != nil {
 		return "", err
 	}

@@ -87,7 +87,7 @@ func TestRowsWithoutProgressAreDamage(t *testing.T) {
 
 func TestNewerEntryStopsTheMember(t *testing.T) {
 	var fatal error
-	m := &machine{StateConfig: StateConfig{Fatal: func(err error) { fatal = err }}, state: openState(t, vfs.NewMem())}
+	m := &machine{Fatal: func(err error) { fatal = err }, state: openState(t, vfs.NewMem())}
 	defer m.state.Close()
 	entry := encodeOps(time.UnixMilli(1000), []store.Op{hello})
 	entry[0] = store.NewestFormat + 1

@@ -47,9 +47,10 @@ type GroupConfig struct {
 
 // openMachine opens the state, and completes the configuration of its Raft group.
 func openMachine(cfg *GroupConfig) (*machine, error) {
-	m := &machine{StateConfig: StateConfig{
+	m := &machine{
 		Dir: filepath.Join(cfg.Dir, stateDir), FS: cmp.Or(cfg.FS, vfs.Default), Log: cfg.Raft.Logger, Fatal: cfg.Raft.Fatal,
-	}, self: cfg.Raft.Local, replaced: make(chan struct{})}
+		self: cfg.Raft.Local, replaced: make(chan struct{}),
+	}
 	m.incoming.lock = make(chan struct{}, 1)
 	err := m.tidy()
 	if err == nil {

@@ -26,7 +26,7 @@ func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 		"the others need it":      {50 * mib, 100 * mib, 1, 1, sound},
 		"a check finds damage":    {50 * mib, 100 * mib, 2, 1, closed},
 	} {
-		others := []store.Copy{{Status: store.Status{Writes: true, Bytes: c.writer}}, {Status: store.Status{Bytes: 900 * mib}}}
+		others := []store.Copy{{Writes: true, Bytes: c.writer}, {Bytes: 900 * mib}}
 		node := &fakeNode{free: c.free, surveyed: others[:c.sound], inspected: others[:c.soundOnDisk]}
 		h := node.driver(t, 3, 256*mib)
 		state := filepath.Join(h.Dir, stateDir)
@@ -46,7 +46,7 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 	g, storeBatch := loneGroup(t, nil)
 	defer g.Close()
 	storeBatch()
-	current := store.Copy{Heals: true, Status: store.Status{Votes: true, Changes: g.Timeline().Count(g.Last())}}
+	current := store.Copy{Heals: true, Votes: true, Changes: g.Timeline().Count(g.Last())}
 	older, stale, large := current, current, current
 	older.Heals = false
 	stale.Changes--

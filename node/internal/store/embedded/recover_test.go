@@ -32,7 +32,7 @@ func TestRecoveryKeepsWhatIsSetAside(t *testing.T) {
 			succeed(t, Recover(cfg, two))
 			succeed(t, Recover(cfg, two)) // as after an interruption
 
-			voter := store.Copy{Status: store.Status{Votes: true}}
+			voter := store.Copy{Votes: true}
 			h := (&fakeNode{voters: two, surveyed: []store.Copy{voter, voter}}).driver(t, 1, 0)
 			h.Dir = dir
 			h.soundSince = -asideLasts

@@ -48,7 +48,7 @@ const (
 // Fetch reads queues. Places never change, and those that are freed meanwhile are needed no more.
 // So batches need not wait while the rows are read.
 func (l *State) Fetch(rows Rows, cursors []Cursor) (*Fetched, error) {
-	f := &fetch{Fetched: Fetched{Parts: make([]Part, len(cursors))}, known: map[source]int{}}
+	f := &fetch{Parts: make([]Part, len(cursors)), known: map[source]int{}}
 	var open []reading
 	err := l.read(func() error {
 		for i, c := range cursors {

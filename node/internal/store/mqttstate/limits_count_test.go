@@ -8,7 +8,7 @@ import (
 
 // TestLimitOfAUsersSubscriptions counts without rows, because a million would take a minute.
 func TestLimitOfAUsersSubscriptions(t *testing.T) {
-	s := &session{record: record{ID: "greedy/1"}}
+	s := &session{ID: "greedy/1"}
 	b := &batch{State: New(), decisions: &decisions{}}
 	b.countUser(s.client(), 1, MaxUserSubscriptions-1)
 	if !b.mayAddSubscription(s, "a", true) {

@@ -6,9 +6,9 @@ import (
 )
 
 func TestBroadcastsHaveTheirOwnBatches(t *testing.T) {
-	narrow := Reach{Topic: Topic{Name: "one"}, Entries: 1}
-	fleet := Reach{Topic: Topic{Name: "fleet"}, Entries: 100_000}
-	plant := Reach{Topic: Topic{Name: "plant"}, Entries: 2 * broadcastEntries}
+	narrow := Reach{Name: "one", Entries: 1}
+	fleet := Reach{Name: "fleet", Entries: 100_000}
+	plant := Reach{Name: "plant", Entries: 2 * broadcastEntries}
 	left := slices.Concat([]Reach{narrow, narrow}, slices.Repeat([]Reach{fleet}, 12), []Reach{narrow, fleet, plant, plant})
 	var sizes []int
 	for len(left) > 0 {

@@ -52,7 +52,7 @@ type recents struct {
 }
 
 func (r *recents) record(op *Op, c *Publish, m *mqttmsg.Message, at uint64) {
-	p := &published{Republish: Republish{Topic: Topic{op.Client.Tenant, m.Topic}, From: m.From}, at: at, encoded: c.Message}
+	p := &published{Topic: Topic{op.Client.Tenant, m.Topic}, From: m.From, at: at, encoded: c.Message}
 	p.empty = len(m.Payload) == 0
 	if c.From != nil {
 		p.Epoch, p.owner = c.From.Epoch, c.From.Owner

@@ -169,7 +169,7 @@ func (b *batch) open(op *Op, epoch wire.Epoch, c *Open) Answer {
 	case !b.mayAddSession(op.Client), !b.fits(op, RowBytes+c.Will.size()):
 		return Answer{Code: wire.Full}
 	default:
-		s = &session{number: b.next(), record: record{Tenant: op.Client.Tenant, ID: op.Client.ID, Persistent: c.Expiry > 0}}
+		s = &session{number: b.next(), Tenant: op.Client.Tenant, ID: op.Client.ID, Persistent: c.Expiry > 0}
 		b.sessions[op.Client], b.numbered[s.number] = s, s
 		b.countUser(op.Client, 1, 0)
 		b.count(s.Tenant, 0, RowBytes)

@@ -22,7 +22,7 @@ func TestSyncTakesOneTransaction(t *testing.T) {
 	r.apply(store.Op{Kind: store.Edit, From: "ann", To: team, Seq: 2, Sender: 7, ID: 100, Payload: []byte("edited")})
 	check := func(since store.At, want int64) {
 		t.Helper()
-		q := store.DeviceQuery{SyncQuery: store.SyncQuery{User: "bob", Since: since, Limit: 1000, Groups: true, Joined: true, Backlog: true}}
+		q := store.DeviceQuery{User: "bob", Since: since, Limit: 1000, Groups: true, Joined: true, Backlog: true}
 		q.SelfMade = true
 		before := r.pool.Stat().AcquireCount()
 		got, err := r.Store.Ask(t.Context(), q, 0)

@@ -80,9 +80,10 @@ func into[T any](list *[]T, scan pgx.RowToFunc[T]) func(pgx.Rows) error {
 }
 
 func (r *row) change() *store.Change {
-	c := &store.Change{At: r.At, Time: r.Time, Gone: r.Gone, Op: store.Op{
+	c := &store.Change{
+		At: r.At, Time: r.Time, Gone: r.Gone,
 		Kind: r.Kind, Seq: r.Seq, Sender: uint64(r.Sender), ID: uint64(r.ID), Refs: r.Refs, Payload: r.Payload,
-	}}
+	}
 	parseAuthor(r.Author, &c.Op)
 	c.Tenant, c.To = address(r.Conversation, store.UserOf(r.Author))
 	return c

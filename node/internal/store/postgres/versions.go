@@ -42,14 +42,14 @@ var (
 
 // find returns a subquery for the row whose key has some values, with its ctid as the column tuple.
 func (t keyed) find(values ...string) string {
-	var where string
+	var where strings.Builder
 	last := len(t.key) - 1
 	for i, column := range t.key[:last] {
-		where += fmt.Sprintf("one.%s = %s and ", column, values[i])
+		fmt.Fprintf(&where, "one.%s = %s and ", column, values[i])
 	}
 	// With "=", the planner would ignore the order.
 	return fmt.Sprintf("(select ctid as tuple, * from imroute.%s as one where %sone.%[3]s between %[4]s and %[4]s order by one.%[3]s desc limit 1)",
-		t.name, where, t.key[last], values[last])
+		t.name, where.String(), t.key[last], values[last])
 }
 
 // upsert returns a statement that writes the rows of a query, which has the named columns. See upsertParts.

@@ -73,7 +73,7 @@ func (d *Desk) replay(q store.DeviceQuery) (all []store.Change, heads int) {
 
 // Sync is the first sync of a device after Fill.
 func (d *Desk) Sync() {
-	all, heads := d.replay(store.DeviceQuery{SyncQuery: store.SyncQuery{User: d.User, Limit: 100, Joined: true, Backlog: true}})
+	all, heads := d.replay(store.DeviceQuery{User: d.User, Limit: 100, Joined: true, Backlog: true})
 	if heads != d.Conversations || len(all) != messagesEach*d.Conversations {
 		d.T.Fatalf("%d heads and %d messages for %d conversations", heads, len(all), d.Conversations)
 	}

@@ -207,7 +207,7 @@ func (r *Retainer) EndedMemberships(spans func() int) {
 	if joins, leaves := r.Count(store.Join), r.Count(store.Leave); joins != 1 || leaves != 1 || spans() != 1 {
 		r.T.Errorf("%d joins, %d leaves and %d spans are left", joins, leaves, spans())
 	}
-	reply, err := r.Store.Ask(r.T.Context(), store.DeviceQuery{SyncQuery: store.SyncQuery{User: "bob", Since: since, Limit: 10}}, 0)
+	reply, err := r.Store.Ask(r.T.Context(), store.DeviceQuery{User: "bob", Since: since, Limit: 10}, 0)
 	r.must(err)
 	if c := reply.Changes; len(c) != 2 || c[0].Kind != store.Leave || c[1].Kind != store.Forget || c[1].Seq != 16 {
 		r.T.Errorf("the device learns %+v", c)
@@ -238,7 +238,7 @@ func (r *Retainer) SpansOutOfOrder() {
 	visit(false, 0)
 	since := r.Store.Last()
 	r.Pass(time.Now().Add(2 * time.Hour))
-	reply, err := r.Store.Ask(r.T.Context(), store.DeviceQuery{SyncQuery: store.SyncQuery{User: "bob", Since: since, Limit: 10}}, 0)
+	reply, err := r.Store.Ask(r.T.Context(), store.DeviceQuery{User: "bob", Since: since, Limit: 10}, 0)
 	r.must(err)
 	if c := reply.Changes; len(c) != 1 || c[0].Kind != store.Forget || c[0].Seq != 7 {
 		r.T.Errorf("the device learns %+v", c)

@@ -173,8 +173,8 @@ func checkOneOwner(e *Evidence) []string {
 	for _, client := range slices.Sorted(maps.Keys(byClient)) {
 		ts := byClient[client]
 		var next *tenure // among the tenures with a higher epoch, the first to open
-		for i := len(ts) - 1; i >= 0; i-- {
-			t := ts[i]
+		for _, t := range slices.Backward(ts) {
+
 			for _, at := range t.written {
 				if next != nil && at > next.opened {
 					out = append(out, fmt.Sprintf("%s: %s delivered under epoch %d, %v after %s had opened epoch %d", client, t.by.node, t.epoch, at-next.opened, next.by.node, next.epoch))

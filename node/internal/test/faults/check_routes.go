@@ -363,13 +363,14 @@ func explain(ops []porcupine.Operation, info porcupine.LinearizationInfo) string
 	}
 	slices.SortFunc(near, func(a, b int) int { return cmp.Compare(ops[a].Call, ops[b].Call) })
 	near = near[max(len(near)-40, 0):]
-	text := fmt.Sprintf("%d of %d operations can be ordered; around the first that cannot (marked ?):", len(longest), len(ops))
+	var text strings.Builder
+	fmt.Fprintf(&text, "%d of %d operations can be ordered; around the first that cannot (marked ?):", len(longest), len(ops))
 	for _, i := range near {
 		mark := " "
 		if !slices.Contains(longest, i) {
 			mark = "?"
 		}
-		text += fmt.Sprintf("\n  %s [%v, %v] %s", mark, time.Duration(ops[i].Call), time.Duration(ops[i].Return), ops[i].Input.(routeOp).what)
+		fmt.Fprintf(&text, "\n  %s [%v, %v] %s", mark, time.Duration(ops[i].Call), time.Duration(ops[i].Return), ops[i].Input.(routeOp).what)
 	}
-	return text
+	return text.String()
 }

@@ -116,8 +116,8 @@ func (r *trial) run(f func()) {
 	go func() {
 		defer close(done)
 		defer func() {
-			for i := len(r.cleanups) - 1; i >= 0; i-- {
-				r.cleanups[i]()
+			for _, v := range slices.Backward(r.cleanups) {
+				v()
 			}
 		}()
 		f()

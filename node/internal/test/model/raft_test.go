@@ -1,6 +1,8 @@
 package model
 
 import (
+	"slices"
+
 	"imroute/mesh/wire"
 	"imroute/raftfsm"
 )
@@ -234,10 +236,8 @@ func (m *model) propose(w *world, x uint8, e entry) bool {
 	}
 	e.term = l.leads
 	id := m.logs.intern(e)
-	for _, old := range l.log[l.applied:l.last] {
-		if old == id {
-			return false
-		}
+	if slices.Contains(l.log[l.applied:l.last], id) {
+		return false
 	}
 	l.log[l.last] = id
 	l.last++

@@ -23,7 +23,7 @@ func TestCheck(t *testing.T) {
 			m := &Member{r: r, name: "bob", wants: []client.Address{room}, got: map[int]time.Time{}, late: map[int]bool{}, last: map[stream]int{}}
 			r.members = append(r.members, m)
 			for i := range 3 {
-				r.messages = append(r.messages, &message{stream: stream{to: room}, number: i, sent: time.Now(), code: wire.Delivered})
+				r.messages = append(r.messages, &message{to: room, number: i, sent: time.Now(), code: wire.Delivered})
 			}
 			for event := range strings.FieldsSeq(events) {
 				switch event {

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -44,10 +45,8 @@ func (u *User) RefusedRequest(to client.Address, timeout time.Duration, want ...
 	if !errors.As(err, &we) {
 		u.T.Fatalf("%v asks %s: %q, %v, want %v", u.ID(), to, r.Payload, err, want)
 	}
-	for _, c := range want {
-		if we.Code == c {
-			return
-		}
+	if slices.Contains(want, we.Code) {
+		return
 	}
 	u.T.Fatalf("%v asks %s: %v, want %v", u.ID(), to, err, want)
 }
