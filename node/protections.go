@@ -64,7 +64,7 @@ func (n *Node) runProtections(ctx context.Context) {
 func (n *Node) lacksProtection() bool {
 	obstacle := n.api.Protections.Obstacle()
 	if was := n.unprotected.Swap(obstacle != ""); obstacle != "" && !was {
-		n.log.Error("this node is not ready: " + obstacle)
+		n.log.Error("this node admits no client: " + obstacle)
 	}
 	return obstacle != ""
 }

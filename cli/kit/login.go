@@ -53,6 +53,7 @@ func (o *LoginOptions) Config(ctx context.Context) (client.Config, error) {
 	cfg := client.Config{
 		Client: id.ID, Tenant: id.Tenant, Token: o.clientToken, AssignFrom: o.assignFrom, LoginTimeout: o.Timeout,
 		DialContext: o.refused.dial, ConcurrentDials: true,
+		OnResume: func(bool) {}, // the commands that receive messages report a gap in their own words
 	}
 	if cfg.TLS, err = TLSConfig(o.CA); err != nil {
 		return cfg, err

@@ -55,7 +55,7 @@ func (r *refusals) note(s client.State) (foreign int) {
 		r.cert = s.Addr + ": " + s.Text
 	default:
 		switch s.Code {
-		case wire.NoQuorum, wire.Unavailable, wire.NotReady, wire.LeaseLost, wire.LoginTimeout, wire.Busy:
+		case wire.NoQuorum, wire.Unavailable, wire.NotReady, wire.LeaseLost, wire.LoginTimeout, wire.Busy, wire.Draining:
 			r.said = &wire.Error{Code: s.Code, Text: s.Text}
 		}
 	}
@@ -116,6 +116,8 @@ func (o *LoginOptions) loginError(ctx context.Context, cfg client.Config, err er
 		f := CodeError(said.Code, said.Text, "\""+o.Program()+" cluster health\" says what is wrong. Try again in a moment")
 		f.Text = where + f.Text
 		return f
+	case said != nil && said.Code == wire.Draining:
+		return CodeError(wire.Unavailable, where+said.Text, "\""+o.Program()+" cluster health\" says why this node takes no clients")
 	case said != nil:
 		f := CodeError(wire.Unavailable, where+said.Error(), o.noLoginHint())
 		f.Cause = said
@@ -142,7 +144,7 @@ func (o *LoginOptions) loginError(ctx context.Context, cfg client.Config, err er
 	f.Text = where + f.Text
 	switch w.Code {
 	case wire.BadToken, wire.TokenExpired:
-		f.Hint = "pass a token with --client-token (\"" + o.Program() + " client token " + o.As + "\" makes one, unless the operator checks tokens with keys of their own)"
+		f.Hint = "pass a token with --client-token (\"" + o.Program() + " client token " + o.As + "\" makes one, unless the operator checks tokens with keys of their own; a reserved name needs --server)"
 	case wire.AlreadyOnline:
 		f.Hint = "this cluster refuses a second login under the same id: \"" + o.Program() + " route kick " + o.As + "\" ends the first"
 	case wire.ConnectionLost, wire.Timeout, wire.LoginTimeout:

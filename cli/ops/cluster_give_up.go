@@ -58,7 +58,12 @@ func (o *giveUpOptions) run(ctx context.Context) error {
 	for _, problem := range status.Problems {
 		o.Note("%s", problem)
 	}
-	if err := o.Confirm(ctx, fmt.Sprintf("give up cluster %s, which has node %s?", status.ClusterID, status.Node)); err != nil {
+	// Copies of one data folder have the same id and names, so only the address tells them apart.
+	self, err := kit.Call(ctx, o.App, func(c *admin.Client, ctx context.Context) (admin.NodeDetail, error) { return c.Node(ctx, status.Node) })
+	if err != nil {
+		return err
+	}
+	if err := o.Confirm(ctx, fmt.Sprintf("give up cluster %s, which has node %s at %s?", status.ClusterID, status.Node, self.Mesh)); err != nil {
 		return err
 	}
 	var prepared admin.GiveUpOffer
@@ -66,6 +71,7 @@ func (o *giveUpOptions) run(ctx context.Context) error {
 		if prepared, err = o.backUp(ctx); err != nil {
 			return err
 		}
+		o.Note("the backup is in %s", o.backup)
 	}
 	giveUp := func(c *admin.Client, ctx context.Context) (admin.ClusterChoice, error) {
 		return c.GiveUpCluster(ctx, prepared)

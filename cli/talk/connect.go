@@ -176,7 +176,7 @@ func (o *connectOptions) showReset() {
 
 func (o *connectOptions) showGap(gap bool) {
 	if gap {
-		o.Event(connectEvent{Event: "gap"}, "* messages to groups may be missing here\n")
+		o.Event(connectEvent{Event: "gap"}, "* messages may be missing here\n")
 	}
 }
 

@@ -24,6 +24,6 @@ export class Gaps {
   #report(first) {
     const ids = this.#count > 1 ? `${first} and ${this.#count - 1} more` : first;
     this.#count = 0;
-    this.#log.warn(`imroute: ${ids}: messages to groups may be missing; listen for the event "resume" to reload the state`);
+    this.#log.warn(`imroute: ${ids}: messages may be missing; listen for the event "resume" to reload the state`);
   }
 }

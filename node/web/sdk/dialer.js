@@ -137,7 +137,7 @@ export class Dialer {
   }
 
   logGap() {
-    console.warn(`imroute: ${this.#core.id}: messages to groups may be missing; listen for the event "resume" to reload the state`);
+    console.warn(`imroute: ${this.#core.id}: messages may be missing; listen for the event "resume" to reload the state`);
   }
 
   /** @param {Error} error */

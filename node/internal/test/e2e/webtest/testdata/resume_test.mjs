@@ -76,7 +76,7 @@ test("the gaps that no listener handles share a line of the log", async (t) => {
   await line.welcome();
   for (const slot of [1, 2, 3, 4]) line.say({ type: "resume", slot, ticket: "a", gap: true });
   await pass(2_000);
-  assert.deepEqual(logged, ['imroute: ann and 2 more: messages to groups may be missing; listen for the event "resume" to reload the state']);
+  assert.deepEqual(logged, ['imroute: ann and 2 more: messages may be missing; listen for the event "resume" to reload the state']);
 });
 
 test("resume: false applies to one id, or to all", async (t) => {

@@ -35,7 +35,7 @@ final class Resume {
     long due = nextLogAt.get();
     if (Loop.now() >= due && nextLogAt.compareAndSet(due, Loop.now() + LOG_PAUSE_MILLIS)) {
       String text =
-          "messages to groups may be missing; reload the state in Listener.onResume, or in a"
+          "messages may be missing; reload the state in Listener.onResume, or in a"
               + " listener of Spring's SocketGapEvent";
       Logger.getLogger("imroute").logp(Level.WARNING, null, null, text);
     }
