@@ -23,12 +23,13 @@ const refusalWait = 250 * time.Millisecond
 
 // refuseEarly returns why a new connection cannot log in, whatever it sends. It takes nothing from
 // any limit, because health checks and other silent connections are no logins.
-func (s *Session) refuseEarly(f *wire.Frame) *wire.Error {
+func (l *loginState) refuseEarly(f *wire.Frame) *wire.Error {
+	s := l.s
 	if s.role.program != nil {
 		return nil
 	}
 	g := s.g
-	why := s.checkSessions()
+	why := l.checkSessions()
 	if why == nil && g.isOverRate() {
 		why = g.overRate()
 	}
@@ -47,18 +48,18 @@ func (s *Session) refuseEarly(f *wire.Frame) *wire.Error {
 }
 
 // mayTry bounds the attempts to log in, before their tokens are checked.
-func (s *Session) mayTry() *wire.Error {
-	if l := s.g.attempts; l != nil && !l.AllowN(s.g.cfg.clock.Now(), 1) {
-		return s.g.overRate()
+func (l *loginState) mayTry() *wire.Error {
+	if limit := l.s.g.attempts; limit != nil && !limit.AllowN(l.s.g.cfg.clock.Now(), 1) {
+		return l.s.g.overRate()
 	}
-	return s.checkSessions() // others may have logged in since this connection came
+	return l.checkSessions() // others may have logged in since this connection came
 }
 
-func (s *Session) checkSessions() *wire.Error {
-	if s.out.takePlace() {
+func (l *loginState) checkSessions() *wire.Error {
+	if l.s.out.takePlace() {
 		return nil
 	}
-	s.g.st.drop(DropMaxSessions, 1)
+	l.s.g.st.drop(DropMaxSessions, 1)
 	return &wire.Error{Code: wire.Busy, Text: textFull}
 }
 
@@ -155,11 +156,12 @@ func (g *Gateway) awaitAccepting(ctx context.Context, most time.Duration) *wire.
 }
 
 // awaitRestart delays a login as restartWait says. A slot must not wait, because it shares its connection.
-func (s *Session) awaitRestart() {
+func (l *loginState) awaitRestart() {
+	s := l.s
 	if s.g.refusal() == nil || s.Transport() == transportSlot || len(s.g.alternatives(s.Transport())) > 0 {
 		return
 	}
-	ctx, done := s.untilClosed()
+	ctx, done := l.untilClosed()
 	defer done()
 	_ = s.g.awaitAccepting(ctx, restartWait) // checkLogin asks again
 }

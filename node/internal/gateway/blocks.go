@@ -22,16 +22,16 @@ type blocking struct {
 }
 
 // block takes one of these frames. It runs on the read goroutine, and does not wait for the answer.
-func (s *Session) block(f *wire.Frame) {
-	if s.blocking == nil {
+func (r *reader) block(f *wire.Frame) {
+	if r.blocking == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		b := &blocking{cancel: cancel}
-		answer := func(one []*wire.Frame) { s.answerBlock(ctx, one[0]) }
+		answer := func(one []*wire.Frame) { r.answerBlock(ctx, one[0]) }
 		b.frames = work.Queue[*wire.Frame]{Group: &b.group, Limit: maxBlockFrames, Batch: 1, Do: answer}
-		s.blocking = b
+		r.blocking = b
 	}
-	if s.blocking.frames.Add(f.Clone()) != nil {
-		s.Result(f.ID, wire.Overloaded, "", "wait for the results of earlier blocks")
+	if r.blocking.frames.Add(f.Clone()) != nil {
+		r.s.Result(f.ID, wire.Overloaded, "", "wait for the results of earlier blocks")
 	}
 }
 
@@ -43,7 +43,8 @@ func (b *blocking) end() {
 	}
 }
 
-func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
+func (r *reader) answerBlock(ctx context.Context, f *wire.Frame) {
+	s := r.s
 	ctx, cancel := context.WithTimeout(ctx, blockTimeout)
 	defer cancel()
 	user := wire.ClientID{Tenant: s.client.Tenant, ID: s.client.User()}

@@ -17,7 +17,7 @@ import (
 // and the writer serves the oldest bundle first. If slot A has the messages 1 and 3, and slot B has 2 and 3, both
 // have reached 3 when its turn comes. A slot that lags gets later copies until it has caught up with the others.
 //
-// Invariant: a slot with Session.writing waits in exactly one place, a round or a bundle. Its queue may change
+// Invariant: a slot with writer.writing waits in exactly one place, a round or a bundle. Its queue may change
 // meanwhile, for example when a message expires, so its turn checks the head again.
 
 // gatherTime is how long slots wait for each other if no cork marks the end of a fan-out.
@@ -136,10 +136,10 @@ func (c *carrier) addBundle(next bundle, to *batch) {
 
 // bundledHeadLocked returns the slot's next message if that is to be written in a bundle.
 func (sl *slot) bundledHeadLocked() *wire.Shared {
-	if !sl.bundles || sl.s.dlv.empty() {
+	if !sl.bundles || sl.s.writer.dlv.empty() {
 		return nil
 	}
-	return sl.s.dlv.chunks[0].firstShared()
+	return sl.s.writer.dlv.chunks[0].firstShared()
 }
 
 // nextChunkLocked takes the next chunk of messages. One that belongs in a bundle is taken alone, and only in its turn.
@@ -149,10 +149,10 @@ func (sl *slot) nextChunkLocked() *chunk {
 	switch {
 	case frame != nil && frame != sl.c.bundler.frame:
 		return nil
-	case frame == nil || len(s.dlv.chunks[0].items) == 1:
-		return s.dlv.take()
+	case frame == nil || len(s.writer.dlv.chunks[0].items) == 1:
+		return s.writer.dlv.take()
 	}
-	rest, first := s.dlv.chunks[0], spare.Get().(*chunk)
+	rest, first := s.writer.dlv.chunks[0], spare.Get().(*chunk)
 	first.add(rest.items[0])
 	first.lazy = rest.items[0].size
 	rest.items[0] = item{}
@@ -170,10 +170,10 @@ type wakeList struct {
 func (sl *slot) wakeTogetherLocked(cork *ownership.Cork) {
 	s := sl.s
 	if !sl.bundles {
-		s.wakeOrHoldLocked(cork)
+		s.writer.wakeOrHoldLocked(cork)
 		return
 	}
-	if s.writing || sl.asleep != nil && sl.asleep.cork == cork {
+	if s.writer.writing || sl.asleep != nil && sl.asleep.cork == cork {
 		return
 	}
 	c := sl.c

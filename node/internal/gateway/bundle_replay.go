@@ -27,7 +27,7 @@ type slotReplay struct {
 // release lets the first slot that waits work for all later ones.
 func (sl *slot) release(missed []*ownership.Multicast, gap bool) (taken bool) {
 	if !sl.bundles || len(missed) == 0 {
-		return sl.s.release(missed, gap)
+		return sl.s.replayer.release(missed, gap)
 	}
 	c, r := sl.c, &slotReplay{sl, missed, gap, make(chan bool, 1)}
 	sl.s.mu.Lock()
@@ -62,19 +62,19 @@ func (sl *slot) isReturning() bool {
 	s := sl.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.closing && (s.phase != open || s.replay.holding && !sl.fetched)
+	return !s.closing && (s.phase != open || s.replayer.holding && !sl.fetched)
 }
 
 // releaseTogether pauses the slots while it fills their queues, so that no new message wakes one ahead of the others.
 func (c *carrier) releaseTogether(all []*slotReplay) {
 	for _, r := range all {
 		s := r.slot.s
-		if s.replay.forbids != nil { // a removal or a block may have come during the wait
-			r.missed = slices.DeleteFunc(r.missed, s.replay.forbids)
+		if s.replayer.forbids != nil { // a removal or a block may have come during the wait
+			r.missed = slices.DeleteFunc(r.missed, s.replayer.forbids)
 		}
 		s.mu.Lock()
 		r.slot.paused = true
-		r.taken <- s.releaseLocked(r.missed, r.gap)
+		r.taken <- s.replayer.releaseLocked(r.missed, r.gap)
 		s.mu.Unlock()
 	}
 	c.bundler.waking.Lock()

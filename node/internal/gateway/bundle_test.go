@@ -236,9 +236,9 @@ func TestRulesAreCheckedAfterTheWaitForBundles(t *testing.T) {
 	s := r.holdBundled(c, 1, 0)[0]
 	s.CheckReplayWith(func(c *ownership.Multicast) bool { return c.Frame.Frame().Seq == 1 })
 	s.mu.Lock()
-	s.replay.holding = true
+	s.replayer.holding = true
 	s.mu.Unlock()
-	(*replayQueue)(s).Release([]*ownership.Multicast{groupMulticast(1), groupMulticast(2)}, false)
+	s.replayer.Release([]*ownership.Multicast{groupMulticast(1), groupMulticast(2)}, false)
 	if got := expect(t, c, wire.TypeDeliver).Seq; got != 2 {
 		t.Errorf("got message %d", got)
 	}

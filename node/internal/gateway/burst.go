@@ -33,7 +33,7 @@ func (o *socket) borrowLocked() {
 // spillIfStuckLocked is for a write that makes no progress. Live messages would expire in the queue, and a client
 // that reads its answers only after it has sent everything would wait forever.
 func (o *socket) spillIfStuckLocked() {
-	if o.s.crowded.Load() || o.s.proto.nextExpiresLocked() {
+	if o.s.writer.crowded.Load() || o.s.proto.nextExpiresLocked() {
 		o.spillLocked()
 	}
 }

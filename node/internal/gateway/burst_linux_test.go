@@ -56,7 +56,7 @@ func TestBurstSpillsIntoTheKernel(t *testing.T) {
 				wait.Until(t, "the kernel has the burst", func() bool {
 					s.mu.Lock()
 					defer s.mu.Unlock()
-					return s.dlv.cost == 0
+					return s.writer.dlv.cost == 0
 				})
 				for range 100 {
 					expect(t, c, wire.TypeDeliver)

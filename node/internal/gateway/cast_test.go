@@ -19,7 +19,7 @@ func bareSession(t testing.TB, epoch wire.Epoch) *Session {
 		t.Fatal(err)
 	}
 	s := newSession(g, newTCPConn(nil, nil))
-	s.phase, s.epoch, s.writing = open, epoch, true // pretends that a writer runs
+	s.phase, s.epoch, s.writer.writing = open, epoch, true // pretends that a writer runs
 	return s
 }
 
@@ -57,7 +57,7 @@ func TestMulticastQueue(t *testing.T) {
 	var f wire.Frame
 	for i := uint64(1); i <= 3; i++ {
 		for _, want := range []string{"direct", "shared"} {
-			c := s.dlv.take()
+			c := s.writer.dlv.take()
 			before := c.cost()
 			c.encode(s.conn, s.epoch)
 			if c.cost() != before || len(c.items) != 1 {
@@ -66,12 +66,12 @@ func TestMulticastQueue(t *testing.T) {
 			if err := wire.DecodeFrame(c.buf[wire.LengthBytes:c.items[0].end], &f); err != nil || string(f.Payload) != want || f.ID != i || f.Epoch != 7 {
 				t.Errorf("%+v, %v, want %s %d", f, err, want, i)
 			}
-			s.dlv.cost -= c.cost()
+			s.writer.dlv.cost -= c.cost()
 			c.release()
 		}
 	}
-	if s.dlv.cost != 0 || !s.dlv.empty() {
-		t.Errorf("%d bytes are left", s.dlv.cost)
+	if s.writer.dlv.cost != 0 || !s.writer.dlv.empty() {
+		t.Errorf("%d bytes are left", s.writer.dlv.cost)
 	}
 }
 
@@ -99,8 +99,8 @@ func TestMulticastVerdicts(t *testing.T) {
 		}
 	}
 	n := 0
-	for c := range s.dlv.chunks {
-		n += len(s.dlv.chunks[c].items)
+	for c := range s.writer.dlv.chunks {
+		n += len(s.writer.dlv.chunks[c].items)
 	}
 	if n != 3 {
 		t.Errorf("%d frames are queued", n)
@@ -142,14 +142,14 @@ func TestMulticastExpiry(t *testing.T) {
 		}
 		s.DeliverMulticast(c)
 	}
-	s.expireParked(10)
-	c := s.dlv.take()
-	if len(c.items) != 2 || receipts.codes[wire.Timeout] != 1 || s.dlv.cost != c.cost() {
-		t.Fatalf("%d items, %v, cost %d of %d", len(c.items), receipts.codes, c.cost(), s.dlv.cost)
+	s.writer.expireParked(10)
+	c := s.writer.dlv.take()
+	if len(c.items) != 2 || receipts.codes[wire.Timeout] != 1 || s.writer.dlv.cost != c.cost() {
+		t.Fatalf("%d items, %v, cost %d of %d", len(c.items), receipts.codes, c.cost(), s.writer.dlv.cost)
 	}
 	c.encode(s.conn, 7)
-	if s.dlv.cost != c.cost() {
-		t.Errorf("cost %d of %d", c.cost(), s.dlv.cost)
+	if s.writer.dlv.cost != c.cost() {
+		t.Errorf("cost %d of %d", c.cost(), s.writer.dlv.cost)
 	}
 	c.release()
 }
@@ -167,8 +167,8 @@ func BenchmarkDeliverMulticast(b *testing.B) {
 		if code := s.DeliverMulticast(c); code != 0 {
 			b.Fatal(code)
 		}
-		ch := s.dlv.take()
-		s.dlv.cost -= ch.cost()
+		ch := s.writer.dlv.take()
+		s.writer.dlv.cost -= ch.cost()
 		ch.release()
 	}
 }

@@ -28,12 +28,12 @@ func (sl *slot) answersOvertake() bool { return sl.limited && sl.c.terms.answers
 
 // hasCreditLocked reports whether the next frame in the queue of messages may be written. There must be a chunk.
 func (sl *slot) hasCreditLocked() bool {
-	next := sl.s.dlv.chunks[0]
+	next := sl.s.writer.dlv.chunks[0]
 	return !sl.limited || sl.maySpendLocked() || len(next.items) == 0 || !sl.needsCredit(next, 0)
 }
 
 func (sl *slot) maySpendLocked() bool {
-	return sl.credit > 0 || sl.c.terms.overdraws && sl.s.handover.finished != nil
+	return sl.credit > 0 || sl.c.terms.overdraws && sl.s.move.isSealed()
 }
 
 func (sl *slot) needsCredit(c *chunk, i int) bool {
@@ -55,7 +55,7 @@ func (sl *slot) spendLocked(c *chunk) {
 			continue
 		}
 		if !sl.maySpendLocked() {
-			q := &sl.s.dlv
+			q := &sl.s.writer.dlv
 			q.chunks = slices.Insert(q.chunks, 0, c.cut(i))
 			return
 		}

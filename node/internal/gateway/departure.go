@@ -16,16 +16,16 @@ import (
 // not have noticed yet: the whole process may just have woken from a pause.
 //
 // After true, the session has ended, unless frames that followed its login are still to be processed.
-func (s *Session) Abandoned() bool {
-	if s.CloseCode() != wire.None {
+func (l *loginState) Abandoned() bool {
+	if l.s.CloseCode() != wire.None {
 		return true
 	}
-	if !s.conn.HungUp() {
+	if !l.s.conn.HungUp() {
 		return false
 	}
-	late := time.AfterFunc(firstReadTime, func() { s.Close(wire.ConnectionLost, "connection ended") })
+	late := time.AfterFunc(firstReadTime, func() { l.s.Close(wire.ConnectionLost, "connection ended") })
 	defer late.Stop()
-	s.firstRead.Wait()
+	l.firstRead.Wait()
 	return true
 }
 
@@ -35,12 +35,12 @@ const firstReadTime = 2 * time.Second
 
 // awaitRegistration holds back what the client has sent after its login. If that is the end of the
 // session, as why says, it cancels the registration.
-func (s *Session) awaitRegistration(why *wire.Error) {
+func (l *loginState) awaitRegistration(why *wire.Error) {
 	if why != nil {
-		s.Close(why.Code, why.Text)
+		l.s.Close(why.Code, why.Text)
 	}
-	s.firstRead.Done()
-	s.registering.Wait()
+	l.firstRead.Done()
+	l.registering.Wait()
 }
 
 // endAfterLogin returns why the session ends with what has followed its login, the frame f or err. It
@@ -60,13 +60,13 @@ const writeClosedTime = 15 * time.Second
 
 // closeWrite reports whether the session outlives a write that has failed with err. From then on it drops
 // its answers and writes no messages, while the reader goes through what is left in the socket.
-func (s *Session) closeWrite(err error) bool {
+func (w *writer) closeWrite(err error) bool {
+	s := w.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.writeClosed && s.phase == open && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) {
-		s.writeClosed = true
-		s.goawayAt, s.goawayCode = s.g.now()+writeClosedTime, wire.ConnectionLost
-		s.rearmLocked()
+	if !w.writeClosed && s.phase == open && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) {
+		w.writeClosed = true
+		s.liveness.closeAtLocked(s.g.now()+writeClosedTime, wire.ConnectionLost)
 	}
-	return s.writeClosed
+	return w.writeClosed
 }

@@ -9,7 +9,7 @@ type holderTexts struct {
 }
 
 // noteTexts keeps those of the texts that are not empty.
-func (h *handoverState) noteTexts(description, reason string) {
+func (h *move) noteTexts(description, reason string) {
 	if h.texts == nil && description+reason != "" {
 		h.texts = new(holderTexts)
 	}
@@ -21,7 +21,7 @@ func (h *handoverState) noteTexts(description, reason string) {
 	}
 }
 
-func (h *handoverState) told() holderTexts {
+func (h *move) told() holderTexts {
 	if h.texts == nil {
 		return holderTexts{}
 	}

@@ -21,7 +21,7 @@ func (o *socket) unlockAndWrite(what load) {
 		hurried = transport.Hurry(s.conn.Transport)
 	}
 	if hurried != nil {
-		s.writing = true
+		s.writer.writing = true
 		s.mu.Unlock()
 		complete := o.writeDirectly(hurried, what)
 		ended := direct.Now()
@@ -30,7 +30,7 @@ func (o *socket) unlockAndWrite(what load) {
 			return
 		}
 		s.mu.Lock()
-		s.writing = false
+		s.writer.writing = false
 		o.rhythm.Wrote(ended)
 	}
 	o.wakeLocked()
@@ -41,12 +41,12 @@ func (o *socket) unlockAndWrite(what load) {
 func (o *socket) onlyWaitsLocked(what load) bool {
 	s := o.s
 	switch {
-	case s.writing || s.closing || s.writeClosed || s.phase != open || s.ctl.cost+s.dlv.cost > direct.MaxBytes:
+	case s.writer.writing || s.closing || s.writer.writeClosed || s.phase != open || s.writer.ctl.cost+s.writer.dlv.cost > direct.MaxBytes:
 		return false
 	case what == answers:
-		return !s.ctl.empty() && !s.deliverableLocked()
+		return !s.writer.ctl.empty() && !s.writer.deliverableLocked()
 	}
-	return s.ctl.empty() && s.deliverableLocked()
+	return s.writer.ctl.empty() && s.writer.deliverableLocked()
 }
 
 // writeDirectly writes the next chunk of a load, unless its queue has grown meanwhile or the lease is missing.
@@ -55,9 +55,9 @@ func (o *socket) writeDirectly(hurried *transport.Hurried, what load) (complete 
 	s := o.s
 	var c *chunk
 	if what == answers {
-		c = s.takeAnswers(direct.MaxBytes)
+		c = s.writer.takeAnswers(direct.MaxBytes)
 	} else {
-		c, _ = s.takeMessages(direct.MaxBytes)
+		c, _ = s.writer.takeMessages(direct.MaxBytes)
 	}
 	touched, err := s.conn.write(c)
 	if hurried.End() && err == nil {

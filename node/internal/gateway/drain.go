@@ -20,19 +20,23 @@ const (
 const defaultDrainTimeout = 5 * time.Minute
 
 // noteMove follows when a later login of the same client has replaced the session.
-func (s *Session) noteMove() {
-	if s.role.connection.drainEnds.Load() != 0 {
-		s.g.lastMove.Store(int64(s.g.now()))
+func (l *liveness) noteMove() {
+	if l.s.role.connection.liveness.drainEnds.Load() != 0 {
+		l.s.g.lastMove.Store(int64(l.s.g.now()))
 	}
 }
 
 // goawayEndsLocked returns when a session with a goaway is closed, as far as is known now.
-func (s *Session) goawayEndsLocked() time.Duration {
-	last := time.Duration(s.g.lastMove.Load())
-	if last == 0 || s.goawayCode != wire.Draining {
-		return s.goawayAt
+func (l *liveness) goawayEndsLocked() time.Duration {
+	last := time.Duration(l.s.g.lastMove.Load())
+	if last == 0 || l.goawayCode != wire.Draining {
+		return l.goawayAt
 	}
-	return max(s.goawayAt, min(last+s.role.drainStall, time.Duration(s.drainEnds.Load())))
+	stall := clientStall
+	if l.s.carrier != nil {
+		stall = holderStall
+	}
+	return max(l.goawayAt, min(last+stall, time.Duration(l.drainEnds.Load())))
 }
 
 // ClientsMove reports whether a drain is making progress, so that sessions may outlast the time in their goaway.

@@ -74,22 +74,22 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	epoch := cmp.Or(s.epoch, o.epoch)
 	forNextSession := s.deferredEnd != nil && o.multicast == nil && !o.stored // its sender can repeat it; see ackWait
 	if s.closing || forNextSession || epoch == 0 || o.epoch != 0 && o.epoch != epoch {
-		if !o.stored && (o.multicast == nil || s.listLocked() == nil) {
+		if !o.stored && (o.multicast == nil || s.replayer.listLocked() == nil) {
 			s.g.st.drop(DropClosed, 1)
 		}
 		return wire.NotOwner, false
 	}
-	if code := s.handoverRefusalLocked(o); code != wire.None {
+	if code := s.move.refusalLocked(o); code != wire.None {
 		return code, false
 	}
-	if code := s.handover.unreadRefusal(o, s.client, s.id.Instance); code != wire.None {
+	if code := s.move.unreadRefusal(o, s.client, s.id.Instance); code != wire.None {
 		return code, false
 	}
-	if o.stored && o.multicast != nil && s.replay.position.hasReplayed(o.shared.Frame()) {
+	if o.stored && o.multicast != nil && s.replayer.position.hasReplayed(o.shared.Frame()) {
 		s.g.st.drop(DropDuplicate, 1)
 		return wire.None, false
 	}
-	if o.followsStored && !o.answer && (s.replay.holding || s.phase != open) { // the stored message may be in the replay
+	if o.followsStored && !o.answer && (s.replayer.holding || s.phase != open) { // the stored message may be in the replay
 		return wire.NotReady, false
 	}
 	if o.repeats != neverRepeated {
@@ -97,7 +97,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 			return wire.BadRequest, false
 		}
 		state, sender, first := s.dedupe.look(o.id.Instance, o.id.Counter)
-		if state == overtaken && s.replay.canReorder(o) && s.dedupe.hasEarlier(o.id) {
+		if state == overtaken && s.replayer.canReorder(o) && s.dedupe.hasEarlier(o.id) {
 			state, o.repeats = fresh, reordered
 		}
 		if o.repeats == anyOrder && state != repeated {
@@ -109,42 +109,21 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		o.sender = sender
 	}
 	if s.outcomes.areTooMany(o) {
-		o.dueReceipts = s.expireUnackedLocked(s.g.coarseNow(), o.dueReceipts)
+		o.dueReceipts = s.outcomes.expireUnackedLocked(s.g.coarseNow(), o.dueReceipts)
 		if s.outcomes.areTooMany(o) {
 			s.g.st.drop(DropUnacked, 1)
 			return wire.Overloaded, false
 		}
 	}
 	switch {
-	case s.hasRoomLocked(o):
+	case s.writer.hasRoomLocked(o):
 		return wire.None, true
 	case o.stored || o.room == transport.Spare: // the caller waits for Drained
-		s.refused = o.size
+		s.writer.noteRefused(o.size)
 	default:
 		s.g.st.drop(DropQueueFull, 1)
 	}
 	return wire.Overloaded, false
-}
-
-func (s *Session) hasRoomLocked(o *offer) bool {
-	cfg := &s.g.cfg
-	if !s.out.hasRoomLocked(o.stored) {
-		o.size = cfg.queueBytes // so that Drained waits for an empty queue
-		return false
-	}
-	most := cfg.queueMost
-	switch o.room {
-	case transport.Spare:
-		return s.dlv.cost == 0 || s.dlv.cost+o.size+itemCost <= cfg.queueBytes
-	case transport.Ample:
-		most *= ampleTimes
-	case transport.Wide:
-		return s.fitsLocked(o.size, ampleTimes*most/2)
-	}
-	if s.dlv.cost+o.size >= cfg.queueBytes {
-		most += s.out.burstRoomLocked()
-	}
-	return s.fitsLocked(o.size, most)
 }
 
 func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w waiter) wire.Code {

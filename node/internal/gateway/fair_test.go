@@ -106,7 +106,7 @@ func TestPingBeforeWriterRuns(t *testing.T) {
 	s.mu.Lock()
 	s.out.(*socket).writeBy = longAgo
 	s.conn.setWriteDeadline(longAgo)
-	s.writing = true // wakeLocked, without the goroutine
+	s.writer.writing = true // wakeLocked, without the goroutine
 	s.g.wg.Add(1)
 	s.mu.Unlock()
 	defer s.out.(*socket).writeLoop()

@@ -112,8 +112,8 @@ func TestSlowReader(t *testing.T) {
 		var rc receipts
 		last := fill(t, s, &rc, wire.AckNone)
 		s.mu.Lock()
-		if s.dlv.cost > s.g.cfg.queueMost {
-			t.Errorf("queue holds %d bytes after %d messages, bound %d", s.dlv.cost, last, s.g.cfg.queueMost)
+		if s.writer.dlv.cost > s.g.cfg.queueMost {
+			t.Errorf("queue holds %d bytes after %d messages, bound %d", s.writer.dlv.cost, last, s.g.cfg.queueMost)
 		}
 		s.mu.Unlock()
 		o.Deliver(message(1, wire.AckOwner, "x"), &rc, nil) // other sessions are not delayed

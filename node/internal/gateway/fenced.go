@@ -21,9 +21,6 @@ type holderLease struct {
 	released chan struct{} // closed when the holder can work for none of them any more
 }
 
-// Leased reports whether the session is a fenced slot.
-func (s *Session) Leased() bool { return s.role.handover == fencedHandover }
-
 // pinged takes what a ping asks of a connection with slots, and completes the pong.
 func (c *carrier) pinged(pong *wire.Frame, sent uint64, bundles bool) {
 	if bundles && c.own.phase == carrying { // it has no login to ask with
@@ -56,7 +53,7 @@ func (c *carrier) lapsesLocked() time.Duration {
 	if c == nil {
 		return never
 	}
-	return max(c.lease.ends, c.own.opened.Sub(c.own.g.start)+c.terms.firstLease)
+	return max(c.lease.ends, c.own.opened+c.terms.firstLease)
 }
 
 // noteByeLocked takes a slot's bye as a confirmation, whether or not it answers a kick.

@@ -341,7 +341,7 @@ func (g *Gateway) onTick() {
 		g.Wake()
 	default:
 		for _, s := range g.snapshot() {
-			s.expireParked(now)
+			s.writer.expireParked(now)
 		}
 	}
 	g.tickMu.Lock()
@@ -361,7 +361,7 @@ func (g *Gateway) Wake() {
 		return
 	}
 	for _, s := range g.snapshot() {
-		s.unpark()
+		s.writer.unpark()
 	}
 }
 
@@ -388,7 +388,7 @@ func (g *Gateway) admit(c conn) bool {
 	g.wg.Add(1)
 	g.mu.Unlock()
 	g.st.Connections.Add(1)
-	go s.run()
+	go s.loginState.run()
 	return true
 }
 

@@ -11,12 +11,13 @@ import (
 	"imroute/node/internal/transport/handover"
 )
 
-// handoverState is the node's side of an orderly move: see node/hold/DESIGN.md. Its zero value refuses nothing.
+// move is the node's side of an orderly move: see node/hold/DESIGN.md. Without terms, it refuses nothing.
 //
 // Invariant: the step Sealed follows the last message that the holder must handle. Later ones go to the successor,
 // through their senders' retry queues or the replay list. A move is called off only if the holder has missed none that
 // nobody repeats.
-type handoverState struct {
+type move struct {
+	s     *Session
 	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
 
 	// The other fields are guarded by Session.mu.
@@ -75,8 +76,8 @@ var (
 	fencedHandover = &handoverTerms{deadlineField: func(left time.Duration) uint32 { return uint32(max(left.Milliseconds(), 1)) }}
 )
 
-// newHandover ignores an offer if terms is nil.
-func newHandover(login *wire.Frame, terms *handoverTerms) (h handoverState) {
+// takeOffer ignores the offer in a login if terms is nil.
+func (h *move) takeOffer(login *wire.Frame, terms *handoverTerms) {
 	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
 		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
 		h.noteTexts(login.Description, "")
@@ -85,7 +86,6 @@ func newHandover(login *wire.Frame, terms *handoverTerms) (h handoverState) {
 			h.refusal = wire.NotReady
 		}
 	}
-	return h
 }
 
 func finishTimeout(f *wire.Frame, otherwise time.Duration) time.Duration {
@@ -94,16 +94,17 @@ func finishTimeout(f *wire.Frame, otherwise time.Duration) time.Duration {
 
 // HandsOver reports whether the session belongs to a program that finishes its work before its id moves. Such
 // a session takes answers with AckOwner at any time and in any order, because its handlers wait for them.
-func (s *Session) HandsOver() bool { return s.handover.terms != nil }
+func (h *move) HandsOver() bool { return h.terms != nil }
 
 // HandOver lets such a program finish before a takeover. It returns when the program has, when its time is
 // up, or when ctx ends. The caller must still close the session and wait for its fence.
-func (s *Session) HandOver(ctx context.Context) {
-	s.announceTaker()
-	for s.HandsOver() && s.seal(wire.Replaced, handover.MaxTimeout, false) {
+func (h *move) HandOver(ctx context.Context) {
+	s := h.s
+	h.announceTaker()
+	for h.HandsOver() && h.seal(wire.Replaced, handover.MaxTimeout, false) {
 		s.mu.Lock()
-		finished, left := s.handover.finished, s.handover.deadline-s.g.now()
-		done := s.handover.done
+		finished, left := h.finished, h.deadline-s.g.now()
+		done := h.done
 		s.mu.Unlock()
 		if done {
 			return
@@ -124,49 +125,42 @@ func (s *Session) HandOver(ctx context.Context) {
 
 // announceTaker tells a Go program of a takeover if Sealed would not do so at once: it has been sent for another
 // reason, or would wait for other messages or for the lease.
-func (s *Session) announceTaker() {
-	if s.handover.terms != programHandover {
+func (h *move) announceTaker() {
+	s := h.s
+	if h.terms != programHandover {
 		return
 	}
 	leased := s.g.cfg.Backend.LeaseLeft() > 0
 	s.mu.Lock()
-	late := s.phase == open && (s.handover.finished != nil || !s.dlv.empty() || !leased)
+	late := s.phase == open && (h.finished != nil || !s.writer.dlv.empty() || !leased)
 	s.mu.Unlock()
 	if late {
 		s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.Contested})
 	}
 }
 
-// LoginWait returns how long the client still waits for its welcome. That is at least a millisecond, and an hour
-// if the client has named no limit.
-func (s *Session) LoginWait() time.Duration {
-	if s.loginEnd == 0 {
-		return handover.NoLimit
-	}
-	return min(max(s.loginEnd-s.g.now(), time.Millisecond), handover.NoLimit)
-}
-
 // Wanted tells a program how long a taker waits for its id. With 0, the taker has given up, and the program may
 // call off its move.
-func (s *Session) Wanted(wait time.Duration) {
-	if !s.HandsOver() || wait > handover.MaxTimeout {
+func (h *move) Wanted(wait time.Duration) {
+	s := h.s
+	if !h.HandsOver() || wait > handover.MaxTimeout {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: s.handover.terms.deadlineField(wait)}
+	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: h.terms.deadlineField(wait)}
 	if wait == 0 {
 		f = wire.Frame{Type: wire.TypePong, Handover: handover.Withdrawn}
 	}
-	if !s.closing && s.phase == open && (wait != 0 || s.handover.required == nil) {
-		s.sendStepLocked(&f)
+	if !s.closing && s.phase == open && (wait != 0 || h.required == nil) {
+		h.sendStepLocked(&f)
 	}
 }
 
 // sendStepLocked queues a step after the last accepted message, so that the program reads the steps in order.
-func (s *Session) sendStepLocked(f *wire.Frame) {
-	_ = s.dlv.add(s.conn.Codec, f) // fails only for a type without a name
-	s.out.wakeLocked()
+func (h *move) sendStepLocked(f *wire.Frame) {
+	_ = h.s.writer.dlv.add(h.s.conn.Codec, f) // fails only for a type without a name
+	h.s.out.wakeLocked()
 }
 
 const (
@@ -176,25 +170,25 @@ const (
 
 // sealAfterStreams seals the session when its streams have ended, or shortly before a deadline on the clock of
 // Gateway.now. It does not wait.
-func (s *Session) sealAfterStreams(code wire.Code, deadline time.Duration) {
-	left := deadline - s.g.now()
-	if left > minFinishTime && s.g.services.Program.Streaming(s.client) {
-		time.AfterFunc(streamsPoll, func() { s.sealAfterStreams(code, deadline) })
+func (h *move) sealAfterStreams(code wire.Code, deadline time.Duration) {
+	left := deadline - h.s.g.now()
+	if left > minFinishTime && h.s.g.services.Program.Streaming(h.s.client) {
+		time.AfterFunc(streamsPoll, func() { h.sealAfterStreams(code, deadline) })
 		return
 	}
-	s.seal(code, max(left, minFinishTime), true)
+	h.seal(code, max(left, minFinishTime), true)
 }
 
 // seal refuses further messages, and tells the program after the last accepted one. The session ends with
 // code. Only the first call counts. seal returns false if the session is not open.
-func (s *Session) seal(code wire.Code, limit time.Duration, expected bool) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.sealLocked(sealing{code, limit, expected})
+func (h *move) seal(code wire.Code, limit time.Duration, expected bool) bool {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+	return h.sealLocked(sealing{code, limit, expected})
 }
 
-func (s *Session) sealLocked(how sealing) bool {
-	h := &s.handover
+func (h *move) sealLocked(how sealing) bool {
+	s := h.s
 	if s.closing || s.phase != open {
 		return false
 	}
@@ -206,40 +200,39 @@ func (s *Session) sealLocked(how sealing) bool {
 	}
 	limit := min(how.limit, h.timeout)
 	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
-	if s.replay.holding {
-		s.abandonHoldLocked()
+	if s.replayer.holding {
+		s.replayer.abandonHoldLocked()
 		h.noteMissed()
 	}
-	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
-	s.rearmLocked()
+	s.liveness.closeAtLocked(h.deadline+closeGrace, how.code)
 	deadline := h.terms.deadlineField(limit)
-	if h.terms == programHandover && !s.dlv.empty() { // its credit may not last until Sealed
-		s.controlLocked(&wire.Frame{Type: wire.TypePong, Code: how.code, Handover: handover.Sealing, TimeoutMS: deadline})
+	if h.terms == programHandover && !s.writer.dlv.empty() { // its credit may not last until Sealed
+		s.writer.controlLocked(&wire.Frame{Type: wire.TypePong, Code: how.code, Handover: handover.Sealing, TimeoutMS: deadline})
 	}
-	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: deadline})
+	h.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: deadline})
 	return true
 }
 
 // resume opens a sealed session again, whose program has called off its move. If a drain or a release has come
 // in the meantime, their move begins instead.
-func (s *Session) resume() {
+func (h *move) resume() {
+	s := h.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := &s.handover
 	if h.finished == nil || h.done {
 		return
 	}
 	close(h.finished)
-	h.finished, h.resumesAt, s.goawayAt = nil, s.g.now()+resumeDelay, 0
-	s.rearmLocked()
+	h.finished, h.resumesAt = nil, s.g.now()+resumeDelay
+	s.liveness.closeAtLocked(0, wire.None)
 	if h.required != nil {
-		s.sealLocked(*h.required)
+		h.sealLocked(*h.required)
 	}
 }
 
-// handoverRefusalLocked returns why a session that is paused, sealed or without a handler does not take a message, or None.
-func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
-	h := &s.handover
+// refusalLocked returns why a session that is paused, sealed or without a handler does not take a message, or None.
+func (h *move) refusalLocked(o *offer) wire.Code {
+	s := h.s
 	refusal := h.refusal
 	if h.finished != nil || h.resumesAt != 0 && o.epoch != 0 && s.g.now() < h.resumesAt {
 		refusal = wire.NotOwner
@@ -270,8 +263,14 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	return refusal
 }
 
+// isSealed reports whether the holder has been sent its last message.
+func (h *move) isSealed() bool { return h.finished != nil }
+
+// isPaused reports whether the id is still being opened, or has failed to open.
+func (h *move) isPaused() bool { return h.refusal != wire.None }
+
 // moves reports whether the id is likely to get a successor that needs a replay list.
-func (h *handoverState) moves() bool {
+func (h *move) moves() bool {
 	if h.returned != nil && h.returned.toMany { // as after a failed handler, which needs no seal
 		return true
 	}
@@ -281,39 +280,41 @@ func (h *handoverState) moves() bool {
 
 // noteMissed follows when a sealed holder has missed a message that nobody repeats. Its move can no longer be called
 // off, because only Lost would tell it of the gap.
-func (h *handoverState) noteMissed() {
+func (h *move) noteMissed() {
 	if h.required == nil {
 		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
 	}
 }
 
 // handoverStep takes a step from the program. An error ends the session.
-func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
+func (h *move) handoverStep(f *wire.Frame) *wire.Error {
+	s := h.s
 	switch f.Handover {
 	case handover.Ready:
-		s.unpause(wire.None, f)
+		h.unpause(wire.None, f)
 	case handover.Failed:
-		s.unpause(wire.Unavailable, f)
+		h.unpause(wire.Unavailable, f)
 	case handover.Release, handover.Move:
 		s.mu.Lock()
-		s.handover.timeout = finishTimeout(f, s.handover.timeout)
-		s.handover.noteTexts("", f.Text)
+		h.timeout = finishTimeout(f, h.timeout)
+		h.noteTexts("", f.Text)
 		s.mu.Unlock()
-		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
+		h.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
 	case handover.Stuck:
 		s.g.services.Moves.ReportStuck(s.client)
 	case handover.Began, handover.Returned, handover.Refused, handover.Panicked, handover.Skipped:
-		s.traceHandler(f)
+		h.traceHandler(f)
 	case handover.Resumed:
-		s.resume()
+		h.resume()
 	case handover.Finished:
-		return s.handedOver()
+		return h.handedOver()
 	}
 	return nil
 }
 
 // unpause takes the step Ready or Failed, and answers the start that a fenced slot has logged in for.
-func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
+func (h *move) unpause(refusal wire.Code, step *wire.Frame) {
+	s := h.s
 	sl := s.slot()
 	if sl != nil && refusal != wire.None && sl.leaveToOthers(step.Text) {
 		s.Close(refusal, "")
@@ -323,12 +324,11 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 		s.HideSenders()
 	}
 	s.mu.Lock()
-	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
-	s.handover.noteTexts(step.Description, "")
-	s.handover.deaf = step.Code == wire.Refused
-	if refusal != wire.None && !s.handover.terms.endsItself {
-		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
-		s.rearmLocked()
+	h.refusal, h.timeout = refusal, finishTimeout(step, h.timeout)
+	h.noteTexts(step.Description, "")
+	h.deaf = step.Code == wire.Refused
+	if refusal != wire.None && !h.terms.endsItself {
+		s.liveness.closeAtLocked(s.g.now()+handover.FailureTime, refusal)
 	}
 	s.mu.Unlock()
 	switch {
@@ -341,18 +341,17 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 }
 
 // handedOver ends a session whose program has finished, unless a takeover or the program is about to.
-func (s *Session) handedOver() *wire.Error {
+func (h *move) handedOver() *wire.Error {
+	s := h.s
 	s.mu.Lock()
-	h := &s.handover
 	if h.finished == nil || h.done {
 		s.mu.Unlock()
 		return nil
 	}
 	h.done = true
 	close(h.finished)
-	s.goawayAt = s.g.now() + closeGrace
-	s.rearmLocked()
-	code, expected := s.goawayCode, h.expected
+	code, expected := s.liveness.goawayCode, h.expected
+	s.liveness.closeAtLocked(s.g.now()+closeGrace, code)
 	s.mu.Unlock()
 	if code == wire.Replaced {
 		return nil

@@ -313,7 +313,7 @@ func (r *rig) writers() (n int) {
 	r.Sessions(func(s *Session) bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.writing {
+		if s.writer.writing {
 			n++
 		}
 		return true

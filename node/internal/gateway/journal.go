@@ -17,9 +17,9 @@ func (s *Session) journal(event string, checked time.Duration, ids []wire.Messag
 }
 
 // journalWrite reports a chunk that is about to be written.
-func (s *Session) journalWrite(c *chunk, checked time.Duration) {
-	if s.g.cfg.Journal != nil && len(c.items) > 0 {
-		s.journal("write", checked, s.proto.messageIDs(c))
+func (w *writer) journalWrite(c *chunk, checked time.Duration) {
+	if w.s.g.cfg.Journal != nil && len(c.items) > 0 {
+		w.s.journal("write", checked, w.s.proto.messageIDs(c))
 	}
 }
 
@@ -51,7 +51,8 @@ func (n *native) messageIDs(c *chunk) []wire.MessageID {
 }
 
 // journalTold reports the messages of a written chunk that count as delivered.
-func (s *Session) journalTold(c *chunk, checked time.Duration) {
+func (w *writer) journalTold(c *chunk, checked time.Duration) {
+	s := w.s
 	if s.g.cfg.Journal == nil {
 		return
 	}

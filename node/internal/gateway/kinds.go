@@ -48,7 +48,8 @@ func (st *start) end(reply ondemand.Reply) {
 }
 
 // declare answers a declare frame. It does not wait for the cluster.
-func (s *Session) declare(f *wire.Frame) {
+func (r *reader) declare(f *wire.Frame) {
+	s := r.s
 	prefix, err := ondemand.Prefix(f.To)
 	var why *wire.Error
 	switch c := s.carrier; {
@@ -61,7 +62,7 @@ func (s *Session) declare(f *wire.Frame) {
 		s.Result(f.ID, wire.OK, "", "")
 	case s.client.Tenant != "":
 		why = wire.Errorf(wire.Forbidden, "only the default tenant has kinds")
-	case !s.mayDeclare(prefix):
+	case !r.mayDeclare(prefix):
 		why = wire.Errorf(wire.Forbidden, `the token does not allow this kind: it needs the claim "declare":["kind:%s"]`, f.To)
 	default:
 		if why = s.g.refusal(); why == nil {
@@ -74,11 +75,8 @@ func (s *Session) declare(f *wire.Frame) {
 }
 
 // mayDeclare is true for any kind without a token, which only programs and development mode allow.
-func (s *Session) mayDeclare(prefix string) bool {
-	s.mu.Lock()
-	tokenless := s.tokenEnds == 0
-	s.mu.Unlock()
-	return tokenless || s.Grants().Declare(prefix)
+func (r *reader) mayDeclare(prefix string) bool {
+	return r.s.liveness.isTokenless() || r.s.Grants().Declare(prefix)
 }
 
 // addKind begins to announce a kind. Unless it returns an error, the result follows.
@@ -210,7 +208,7 @@ func (c *carrier) beginStart(st *start, id string) (refusal wire.Code) {
 	own.mu.Lock()
 	defer own.mu.Unlock()
 	switch {
-	case own.closing, own.crowded.Load(), c.leaving, c.kinds[k.prefix] != k:
+	case own.closing, own.writer.crowded.Load(), c.leaving, c.kinds[k.prefix] != k:
 		return wire.NotReady
 	case c.starts[id] != nil:
 		return wire.AlreadyOnline
@@ -219,7 +217,7 @@ func (c *carrier) beginStart(st *start, id string) (refusal wire.Code) {
 	}
 	c.starts[id] = st
 	k.starting++
-	own.controlLocked(&wire.Frame{Type: wire.TypeStart, To: id})
+	own.writer.controlLocked(&wire.Frame{Type: wire.TypeStart, To: id})
 	own.out.wakeLocked()
 	return wire.None
 }
@@ -245,7 +243,7 @@ func (c *carrier) opens(login *wire.Frame) string {
 	if login.Handover != handover.Paused {
 		return ""
 	}
-	id := c.own.claimedBy(login)
+	id := c.own.g.claimedBy(login)
 	if id.Tenant != "" || id.User() != id.ID {
 		return ""
 	}
@@ -315,7 +313,7 @@ func (sl *slot) leaveKind() {
 func (c *carrier) shed(k *kind, keep int) {
 	movable, opening := c.movable(k)
 	for i := max(keep-opening, 0); i < len(movable); i++ {
-		movable[i].seal(wire.Bye, handover.MaxTimeout, true)
+		movable[i].move.seal(wire.Bye, handover.MaxTimeout, true)
 	}
 }
 
@@ -327,7 +325,7 @@ func (c *carrier) releaseOne(k *kind) string {
 		return ""
 	}
 	s := slices.MinFunc(movable, func(a, b *Session) int { return cmp.Compare(a.lastMessageAt(), b.lastMessageAt()) })
-	s.seal(wire.Bye, handover.MaxTimeout, true)
+	s.move.seal(wire.Bye, handover.MaxTimeout, true)
 	<-s.fenced // its timer ends a sealed session
 	return s.client.ID
 }
@@ -343,9 +341,9 @@ func (c *carrier) movable(k *kind) (movable []*Session, opening int) {
 	for _, s := range all {
 		s.mu.Lock()
 		switch {
-		case s.phase != open || s.handover.refusal != wire.None:
+		case s.phase != open || s.move.isPaused():
 			opening++
-		case !s.closing && s.handover.finished == nil:
+		case !s.closing && !s.move.isSealed():
 			movable = append(movable, s)
 		}
 		s.mu.Unlock()

@@ -39,7 +39,7 @@ func (s *Session) Describe(to *wire.ProbeReply) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	owner, _ := s.Program()
-	to.Description, to.Guest = s.handover.told().description, owner != nil
+	to.Description, to.Guest = s.move.told().description, owner != nil
 	l := &s.latest
 	for i := range min(l.n, uint(len(l.ring))) {
 		m := &l.ring[(l.n-1-i)%uint(len(l.ring))]

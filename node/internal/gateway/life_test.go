@@ -91,8 +91,8 @@ func TestIdleCostsNothing(t *testing.T) {
 	wait.Until(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= before+n })
 	for _, s := range sessions {
 		s.mu.Lock()
-		if s.writing || s.dlv.chunks != nil || s.dlv.cost != 0 || s.ctl.chunks != nil || s.ctl.cost != 0 || len(s.outcomes.unacked) != 0 {
-			t.Fatalf("an idle session holds %+v %+v", s.dlv, s.ctl)
+		if s.writer.writing || s.writer.dlv.chunks != nil || s.writer.dlv.cost != 0 || s.writer.ctl.chunks != nil || s.writer.ctl.cost != 0 || len(s.outcomes.unacked) != 0 {
+			t.Fatalf("an idle session holds %+v %+v", s.writer.dlv, s.writer.ctl)
 		}
 		s.mu.Unlock()
 		if s.conn.buffered() != 0 {

@@ -324,7 +324,8 @@ func (b budget) charge(burst time.Duration, size int, now int64) (wait int64, wh
 }
 
 // enterTenant counts a session that logs in among those of its tenant.
-func (s *Session) enterTenant() *wire.Error {
+func (r *reader) enterTenant() *wire.Error {
+	s := r.s
 	if s.g.tenants == nil {
 		return nil
 	}
@@ -336,34 +337,17 @@ func (s *Session) enterTenant() *wire.Error {
 		}
 		return wire.Errorf(wire.Busy, "%v", err)
 	}
-	s.tenant, s.meter = t, m
+	s.tenant, r.meter = t, m
 	return nil
 }
 
-// MostGroups returns how many groups the tenant may have on this node, or 0 for any number.
-func (s *Session) MostGroups() int {
-	if s.tenant == nil {
-		return 0
-	}
-	return s.tenant.limits.Load().TenantGroups
-}
-
-// metered reports whether a limit of messages applies to the session. Only the session's read
-// goroutine may call it.
-func (s *Session) metered() bool {
-	if s.tenant == nil {
-		return false
-	}
-	l := s.tenant.limits.Load()
-	return l.ClientRate|l.ClientBytes|l.TenantRate|l.TenantBytes != 0
-}
-
 // withinLimits reports whether the session may send f now. If not, the client has been told.
-func (s *Session) withinLimits(f *wire.Frame) bool {
+func (r *reader) withinLimits(f *wire.Frame) bool {
+	s := r.s
 	if !s.metered() {
 		return true
 	}
-	wait, why := s.g.tenants.charge(s.tenant, s.meter, len(f.Payload)+len(f.Data), int64(s.g.coarseNow()))
+	wait, why := s.g.tenants.charge(s.tenant, r.meter, len(f.Payload)+len(f.Data), int64(s.g.coarseNow()))
 	if wait == 0 {
 		return true
 	}
@@ -376,7 +360,7 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 		what = "bytes"
 	}
 	retry := max(1, (time.Duration(wait)+tick-1)/tick) * tick // the coarse clock moves once a tick
-	s.refuse(f, wire.Frame{
+	r.refuse(f, wire.Frame{
 		Code: wire.RateLimited, RetryMS: uint32(retry.Milliseconds()),
 		Text: who + " exceeds its limit of " + what + " a second",
 	})
@@ -385,31 +369,32 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 
 // pace delays a client that joins or watches more often than it may send. A refusal would keep a
 // program that returns with many groups out of some of them.
-func (s *Session) pace() { s.paceBytes(0) }
+func (r *reader) pace() { r.paceBytes(0) }
 
 // paceBytes waits until the session may send a message of size bytes.
-func (s *Session) paceBytes(size int) {
-	if s.metered() {
-		s.paceBy(s.g.tenants.charge, size)
+func (r *reader) paceBytes(size int) {
+	if r.s.metered() {
+		r.paceBy(r.s.g.tenants.charge, size)
 	}
 }
 
 // paceChange waits until the session may make a stored change.
-func (s *Session) paceChange(f *wire.Frame) {
-	if f.Type == wire.TypeAppend && s.metered() {
-		s.pacePiece(f)
+func (r *reader) paceChange(f *wire.Frame) {
+	if f.Type == wire.TypeAppend && r.s.metered() {
+		r.pacePiece(f)
 	} else {
-		s.paceBytes(len(f.Payload) + len(f.OwnData))
+		r.paceBytes(len(f.Payload) + len(f.OwnData))
 	}
 }
 
 // paceBy waits until charge succeeds. The client's pings go unread meanwhile, so it gets a pong about once a
 // second. Otherwise it would take the node for dead, and move. These pongs ask for patience, because plain ones
 // mean a slow upload, after which a client is slow to leave a frozen node.
-func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64) (int64, Drop), size int) {
+func (r *reader) paceBy(charge func(t *tenant, own *meter, size int, now int64) (int64, Drop), size int) {
+	s := r.s
 	var silent time.Duration
 	for {
-		wait, _ := charge(s.tenant, s.meter, size, int64(s.g.coarseNow()))
+		wait, _ := charge(s.tenant, r.meter, size, int64(s.g.coarseNow()))
 		if wait == 0 {
 			return
 		}
@@ -417,10 +402,10 @@ func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64)
 		t := time.NewTimer(pause)
 		select {
 		case <-t.C:
-			s.keepStreamsAlive(pause)
-			if silent += pause; silent >= time.Second && s.upload.shown {
+			r.keepStreamsAlive(pause)
+			if silent += pause; silent >= time.Second && s.liveness.upload.shown {
 				silent = 0
-				s.pongUnasked(time.Second)
+				s.liveness.pongUnasked(time.Second)
 			}
 		case <-s.fenced:
 			t.Stop()

@@ -24,8 +24,9 @@ func loginAgeOf(login *wire.Frame) time.Duration {
 
 // LoginAge returns how long ago the session's user logged in, which for a slot may have been at its holder. With
 // late, the session must not replace a newer login.
-func (s *Session) LoginAge() (age time.Duration, late bool) {
-	age = s.g.cfg.clock.Now().Sub(s.since)
+func (l *loginState) LoginAge() (age time.Duration, late bool) {
+	s := l.s
+	age = s.g.now() - s.since
 	if s.role.loginAge != 0 {
 		age += s.role.loginAge
 		return age, age >= lateLogin

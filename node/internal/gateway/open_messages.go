@@ -1,6 +1,10 @@
 package gateway
 
-import "imroute/mesh/wire"
+import (
+	"sync/atomic"
+
+	"imroute/mesh/wire"
+)
 
 // openMost limits the bytes of messages of one client that wait for their outcome. Without it, one
 // client could use up the room of all. A tenant with limits gets twice as much on each node.
@@ -22,8 +26,11 @@ type underWay struct {
 }
 
 // openMessages has a session's messages that wait for their outcome, by their ids. Most sessions have one at a time,
-// and then need no map. Guarded by Session.mu.
+// and then need no map. Session.mu guards it, but bytes may be read without.
+//
+// Invariant: bytes is the sum over all ids, it stays within the session's limit, and the tenant's count includes it.
 type openMessages struct {
+	bytes   atomic.Int64
 	firstID uint64
 	first   underWay // without messages, it is free
 	more    map[uint64]underWay
@@ -55,53 +62,69 @@ func (o *openMessages) set(id uint64, u underWay) {
 	}
 }
 
-// mayWait notes that a message waits for its outcome. It returns false if too many do, and the
-// client has been told.
-func (s *Session) mayWait(f *wire.Frame) bool {
-	if f.Ack == wire.AckNone && s.openBytes.Load() == 0 {
+// add notes that a message waits for its outcome, unless that exceeds most bytes. t may be nil.
+func (o *openMessages) add(f *wire.Frame, most int64, t *tenant) bool {
+	now := o.get(f.ID)
+	if f.Ack == wire.AckNone && now.messages == 0 {
 		return true
 	}
 	size := len(f.Payload) + len(f.Data) + wire.RefBytes(f.Refs) + openCost
-	s.mu.Lock()
-	now := s.open.get(f.ID)
-	if f.Ack == wire.AckNone && now.messages == 0 {
-		s.mu.Unlock()
-		return true
+	if o.bytes.Load()+int64(size) > most || t != nil && t.open.Load() > 2*most {
+		return false
 	}
-	most := s.role.mostOpen
-	may := s.openBytes.Load()+int64(size) <= most && (s.tenant == nil || s.tenant.open.Load() <= 2*most)
-	if may {
-		s.open.set(f.ID, underWay{now.bytes + size, now.messages + 1, f.Type != wire.TypeSend})
-		s.waits(size)
-	}
-	s.mu.Unlock()
-	if !may {
-		s.refuse(f, wire.Frame{Code: wire.Overloaded, Text: "too many messages of this client wait for their outcome"})
-	}
-	return may
+	o.set(f.ID, underWay{now.bytes + size, now.messages + 1, f.Type != wire.TypeSend})
+	o.count(size, t)
+	return true
 }
 
-// stopWaiting undoes mayWait for one message with that id, if there is any. It returns those that remain.
-func (s *Session) stopWaiting(id uint64) underWay {
-	if s.openBytes.Load() == 0 {
-		return underWay{}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := s.open.get(id)
+// remove undoes add for one message with that id, if there is any. It returns those that remain.
+func (o *openMessages) remove(id uint64, t *tenant) underWay {
+	now := o.get(id)
 	if now.messages == 0 {
 		return now
 	}
 	if now.messages--; now.messages == 0 {
-		s.waits(-now.bytes)
+		o.count(-now.bytes, t)
 	}
-	s.open.set(id, now)
+	o.set(id, now)
 	return now
 }
 
-func (s *Session) waits(size int) {
-	s.openBytes.Add(int64(size))
-	if s.tenant != nil {
-		s.tenant.open.Add(int64(size))
+func (o *openMessages) count(size int, t *tenant) {
+	o.bytes.Add(int64(size))
+	if t != nil {
+		t.open.Add(int64(size))
 	}
+}
+
+func (o *openMessages) empty() bool { return o.bytes.Load() == 0 }
+
+// mayWait notes that a message waits for its outcome. It returns false if too many do, and the
+// client has been told.
+func (r *reader) mayWait(f *wire.Frame) bool {
+	s := r.s
+	if f.Ack == wire.AckNone && s.open.empty() {
+		return true
+	}
+	most := int64(max(openMost, 2*s.g.cfg.MaxPayload)) // the largest message must not need an idle client
+	if s.role.program != nil {
+		most *= openTimesForProgram
+	}
+	s.mu.Lock()
+	may := s.open.add(f, most, s.tenant)
+	s.mu.Unlock()
+	if !may {
+		r.refuse(f, wire.Frame{Code: wire.Overloaded, Text: "too many messages of this client wait for their outcome"})
+	}
+	return may
+}
+
+// stopWaiting undoes mayWait, and returns the messages with that id that remain.
+func (s *Session) stopWaiting(id uint64) underWay {
+	if s.open.empty() {
+		return underWay{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open.remove(id, s.tenant)
 }

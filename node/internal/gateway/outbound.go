@@ -89,8 +89,8 @@ func (p *packetConn) post(parcel transport.Parcel, o *offer, cork *ownership.Cor
 	if admitted {
 		it := s.acceptLocked(o)
 		p.outbounds = append(p.outbounds, outbound{parcel.Outbound, o.size, it.p, it.expires, it.trace})
-		s.dlv.cost += o.size + itemCost
-		s.wakeOrHoldLocked(cork)
+		s.writer.dlv.cost += o.size + itemCost
+		s.writer.wakeOrHoldLocked(cork)
 	}
 	s.mu.Unlock()
 	sendReceipts(o.dueReceipts)
@@ -125,7 +125,7 @@ func (p *packetConn) burstRoomLocked() int {
 // written first.
 func (p *packetConn) takeLocked() (c *chunk, due []receipt) {
 	s := p.s
-	if len(s.ctl.chunks) > 1 || !p.hasMessagesLocked() {
+	if len(s.writer.ctl.chunks) > 1 || !p.hasMessagesLocked() {
 		return nil, nil
 	}
 	count, size := 1, p.outbounds[0].size
@@ -146,7 +146,7 @@ func (p *packetConn) takeLocked() (c *chunk, due []receipt) {
 		if p.held = code == wire.Overloaded; p.held {
 			break
 		}
-		s.dlv.cost -= l.size + itemCost
+		s.writer.dlv.cost -= l.size + itemCost
 		if code != wire.None {
 			due = p.dropOutboundLocked(l, code, due)
 		}
@@ -155,7 +155,7 @@ func (p *packetConn) takeLocked() (c *chunk, due []receipt) {
 	if p.outbounds = p.outbounds[taken:]; len(p.outbounds) == 0 {
 		p.outbounds = nil // an idle session keeps no array
 	}
-	s.dlv.cost += c.cost()
+	s.writer.dlv.cost += c.cost()
 	return c, due
 }
 
@@ -164,7 +164,7 @@ func (p *packetConn) takeLocked() (c *chunk, due []receipt) {
 func (p *packetConn) chunkAfterAnswersLocked(size int) *chunk {
 	s := p.s
 	c := spare.Get().(*chunk)
-	answers := s.ctl.take()
+	answers := s.writer.ctl.take()
 	if answers == nil {
 		c.loan = wire.GetBuffer(size)
 		c.buf = c.loan.B[:0]
@@ -173,8 +173,8 @@ func (p *packetConn) chunkAfterAnswersLocked(size int) *chunk {
 	c.loan = wire.GetBuffer(len(answers.buf) + size)
 	c.buf = append(c.loan.B[:0], answers.buf...)
 	c.items, c.answers = append(c.items, answers.items...), len(answers.items)
-	s.ctl.cost -= answers.cost()
-	s.crowdedLocked()
+	s.writer.ctl.cost -= answers.cost()
+	s.writer.crowdedLocked()
 	answers.release()
 	return c
 }
@@ -206,7 +206,7 @@ func (p *packetConn) dropOutboundLocked(l *outbound, code wire.Code, due []recei
 		s.g.st.drop(DropExpired, 1)
 	}
 	if l.p != nil {
-		return s.resolveLocked(l.p, code, due)
+		return s.outcomes.resolveLocked(l.p, code, due)
 	}
 	if l.trace != nil {
 		step := *l.trace

@@ -131,14 +131,14 @@ func TestAnswersOutlastAnInterruptedWrite(t *testing.T) {
 		defer s.mu.Unlock()
 		f()
 	}
-	locked(func() { s.writing = true }) // the test is the writer
+	locked(func() { s.writer.writing = true }) // the test is the writer
 	host{s, s.out.(*packetConn)}.Reply([]byte("first\n"))
 	s.Deliver(&wire.Forward{From: "ann", Instance: 1, Counter: 1, Payload: []byte("letter")}, nil, nil)
 	var c *chunk
 	locked(func() { c, _ = s.out.takeLocked() })
 	host{s, s.out.(*packetConn)}.Reply([]byte("second\n"))
 	s.Close(wire.Replaced, "")
-	s.written(c, 0, os.ErrDeadlineExceeded)
+	s.writer.written(c, 0, os.ErrDeadlineExceeded)
 	s.finish()
 	exchange("", "first\nsecond\nreplaced\n")
 }

@@ -2,8 +2,10 @@ package gateway
 
 import (
 	"slices"
+	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport"
 )
 
 // outbox has the frames that wait to be written to a session's client. Session.mu guards it.
@@ -19,8 +21,17 @@ type outbox struct {
 	dlv      queue         // deliver frames
 	borrowed int           // bytes taken from the reserve
 	refused  int           // size of the last frame that Queue had no room for
-	drained  chan struct{} // see Session.Drained; nil: nobody waits
+	drained  chan struct{} // see Drained; nil: nobody waits
 }
+
+// setAside counts a message that a hold keeps outside the queue, so that it takes its share of the memory.
+func (o *outbox) setAside(it *item) { o.dlv.cost += it.size + itemCost }
+
+// forget undoes setAside.
+func (o *outbox) forget(it *item) { o.dlv.cost -= it.size + itemCost }
+
+// noteRefused makes Drained wait until a frame of this size fits.
+func (o *outbox) noteRefused(size int) { o.refused = size }
 
 // drainSignal returns the channel that signalDrained closes next.
 func (o *outbox) drainSignal() <-chan struct{} {
@@ -72,28 +83,106 @@ func (o *outbox) repay(g *Gateway, backlog int) {
 	}
 }
 
-func (s *Session) drainedLocked() { s.signalDrained(s.g.cfg.queueBytes, s.closing) }
+func (w *writer) drainedLocked() { w.signalDrained(w.s.g.cfg.queueBytes, w.s.closing) }
 
 // fitsLocked reports whether a deliver frame of size bytes may be queued. Each session may queue
 // queueBytes, and borrows from the reserve up to most. So a client that falls behind for a
 // moment loses nothing. Clients that do not read take no more than queueBytes each and the reserve
 // together. One message may exceed that: an empty queue accepts any, and the size of JSON is an
 // estimate.
-func (s *Session) fitsLocked(size, most int) bool {
+func (w *writer) fitsLocked(size, most int) bool {
+	s := w.s
 	cfg := &s.g.cfg
-	more := s.dlv.cost - s.replay.backlog + size + itemCost - cfg.queueBytes - s.borrowed
-	if s.dlv.cost == 0 || more <= 0 {
+	more := w.dlv.cost - s.replayer.backlog + size + itemCost - cfg.queueBytes - w.borrowed
+	if w.dlv.cost == 0 || more <= 0 {
 		return true
 	}
 	s.out.borrowLocked()
 	most += 2 * max(0, cfg.MaxPayload-wire.MaxPayload) // so that the largest message needs no empty queue
-	return s.borrow(s.g, more, most-cfg.queueBytes)
+	return w.borrow(s.g, more, most-cfg.queueBytes)
 }
 
 // giveBackLocked returns what was borrowed once the queue fits without.
-func (s *Session) giveBackLocked() {
-	s.drainedLocked()
+func (w *writer) giveBackLocked() {
+	s := w.s
+	w.drainedLocked()
 	s.out.recountLocked()
-	s.replay.shrink(s.dlv.cost)
-	s.repay(s.g, s.replay.backlog)
+	s.replayer.shrink(w.dlv.cost)
+	w.repay(s.g, s.replayer.backlog)
+}
+
+// Drained returns a channel that is closed once the frame that was refused last fits, and half of
+// the queue is free. It is also closed when the session ends.
+func (w *writer) Drained() <-chan struct{} {
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	c := w.drainSignal()
+	w.drainedLocked()
+	return c
+}
+
+func (w *writer) hasRoomLocked(o *offer) bool {
+	cfg := &w.s.g.cfg
+	if !w.s.out.hasRoomLocked(o.stored) {
+		o.size = cfg.queueBytes // so that Drained waits for an empty queue
+		return false
+	}
+	most := cfg.queueMost
+	switch o.room {
+	case transport.Spare:
+		return w.dlv.cost == 0 || w.dlv.cost+o.size+itemCost <= cfg.queueBytes
+	case transport.Ample:
+		most *= ampleTimes
+	case transport.Wide:
+		return w.fitsLocked(o.size, ampleTimes*most/2)
+	}
+	if w.dlv.cost+o.size >= cfg.queueBytes {
+		most += w.s.out.burstRoomLocked()
+	}
+	return w.fitsLocked(o.size, most)
+}
+
+func (w *writer) controlLocked(f *wire.Frame) {
+	s := w.s
+	if err := w.ctl.addTo(s.out.chunkFor(&w.ctl, s.conn.Size(f)), s.conn.Codec, f); err != nil { // only a type without a name fails, and all of ours have one
+		s.g.log.Error("control frame not encoded", "type", f.Type, "err", err)
+	}
+	w.crowdedLocked()
+}
+
+// awaitRoom stops reading from a client that sends faster than it reads its answers, until most
+// answers are written or the client proves to read nothing at all.
+func (w *writer) awaitRoom() {
+	s := w.s
+	s.mu.Lock()
+	if s.closing || !w.crowded.Load() {
+		s.mu.Unlock()
+		return
+	}
+	room := make(chan struct{})
+	w.room = room
+	s.mu.Unlock()
+	s.g.st.HeldUp.Add(1)
+	t := time.NewTimer(s.g.cfg.writeTimeout)
+	defer t.Stop()
+	select {
+	case <-room:
+	case <-t.C: // the writer has met its own time-out, or control closes the session
+	case <-s.fenced:
+	}
+}
+
+// crowdedLocked notes whether many answers wait to be written.
+func (w *writer) crowdedLocked() {
+	w.s.out.recountLocked()
+	switch {
+	case w.ctl.cost > w.s.g.cfg.queueBytes/2:
+		w.crowded.Store(true)
+	case w.ctl.cost <= w.s.g.cfg.queueBytes/4 && w.crowded.Load():
+		w.crowded.Store(false)
+		if w.room != nil {
+			close(w.room)
+			w.room = nil
+		}
+	}
 }

@@ -37,7 +37,7 @@ type output interface {
 	recountLocked()
 	// chunkFor returns the chunk of q to which a frame of this size is to be appended.
 	chunkFor(q *queue, size int) *chunk
-	// answerAtOnceLocked reports whether it has queued a control frame outside Session.ctl. It may change f.
+	// answerAtOnceLocked reports whether it has queued a control frame outside outbox.ctl. It may change f.
 	answerAtOnceLocked(f *wire.Frame) bool
 	// answersOvertake reports whether the answer to a request goes ahead of the messages that wait.
 	answersOvertake() bool
@@ -69,7 +69,7 @@ type output interface {
 	// needsTimerLocked reports whether the session's own timer must fire for a deadline.
 	needsTimerLocked(at time.Duration) bool
 
-	// dropLocked reports the messages of a closing session that wait outside Session.dlv.
+	// dropLocked reports the messages of a closing session that wait outside outbox.dlv.
 	dropLocked(due []receipt) []receipt
 	// beforeFence follows the last receipt. It returns when nobody works for the session any more.
 	beforeFence()
@@ -109,16 +109,4 @@ type protocol interface {
 	nextExpiresLocked() bool
 	// messageIDs names the messages of a chunk for the journal.
 	messageIDs(c *chunk) []wire.MessageID
-}
-
-// role has the values in which the sessions of clients, programs and slots differ.
-type role struct {
-	program    *program       // nil for a client; a slot has that of its connection
-	connection *Session       // that has the socket: the session itself, unless it is a slot
-	movesWith  *Session       // whose goaway moves this session: a holder moves all its slots at once
-	mostOpen   int64          // bytes of its own messages that may wait for their outcome
-	drainStall time.Duration  // how long it outlasts the latest move in a drain; a carrier changes that under Session.mu
-	handover   *handoverTerms // nil: it cannot offer one
-	loginAge   time.Duration  // when a slot's login arrived: see login_age.go
-	device     bool           // see MarkDevice
 }

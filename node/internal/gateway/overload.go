@@ -64,29 +64,30 @@ func (g *Gateway) Throttle(accept bool) {
 }
 
 // awaitLoginTurn precedes the check of a connection's login.
-func (s *Session) awaitLoginTurn() *wire.Error {
+func (l *loginState) awaitLoginTurn() *wire.Error {
 	stage := overload.Beginning
-	if s.g.tlsOf(s.conn.front) != nil {
+	if l.s.g.tlsOf(l.s.conn.front) != nil {
 		stage = overload.Continuing
 	}
-	if s.passGate(stage) {
+	if l.passGate(stage) {
 		return nil
 	}
 	return &wire.Error{Code: wire.Busy, Text: textLoginRate}
 }
 
-func (s *Session) passGate(stage overload.Stage) bool {
-	return s.role.program != nil || s.g.gate.Pass(stage)
+func (l *loginState) passGate(stage overload.Stage) bool {
+	return l.s.role.program != nil || l.s.g.gate.Pass(stage)
 }
 
 // throttle precedes each request after the login. Pings and acknowledgements must not wait, or clients
 // would give up their connections.
-func (s *Session) throttle() {
+func (r *reader) throttle() {
+	s := r.s
 	if s.role.program != nil {
 		return
 	}
 	if s.g.gate.Throttling() { // otherwise the request does not wait
 		s.PongEarly()
 	}
-	s.g.gate.Throttle(&s.credit)
+	s.g.gate.Throttle(&r.credit)
 }

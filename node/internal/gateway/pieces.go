@@ -30,32 +30,32 @@ func (ts *tenants) chargePiece(t *tenant, own *meter, size int, now int64) (wait
 }
 
 // pacePiece waits until a metered session may send a piece. The heartbeat of an open stream is free.
-func (s *Session) pacePiece(f *wire.Frame) {
-	stream := s.ownStreams().Piece(f)
-	if len(f.Payload) == 0 && f.Data == "" && f.End == 0 && s.ownStreams().Free(stream, f.ID, s.g.coarseNow()) {
+func (r *reader) pacePiece(f *wire.Frame) {
+	stream := r.ownStreams().Piece(f)
+	if len(f.Payload) == 0 && f.Data == "" && f.End == 0 && r.ownStreams().Free(stream, f.ID, r.s.g.coarseNow()) {
 		return
 	}
-	s.paceBy(s.g.tenants.chargePiece, len(f.Payload))
+	r.paceBy(r.s.g.tenants.chargePiece, len(f.Payload))
 	if f.End != 0 {
-		s.ownStreams().Forget(stream)
+		r.ownStreams().Forget(stream)
 	}
 }
 
 // ownStreams is for the session's read goroutine only.
-func (s *Session) ownStreams() *heartbeats {
-	if s.streams.Load() == nil {
-		s.streams.Store(newHeartbeats())
+func (r *reader) ownStreams() *heartbeats {
+	if r.streams.Load() == nil {
+		r.streams.Store(newHeartbeats())
 	}
-	return s.streams.Load()
+	return r.streams.Load()
 }
 
 // keepStreamsAlive follows a pause in which the session has read nothing, and so no heartbeats either.
-func (s *Session) keepStreamsAlive(pause time.Duration) {
-	streams := s.streams.Load()
+func (r *reader) keepStreamsAlive(pause time.Duration) {
+	streams := r.streams.Load()
 	if streams == nil {
 		return
 	}
 	for _, stream := range streams.Due(pause) {
-		s.g.cfg.Backend.SendHeartbeat(s.client, stream, func() { streams.Forget(stream) })
+		r.s.g.cfg.Backend.SendHeartbeat(r.s.client, stream, func() { streams.Forget(stream) })
 	}
 }

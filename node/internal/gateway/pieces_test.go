@@ -10,13 +10,14 @@ import (
 func TestPiecesLeaveRoomForMessages(t *testing.T) {
 	ts := newTenants(Limiting{TenantRate: 30, Burst: time.Second}, &fakeNode{}, wire.NewRoom(1))
 	ts.second(0)
-	bot := &Session{g: &Gateway{tenants: ts}, client: wire.ClientID{ID: "bot"}, fenced: make(chan struct{})}
+	bot := &Session{g: &Gateway{tenants: ts}, identity: identity{client: wire.ClientID{ID: "bot"}}, fenced: make(chan struct{})}
+	bot.reader.s, bot.liveness.s = bot, bot
 	close(bot.fenced) // so that no piece waits; the gateway's clock stands still
-	if why := bot.enterTenant(); why != nil {
+	if why := bot.reader.enterTenant(); why != nil {
 		t.Fatal(why)
 	}
 	for range 100 {
-		bot.paceChange(&wire.Frame{Type: wire.TypeAppend, Payload: []byte("x")})
+		bot.reader.paceChange(&wire.Frame{Type: wire.TypeAppend, Payload: []byte("x")})
 	}
 	passed := 0
 	for range 100 {

@@ -17,11 +17,11 @@ import (
 const maxPongs = 4096
 
 // pongLocked has the pong that was just queued written soon.
-func (s *Session) pongLocked() {
+func (w *writer) pongLocked() {
 	select {
-	case s.g.pongs <- s:
+	case w.s.g.pongs <- w.s:
 	default:
-		s.out.wakeLocked()
+		w.s.out.wakeLocked()
 	}
 }
 
@@ -48,38 +48,38 @@ func (g *Gateway) noteCutOff() {
 }
 
 // asksClientsToWait reports whether the node is in trouble that the client would hardly escape at another node.
-func (s *Session) asksClientsToWait() bool {
-	g := s.g
-	return s.upload.shown && !g.cutOff.Load() && (g.gate.Throttling() || g.Shedding() || g.cfg.Backend.LeaseLeft() <= 0)
+func (l *liveness) asksClientsToWait() bool {
+	g := l.s.g
+	return l.upload.shown && !g.cutOff.Load() && (g.gate.Throttling() || g.Shedding() || g.cfg.Backend.LeaseLeft() <= 0)
 }
 
 // makePong overwrites f with a pong.
-func (s *Session) makePong(f *wire.Frame) {
+func (l *liveness) makePong(f *wire.Frame) {
 	*f = wire.Frame{Type: wire.TypePong, Clock: clockField()}
 	var patience time.Duration
-	if s.asksClientsToWait() {
-		patience = s.g.busyWait()
+	if l.asksClientsToWait() {
+		patience = l.s.g.busyWait()
 	}
 	f.RetryMS = uint32(patience.Milliseconds())
-	s.patientUntil.Store(int64(s.g.coarseNow() + patience))
+	l.patientUntil.Store(int64(l.s.g.coarseNow() + patience))
 }
 
 // PongEarly precedes a wait in which the client's pings may go unread. It sends a pong
 // in advance, unless the client's last one still says what is true.
-func (s *Session) PongEarly() {
-	left := time.Duration(s.patientUntil.Load()) - s.g.coarseNow()
-	needed := s.asksClientsToWait()
-	if needed && left > s.g.busyWait()/3 || !needed && left <= 0 {
+func (l *liveness) PongEarly() {
+	left := time.Duration(l.patientUntil.Load()) - l.s.g.coarseNow()
+	needed := l.asksClientsToWait()
+	if needed && left > l.s.g.busyWait()/3 || !needed && left <= 0 {
 		return
 	}
-	s.pongUnasked(0)
+	l.pongUnasked(0)
 }
 
 // pongUnasked is only for a client whose login has asked for progress.
-func (s *Session) pongUnasked(minPatience time.Duration) {
+func (l *liveness) pongUnasked(minPatience time.Duration) {
 	f := frames.Get().(*wire.Frame)
 	defer frames.Put(f)
-	s.makePong(f)
+	l.makePong(f)
 	f.RetryMS = max(f.RetryMS, uint32(minPatience.Milliseconds()))
-	s.control(f)
+	l.s.control(f)
 }

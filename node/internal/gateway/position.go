@@ -59,19 +59,18 @@ func (p *position) takeInherited(accepted *dedupe) replay.Position {
 	return given
 }
 
-func (q *replayQueue) Inherit(p replay.Position) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.replay.holding {
-		q.replay.position.inherited = p
+func (r *replayer) Inherit(p replay.Position) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if r.holding {
+		r.position.inherited = p
 	}
 }
 
 // inheritLocked drops the messages that a predecessor was given from the missed and the held ones, and makes the session
 // refuse later copies. It returns the other missed messages.
-func (s *Session) inheritLocked(missed []*ownership.Multicast) (rest []*ownership.Multicast, due []receipt) {
-	r := &s.replay
-	given := r.position.takeInherited(&s.dedupe)
+func (r *replayer) inheritLocked(missed []*ownership.Multicast) (rest []*ownership.Multicast, due []receipt) {
+	given := r.position.takeInherited(&r.s.dedupe)
 	if given == nil {
 		return missed, nil
 	}
@@ -79,7 +78,7 @@ func (s *Session) inheritLocked(missed []*ownership.Multicast) (rest []*ownershi
 		if !given.Covers(replay.IDOf(it.multicast)) {
 			return false
 		}
-		due = s.dropHeldLocked(it, due)
+		due = r.dropHeldLocked(it, due)
 		return true
 	})
 	return slices.DeleteFunc(missed, func(c *ownership.Multicast) bool { return given.Covers(replay.IDOf(c)) }), due
@@ -87,46 +86,50 @@ func (s *Session) inheritLocked(missed []*ownership.Multicast) (rest []*ownershi
 
 // abandonHoldLocked follows when a holder must give its id up before it has the replay. The held messages would pass
 // older ones, so they go to the next holder, which fetches the lists of both predecessors.
-func (s *Session) abandonHoldLocked() {
-	r, list := &s.replay, s.listLocked()
+func (r *replayer) abandonHoldLocked() {
+	list := r.listLocked()
 	var due []receipt
 	for _, it := range r.held {
 		if list != nil {
 			list.Add(it.multicast)
 		}
-		due = s.dropHeldLocked(it, due)
+		due = r.dropHeldLocked(it, due)
 	}
 	r.holding, r.held, r.removals, r.position = false, nil, removals{}, position{abandoned: true}
-	s.sendReceiptsLater(due)
+	r.s.outcomes.sendReceiptsLater(due)
 }
 
-func (s *Session) dropHeldLocked(it item, due []receipt) []receipt {
-	s.dlv.cost -= it.size + itemCost
+// dropHeldStoredLocked drops the stored messages that the session holds back.
+func (r *replayer) dropHeldStoredLocked() {
+	r.held = slices.DeleteFunc(r.held, func(it item) bool {
+		stored := it.multicast.Content().At != 0
+		if stored {
+			r.dropHeldLocked(it, nil) // nobody awaits its receipt
+		}
+		return stored
+	})
+}
+
+func (r *replayer) dropHeldLocked(it item, due []receipt) []receipt {
+	r.s.writer.forget(&it)
 	if it.p == nil {
 		return due
 	}
-	return s.answerHeldLocked(it.p, due)
-}
-
-// sendReceiptsLater is sendReceipts for a caller that cannot release the session's lock.
-func (s *Session) sendReceiptsLater(due []receipt) {
-	if len(due) > 0 {
-		s.g.cfg.clock.AfterFunc(0, func() { sendReceipts(due) })
-	}
+	return r.answerHeldLocked(it.p, due)
 }
 
 // leavePositionLocked gives a holder's list its position, once the last write has ended.
-func (s *Session) leavePositionLocked(list *replay.List) {
-	if p := &s.replay.position; list != nil && s.HandsOver() && !p.abandoned {
-		list.Advance(p.given(&s.dedupe))
+func (r *replayer) leavePositionLocked(list *replay.List) {
+	if p := &r.position; list != nil && r.s.HandsOver() && !p.abandoned {
+		list.Advance(p.given(&r.s.dedupe))
 	}
 }
 
 // MarkVisitedRead takes a holder's read mark in a group of which its user is no member: see replay.List.MarkRead.
-func (s *Session) MarkVisitedRead(group string, seq uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if list := s.replay.list; list != nil {
+func (r *replayer) MarkVisitedRead(group string, seq uint64) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if list := r.list; list != nil {
 		list.MarkRead(group, seq)
 	}
 }

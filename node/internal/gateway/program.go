@@ -71,16 +71,7 @@ func (s *Session) carry(p *program) {
 		s.end(&wire.Error{Code: s.CloseCode()})
 		return
 	}
-	s.resumeReader()
-}
-
-// Program tells whether the session belongs to a program. owner is nil for the program around this
-// node: see Take.
-func (s *Session) Program() (owner any, ok bool) {
-	if p := s.role.program; p != nil {
-		return p.owner, true
-	}
-	return nil, false
+	s.reader.resumeReader()
 }
 
 // ClosePrograms closes all sessions of programs, because the lease has ended.
@@ -92,12 +83,12 @@ func (g *Gateway) ClosePrograms() {
 	}
 }
 
-func (s *Session) resumeReader() {
+func (r *reader) resumeReader() {
 	f := frames.Get().(*wire.Frame)
-	why := s.serveFrom(f, s.conn.Next(f))
+	why := r.serveFrom(f, r.s.conn.Next(f))
 	*f = wire.Frame{}
 	frames.Put(f)
 	if why != nil {
-		s.end(why)
+		r.s.end(why)
 	}
 }

@@ -56,14 +56,17 @@ type backlog struct {
 }
 
 // hear notes a sign of life.
-func (s *Session) hear() {
-	if now := int64(s.g.coarseNow()); s.heard.Load() < now {
-		s.heard.Store(now)
+func (l *liveness) hear() {
+	if now := int64(l.s.g.coarseNow()); l.heard.Load() < now {
+		l.heard.Store(now)
 	}
 }
 
+// hearAt starts to count the silence of a session that opens.
+func (l *liveness) hearAt(at time.Duration) { l.heard.Store(int64(at)) }
+
 // heardTick returns the tick of the last sign of life, counted from 1.
-func (s *Session) heardTick() uint32 { return uint32(time.Duration(s.heard.Load())/tick) + 1 }
+func (l *liveness) heardTick() uint32 { return uint32(time.Duration(l.heard.Load())/tick) + 1 }
 
 // A client may not see how much of its upload has arrived, and its ping waits behind the rest. If it
 // asks for progress, it gets a pong when both so many bytes have arrived and so many ticks have passed.
@@ -80,10 +83,12 @@ type upload struct {
 }
 
 // Heard implements transport.Session.
-func (o *socket) Heard(n int) {
-	s := o.s
-	s.hear()
-	u := &s.upload
+func (o *socket) Heard(n int) { o.s.liveness.hearBytes(n) }
+
+func (l *liveness) hearBytes(n int) {
+	s := l.s
+	l.hear()
+	u := &l.upload
 	u.arrived = uint16(min(int(u.arrived)+n, pongAfterBytes))
 	now := uint32(s.g.coarseNow() / tick)
 	if u.arrived < pongAfterBytes || now < u.nextTick.Load() {
@@ -95,15 +100,18 @@ func (o *socket) Heard(n int) {
 	}
 	u.nextTick.Store(now + pongAfterTicks)
 	if u.shown {
-		s.patientUntil.Store(0)
+		l.patientUntil.Store(0)
 		s.control(&wire.Frame{Type: wire.TypePong, Clock: clockField()})
 	}
 }
 
+// offerProgress notes whether a login asks for such pongs.
+func (l *liveness) offerProgress(login *wire.Frame) { l.upload.shown = login.Progress != 0 }
+
 // wasUploading reports whether many bytes were arriving when the client was heard last.
-func (s *Session) wasUploading() bool {
-	due := time.Duration(s.upload.nextTick.Load()) * tick
-	return due != 0 && time.Duration(s.heard.Load()) < due+2*lookEvery
+func (l *liveness) wasUploading() bool {
+	due := time.Duration(l.upload.nextTick.Load()) * tick
+	return due != 0 && time.Duration(l.heard.Load()) < due+2*lookEvery
 }
 
 func (o *socket) beginWriteLocked(c *chunk, left time.Duration) {
@@ -116,7 +124,7 @@ func (o *socket) beginWriteLocked(c *chunk, left time.Duration) {
 	b.unseen += uint16(min(c.cost(), watchAfter))
 	if b.unseen >= watchAfter && o.s.phase == open {
 		b.unseen, b.watched = 0, true
-		o.s.rearmLocked()
+		o.s.liveness.rearmLocked()
 	}
 }
 
@@ -129,10 +137,10 @@ func (o *socket) lookLocked() {
 	}
 	taken, waiting := s.conn.Progress()
 	if b.behind && taken != b.taken {
-		s.hear()
-		b.movedIn = s.heardTick()
+		s.liveness.hear()
+		b.movedIn = s.liveness.heardTick()
 	}
-	b.taken, b.behind = taken, waiting >= leastBacklog || s.sending != nothing
+	b.taken, b.behind = taken, waiting >= leastBacklog || s.writer.sending != nothing
 	b.watched = b.behind
 	o.endSpillLocked()
 }
@@ -146,14 +154,14 @@ type idleLimit struct {
 
 // limitOf counts a silence from the last sign of life, which may be one tick old.
 func (o *socket) limitOf(idle, silence time.Duration) idleLimit {
-	return idleLimit{idle, silence, o.s.g.countFrom(time.Duration(o.s.heard.Load())) + silence + tick}
+	return idleLimit{idle, silence, o.s.g.countFrom(time.Duration(o.s.liveness.heard.Load())) + silence + tick}
 }
 
 // idleLimitLocked gives a transfer half as much again. TCP doubles its pause after each loss, so a transfer resumes
 // well after its line is back.
 func (o *socket) idleLimitLocked() idleLimit {
 	idle := o.s.g.cfg.Idle
-	if o.backlog.behind || o.s.wasUploading() {
+	if o.backlog.behind || o.s.liveness.wasUploading() {
 		return o.limitOf(idle, idle+min(idle/2, mostGrace))
 	}
 	return o.limitOf(idle, idle)
@@ -177,7 +185,7 @@ func (o *socket) checkSilenceLocked(now time.Duration, limit idleLimit) (wire.Co
 	switch {
 	case o.s.phase != open || now < limit.at:
 		return wire.None, ""
-	case o.backlog.behind && o.s.sending != nothing:
+	case o.backlog.behind && o.s.writer.sending != nothing:
 		return wire.SlowReader, "nothing was read or heard for " + limit.silence.String()
 	}
 	return wire.IdleTimeout, "nothing heard for " + limit.idle.String() + ": send ping"
@@ -207,8 +215,8 @@ func (o *socket) MayGoOn(stalled time.Duration) bool {
 	for try := 0; stalled < s.g.cfg.writeTimeout; try++ {
 		left := s.g.cfg.Backend.LeaseLeft()
 		s.mu.Lock()
-		closing, allowed := s.closing, left > 0 || s.sending != messages
-		inTime := s.sending == farewell && time.Now().Before(o.writeBy)
+		closing, allowed := s.closing, left > 0 || s.writer.sending != messages
+		inTime := s.writer.sending == farewell && time.Now().Before(o.writeBy)
 		if allowed && !closing {
 			o.allowWriteLocked(left) // under the lock, so that it cannot undo the interrupt of Close
 			if stalled >= stuckAfter {

@@ -48,7 +48,7 @@ func (p *packetConn) claimed(*wire.Frame) wire.ClientID {
 	if p.s.client.ID != "" {
 		return p.s.client
 	}
-	return p.Claimed(p.s.namedBy)
+	return p.Claimed(p.s.g.namedBy)
 }
 
 // protocolCodec lets the steps that all sessions share use a protocol: the login and the last words.
@@ -76,7 +76,7 @@ func (c protocolCodec) Append(dst []byte, kick *wire.Frame) ([]byte, error) {
 
 func (p *packetConn) recognise(*wire.Frame) *wire.Error {
 	s := p.s
-	ctx, done := s.untilClosed()
+	ctx, done := s.loginState.untilClosed()
 	defer done()
 	if why := s.g.awaitAccepting(ctx, startWait); why != nil {
 		return why
@@ -93,7 +93,7 @@ func (p *packetConn) recognise(*wire.Frame) *wire.Error {
 	s.grants.Store(id.Grants.For(s.client))
 	if !id.Expires.IsZero() {
 		s.mu.Lock()
-		s.expireLocked(id.Expires)
+		s.liveness.expireLocked(id.Expires)
 		s.mu.Unlock()
 	}
 	return nil
@@ -124,7 +124,7 @@ func (p *packetConn) start(ctx context.Context) *wire.Error {
 
 // listen starts to count the client's silence.
 func (p *packetConn) listen() {
-	p.s.hear()
+	p.s.liveness.hear()
 	p.handling.Store(false)
 }
 
@@ -148,12 +148,12 @@ func (p *packetConn) serve() *wire.Error {
 		if err != nil {
 			why = readEnd(err)
 		}
-		s.awaitRegistration(why)
+		s.loginState.awaitRegistration(why)
 	}
 	for ; err == nil; err = p.Await() {
 		p.handling.Store(true)
-		if s.crowded.Load() {
-			s.awaitRoom()
+		if s.writer.crowded.Load() {
+			s.writer.awaitRoom()
 		}
 		if s.muted.Load() {
 			return &wire.Error{Code: s.CloseCode()}
@@ -182,7 +182,7 @@ func (p *packetConn) idleLimitLocked() idleLimit {
 		idle = never
 	}
 	silence := idle
-	if p.backlog.movedIn == p.s.heardTick() {
+	if p.backlog.movedIn == p.s.liveness.heardTick() {
 		silence = max(idle, p.s.g.cfg.writeTimeout)
 	}
 	limit := p.limitOf(idle, silence)
@@ -212,12 +212,12 @@ type host struct {
 }
 
 func (h host) Verify(token string) (auth.Identity, *wire.Error) {
-	if h.believed(token) {
+	if h.g.believed(token) {
 		return auth.Identity{}, nil
 	}
-	return h.verify(token, "")
+	return h.loginState.verify(token, "")
 }
-func (h host) Acked(id wire.MessageID) { h.onAck(id) }
+func (h host) Acked(id wire.MessageID) { h.outcomes.onAck(id) }
 func (h host) Send(f *wire.Frame)      { h.g.cfg.Backend.Send(h.Session, f) }
 
 func (h host) Rest() { h.packetConn.resting = true }
@@ -225,26 +225,26 @@ func (h host) Rest() { h.packetConn.resting = true }
 func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
 
 func (h host) Pace() {
-	h.throttle()
-	h.pace()
+	h.reader.throttle()
+	h.reader.pace()
 }
 
 func (h host) Charge(size int) {
-	h.throttle()
+	h.reader.throttle()
 	h.g.st.MessagesIn.Add(1)
-	h.paceBytes(size)
+	h.reader.paceBytes(size)
 }
 
 func (h host) Reply(packet []byte) {
 	s := h.Session
 	s.mu.Lock()
-	full := s.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
+	full := s.writer.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
 	// A session may close during its login. The protocol's last words assume that the login was answered.
 	if (!s.closing || !h.packetConn.answered) && !full {
 		h.packetConn.answered = true
-		c := s.ctl.room(len(packet))
-		s.ctl.added(c, append(c.buf, packet...), item{})
-		s.crowdedLocked()
+		c := s.writer.ctl.room(len(packet))
+		s.writer.ctl.added(c, append(c.buf, packet...), item{})
+		s.writer.crowdedLocked()
 	}
 	s.out.unlockAndWrite(answers)
 	if full {

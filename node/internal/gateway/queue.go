@@ -25,7 +25,7 @@ type item struct {
 	multicast *ownership.Multicast // nil: no replay concerns it
 	place     int32                // of a slot's frame among those of its batch, once it is there
 	common    bool                 // other slots may have the same bytes: see merge.go
-	replayed  bool                 // it counts in replayState.backlog
+	replayed  bool                 // it counts in replayer.backlog
 }
 
 // awaited is an accepted message whose sender waits for the outcome. Guarded by Session.mu.

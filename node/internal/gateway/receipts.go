@@ -60,37 +60,37 @@ func (u *unconfirmed) find(id wire.MessageID) (_ *awaited, covered int) {
 }
 
 // acceptReceipts takes the offer of a login. The program around this node needs none, because no network lies in between.
-func (s *Session) acceptReceipts(login *wire.Frame) {
-	owner, isProgram := s.Program()
-	s.receipts = login.Receipts != 0 && (!isProgram || owner != nil)
+func (o *outcomes) acceptReceipts(login *wire.Frame) {
+	owner, isProgram := o.s.Program()
+	o.receipts = login.Receipts != 0 && (!isProgram || owner != nil)
 }
 
 // confirmOfDirect says when the client has a message that is for this session alone.
-func (s *Session) confirmOfDirect(m *wire.Forward) transport.Confirm {
-	if s.receipts && m.Ack == wire.AckOwner && (m.Kind == wire.ToClient || m.Kind == wire.ToService) {
+func (o *outcomes) confirmOfDirect(m *wire.Forward) transport.Confirm {
+	if o.receipts && m.Ack == wire.AckOwner && (m.Kind == wire.ToClient || m.Kind == wire.ToService) {
 		return transport.WhenRead
 	}
 	return confirmOf(m.Ack)
 }
 
 // confirmLocked gives a result to the messages that a receipt covers. With a journal, it also returns their ids.
-func (s *Session) confirmLocked(id wire.MessageID, code wire.Code, due []receipt) (_ []receipt, ids []wire.MessageID) {
-	_, covered := s.outcomes.unconfirmed.find(id)
+func (o *outcomes) confirmLocked(id wire.MessageID, code wire.Code, due []receipt) (_ []receipt, ids []wire.MessageID) {
+	_, covered := o.unconfirmed.find(id)
 	for range covered {
-		p := s.outcomes.unconfirmed.pop()
-		if s.g.cfg.Journal != nil && !p.done {
+		p := o.unconfirmed.pop()
+		if o.s.g.cfg.Journal != nil && !p.done {
 			ids = append(ids, p.id)
 		}
-		due = s.resolveLocked(p, code, due)
+		due = o.resolveLocked(p, code, due)
 	}
-	s.outcomes.unconfirmed.popResolved()
+	o.unconfirmed.popResolved()
 	return due, ids
 }
 
 // expireUnconfirmedLocked gives up on the oldest messages, as far as their senders no longer wait.
-func (s *Session) expireUnconfirmedLocked(now time.Duration, due []receipt) []receipt {
-	for p := s.outcomes.unconfirmed.first; p != nil && (p.done || p.expires != 0 && p.expires <= now); p = s.outcomes.unconfirmed.first {
-		due = s.resolveLocked(s.outcomes.unconfirmed.pop(), wire.Timeout, due)
+func (o *outcomes) expireUnconfirmedLocked(now time.Duration, due []receipt) []receipt {
+	for p := o.unconfirmed.first; p != nil && (p.done || p.expires != 0 && p.expires <= now); p = o.unconfirmed.first {
+		due = o.resolveLocked(o.unconfirmed.pop(), wire.Timeout, due)
 	}
 	return due
 }
@@ -98,13 +98,13 @@ func (s *Session) expireUnconfirmedLocked(now time.Duration, due []receipt) []re
 // abandonUnconfirmedLocked reports the messages whose receipt can no longer come. If the same instance of the client has
 // logged in again, it drops repeats, so the sender's node may send it such a message once more. A request to a service
 // could reach another instance that way.
-func (s *Session) abandonUnconfirmedLocked(due []receipt) []receipt {
-	for s.outcomes.unconfirmed.first != nil {
-		p, code := s.outcomes.unconfirmed.pop(), wire.Unknown
-		if s.code == wire.Superseded && !p.toService {
+func (o *outcomes) abandonUnconfirmedLocked(due []receipt) []receipt {
+	for o.unconfirmed.first != nil {
+		p, code := o.unconfirmed.pop(), wire.Unknown
+		if o.s.code == wire.Superseded && !p.toService {
 			code = wire.Superseded
 		}
-		due = s.resolveLocked(p, code, due)
+		due = o.resolveLocked(p, code, due)
 	}
 	return due
 }

@@ -24,24 +24,24 @@ func (s *Session) HidesRefusal(ack wire.AckMode) bool {
 
 // noteClaim names a client that is refused before the node knows who it is. Operators look for it under
 // the id and the tenant in its login, which is f, or in its token.
-func (s *Session) noteClaim(f *wire.Frame) {
-	if claimed := s.proto.claimed(f); claimed != s.client && claimed.Validate() == nil {
-		s.client = claimed
+func (l *loginState) noteClaim(f *wire.Frame) {
+	if claimed := l.s.proto.claimed(f); claimed != l.s.client && claimed.Validate() == nil {
+		l.s.client = claimed
 	}
 }
 
 // claimedBy returns whom a login names, in its fields or in its token, which may not be valid.
-func (s *Session) claimedBy(login *wire.Frame) wire.ClientID {
-	named := s.namedBy(login.Token)
+func (g *Gateway) claimedBy(login *wire.Frame) wire.ClientID {
+	named := g.namedBy(login.Token)
 	return wire.ClientID{Tenant: cmp.Or(login.Tenant, named.Tenant), ID: cmp.Or(login.Client, named.ID)}
 }
 
 // namedBy returns whom a token names, even if it is not valid. One that the node ignores names nobody.
-func (s *Session) namedBy(token string) wire.ClientID {
-	if token == "" || s.believed(token) {
+func (g *Gateway) namedBy(token string) wire.ClientID {
+	if token == "" || g.believed(token) {
 		return wire.ClientID{}
 	}
-	return s.g.cfg.Auth.Claimed(token)
+	return g.cfg.Auth.Claimed(token)
 }
 
 // isRoutineForPrograms reports whether a code ends the ids or the logins of a program that works as it should.
@@ -54,13 +54,13 @@ func (s *Session) noteEnd() {
 	s.mu.Lock()
 	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase
 	if why.Code == wire.Bye {
-		why.Text = cmp.Or(s.handover.told().reason, why.Text)
+		why.Text = cmp.Or(s.move.told().reason, why.Text)
 	}
 	s.mu.Unlock()
 	e := refusal.Of(s, refusal.Session, "", why)
 	e.Routine = s.role.program != nil && isRoutineForPrograms(why.Code)
 	e.Holder, _ = s.SlotHolder()
-	e.Lasted = s.g.cfg.clock.Now().Sub(s.since)
+	e.Lasted = s.g.now() - s.since
 	switch {
 	case was == open:
 		s.g.st.Closes.Add(why.Code)
@@ -93,14 +93,14 @@ func (s *Session) noteRemoval(from string, code wire.Code, text string) {
 }
 
 // refuse answers a frame that the node never sees, and reports that.
-func (s *Session) refuse(f *wire.Frame, result wire.Frame) {
+func (r *reader) refuse(f *wire.Frame, result wire.Frame) {
 	what := refusal.Request
 	if f.Type == wire.TypeSend {
 		what = refusal.Message
 	}
-	s.g.refusals.Report(refusal.Of(s, what, f.To, &wire.Error{Code: result.Code, Text: result.Text}))
+	r.s.g.refusals.Report(refusal.Of(r.s, what, f.To, &wire.Error{Code: result.Code, Text: result.Text}))
 	result.Type, result.ID, result.Text = wire.TypeResult, f.ID, clip(result.Text)
-	s.answer(result)
+	r.s.answer(result)
 }
 
 // refuseConnection reports a connection to the HTTP port that becomes no session.

@@ -10,9 +10,10 @@ import (
 //
 // With wire.FaultDropped, a holder that is giving up its id returns a message that it has not begun. That goes to
 // the successor, but only when this session has ended, which would take it for a repeat.
-func (s *Session) onRefusal(f *wire.Frame) bool {
+func (o *outcomes) onRefusal(f *wire.Frame) bool {
+	s := o.s
 	s.mu.Lock()
-	p := s.outcomes.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
+	p := o.unacked[wire.MessageID{Instance: f.ReInstance, Counter: f.Re}]
 	if p == nil || !p.taken || p.toService { // a service acknowledges a request, and answers it too
 		s.mu.Unlock()
 		return false
@@ -21,9 +22,9 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 	if f.Fault == wire.FaultDropped && s.HandsOver() {
 		p.taken, p.returned = false, true
 	} else {
-		due = s.resolveLocked(p, wire.Refused, nil)
+		due = o.resolveLocked(p, wire.Refused, nil)
 	}
-	end, last := s.deferredEnd, s.deferredEnd != nil && !s.outcomes.expectsAck()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !o.expectsAck()
 	s.mu.Unlock()
 	text := clipTo(string(f.Payload), wire.MaxStatusText)
 	if s.g.cfg.Backend.ScreensMessages(s) { // no hook sees a refusal
@@ -41,25 +42,26 @@ func (s *Session) onRefusal(f *wire.Frame) bool {
 
 // onAckFrame takes an acknowledgement or a receipt. With the code Refused, the client has dropped the message instead,
 // and no later receipt may confirm it.
-func (s *Session) onAckFrame(f *wire.Frame) {
+func (o *outcomes) onAckFrame(f *wire.Frame) {
 	id := wire.MessageID{Instance: f.Instance, Counter: f.ID}
 	if f.Code == wire.Refused {
-		s.onUnheard(id)
+		o.onUnheard(id)
 	} else {
-		s.onAck(id)
+		o.onAck(id)
 	}
 }
 
-func (s *Session) onUnheard(id wire.MessageID) {
+func (o *outcomes) onUnheard(id wire.MessageID) {
+	s := o.s
 	var due []receipt
 	s.mu.Lock()
-	if p := s.outcomes.unacked[id]; p != nil && p.taken {
-		due = s.resolveLocked(p, wire.Refused, nil)
-	} else if p, _ := s.outcomes.unconfirmed.find(id); p != nil {
-		due = s.resolveLocked(p, wire.Refused, nil)
-		s.outcomes.unconfirmed.popResolved()
+	if p := o.unacked[id]; p != nil && p.taken {
+		due = o.resolveLocked(p, wire.Refused, nil)
+	} else if p, _ := o.unconfirmed.find(id); p != nil {
+		due = o.resolveLocked(p, wire.Refused, nil)
+		o.unconfirmed.popResolved()
 	}
-	end, last := s.deferredEnd, s.deferredEnd != nil && !s.outcomes.expectsAck()
+	end, last := s.deferredEnd, s.deferredEnd != nil && !o.expectsAck()
 	s.mu.Unlock()
 	sendRefusals(due, "the recipient has no listener for messages")
 	if last {

@@ -11,7 +11,8 @@ import (
 // frame only. The result has no id if the frame had none that could be read.
 //
 // Frames that never get a result end the session instead: reject then returns why.
-func (s *Session) reject(f *wire.Frame, err error) *wire.Error {
+func (r *reader) reject(f *wire.Frame, err error) *wire.Error {
+	s := r.s
 	unreadable := f.Type == 0 && errors.Is(err, wire.ErrReadPast)
 	if !unreadable && !f.Type.GetsResult() {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
@@ -22,13 +23,13 @@ func (s *Session) reject(f *wire.Frame, err error) *wire.Error {
 	switch {
 	case errors.Is(err, wire.ErrNoRoom):
 		s.g.st.drop(DropNoRoom, 1)
-		s.refuse(f, wire.Frame{Code: wire.Overloaded, Text: "too many large messages are under way: try again in a moment"})
+		r.refuse(f, wire.Frame{Code: wire.Overloaded, Text: "too many large messages are under way: try again in a moment"})
 	case errors.Is(err, wire.ErrTooLarge):
 		s.g.st.drop(DropTooLarge, 1)
-		s.refuse(f, wire.Frame{Code: wire.TooLarge, Text: strings.TrimPrefix(err.Error(), wire.ErrTooLarge.Error()+": ")})
+		r.refuse(f, wire.Frame{Code: wire.TooLarge, Text: strings.TrimPrefix(err.Error(), wire.ErrTooLarge.Error()+": ")})
 	default:
 		s.g.st.drop(DropMalformed, 1)
-		s.refuse(f, wire.Frame{Code: wire.BadRequest, Text: strings.TrimPrefix(err.Error(), wire.ErrMalformed.Error()+": ")})
+		r.refuse(f, wire.Frame{Code: wire.BadRequest, Text: strings.TrimPrefix(err.Error(), wire.ErrMalformed.Error()+": ")})
 	}
 	return nil
 }

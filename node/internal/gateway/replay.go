@@ -18,15 +18,16 @@ import (
 // With resume, the client counts these frames, and the count is an index into the list. So each enters the list when it
 // enters the queue, and none expires there. If one is dropped nevertheless, the ticket is void.
 
-// replayState is the session's part in a return. Session.mu guards it.
+// replayer is the session's part in a return, and implements replay.Queue. Session.mu guards it.
 //
 // Invariant: while holding is set, the session writes no message that a replay could have to precede. The end of the
 // hold queues the missed messages and the held ones together, each once and in its sender's order.
-type replayState struct {
+type replayer struct {
+	s        *Session
 	link     replay.Link                     // fixed before the session opens
 	forbids  func(*ownership.Multicast) bool // likewise; may be nil
 	holding  bool
-	held     []item   // admitted, and counted in the cost of Session.dlv
+	held     []item   // admitted, and counted in the cost of outbox.dlv
 	removals removals // during the hold
 	inWrite  inWrite
 	list     *replay.List // nil: there is none
@@ -61,96 +62,95 @@ const gapDelay = 500 * time.Millisecond
 
 // UseReplay connects the session with its client's former and next ones. Only Backend.Login may call it, before it opens
 // the session. It has no effect on a session of another protocol.
-func (s *Session) UseReplay(link replay.Link) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if link != nil && s.Protocol() == nil {
-		s.replay.link = link
+func (r *replayer) UseReplay(link replay.Link) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if link != nil && r.s.Protocol() == nil {
+		r.link = link
 	}
 }
 
 // CheckReplayWith names the check that a missed message must pass again if it has waited for a bundle. forbids is called
 // without the session's lock. Only Backend.Login may call CheckReplayWith, before it opens the session.
-func (s *Session) CheckReplayWith(forbids func(*ownership.Multicast) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.replay.forbids = forbids
+func (r *replayer) CheckReplayWith(forbids func(*ownership.Multicast) bool) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	r.forbids = forbids
 }
 
 // beginHoldLocked precedes the welcome.
-func (s *Session) beginHoldLocked(welcome *wire.Frame) {
-	r := &s.replay
-	if r.holding = r.link.Opened((*replayQueue)(s)); r.holding && r.link.Resumes() {
+func (r *replayer) beginHoldLocked(welcome *wire.Frame) {
+	if r.holding = r.link.Opened(r); r.holding && r.link.Resumes() {
 		welcome.Resume = 1
 	}
 }
 
 // addSharedLocked queues an admitted frame, or holds it back. It appends the receipts to be given.
-func (s *Session) addSharedLocked(it item, due []receipt) []receipt {
-	r := &s.replay
+func (r *replayer) addSharedLocked(it item, due []receipt) []receipt {
 	if it.p != nil {
 		it.p.listed = r.formerSessionCounts(it.multicast)
 	}
 	if it.multicast == nil || !r.holding {
-		s.queueSharedLocked(it)
+		r.queueSharedLocked(it)
 		return due
 	}
 	r.held = append(r.held, it)
-	s.dlv.cost += it.size + itemCost
+	r.s.writer.setAside(&it)
 	switch {
 	case it.p == nil:
 	case r.overdue:
-		return s.answerHeldLocked(it.p, due)
+		return r.answerHeldLocked(it.p, due)
 	case !r.timed:
 		r.timed = true
-		s.g.cfg.clock.AfterFunc(heldResultWait, (*replayQueue)(s).answerHeld)
+		r.s.g.cfg.clock.AfterFunc(heldResultWait, r.answerHeld)
 	}
 	return due
 }
 
-func (s *Session) queueSharedLocked(it item) {
-	if p := &s.replay.position; it.multicast != nil {
+func (r *replayer) queueSharedLocked(it item) {
+	if p := &r.position; it.multicast != nil {
 		p.stored = max(p.stored, it.shared.Frame().At)
 	}
-	if list := s.replay.list; list != nil && it.multicast != nil && list.Queued(it.multicast) {
+	if list := r.list; list != nil && it.multicast != nil && list.Queued(it.multicast) {
 		it.expires = 0
 	}
-	s.dlv.addShared(it)
+	r.s.writer.dlv.addShared(it)
 }
 
 // answerHeldLocked tells a sender that the client has missed its message, as if it were still absent. The message stays.
-func (s *Session) answerHeldLocked(p *awaited, due []receipt) []receipt {
+func (r *replayer) answerHeldLocked(p *awaited, due []receipt) []receipt {
 	if p.trace != nil {
-		s.traceAbsent(new(*p.trace), true)
+		r.traceAbsent(new(*p.trace), true)
 		p.trace = nil
 	}
-	return s.resolveLocked(p, wire.Unavailable, due)
+	return r.s.outcomes.resolveLocked(p, wire.Unavailable, due)
 }
 
 // canReorder reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
 // session has written no message to many, and endHoldLocked restores each sender's order.
-func (r *replayState) canReorder(o *offer) bool {
+func (r *replayer) canReorder(o *offer) bool {
 	return o.multicast != nil && o.ack != wire.AckNone && r.holding && r.link.Resumes()
 }
 
 // multicastRefusedLocked returns the result for the sender of a message that was not admitted with this code.
-func (s *Session) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
-	code = s.listRefusedLocked(o, code)
-	if code != wire.None && code != wire.NotOwner && code != wire.Gone && s.replay.formerSessionCounts(o.multicast) {
+func (r *replayer) multicastRefusedLocked(o *offer, code wire.Code) wire.Code {
+	code = r.listRefusedLocked(o, code)
+	if code != wire.None && code != wire.NotOwner && code != wire.Gone && r.formerSessionCounts(o.multicast) {
 		return ownership.CountedElsewhere
 	}
 	return code
 }
 
 // listRefusedLocked adds such a message to the list or voids the ticket, and returns what it means for this session.
-func (s *Session) listRefusedLocked(o *offer, code wire.Code) wire.Code {
-	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && s.replay.wasOvertaken(o) {
-		s.voidTicketLocked()
+func (r *replayer) listRefusedLocked(o *offer, code wire.Code) wire.Code {
+	s := r.s
+	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) || code == wire.None && r.wasOvertaken(o) {
+		r.voidTicketLocked()
 	}
 	if code != wire.NotOwner || s.epoch == 0 {
 		return code
 	}
-	list := s.listLocked()
+	list := r.listLocked()
 	if list != nil {
 		list.Add(o.multicast)
 	}
@@ -158,7 +158,7 @@ func (s *Session) listRefusedLocked(o *offer, code wire.Code) wire.Code {
 		return ownership.CountedElsewhere
 	}
 	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
-		s.traceAbsent(o.trace, list != nil)
+		r.traceAbsent(o.trace, list != nil)
 		return wire.Unavailable // it counts as missed
 	}
 	if list != nil || s.code.Class() == wire.Final && s.code != wire.Superseded {
@@ -172,13 +172,13 @@ func isCounted(c *ownership.Multicast) bool { return len(c.Frame.Frame().Props) 
 
 // formerSessionCounts reports whether a message chose its recipients before the client moved here. However late it
 // comes, it has reached the former session or its list too, and the result counts the client there.
-func (r *replayState) formerSessionCounts(c *ownership.Multicast) bool {
+func (r *replayer) formerSessionCounts(c *ownership.Multicast) bool {
 	return c != nil && c.ChosenAt != 0 && r.link.ReturnedAfter(c.ChosenAt)
 }
 
 // wasOvertaken reports whether a message without ack was dropped as a repeat although the client lacks it. The
 // session remembers only the last id of such messages, and a later one can come first if their sender moves.
-func (r *replayState) wasOvertaken(o *offer) bool {
+func (r *replayer) wasOvertaken(o *offer) bool {
 	switch {
 	case o.repeats != withoutResult || !r.link.Resumes():
 		return false
@@ -190,64 +190,66 @@ func (r *replayState) wasOvertaken(o *offer) bool {
 
 // ListStored adds a change to the replay list of a session that uses sync, if it has one. The caller queues the change.
 // A holder that syncs from its read marks leaves its backlog to its successor, so it needs the list before it moves.
-func (s *Session) ListStored(c *ownership.Multicast) {
+func (r *replayer) ListStored(c *ownership.Multicast) {
+	s := r.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r := &s.replay; r.list == nil && !s.closing && s.handover.unread != withoutSync {
+	if r.list == nil && !s.closing && s.move.unread != withoutSync {
 		r.list = r.link.NewList()
 	}
-	if list := s.listLocked(); list != nil {
+	if list := r.listLocked(); list != nil {
 		list.Add(c)
 	}
 }
 
 // ReportLoss gives a client with resume a gap, now or at its return.
-func (s *Session) ReportLoss() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.voidTicketLocked()
+func (r *replayer) ReportLoss() {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	r.voidTicketLocked()
 }
 
 // listLocked returns the session's list, or nil. One that was asked to move gets its list when it first needs it.
-func (s *Session) listLocked() *replay.List {
-	r := &s.replay
-	if r.list == nil && !s.closing && !r.link.Resumes() && s.movesLocked() {
+func (r *replayer) listLocked() *replay.List {
+	if r.list == nil && !r.s.closing && !r.link.Resumes() && r.movesLocked() {
 		r.list = r.link.NewList()
 	}
 	return r.list
 }
 
 // movesLocked reports whether a drain, a rebalance or a handover takes the session's id elsewhere.
-func (s *Session) movesLocked() bool {
+func (r *replayer) movesLocked() bool {
+	s := r.s
 	switch {
 	case s.phase != open || s.carrier != nil: // a holder's next connection has another id
 		return false
 	case s.HandsOver():
-		return s.handover.moves()
+		return s.move.moves()
 	}
-	return s.role.movesWith.askedToGo.Load()
+	return s.role.movesWith.liveness.askedToGo.Load()
 }
 
 // closeListLocked precedes the end of the session. What was held back is then unwritten like any other message.
-func (s *Session) closeListLocked(code wire.Code) {
-	s.endHoldLocked(nil)
-	if list := s.listLocked(); list != nil && s.HandsOver() && !s.movesLocked() {
+func (r *replayer) closeListLocked(code wire.Code) {
+	s := r.s
+	r.endHoldLocked(nil)
+	if list := r.listLocked(); list != nil && s.HandsOver() && !r.movesLocked() {
 		list.Discard()
-		s.replay.list = nil
+		r.list = nil
 	} else if list != nil {
-		list.Heard(s.g.now() - time.Duration(s.role.connection.heard.Load()))
+		list.Heard(s.g.now() - time.Duration(s.role.connection.liveness.heard.Load()))
 		if !list.Close(s.epoch, code) {
-			s.replay.list = nil
+			r.list = nil
 		}
 	}
 }
 
 // keepUnwrittenLocked adds the messages of a chunk to the list of a session that moves. After a failed write the client
 // may have some of them, and its SDK drops those.
-func (s *Session) keepUnwrittenLocked(c *chunk) {
-	if list := s.listLocked(); list != nil {
+func (r *replayer) keepUnwrittenLocked(c *chunk) {
+	if list := r.listLocked(); list != nil {
 		for _, it := range c.items {
-			if multicast := s.replay.inWrite.current(it.multicast); multicast != nil {
+			if multicast := r.inWrite.current(it.multicast); multicast != nil {
 				list.Unwritten(multicast)
 			}
 		}
@@ -255,68 +257,67 @@ func (s *Session) keepUnwrittenLocked(c *chunk) {
 }
 
 // voidTicketLocked follows when a message that a replay concerns was dropped.
-func (s *Session) voidTicketLocked() {
-	switch r := &s.replay; {
+func (r *replayer) voidTicketLocked() {
+	switch {
 	case r.holding:
 		r.overflowed = true
 	case r.list != nil && r.list.Void():
-		s.g.cfg.clock.AfterFunc(gapDelay, (*replayQueue)(s).ReportGap)
+		r.s.g.cfg.clock.AfterFunc(gapDelay, r.ReportGap)
 	}
 }
 
-func (s *Session) queueTicketLocked(gap bool) {
-	f := wire.Frame{Type: wire.TypeResume, Ticket: s.replay.list.NewTicket()}
+func (r *replayer) queueTicketLocked(gap bool) {
+	s := r.s
+	f := wire.Frame{Type: wire.TypeResume, Ticket: r.list.NewTicket()}
 	if gap {
 		f.Gap = 1
-		s.replay.link.CountGap()
-		s.traceSession(admin.TraceMissed, "live messages to many may be missing")
+		r.link.CountGap()
+		r.traceSession(admin.TraceMissed, "live messages to many may be missing")
 	}
-	_ = s.dlv.addTo(s.out.chunkFor(&s.dlv, s.conn.Size(&f)), s.conn.Codec, &f) // fails only for a type without a name
+	_ = s.writer.dlv.addTo(s.out.chunkFor(&s.writer.dlv, s.conn.Size(&f)), s.conn.Codec, &f) // fails only for a type without a name
 	s.out.wakeLocked()
 }
 
-// replayQueue implements replay.Queue.
-type replayQueue Session
-
-func (q *replayQueue) answerHeld() {
+func (r *replayer) answerHeld() {
 	var due []receipt
-	q.mu.Lock()
-	q.replay.overdue = true
-	for _, it := range q.replay.held {
+	r.s.mu.Lock()
+	r.overdue = true
+	for _, it := range r.held {
 		if it.p != nil {
-			due = (*Session)(q).answerHeldLocked(it.p, due)
+			due = r.answerHeldLocked(it.p, due)
 		}
 	}
-	q.mu.Unlock()
+	r.s.mu.Unlock()
 	sendReceipts(due)
 }
 
-func (q *replayQueue) Paused() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.handover.refusal != wire.None
+func (r *replayer) Paused() bool {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	return r.s.move.isPaused()
 }
 
-func (q *replayQueue) ReportGap() {
-	s := (*Session)(q)
+func (r *replayer) ReportGap() {
+	s := r.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.closing:
-	case s.dlv.cost > ampleTimes*s.g.cfg.queueMost: // reports must not pile up either
-		s.g.cfg.clock.AfterFunc(gapDelay, q.ReportGap)
+	case s.writer.dlv.cost > ampleTimes*s.g.cfg.queueMost: // reports must not pile up either
+		s.g.cfg.clock.AfterFunc(gapDelay, r.ReportGap)
 	default:
-		s.queueTicketLocked(true)
+		r.queueTicketLocked(true)
 	}
 }
 
 // DropReplay takes what is left of the missed messages out of the queue, and reports a gap. It spares a session without
 // resume, which could not learn of the loss, and may be as slow as it likes (G12).
-func (s *Session) DropReplay() {
+func (r *replayer) DropReplay() {
+	s := r.s
 	dropped := false
 	s.mu.Lock()
-	resumes := s.replay.link.Resumes()
-	for _, c := range s.dlv.chunks {
+	resumes := r.link.Resumes()
+	for _, c := range s.writer.dlv.chunks {
 		for i := range c.items {
 			if it := &c.items[i]; it.replayed && resumes {
 				it.expires, c.expires, dropped = expiredAlready, expiredAlready, true
@@ -324,47 +325,46 @@ func (s *Session) DropReplay() {
 		}
 	}
 	if dropped {
-		s.voidTicketLocked()
+		r.voidTicketLocked()
 	}
 	s.mu.Unlock()
 	if dropped {
-		s.expireParked(s.g.now())
+		s.writer.expireParked(s.g.now())
 	}
 }
 
-func (q *replayQueue) Release(missed []*ownership.Multicast, gap bool) (taken bool) {
-	return q.out.release(missed, gap)
+func (r *replayer) Release(missed []*ownership.Multicast, gap bool) (taken bool) {
+	return r.s.out.release(missed, gap)
 }
 
 // release ends the hold at once.
-func (s *Session) release(missed []*ownership.Multicast, gap bool) (taken bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.releaseLocked(missed, gap)
+func (r *replayer) release(missed []*ownership.Multicast, gap bool) (taken bool) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	return r.releaseLocked(missed, gap)
 }
 
-func (s *Session) releaseLocked(missed []*ownership.Multicast, gap bool) (taken bool) {
-	r := &s.replay
+func (r *replayer) releaseLocked(missed []*ownership.Multicast, gap bool) (taken bool) {
 	if !r.holding {
 		return false
 	}
-	missed, due := s.inheritLocked(missed)
-	s.sendReceiptsLater(due)
-	items, complete := s.admitMissedLocked(missed)
+	missed, due := r.inheritLocked(missed)
+	r.s.outcomes.sendReceiptsLater(due)
+	items, complete := r.admitMissedLocked(missed)
 	if len(items) > 0 {
-		s.traceSession(admin.TraceReplayed, fmt.Sprintf("messages from its former session: %d", len(items)))
+		r.traceSession(admin.TraceReplayed, fmt.Sprintf("messages from its former session: %d", len(items)))
 	}
 	if r.link.Resumes() {
 		r.list = r.link.NewList()
-		s.queueTicketLocked(gap || !complete || r.overflowed)
+		r.queueTicketLocked(gap || !complete || r.overflowed)
 	}
-	s.endHoldLocked(items)
-	s.out.wakeTogetherLocked(nil)
+	r.endHoldLocked(items)
+	r.s.out.wakeTogetherLocked(nil)
 	return true
 }
 
 // bytesIn returns the part of the backlog that a chunk has.
-func (r *replayState) bytesIn(c *chunk) (bytes int) {
+func (r *replayer) bytesIn(c *chunk) (bytes int) {
 	for i := 0; r.backlog > 0 && i < len(c.items); i++ {
 		if c.items[i].replayed {
 			bytes += c.items[i].size
@@ -373,8 +373,17 @@ func (r *replayState) bytesIn(c *chunk) (bytes int) {
 	return bytes
 }
 
+// recount follows when the replay's messages in the queue have grown or shrunk by these bytes.
+func (r *replayer) recount(bytes int) { r.backlog += bytes }
+
+// wrote follows the attempt to write a chunk.
+func (r *replayer) wrote(c *chunk) {
+	r.inWrite = inWrite{}
+	r.shrink(r.backlog - r.bytesIn(c))
+}
+
 // shrink notes that at most these bytes of the replay are left in the queue.
-func (r *replayState) shrink(left int) {
+func (r *replayer) shrink(left int) {
 	if r.backlog = max(0, min(r.backlog, left)); r.backlog == 0 && r.written != nil {
 		close(r.written)
 		r.written = nil
@@ -382,7 +391,7 @@ func (r *replayState) shrink(left int) {
 }
 
 // writtenSignal returns a channel that is closed when the backlog is empty.
-func (r *replayState) writtenSignal() <-chan struct{} {
+func (r *replayer) writtenSignal() <-chan struct{} {
 	if r.written == nil {
 		r.written = make(chan struct{})
 	}
@@ -392,25 +401,26 @@ func (r *replayState) writtenSignal() <-chan struct{} {
 }
 
 // ReplayWritten returns a channel that is closed once the messages of the client's former session have left the queue.
-func (s *Session) ReplayWritten() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.replay.writtenSignal()
+func (r *replayer) ReplayWritten() <-chan struct{} {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	return r.writtenSignal()
 }
 
 // admitMissedLocked counts the missed messages like held ones. If a message is held too, the held copy takes its place
 // among them, because that gives its sender a receipt.
-func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item, complete bool) {
-	if len(missed) == 0 || s.handover.refusal != wire.None {
+func (r *replayer) admitMissedLocked(missed []*ownership.Multicast) (items []item, complete bool) {
+	s := r.s
+	if len(missed) == 0 || s.move.isPaused() {
 		return nil, true
 	}
 	known, held := map[wire.MessageID]bool{}, map[wire.MessageID]item{}
-	for _, it := range s.replay.held {
+	for _, it := range r.held {
 		held[replay.IDOf(it.multicast)] = it
 	}
-	complete = !s.replay.removals.overflowed
+	complete = !r.removals.overflowed
 	for _, c := range missed {
-		if c = s.replay.removals.apply(s.client.Tenant, c); c == nil || known[replay.IDOf(c)] {
+		if c = r.removals.apply(s.client.Tenant, c); c == nil || known[replay.IDOf(c)] {
 			continue
 		}
 		id, f := replay.IDOf(c), c.Frame.Frame()
@@ -423,7 +433,7 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 			continue
 		}
 		o := offer{id: id, multicast: c, shared: c.Frame, room: transport.Ample, expires: s.expiryOfMulticast(c)} // without its size
-		if len(f.Payload) > s.g.cfg.MaxPayload || !s.hasRoomLocked(&o) {
+		if len(f.Payload) > s.g.cfg.MaxPayload || !s.writer.hasRoomLocked(&o) {
 			s.g.st.drop(DropQueueFull, 1)
 			complete = false
 			continue
@@ -434,12 +444,12 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 		s.describe(&o, f)
 		it := s.acceptLocked(&o)
 		it.size, it.replayed = s.conn.SharedSize(c.Frame, s.epoch), true
-		s.dlv.cost += it.size + itemCost
-		s.replay.backlog += it.size
-		s.replay.position.replayed = max(s.replay.position.replayed, f.At)
+		s.writer.setAside(&it)
+		r.backlog += it.size
+		r.position.replayed = max(r.position.replayed, f.At)
 		items = append(items, it)
 	}
-	s.replay.held = slices.DeleteFunc(s.replay.held, func(it item) bool {
+	r.held = slices.DeleteFunc(r.held, func(it item) bool {
 		id := replay.IDOf(it.multicast)
 		return known[id] && held[id].multicast == it.multicast
 	})
@@ -447,8 +457,7 @@ func (s *Session) admitMissedLocked(missed []*ownership.Multicast) (items []item
 }
 
 // endHoldLocked queues the missed and the held messages, if the session holds any back.
-func (s *Session) endHoldLocked(missed []item) {
-	r := &s.replay
+func (r *replayer) endHoldLocked(missed []item) {
 	if !r.holding {
 		return
 	}
@@ -456,8 +465,8 @@ func (s *Session) endHoldLocked(missed []item) {
 	r.holding, r.held, r.removals = false, nil, removals{}
 	sortBySender(items)
 	for _, it := range items {
-		s.dlv.cost -= it.size + itemCost
-		s.queueSharedLocked(it)
+		r.s.writer.forget(&it)
+		r.queueSharedLocked(it)
 	}
 }
 

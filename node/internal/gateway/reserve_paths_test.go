@@ -37,9 +37,9 @@ func TestReserveBalance(t *testing.T) {
 			lent := 0
 			for _, s := range sessions {
 				s.mu.Lock()
-				lent += s.borrowed
-				if s.borrowed < 0 || s.borrowed > most-sure || s.dlv.cost > sure+s.borrowed || s.dlv.cost < 0 {
-					t.Errorf("seed %d, %s: %s holds %d bytes and borrowed %d", seed, when, s.Client(), s.dlv.cost, s.borrowed)
+				lent += s.writer.borrowed
+				if s.writer.borrowed < 0 || s.writer.borrowed > most-sure || s.writer.dlv.cost > sure+s.writer.borrowed || s.writer.dlv.cost < 0 {
+					t.Errorf("seed %d, %s: %s holds %d bytes and borrowed %d", seed, when, s.Client(), s.writer.dlv.cost, s.writer.borrowed)
 				}
 				s.mu.Unlock()
 			}
@@ -94,7 +94,7 @@ func TestReserveBalance(t *testing.T) {
 			wait.Until(t, "the queues to be written", func() bool {
 				for _, s := range sessions {
 					s.mu.Lock()
-					n := s.dlv.cost
+					n := s.writer.dlv.cost
 					s.mu.Unlock()
 					if n != 0 {
 						return false

@@ -26,7 +26,7 @@ func TestReserve(t *testing.T) {
 			fill(t, s, &rc, wire.AckNone)
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if n := s.dlv.cost; n > want || n < want-slack-loan {
+			if n := s.writer.dlv.cost; n > want || n < want-slack-loan {
 				t.Errorf("%s holds %d bytes, want about %d", s.Client(), n, want)
 			}
 		}

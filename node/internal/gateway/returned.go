@@ -40,8 +40,9 @@ type Returns struct {
 }
 
 // onReturn takes a deliver frame from the holder. An error ends the session.
-func (s *Session) onReturn(f *wire.Frame) *wire.Error {
-	if !s.HandsOver() || f.At != 0 || f.Re != 0 || f.Kind != wire.ToClient && !f.Kind.Cast() {
+func (h *move) onReturn(f *wire.Frame) *wire.Error {
+	s := h.s
+	if !h.HandsOver() || f.At != 0 || f.Re != 0 || f.Kind != wire.ToClient && !f.Kind.Cast() {
 		return wire.Errorf(wire.ProtocolError, "deliver: only servers send this, and holders that return a live message in a move")
 	}
 	m := wire.Forward{
@@ -56,10 +57,10 @@ func (s *Session) onReturn(f *wire.Frame) *wire.Error {
 	size := m.Bytes() + openCost
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.handover.returned == nil {
-		s.handover.returned = new(returnedMessages)
+	if h.returned == nil {
+		h.returned = new(returnedMessages)
 	}
-	r := s.handover.returned
+	r := h.returned
 	switch {
 	case s.closing:
 		s.g.st.drop(DropClosed, 1)
@@ -78,12 +79,13 @@ func (s *Session) onReturn(f *wire.Frame) *wire.Error {
 //
 // The sender's node still has a message whose ack is open, and repeats it itself. But that repeat would come after the
 // forwarded messages, so a message is forwarded too if a later one of its sender is.
-func (s *Session) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
-	r := s.handover.returned
+func (h *move) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
+	s := h.s
+	r := h.returned
 	if r == nil {
 		return nil, due
 	}
-	s.handover.returned = nil
+	h.returned = nil
 	out := &Returns{ID: s.client, Epoch: s.epoch, Dropped: r.dropped, Done: func() { s.g.reserve.Give(r.bytes) }}
 	slices.SortStableFunc(r.all, func(a, b wire.Forward) int { return cmp.Compare(a.Counter, b.Counter) })
 	hasLater := map[uint64]bool{} // by sender
@@ -91,12 +93,12 @@ func (s *Session) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
 		p := s.outcomes.unacked[wire.MessageID{Instance: m.Instance, Counter: m.Counter}]
 		switch {
 		case m.Kind.Cast():
-			due = s.listReturnedLocked(out, &m, p, due)
+			due = h.listReturnedLocked(out, &m, p, due)
 		case p == nil:
 			m.Ack, hasLater[m.Instance] = wire.AckOwner, true
 			out.Direct = append(out.Direct, routing.Returned{Message: m})
 		case hasLater[m.Instance]:
-			out.Direct = append(out.Direct, s.forwardAwaitedLocked(m, p))
+			out.Direct = append(out.Direct, h.forwardAwaitedLocked(m, p))
 		default:
 			p.returned = true
 		}
@@ -107,14 +109,14 @@ func (s *Session) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
 
 // listReturnedLocked treats a message to many like one that was never written, and counts it in out unless its sender
 // learns of that. p may be nil.
-func (s *Session) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, due []receipt) []receipt {
-	list := s.listLocked()
+func (h *move) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, due []receipt) []receipt {
+	list := h.s.replayer.listLocked()
 	if list != nil {
 		list.Unwritten(ownership.NewMulticast(m, 0, nil))
 	}
 	switch {
 	case p != nil:
-		return s.resolveLocked(p, wire.Unavailable, due) // it counts as missed
+		return h.s.outcomes.resolveLocked(p, wire.Unavailable, due) // it counts as missed
 	case list != nil:
 		out.Listed++
 	default:
@@ -124,13 +126,13 @@ func (s *Session) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, 
 }
 
 // forwardAwaitedLocked leaves the outcome of p to the next holder.
-func (s *Session) forwardAwaitedLocked(m wire.Forward, p *awaited) routing.Returned {
+func (h *move) forwardAwaitedLocked(m wire.Forward, p *awaited) routing.Returned {
 	m.Ack = wire.AckClient
 	var deadline time.Duration
 	if p.expires != 0 {
-		deadline = clock.Now() + p.expires - s.g.now()
+		deadline = clock.Now() + p.expires - h.s.g.now()
 	}
-	waiting := s.resolveLocked(p, wire.NotOwner, nil)
+	waiting := h.s.outcomes.resolveLocked(p, wire.NotOwner, nil)
 	return routing.Returned{Message: m, Deadline: deadline, Report: func(o wire.Outcome) {
 		for i := range waiting {
 			waiting[i].code = o.Code

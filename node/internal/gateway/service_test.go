@@ -38,7 +38,7 @@ func TestServiceOrder(t *testing.T) {
 	}
 	var f wire.Frame
 	for got := 0; ; got++ {
-		c := s.dlv.take()
+		c := s.writer.dlv.take()
 		if c == nil {
 			break
 		}
@@ -66,8 +66,8 @@ func TestPresenceRoom(t *testing.T) {
 			t.Fatal("no bound")
 		}
 	}
-	if n == 0 || s.ctl.cost > s.g.cfg.queueBytes/2+1000 {
-		t.Errorf("%d states, %d bytes", n, s.ctl.cost)
+	if n == 0 || s.writer.ctl.cost > s.g.cfg.queueBytes/2+1000 {
+		t.Errorf("%d states, %d bytes", n, s.writer.ctl.cost)
 	}
 	s.Result(1, wire.OK, "", "")
 	if s.closing {

@@ -1,20 +1,14 @@
 package gateway
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"imroute/mesh/wire"
-	"imroute/node/auth"
-	"imroute/node/internal/access"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/recent"
 	"imroute/node/internal/routing/ownership"
-	"imroute/node/internal/transport/overload"
 )
 
 // phase is how far a session has come.
@@ -31,80 +25,47 @@ var _ ownership.Holder = (*Session)(nil)
 
 // Session is one client connection, or one slot of it. The Backend knows the session from login on. Several goroutines
 // may call the exported methods. None of them waits for the client.
+//
+// A Session has the life cycle: it opens once, closes once, and is then fenced. It also admits messages, because that
+// needs an answer from each of its parts. A part keeps one invariant, which its type states, and only its own methods
+// assign to its fields. The parts share mu, so a message takes one lock, and they lie inside the Session, so they cost
+// no allocation. Those whose methods the Backend calls are embedded.
 type Session struct {
 	// Attachment is for the Backend. Only those of its methods may use it that run on the session's
 	// read goroutine.
 	Attachment any
 
 	// Fixed after construction.
-	g     *Gateway
-	conn  conn
-	out   output
-	proto protocol
-	role  role
-	since time.Time
-
-	// Written by the read goroutine before it calls Backend.Login, and only read after that.
-	client wire.ClientID
-	id     wire.SessionID
-	tenant *tenant // nil: no limits are set
-
-	carrier  *carrier      // nil unless the connection has slots; also set under mu
-	loginEnd time.Duration // when the client gives up its login, on the clock of Gateway.now; 0: it has not said so
-
-	firstStored uint64 // see AnnounceFirstStored
-
-	receipts     bool // see receipts.go
-	namedByToken bool // the login asked for another id than client, or for none
-
-	// Owned by the read goroutine.
-	meter    *meter        // set if tenant is
-	renewals *rate.Limiter // nil before the first renewal
-	blocking *blocking     // nil before the first frame about blocks
-	upload   upload
-	credit   overload.Credit
-
-	patientUntil atomic.Int64 // on the coarse clock: see PongEarly
-
-	grants      atomic.Pointer[auth.Grants] // written by the read goroutine
-	consents    atomic.Pointer[access.Consents]
-	hidesSender atomic.Bool
-	streams     atomic.Pointer[heartbeats] // likewise; nil until it streams under a limit
-
-	registering sync.WaitGroup // the read goroutine waits here until Backend.Login has returned
-	firstRead   sync.WaitGroup // done when that goroutine has what follows the login
-
-	muted      atomic.Bool  // closed by this node: frames that were read ahead are dropped
-	crowded    atomic.Bool  // many answers wait to be written
-	background atomic.Bool  // see InBackground
-	askedToGo  atomic.Bool  // it was sent goaway
-	heard      atomic.Int64 // the last sign of life, on the coarse clock: see progress.go
-	drainEnds  atomic.Int64 // how far a drain may put goawayAt off; 0: not at all
-	openBytes  atomic.Int64 // bytes of this client's messages that wait for their outcome
-
+	g      *Gateway
+	conn   conn
+	out    output
+	proto  protocol
+	since  time.Duration // on the clock of Gateway.now
 	fenced chan struct{} // closed by the last writer: see Fenced
+
+	carrier *carrier // nil unless the connection has slots; set under mu
 
 	mu          sync.Mutex
 	phase       phase
-	epoch       wire.Epoch
 	closing     bool
-	deferredEnd *wire.Error // with which it closes after ackWait; nil: it does not wait
 	code        wire.Code
+	muted       atomic.Bool // closed by this node: frames that were read ahead are dropped
 	text        string
-	opened      time.Time // when the registration was told; a login may wait for a fence first
-	cancelLogin context.CancelCauseFunc
-	earlyLeaves []*wire.Frame // that wait for the welcome; only the login's groups can have one
-	open        openMessages
-	dedupe      dedupe
-	latest      latest
+	epoch       wire.Epoch
+	opened      time.Duration // when the registration was told; a login may wait for a fence first
+	deferredEnd *wire.Error   // with which it closes after ackWait; nil: it does not wait
 
-	// Each of these parts keeps one invariant, which its type states. mu guards them too.
-	outbox
-	writerState
-	deadlines
-	outcomes outcomes
-	handover handoverState
-	replay   replayState
+	identity
+	loginState
+	reader reader
+	open   openMessages
+	dedupe dedupe
+	latest latest
+	writer
+	outcomes
+	move
+	replayer
+	liveness
 }
 
 // newSession returns the session of a connection.
@@ -118,7 +79,6 @@ func newSession(g *Gateway, c conn) *Session {
 	}
 	if p, ok := c.Transport.(*program); ok {
 		s.role.program, s.role.handover, out.ended = p, programHandover, p.ended
-		s.role.mostOpen *= openTimesForProgram
 	}
 	return s
 }
@@ -126,67 +86,23 @@ func newSession(g *Gateway, c conn) *Session {
 // blankSession returns a session with the protocol and the role of an ordinary client. The caller sets its output.
 func (g *Gateway) blankSession(c conn) *Session {
 	s := &Session{
-		g: g, conn: c, since: g.cfg.clock.Now(), fenced: make(chan struct{}), replay: replayState{link: noReplay{}},
+		g: g, conn: c, since: g.now(), fenced: make(chan struct{}),
 		dedupe: dedupe{
 			peers: recent.Map[uint64, *peer]{Limit: g.cfg.dedupePeers}, window: g.cfg.dedupeWindow, maxAge: g.cfg.dedupeAge,
 		},
 	}
 	s.proto = (*native)(s)
-	s.role = role{connection: s, movesWith: s, drainStall: clientStall}
-	s.role.mostOpen = int64(max(openMost, 2*g.cfg.MaxPayload)) // the largest message must not need an idle client
+	s.role = role{connection: s, movesWith: s}
+	s.loginState, s.reader, s.writer, s.outcomes = loginState{s: s}, reader{s: s}, writer{s: s}, outcomes{s: s}
+	s.move, s.replayer, s.liveness = move{s: s}, replayer{s: s, link: noReplay{}}, liveness{s: s}
 	return s
 }
-
-// Client returns who logged in.
-func (s *Session) Client() wire.ClientID { return s.client }
-
-// ID returns the client's instance and its attempt to connect.
-func (s *Session) ID() wire.SessionID { return s.id }
 
 // Transport names the front that the client came through, such as TransportTCP.
 func (s *Session) Transport() string { return s.conn.front.Name }
 
 // RemoteAddr is the client's address as the connection shows it.
 func (s *Session) RemoteAddr() string { return s.conn.Remote() }
-
-// Grants returns what the client may send to and join. Nil leaves all of that to the node.
-func (s *Session) Grants() *auth.Grants { return s.grants.Load() }
-
-// OfServer reports whether the session is a program's, or that of a holder whose token has the claim "slots", or one
-// of their slots.
-func (s *Session) OfServer() bool {
-	if sl := s.slot(); sl != nil {
-		return s.role.program != nil || sl.c.own.OfServer()
-	}
-	return s.role.program != nil || s.Grants().Slots()
-}
-
-// MarkDevice notes that an MQTT client has logged in without a token. It precedes Backend.Login.
-func (s *Session) MarkDevice() { s.role.device = true }
-
-// IsDevice reports whether MarkDevice was called.
-func (s *Session) IsDevice() bool { return s.role.device }
-
-// HideSenders notes that the client's application does not learn who has sent a message. It precedes the first message.
-func (s *Session) HideSenders() { s.hidesSender.Store(true) }
-
-// HidesSender reports whether HideSenders was called.
-func (s *Session) HidesSender() bool { return s.hidesSender.Load() }
-
-// Consents implements access.Client. Only the sessions of a node with a join hook need memory for them.
-func (s *Session) Consents() *access.Consents {
-	if s.consents.Load() == nil {
-		s.consents.CompareAndSwap(nil, new(access.Consents))
-	}
-	return s.consents.Load()
-}
-
-// MaySendTo reports whether the token lets this client send to another one, by that id.
-func (s *Session) MaySendTo(client string) bool { return access.MayReach(s.Grants(), client) }
-
-// Restrict adds grants that must allow an action as well. Only Backend.Login may call Restrict,
-// before it opens the session.
-func (s *Session) Restrict(g *auth.Grants) { s.grants.Store(s.Grants().And(g.For(s.client))) }
 
 // Epoch returns the epoch given to Open, or 0 before that.
 func (s *Session) Epoch() wire.Epoch {
@@ -199,10 +115,10 @@ func (s *Session) Epoch() wire.Epoch {
 func (s *Session) Age() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.opened.IsZero() {
+	if s.phase != open {
 		return 0
 	}
-	return s.g.cfg.clock.Now().Sub(s.opened)
+	return s.g.now() - s.opened
 }
 
 // CloseCode returns why the session closes or was closed, or 0.
@@ -227,12 +143,12 @@ func (s *Session) openWith(epoch wire.Epoch, welcomeLocked func()) {
 		s.mu.Unlock()
 		return
 	}
-	s.epoch, s.phase, s.opened = epoch, open, s.g.cfg.clock.Now()
-	s.heard.Store(int64(s.g.now()))
+	s.epoch, s.phase, s.opened = epoch, open, s.g.now()
+	s.liveness.hearAt(s.opened)
 	welcomeLocked()
 	s.out.wakeLocked()
 	s.g.st.sessions.Add(1)
-	s.rearmLocked()
+	s.liveness.rearmLocked()
 	s.mu.Unlock()
 	s.noteLogin(epoch)
 }
@@ -258,8 +174,8 @@ func (s *Session) Close(code wire.Code, text string) {
 	if s.deferredEnd != nil {
 		code, text = s.deferredEnd.Code, s.deferredEnd.Text
 	}
-	moved := code == wire.Superseded && s.goawayAt != 0 && !s.writeClosed
-	owesReceipt := code == wire.Replaced && s.outcomes.unconfirmed.first != nil && !s.writeClosed
+	moved := code == wire.Superseded && s.liveness.goawayAt != 0 && !s.writer.writeClosed
+	owesReceipt := code == wire.Replaced && s.outcomes.expectsReceipt() && !s.writer.writeClosed
 	if s.deferredEnd == nil && (owesReceipt || moved && s.outcomes.expectsAck()) {
 		s.deferredEnd = &wire.Error{Code: code, Text: text}
 		s.g.cfg.clock.AfterFunc(ackWait, func() { s.Close(code, text) })
@@ -267,21 +183,64 @@ func (s *Session) Close(code wire.Code, text string) {
 		return
 	}
 	if moved { // the log shows who wanted the client to move
-		text = "it connected elsewhere, as this node had asked it to (" + s.goawayCode.String() + ")"
+		text = "it connected elsewhere, as this node had asked it to (" + s.liveness.goawayCode.String() + ")"
 	}
 	if code == wire.Superseded {
-		s.noteMove()
+		s.liveness.noteMove()
 	}
-	s.closeListLocked(code)
+	s.replayer.closeListLocked(code)
 	s.closing, s.code, s.text = true, code, text
 	s.muted.Store(code != wire.ConnectionLost || s.phase != open) // a client may send and hang up
-	s.drainedLocked()
+	s.writer.drainedLocked()
 	s.conn.Interrupt()
-	cancel := s.cancelLogin
+	cancel := s.loginState.cancelLogin
 	s.out.wakeLocked()
-	s.stopTimer()
+	s.liveness.stopTimer()
 	s.mu.Unlock()
 	if cancel != nil {
 		cancel(&wire.Error{Code: code, Text: text})
 	}
+}
+
+// finish is the last act of the last writer. It reports what was not written, and marks the
+// session as fenced.
+func (s *Session) finish() {
+	s.mu.Lock()
+	returned, due := s.move.takeReturnedLocked(nil)
+	dropped, due := s.writer.dropAllLocked(due)
+	due = s.outcomes.abandonLocked(due)
+	list := s.replayer.listLocked()
+	s.replayer.leavePositionLocked(list)
+	s.dedupe = dedupe{}
+	s.writer.giveBackLocked()
+	s.mu.Unlock()
+	s.g.st.drop(DropClosed, dropped)
+	sendReceipts(due)
+	s.out.beforeFence()
+	s.replayer.link.AwaitDone()
+	if returned != nil {
+		s.g.services.Moves.Forward(*returned)
+	}
+	if list != nil {
+		list.AwaitAnnouncement()
+	}
+	close(s.fenced)
+}
+
+// end ends the session and its last read goroutine. An earlier Close may have given another reason.
+func (s *Session) end(why *wire.Error) {
+	defer s.g.wg.Done()
+	s.Close(why.Code, why.Text)
+	<-s.fenced
+	s.reader.blocking.end()
+	s.proto.end()
+	if s.phase == loggingIn || s.phase == open {
+		s.g.cfg.Backend.Closed(s)
+	}
+	s.out.hangUp()
+	if s.tenant != nil {
+		s.g.tenants.leave(s.tenant, s.client)
+	}
+	s.noteEnd()
+	s.g.remove(s)
 }

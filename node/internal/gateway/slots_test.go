@@ -399,8 +399,8 @@ func TestIdleSlotHasNoGoroutineAndNoTimer(t *testing.T) {
 	}
 	wait.Until(t, "the goroutines to end", func() bool { return runtime.NumGoroutine() < before+count/10 })
 	last.mu.Lock()
-	last.expireLocked(clock.Now().Add(65 * time.Second))
-	last.rearmLocked()
+	last.liveness.expireLocked(clock.Now().Add(65 * time.Second))
+	last.liveness.rearmLocked()
 	last.mu.Unlock()
 	clock.mu.Lock()
 	timers := len(clock.timers)
@@ -466,14 +466,14 @@ func pauseWriter(t *testing.T, holder *Session) (resume func()) {
 	wait.Until(t, "the writer to end", func() bool {
 		holder.mu.Lock()
 		defer holder.mu.Unlock()
-		idle := !holder.writing
-		holder.writing = true
+		idle := !holder.writer.writing
+		holder.writer.writing = true
 		return idle
 	})
 	return func() {
 		holder.mu.Lock()
 		defer holder.mu.Unlock()
-		holder.writing = false
+		holder.writer.writing = false
 		holder.out.wakeLocked()
 	}
 }

@@ -13,7 +13,7 @@ import (
 // socket is the output of a session with a connection of its own, and that session as its transport sees it.
 //
 // Only the writer writes to the connection. wakeLocked starts a goroutine as the writer when there is something to
-// write, and that ends when there is nothing left; direct.go spares a lone frame the goroutine. Session.writing says
+// write, and that ends when there is nothing left; direct.go spares a lone frame the goroutine. writer.writing says
 // whether a writer exists. When the session closes, the writer, or a last one, marks it as fenced. Then writing stays
 // true, so that no other writer follows.
 type socket struct {
@@ -37,12 +37,12 @@ func (*socket) answerAtOnceLocked(*wire.Frame) bool       { return false }
 func (*socket) answersOvertake() bool                     { return false }
 func (*socket) needsTimerLocked(time.Duration) bool       { return true }
 func (*socket) dropLocked(due []receipt) []receipt        { return due }
-func (o *socket) wakeTogetherLocked(cork *ownership.Cork) { o.s.wakeOrHoldLocked(cork) }
-func (o *socket) hasMessagesLocked() bool                 { return !o.s.dlv.empty() }
+func (o *socket) wakeTogetherLocked(cork *ownership.Cork) { o.s.writer.wakeOrHoldLocked(cork) }
+func (o *socket) hasMessagesLocked() bool                 { return !o.s.writer.dlv.empty() }
 func (o *socket) encode(c *chunk, epoch wire.Epoch)       { c.encode(o.s.conn, epoch) }
 
 func (o *socket) release(missed []*ownership.Multicast, gap bool) bool {
-	return o.s.release(missed, gap)
+	return o.s.replayer.release(missed, gap)
 }
 
 // Dismiss implements transport.Session, together with Heard and MayGoOn.
@@ -50,17 +50,17 @@ func (o *socket) Dismiss() { o.s.Close(wire.Busy, textDismissed) }
 
 func (o *socket) wakeLocked() {
 	s := o.s
-	if s.writing || !s.closing && !s.hasAnswersLocked() && !s.deliverableLocked() {
+	if s.writer.writing || !s.closing && !s.writer.hasAnswersLocked() && !s.writer.deliverableLocked() {
 		return
 	}
-	s.writing = true
+	s.writer.writing = true
 	s.g.wg.Add(1) // safe: the read goroutine still counts, and waits for the last writer
 	go o.writeLoop()
 }
 
 func (o *socket) takeLocked() (*chunk, []receipt) {
-	c := o.s.dlv.take()
-	return c, o.s.expireTakenLocked(c)
+	c := o.s.writer.dlv.take()
+	return c, o.s.writer.expireTakenLocked(c)
 }
 
 // writeLoop writes control frames first, so that welcome precedes messages. Then the two queues take turns, so that
@@ -71,7 +71,7 @@ func (o *socket) writeLoop() {
 	growStack()
 	runtime.Gosched() // other goroutines may add frames to the same write
 	for {
-		o.write(answers, s.takeAnswers(math.MaxInt))
+		o.write(answers, s.writer.takeAnswers(math.MaxInt))
 		if s.carrier != nil {
 			s.carrier.writeBatch()
 		}
@@ -100,20 +100,20 @@ func (o *socket) writeMessages() bool {
 		s.mu.Unlock()
 		s.finish()
 		return false
-	case !s.deliverableLocked():
-		s.writing = s.hasAnswersLocked()
-		goOn := s.writing
+	case !s.writer.deliverableLocked():
+		s.writer.writing = s.writer.hasAnswersLocked()
+		goOn := s.writer.writing
 		s.mu.Unlock()
 		return goOn
-	case !s.welcomed && !s.ctl.empty(): // welcome was queued meanwhile, and goes first
+	case !s.writer.welcomed && !s.writer.ctl.empty(): // welcome was queued meanwhile, and goes first
 		s.mu.Unlock()
 		return true
 	}
-	s.welcomed = true
+	s.writer.welcomed = true
 	s.mu.Unlock()
-	c, leased := s.takeMessages(math.MaxInt)
+	c, leased := s.writer.takeMessages(math.MaxInt)
 	if !leased {
-		return s.park()
+		return s.writer.park()
 	}
 	o.write(messages, c)
 	return true
@@ -130,11 +130,11 @@ func (o *socket) wrote(what load, c *chunk, touched int, err error) {
 	switch {
 	case c == nil:
 	case what == answers:
-		o.s.answered(c, touched, err)
+		o.s.writer.answered(c, touched, err)
 	default:
-		o.s.written(c, touched, err)
+		o.s.writer.written(c, touched, err)
 	}
-	o.s.writeFailed(err)
+	o.s.writer.writeFailed(err)
 }
 
 func (o *socket) beforeFence() {
@@ -160,8 +160,8 @@ func (o *socket) hangUp() {
 func (o *socket) flushFinal() bool {
 	s := o.s
 	s.mu.Lock() // late answers still look at the queue
-	left := s.ctl
-	s.ctl = queue{}
+	left := s.writer.ctl
+	s.writer.ctl = queue{}
 	s.mu.Unlock()
 	defer func() {
 		for _, c := range left.chunks {
@@ -172,7 +172,7 @@ func (o *socket) flushFinal() bool {
 		return false
 	}
 	s.mu.Lock()
-	s.sending, o.writeBy = farewell, time.Now().Add(s.g.cfg.kickTimeout)
+	s.writer.sending, o.writeBy = farewell, time.Now().Add(s.g.cfg.kickTimeout)
 	s.conn.SetWriteDeadline(o.writeBy)
 	s.mu.Unlock()
 	if f := s.g.kickFrame(s.code, s.text, s.Transport()); f != nil {

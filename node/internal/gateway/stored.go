@@ -23,13 +23,3 @@ func (s *Session) QueueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code {
 func (s *Session) QueueStored(c *ownership.Multicast, cork *ownership.Cork) wire.Code {
 	return s.proto.queueStored(c, cork)
 }
-
-// Drained returns a channel that is closed once the frame that was refused last fits, and half of
-// the queue is free. It is also closed when the session ends.
-func (s *Session) Drained() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c := s.drainSignal()
-	s.drainedLocked()
-	return c
-}

@@ -175,11 +175,11 @@ func TestStoredMessagesOfAReplayComeOnceAndInOrder(t *testing.T) {
 		return &ownership.Multicast{Frame: wire.NewShared(&wire.Frame{Kind: kind, To: "room", From: "ann", Instance: at, ID: 1, Seq: at, At: at})}
 	}
 	s.mu.Lock()
-	s.replay.holding = true
+	s.replayer.holding = true
 	s.mu.Unlock()
 	s.QueueStored(stored(wire.ToClient, 2), nil)
 	s.QueueStored(stored(wire.ToGroup, 3), nil)
-	(*replayQueue)(s).Release([]*ownership.Multicast{stored(wire.ToGroup, 1), stored(wire.ToGroup, 3), stored(wire.ToGroup, 4)}, false)
+	s.replayer.Release([]*ownership.Multicast{stored(wire.ToGroup, 1), stored(wire.ToGroup, 3), stored(wire.ToGroup, 4)}, false)
 	s.QueueStored(stored(wire.ToGroup, 4), nil) // this node's line lags
 	s.QueueStored(stored(wire.ToGroup, 5), nil)
 	for want := uint64(1); want <= 5; want++ {
@@ -194,14 +194,14 @@ func TestOtherMessagesDoNotCountAsTheReplay(t *testing.T) {
 	s := r.login(r.dial(), "bob")
 	defer r.takeOverWriter(s)()
 	s.mu.Lock()
-	s.replay.holding = true
+	s.replayer.holding = true
 	s.mu.Unlock()
 	queues(t, s, stored(1, 1000), wire.None)
-	s.release([]*ownership.Multicast{groupMulticast(2)}, false)
+	s.replayer.release([]*ownership.Multicast{groupMulticast(2)}, false)
 	written := s.ReplayWritten()
 	for _, want := range []bool{false, true} {
-		c, _ := s.takeMessages(math.MaxInt)
-		s.written(c, len(c.items), nil)
+		c, _ := s.writer.takeMessages(math.MaxInt)
+		s.writer.written(c, len(c.items), nil)
 		select {
 		case <-written:
 			if !want {
@@ -219,9 +219,9 @@ func TestSessionWithoutResumeKeepsItsUnreadReplay(t *testing.T) {
 	r := newRig(t, parked)
 	s := r.login(r.dial(), "bob")
 	s.mu.Lock()
-	s.replay.holding = true
+	s.replayer.holding = true
 	s.mu.Unlock()
-	s.release([]*ownership.Multicast{groupMulticast(1)}, false)
+	s.replayer.release([]*ownership.Multicast{groupMulticast(1)}, false)
 	s.DropReplay()
 	select {
 	case <-s.ReplayWritten():

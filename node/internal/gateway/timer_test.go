@@ -54,7 +54,7 @@ func TestIdle(t *testing.T) {
 		clock.advance(5 * time.Second)
 		lively.send(&wire.Frame{Type: wire.TypePing})
 		expect(t, lively, wire.TypePong)
-		if at := clock.Now().Sub(s.since); at < 30*time.Second {
+		if at := s.g.now() - s.since; at < 30*time.Second {
 			if r.Count() != 2 {
 				t.Fatalf("closed after %v", at)
 			}
@@ -78,7 +78,7 @@ func TestHandshakeTimeout(t *testing.T) {
 			return slices.ContainsFunc(r.snapshot(), func(s *Session) bool {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				return s.timer != nil
+				return s.liveness.timer != nil
 			})
 		})
 		clock.advance(9 * time.Second)

@@ -59,7 +59,7 @@ func (s *Session) traceHop(step *trace.Step, f *wire.Frame, c *ownership.Multica
 
 // traceWritten records that a message was written. If that failed and somebody waits for the
 // outcome, traceEnd records it.
-func (s *Session) traceWritten(it *item, err error) {
+func (w *writer) traceWritten(it *item, err error) {
 	if it.trace == nil || err != nil && it.p != nil {
 		return
 	}
@@ -67,12 +67,12 @@ func (s *Session) traceWritten(it *item, err error) {
 	if next.Event = admin.TraceWritten; err != nil {
 		next.Event, next.Text = admin.TraceDropped, "the connection ended first"
 	}
-	s.g.cfg.Trace.Add(next)
+	w.s.g.cfg.Trace.Add(next)
 }
 
 // traceEnd records the outcome of a message that somebody waits for. A message that needs no
 // acknowledgement gets no step after it was written.
-func (s *Session) traceEnd(p *awaited, code wire.Code) {
+func (o *outcomes) traceEnd(p *awaited, code wire.Code) {
 	if p.trace == nil || code == wire.Delivered && p.confirm != transport.WhenAcked {
 		return
 	}
@@ -80,23 +80,24 @@ func (s *Session) traceEnd(p *awaited, code wire.Code) {
 	if next.Event = admin.TraceAcknowledged; code != wire.Delivered {
 		next.Event, next.Code = admin.TraceDropped, code
 	}
-	s.g.cfg.Trace.Add(next)
+	o.s.g.cfg.Trace.Add(next)
 }
 
 // traceAbsent records that a message has found its recipient between two sessions. step may be nil.
-func (s *Session) traceAbsent(step *trace.Step, kept bool) {
+func (r *replayer) traceAbsent(step *trace.Step, kept bool) {
 	if step == nil {
 		return
 	}
-	step.Event, step.Client, step.Epoch = admin.TraceKept, s.client.ID, s.epoch
+	step.Event, step.Client, step.Epoch = admin.TraceKept, r.s.client.ID, r.s.epoch
 	if !kept {
 		step.Event, step.Code = admin.TraceDropped, wire.NotOwner
 	}
-	s.g.cfg.Trace.Add(*step)
+	r.s.g.cfg.Trace.Add(*step)
 }
 
 // traceSession records an event that concerns no single message. The session is locked.
-func (s *Session) traceSession(event, text string) {
+func (r *replayer) traceSession(event, text string) {
+	s := r.s
 	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
 		steps.Add(trace.Step{Event: event, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: s.epoch, Text: text})
 	}
@@ -104,10 +105,10 @@ func (s *Session) traceSession(event, text string) {
 
 // markTracedLocked asks a Go program to report what its handler does with a traced message, which is queued next.
 // The caller must not have chosen a chunk yet. A message that only has a trace context gets no such steps.
-func (s *Session) markTracedLocked(o *offer) {
+func (h *move) markTracedLocked(o *offer) {
 	m := o.trace
-	if m != nil && s.handover.terms == programHandover && !o.answer && s.g.cfg.Trace.Follows(m.Tenant, m.From, s.client.ID, "") {
-		s.sendStepLocked(&wire.Frame{
+	if m != nil && h.terms == programHandover && !o.answer && h.s.g.cfg.Trace.Follows(m.Tenant, m.From, h.s.client.ID, "") {
+		h.sendStepLocked(&wire.Frame{
 			Type: wire.TypePong, Handover: handover.Traced, Instance: m.ID.Instance, ID: m.ID.Counter,
 			Client: m.From, To: m.To, Kind: m.Kind, Ack: m.Ack, Count: uint32(m.Size), Seq: m.Seq,
 		})
@@ -119,8 +120,9 @@ var handlerEnds = map[uint32]string{
 }
 
 // traceHandler records such a report.
-func (s *Session) traceHandler(f *wire.Frame) {
-	if s.handover.terms != programHandover || !s.g.cfg.Trace.Follows(s.client.Tenant, f.Client, s.client.ID, "") {
+func (h *move) traceHandler(f *wire.Frame) {
+	s := h.s
+	if h.terms != programHandover || !s.g.cfg.Trace.Follows(s.client.Tenant, f.Client, s.client.ID, "") {
 		return
 	}
 	step := trace.Of(admin.TraceHandled, &wire.Forward{

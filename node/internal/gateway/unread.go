@@ -1,8 +1,6 @@
 package gateway
 
 import (
-	"slices"
-
 	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
 )
@@ -17,39 +15,34 @@ const (
 )
 
 // OffersUnread reports whether the session may sync from its read marks.
-func (s *Session) OffersUnread() bool { return s.role.program != nil && s.HandsOver() }
+func (h *move) OffersUnread() bool { return h.s.role.program != nil && h.HandsOver() }
 
 // AboutUnread reports whether f is the sync or a read mark of a program's id that syncs from its read marks.
-func (s *Session) AboutUnread(f *wire.Frame) bool {
-	return f.Handover == handover.Unread && s.OffersUnread()
+func (h *move) AboutUnread(f *wire.Frame) bool {
+	return f.Handover == handover.Unread && h.OffersUnread()
 }
 
 // beginCatchingUp follows a login with keep, and the sync of an id that was started on demand. That sync precedes
 // the step Ready, so no live message slips in between. The stored messages that such an id has held back would pass older
 // ones. It gets them again, by sync or from its predecessor's list.
-func (s *Session) beginCatchingUp() {
+func (h *move) beginCatchingUp() {
+	s := h.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.handover.unread = catchingUp
-	s.replay.held = slices.DeleteFunc(s.replay.held, func(it item) bool {
-		stored := it.multicast.Content().At != 0
-		if stored {
-			s.dropHeldLocked(it, nil) // nobody awaits its receipt
-		}
-		return stored
-	})
+	h.unread = catchingUp
+	s.replayer.dropHeldStoredLocked()
 }
 
 // CaughtUp admits live messages, which now follow all stored ones that have waited.
-func (s *Session) CaughtUp() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.handover.unread = caughtUp
+func (h *move) CaughtUp() {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+	h.unread = caughtUp
 }
 
 // unreadRefusal returns why a message must not pass the stored ones, or None. Messages to many pass, because
 // nobody would repeat them. So do those for which the handler may be waiting: answers, and its own.
-func (h *handoverState) unreadRefusal(o *offer, holder wire.ClientID, instance uint64) wire.Code {
+func (h *move) unreadRefusal(o *offer, holder wire.ClientID, instance uint64) wire.Code {
 	switch phase := h.unread; {
 	case phase == withoutSync:
 	case o.stored && o.multicast != nil: // it was dispatched to a session without sync, and the sync will bring it

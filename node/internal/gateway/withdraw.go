@@ -25,33 +25,43 @@ func (g *Gateway) Withdraw(gone *purge.Set) {
 // not stored, and answers to a sync or a fetch, which the notice of the removal follows.
 //
 // It reads s.client only if the session has messages or a hold. Before that, the login may still be writing it.
-func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
-	s, r := (*Session)(n), &n.replay
-	for _, c := range s.dlv.chunks {
+func (n *native) withdrawLocked(gone *purge.Set) []receipt {
+	n.writer.withdrawLocked(gone)
+	due := n.replayer.withdrawLocked(gone)
+	n.writer.giveBackLocked()
+	return due
+}
+
+func (w *writer) withdrawLocked(gone *purge.Set) {
+	for _, c := range w.dlv.chunks {
 		for i := range c.items {
 			it := &c.items[i]
 			if it.shared == nil {
 				continue
 			}
 			before := it.size
-			if gone.HasFrame(s.client.Tenant, it.shared.Frame()) {
-				n.removeLocked(c, it)
+			if gone.HasFrame(w.s.client.Tenant, it.shared.Frame()) {
+				w.removeLocked(c, it)
 			} else {
-				n.editLocked(it, gone)
+				w.editLocked(it, gone)
 			}
 			c.lazy += it.size - before
 		}
 	}
+}
+
+func (r *replayer) withdrawLocked(gone *purge.Set) (due []receipt) {
+	s := r.s
 	for i := range r.held {
-		n.editLocked(&r.held[i], gone)
+		s.writer.editLocked(&r.held[i], gone)
 	}
 	r.held = slices.DeleteFunc(r.held, func(it item) bool {
 		if !gone.HasFrame(s.client.Tenant, it.shared.Frame()) {
 			return false
 		}
-		s.dlv.cost -= it.size + itemCost
+		s.writer.forget(&it)
 		if it.p != nil {
-			due = s.resolveLocked(it.p, wire.Timeout, due)
+			due = s.outcomes.resolveLocked(it.p, wire.Timeout, due)
 		}
 		return true
 	})
@@ -61,7 +71,6 @@ func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
 	if r.inWrite.first != nil || r.inWrite.next != nil {
 		r.inWrite.withdraw(s.client.Tenant, gone)
 	}
-	s.giveBackLocked()
 	return due
 }
 
@@ -69,29 +78,29 @@ func (n *native) withdrawLocked(gone *purge.Set) (due []receipt) {
 const expiredAlready = 1
 
 // removeLocked lets a message expire. A stored one keeps its number, as it does in the store.
-func (n *native) removeLocked(c *chunk, it *item) {
+func (w *writer) removeLocked(c *chunk, it *item) {
 	it.multicast = nil // no replay list may get it
 	f := *it.shared.Frame()
 	if f.Seq == 0 {
 		it.expires, c.expires = expiredAlready, expiredAlready
-		(*Session)(n).voidTicketLocked()
+		w.s.replayer.voidTicketLocked()
 		return
 	}
 	f.Code, f.Payload, f.Props, f.Refs, f.Data, f.Open = wire.Gone, nil, nil, nil, "", 0
-	n.replaceLocked(it, wire.NewShared(&f))
+	w.replaceLocked(it, wire.NewShared(&f))
 }
 
-func (n *native) editLocked(it *item, gone *purge.Set) {
-	if edited := edit(n.client.Tenant, it.shared, gone); edited != it.shared {
-		n.replaceLocked(it, edited)
+func (w *writer) editLocked(it *item, gone *purge.Set) {
+	if edited := edit(w.s.client.Tenant, it.shared, gone); edited != it.shared {
+		w.replaceLocked(it, edited)
 	}
 }
 
-func (n *native) replaceLocked(it *item, f *wire.Shared) {
-	size := n.conn.SharedSize(f, n.epoch)
-	n.dlv.cost += size - it.size
+func (w *writer) replaceLocked(it *item, f *wire.Shared) {
+	size := w.s.conn.SharedSize(f, w.s.epoch)
+	w.dlv.cost += size - it.size
 	if it.replayed {
-		n.replay.backlog += size - it.size
+		w.s.replayer.recount(size - it.size)
 	}
 	it.shared, it.size = f, size
 	if it.multicast != nil {
@@ -164,6 +173,9 @@ func (w *inWrite) add(c *chunk) {
 		w.next = c
 	}
 }
+
+// joined follows when the items of next have become part of first.
+func (w *inWrite) joined() { w.next = nil }
 
 func (w *inWrite) withdraw(tenant string, gone *purge.Set) {
 	for _, c := range [...]*chunk{w.first, w.next} {

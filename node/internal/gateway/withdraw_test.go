@@ -46,7 +46,7 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 		wait.Until(t, "the queue counts nothing", func() bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			return s.dlv.cost == 0
+			return s.writer.dlv.cost == 0
 		})
 	})
 }
@@ -90,14 +90,14 @@ func (r *rig) takeOverWriter(s *Session) (giveBack func()) {
 	wait.Until(r.t, "an idle writer", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		idle := !s.writing
-		s.writing = true
+		idle := !s.writer.writing
+		s.writer.writing = true
 		return idle
 	})
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.writing = false
+		s.writer.writing = false
 		s.out.wakeLocked()
 	}
 }
@@ -113,7 +113,7 @@ func TestSweepReachesMessagesInAWrite(t *testing.T) {
 	var first *chunk
 	for _, multicast := range multicasts {
 		s.QueueStored(multicast, nil)
-		c, _ := s.takeMessages(math.MaxInt)
+		c, _ := s.writer.takeMessages(math.MaxInt)
 		s.mu.Lock()
 		if first == nil {
 			first, s.slot().inFlight.messages = c, c
@@ -123,15 +123,15 @@ func TestSweepReachesMessagesInAWrite(t *testing.T) {
 		s.mu.Unlock()
 	}
 	s.Result(1, wire.OK, "", "")
-	s.answered(s.takeAnswers(math.MaxInt), 1, nil)
+	s.writer.answered(s.writer.takeAnswers(math.MaxInt), 1, nil)
 	r.Withdraw(purge.SetOf(purge.Notice{With: "room", Group: true, Seq: 1}))
 	r.Withdraw(purge.SetOf(purge.Notice{With: "room", Group: true, Seq: 2, Edit: new([]byte("new"))}))
 	s.mu.Lock()
-	w := &s.replay.inWrite
+	w := &s.replayer.inWrite
 	if w.current(multicasts[0]) != nil || string(w.current(multicasts[1]).Frame.Frame().Payload) != "new" || w.current(multicasts[2]) != multicasts[2] {
 		t.Error("a list would not get the present texts")
 	}
-	if len(s.replay.removals.sets) > 0 {
+	if len(s.replayer.removals.sets) > 0 {
 		t.Error("a write keeps the sets of sweeps")
 	}
 	s.mu.Unlock()
@@ -150,13 +150,13 @@ func TestManySweepsDuringAHold(t *testing.T) {
 		r := newRig(t, parked)
 		s := r.login(r.dial(), "bob")
 		s.mu.Lock()
-		s.replay.holding = true
+		s.replayer.holding = true
 		s.mu.Unlock()
 		for range mostRemovals + 1 {
 			r.Withdraw(purge.SetOf(tc.notice))
 		}
 		s.mu.Lock()
-		if items, complete := s.admitMissedLocked([]*ownership.Multicast{groupMulticast(0), groupMulticast(1)}); len(items) != tc.want || complete != (tc.want == 2) {
+		if items, complete := s.replayer.admitMissedLocked([]*ownership.Multicast{groupMulticast(0), groupMulticast(1)}); len(items) != tc.want || complete != (tc.want == 2) {
 			t.Errorf("%s: %d messages, complete: %t", name, len(items), complete)
 		}
 		s.mu.Unlock()

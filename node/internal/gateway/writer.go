@@ -4,21 +4,28 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync/atomic"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/transport"
 )
 
-// This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, reports its
-// messages after the write, and in the end fences the session.
+// This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, and reports
+// its messages after the write.
 
-// writerState says who writes to a session's client. Session.mu guards it.
+// writer has a session's outgoing queues, and says who writes them to the client. The session's output decides how.
+// Session.mu guards it, except for crowded.
 //
-// Invariant: a session has at most one writer, which is whoever has set writing. Once the session is closing, writing
-// stays set, so the writer of that moment is the last one, and only it fences the session. That is why no byte of a
-// message can leave after the fence.
-type writerState struct {
+// Invariant: a session has at most one writing goroutine, which is whoever has set writing, and that takes a message only
+// while the lease holds. Once the session is closing, writing stays set, so the goroutine of that moment is the last one,
+// and only it fences the session. That is why no byte of a message can leave after the fence.
+type writer struct {
+	s *Session
+	outbox
+
+	crowded     atomic.Bool // many answers wait to be written
 	writing     bool
 	sending     load            // of a write that has its deadline and has not ended
 	welcomed    bool            // the writer has written welcome
@@ -28,42 +35,44 @@ type writerState struct {
 }
 
 // hasAnswersLocked reports whether the writer has work that does not depend on the session's own messages.
-func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
+func (w *writer) hasAnswersLocked() bool { return !w.ctl.empty() || w.s.carrier.hasFramesLocked() }
 
-func (s *Session) deliverableLocked() bool {
-	return s.phase == open && !s.parked && !s.writeClosed && s.deferredEnd == nil && s.out.hasMessagesLocked()
+func (w *writer) deliverableLocked() bool {
+	return w.s.phase == open && !w.parked && !w.writeClosed && w.s.deferredEnd == nil && w.s.out.hasMessagesLocked()
 }
 
 // takeAnswers begins the write of a chunk of control frames. It returns nil if there is none, or if more
 // than `most` bytes wait.
-func (s *Session) takeAnswers(most int) *chunk {
+func (w *writer) takeAnswers(most int) *chunk {
+	s := w.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.ctl.empty() || s.ctl.cost > most {
+	if s.closing || w.ctl.empty() || w.ctl.cost > most {
 		return nil
 	}
-	c := s.ctl.take()
-	s.sending = answers
+	c := w.ctl.take()
+	w.sending = answers
 	s.out.beginWriteLocked(c, 0)
 	return c
 }
 
 // answered ends the write of a chunk of control frames.
-func (s *Session) answered(c *chunk, touched int, err error) {
-	s.mu.Lock()
-	s.sending = nothing
-	s.ctl.cost -= c.cost()
-	if err != nil && touched == 0 && !s.writeClosed {
-		s.keepAnswers(c, len(c.items))
+func (w *writer) answered(c *chunk, touched int, err error) {
+	w.s.mu.Lock()
+	w.sending = nothing
+	w.ctl.cost -= c.cost()
+	if err != nil && touched == 0 && !w.writeClosed {
+		w.keepAnswers(c, len(c.items))
 	}
-	s.crowdedLocked()
-	s.mu.Unlock()
+	w.crowdedLocked()
+	w.s.mu.Unlock()
 	c.release()
 }
 
 // takeMessages begins the write of a chunk of deliver frames, if the lease holds. It returns nil if there is none,
 // or if more than `most` bytes wait.
-func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
+func (w *writer) takeMessages(most int) (c *chunk, leased bool) {
+	s := w.s
 	checked := s.g.cfg.Journal.Now()
 	left := s.g.cfg.Backend.LeaseLeft()
 	if left <= 0 {
@@ -71,7 +80,7 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	}
 	s.mu.Lock()
 	var due []receipt
-	if !s.closing && s.ctl.cost+s.dlv.cost <= most {
+	if !s.closing && w.ctl.cost+w.dlv.cost <= most {
 		c, due = s.out.takeLocked()
 	}
 	if c == nil {
@@ -84,51 +93,51 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 		}
 	}
 	epoch := s.epoch
-	s.sending = messages
-	s.replay.inWrite.add(c)
+	w.sending = messages
+	s.replayer.inWrite.add(c)
 	s.out.beginWriteLocked(c, left) // under the lock, so that it cannot undo the interrupt of Close
 	s.mu.Unlock()
 	sendReceipts(due)
 
 	s.out.encode(c, epoch)
-	s.journalWrite(c, checked)
+	w.journalWrite(c, checked)
 	return c, true
 }
 
 // written reports the messages of a chunk after the attempt to write it. The first `touched`
 // messages may have left in part or whole.
-func (s *Session) written(c *chunk, touched int, err error) {
+func (w *writer) written(c *chunk, touched int, err error) {
+	s := w.s
 	owner := wire.Unknown
 	checked := s.g.cfg.Journal.Now()
 	if err == nil && s.g.cfg.Backend.LeaseLeft() > 0 {
 		owner = wire.Delivered
-		s.journalTold(c, checked)
+		w.journalTold(c, checked)
 	}
 	var one [1]receipt // on the stack, for a lone message
 	due := one[:0]
 	s.mu.Lock()
 	for i, it := range c.items {
-		s.traceWritten(&it, err)
+		w.traceWritten(&it, err)
 		switch {
 		case it.p == nil:
 		case err != nil && i >= touched:
-			due = s.resolveLocked(it.p, wire.NotOwner, due)
+			due = s.outcomes.resolveLocked(it.p, wire.NotOwner, due)
 		case it.p.confirm == transport.WhenRead: // its receipt or the end of the session decides
 		case err != nil || it.p.confirm == transport.WhenWritten: // a broken connection brings no acknowledgement
-			due = s.resolveLocked(it.p, owner, due)
+			due = s.outcomes.resolveLocked(it.p, owner, due)
 		}
 	}
 	if err != nil {
-		s.keepUnwrittenLocked(c)
+		s.replayer.keepUnwrittenLocked(c)
 	}
-	if err != nil && touched == 0 && !s.writeClosed {
-		s.keepAnswers(c, c.answers)
+	if err != nil && touched == 0 && !w.writeClosed {
+		w.keepAnswers(c, c.answers)
 	}
-	s.sending = nothing
-	s.replay.inWrite = inWrite{}
-	s.dlv.cost -= c.cost()
-	s.replay.shrink(s.replay.backlog - s.replay.bytesIn(c))
-	s.giveBackLocked()
+	w.sending = nothing
+	w.dlv.cost -= c.cost()
+	s.replayer.wrote(c)
+	w.giveBackLocked()
 	s.mu.Unlock()
 	if err != nil {
 		s.g.st.drop(DropClosed, len(c.items)-touched)
@@ -139,29 +148,31 @@ func (s *Session) written(c *chunk, touched int, err error) {
 
 // park holds deliver frames back until the lease holds again: see Gateway.Wake. It returns false
 // when this writer has ended.
-func (s *Session) park() bool {
+func (w *writer) park() bool {
+	s := w.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		return true
 	}
-	s.parked = true
+	w.parked = true
 	s.g.parked.Store(true) // last, so that the next tick finds the session
-	s.writing = s.hasAnswersLocked()
-	return s.writing
+	w.writing = w.hasAnswersLocked()
+	return w.writing
 }
 
 // unpark writes the deliver frames that park held back.
-func (s *Session) unpark() {
-	s.mu.Lock()
-	s.parked = false
-	s.out.wakeLocked()
-	s.mu.Unlock()
+func (w *writer) unpark() {
+	w.s.mu.Lock()
+	w.parked = false
+	w.s.out.wakeLocked()
+	w.s.mu.Unlock()
 }
 
-func (s *Session) writeFailed(err error) {
+func (w *writer) writeFailed(err error) {
+	s := w.s
 	switch {
-	case err == nil, s.closeWrite(err):
+	case err == nil, w.closeWrite(err):
 	case errors.Is(err, os.ErrDeadlineExceeded) && s.g.cfg.Backend.LeaseLeft() <= 0:
 		s.Close(wire.LeaseLost, "the lease ended during a write")
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -171,46 +182,80 @@ func (s *Session) writeFailed(err error) {
 	}
 }
 
-// finish is the last act of the last writer. It reports what was not written, and marks the
-// session as fenced.
-func (s *Session) finish() {
-	dropped := 0
-	s.mu.Lock()
-	returned, due := s.takeReturnedLocked(nil)
-	for _, c := range s.dlv.chunks {
+// dropAllLocked empties the queue of messages at the session's end. It appends the receipts to be given.
+func (w *writer) dropAllLocked(due []receipt) (dropped int, _ []receipt) {
+	s := w.s
+	for _, c := range w.dlv.chunks {
 		dropped += len(c.items)
-		s.keepUnwrittenLocked(c)
+		s.replayer.keepUnwrittenLocked(c)
 		for _, it := range c.items {
 			if it.p != nil {
-				due = s.resolveLocked(it.p, wire.NotOwner, due)
+				due = s.outcomes.resolveLocked(it.p, wire.NotOwner, due)
 			}
-			s.traceWritten(&it, net.ErrClosed)
+			w.traceWritten(&it, net.ErrClosed)
 		}
 		c.release()
 	}
 	due = s.out.dropLocked(due)
-	for _, p := range s.outcomes.unacked { // the others were written
-		code := wire.Unknown
-		if p.returned {
-			code = wire.NotOwner
+	w.dlv = queue{}
+	return dropped, due
+}
+
+// wakeOrHoldLocked starts a writer, or leaves that to a cork.
+func (w *writer) wakeOrHoldLocked(cork *ownership.Cork) {
+	switch {
+	case cork == nil:
+		w.s.out.wakeLocked() // also if another sender's cork holds the writer
+	case w.writing || w.heldBy == cork:
+	default:
+		w.heldBy = cork
+		cork.Add(w.s)
+	}
+}
+
+// Uncork has the messages written that a cork held back. It does not block, but may give receipts.
+func (w *writer) Uncork() {
+	w.s.mu.Lock()
+	w.heldBy = nil
+	w.s.out.unlockAndWrite(messages)
+}
+
+// expireParked drops messages that waited for the lease for too long.
+func (w *writer) expireParked(now time.Duration) {
+	var due []receipt
+	w.s.mu.Lock()
+	if !w.s.closing {
+		all := w.dlv.chunks
+		w.dlv.chunks = nil
+		for _, c := range all {
+			if due = w.expireChunkLocked(c, now, due); len(c.items) > 0 {
+				w.dlv.push(c)
+			} else {
+				c.release()
+			}
 		}
-		due = s.resolveLocked(p, code, due)
 	}
-	due = s.abandonUnconfirmedLocked(due)
-	list := s.listLocked()
-	s.leavePositionLocked(list)
-	s.dlv, s.dedupe, s.outcomes = queue{}, dedupe{}, outcomes{}
-	s.giveBackLocked()
-	s.mu.Unlock()
-	s.g.st.drop(DropClosed, dropped)
+	w.s.mu.Unlock()
 	sendReceipts(due)
-	s.out.beforeFence()
-	s.replay.link.AwaitDone()
-	if returned != nil {
-		s.g.services.Moves.Forward(*returned)
+}
+
+// expireTakenLocked takes expired messages out of a chunk that is about to be written. c may be nil.
+func (w *writer) expireTakenLocked(c *chunk) []receipt {
+	if c == nil || c.expires == 0 {
+		return nil
 	}
-	if list != nil {
-		list.AwaitAnnouncement()
+	return w.expireChunkLocked(c, w.s.g.now(), nil)
+}
+
+func (w *writer) expireChunkLocked(c *chunk, now time.Duration, due []receipt) []receipt {
+	s := w.s
+	before, replayed := c.cost(), s.replayer.bytesIn(c)
+	n := c.removeExpired(now, func(p *awaited) { due = s.outcomes.resolveLocked(p, wire.Timeout, due) })
+	if n > 0 {
+		w.dlv.cost -= before - c.cost()
+		s.replayer.recount(s.replayer.bytesIn(c) - replayed)
+		w.giveBackLocked()
+		s.g.st.drop(DropExpired, n)
 	}
-	close(s.fenced)
+	return due
 }
