@@ -5,14 +5,15 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/recent"
 	"imroute/node/internal/routing/ownership"
 	"imroute/raftfsm"
 )
+
 
 // A stored message reaches its recipient's node from the store's writer, and a live one through a lane. So a live message
 // could pass a stored one whose sender already has the result. To prevent that, the sender's node remembers the position
@@ -30,19 +31,82 @@ const (
 
 // lastStored has the last stored message of each sender here to each address, and an entry without a position for the
 // sender itself. Pairs that share a hash only wait for each other's messages.
+//
+// Every live message of such a sender reads it, so readers take no lock and write nothing. The entries are in two
+// generations. The older one is forgotten when the newer one is full, or has existed for rememberTime.
 type lastStored struct {
-	seed maphash.Seed
+	seed    maphash.Seed
+	entries atomic.Pointer[generations] // nil: nothing was stored lately
 
-	mu sync.Mutex
-	by recent.Map[uint64, storedMessage]
+	mu     sync.Mutex // for writers
+	young  int        // entries in that generation
+	expiry *time.Timer
 }
+
+// generations maps a key to its storedMessage.
+type generations struct{ young, old *sync.Map }
 
 type storedMessage struct {
 	position uint64
 	until    time.Duration
 }
 
-func (l *lastStored) open() { l.seed, l.by.Limit = maphash.MakeSeed(), rememberedPairs }
+func (l *lastStored) open() { l.seed = maphash.MakeSeed() }
+
+func (l *lastStored) isEmpty() bool { return l.entries.Load() == nil }
+
+// get reports whether a key has an entry that has not expired.
+func (l *lastStored) get(key uint64) (position uint64, found bool) {
+	all := l.entries.Load()
+	if all == nil {
+		return 0, false
+	}
+	entry, found := all.young.Load(key)
+	if !found {
+		entry, found = all.old.Load(key)
+	}
+	if last, _ := entry.(storedMessage); found && clock.Now() < last.until {
+		return last.position, true
+	}
+	return 0, false
+}
+
+// put never lowers a position, because a repeat has that of its first attempt.
+func (l *lastStored) put(key, position uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	former, _ := l.get(key)
+	if l.isEmpty() || l.young >= rememberedPairs {
+		l.rotateLocked()
+	}
+	entry := storedMessage{max(position, former), clock.Now() + rememberTime}
+	if _, replaced := l.entries.Load().young.Swap(key, entry); !replaced {
+		l.young++
+	}
+}
+
+// rotateLocked begins a generation.
+func (l *lastStored) rotateLocked() {
+	next := &generations{young: new(sync.Map), old: new(sync.Map)}
+	if all := l.entries.Load(); all != nil {
+		next.old = all.young
+		l.expiry.Stop()
+	}
+	l.entries.Store(next)
+	l.young, l.expiry = 0, time.AfterFunc(rememberTime, func() { l.expire(next) })
+}
+
+func (l *lastStored) expire(all *generations) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.entries.Load() != all:
+	case l.young == 0:
+		l.entries.Store(nil)
+	default:
+		l.rotateLocked()
+	}
+}
 
 // key ignores the recipient's device, because conversations are between users.
 func (l *lastStored) key(from string, m *wire.Forward) uint64 {
@@ -67,15 +131,8 @@ type remembering struct {
 
 func (s remembering) Ended(counter uint64, o wire.Outcome) {
 	if l := s.last; o.Code == wire.Stored {
-		now := clock.Now()
-		l.mu.Lock()
-		position := o.At
-		if former, _ := l.by.Get(s.key); now < former.until { // a repeat has the position of its first attempt
-			position = max(position, former.position)
-		}
-		l.by.Put(s.key, storedMessage{position, now + rememberTime})
-		l.by.Put(maphash.String(l.seed, s.from), storedMessage{until: now + rememberTime})
-		l.mu.Unlock()
+		l.put(s.key, o.At)
+		l.put(maphash.String(l.seed, s.from), 0)
 	}
 	s.Sender.Ended(counter, o)
 }
@@ -88,26 +145,19 @@ func (r *Router) RememberStored(s Sender, from string, m *wire.Forward) Sender {
 
 // HasStored reports whether OrderAfterStored may still have an effect for a sender, such as one that has reconnected.
 func (r *Router) HasStored(from string) bool {
-	l := &r.lastStored
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	last, known := l.by.Get(maphash.String(l.seed, from))
-	return known && clock.Now() < last.until
+	_, found := r.lastStored.get(maphash.String(r.lastStored.seed, from))
+	return found
 }
 
 // OrderAfterStored precedes Send if the sender may have stored a message. It sets m.After.
 func (r *Router) OrderAfterStored(m *wire.Forward) {
-	toAnother := m.Kind == wire.ToClient && m.To != m.From // a session does not get its own stored messages
-	if !toAnother && m.Kind != wire.ToGroup || r.Table.FeatureLevel() < raftfsm.StoredOrderFeatureLevel {
+	l := &r.lastStored
+	if l.isEmpty() || r.Table.FeatureLevel() < raftfsm.StoredOrderFeatureLevel {
 		return
 	}
-	l := &r.lastStored
-	key := l.key(m.From, m)
-	l.mu.Lock()
-	last, known := l.by.Get(key)
-	l.mu.Unlock()
-	if known && clock.Now() < last.until {
-		m.After = last.position
+	toAnother := m.Kind == wire.ToClient && m.To != m.From // a session does not get its own stored messages
+	if toAnother || m.Kind == wire.ToGroup {
+		m.After, _ = l.get(l.key(m.From, m))
 	}
 }
 

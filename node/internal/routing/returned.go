@@ -21,11 +21,11 @@ import (
 // YieldTime is how long one call of Yield lasts. It is a lease, so a node that dies holds up no id.
 const YieldTime = 2 * time.Second
 
-// yielding has the ids whose returned messages are under way.
+// yielding has the ids whose returned messages are under way. Every direct message asks it, and takes no lock for that.
 type yielding struct {
-	n    atomic.Int32 // len(byID), which spares most messages the lock
-	mu   sync.Mutex
-	byID map[wire.ClientID][]yield
+	n    atomic.Int32 // of the ids, which spares most messages the look-up
+	byID sync.Map     // wire.ClientID to []yield, which a change replaces
+	mu   sync.Mutex   // for changes
 }
 
 type yield struct {
@@ -53,10 +53,22 @@ func (ys *yielding) remove(id wire.ClientID, matches func(yield) bool) {
 func (ys *yielding) change(id wire.ClientID, change func([]yield) []yield) {
 	ys.mu.Lock()
 	defer ys.mu.Unlock()
-	if ys.byID[id] = change(ys.byID[id]); len(ys.byID[id]) == 0 {
-		delete(ys.byID, id)
+	before := ys.of(id)
+	switch after := change(slices.Clone(before)); {
+	case len(after) > 0:
+		if ys.byID.Store(id, after); len(before) == 0 {
+			ys.n.Add(1)
+		}
+	case len(before) > 0:
+		ys.byID.Delete(id)
+		ys.n.Add(-1)
 	}
-	ys.n.Store(int32(len(ys.byID)))
+}
+
+func (ys *yielding) of(id wire.ClientID) []yield {
+	entry, _ := ys.byID.Load(id)
+	all, _ := entry.([]yield)
+	return all
 }
 
 // holdsBack reports whether m must wait for returned messages. The id's handlers may be waiting for answers and for
@@ -66,16 +78,12 @@ func (ys *yielding) holdsBack(s Sender, m *wire.Forward) bool {
 		return false
 	}
 	own := returnerOf(s)
-	ys.mu.Lock()
-	defer ys.mu.Unlock()
-	return slices.ContainsFunc(ys.byID[wire.ClientID{Tenant: m.Tenant, ID: m.To}], func(y yield) bool { return y.epoch > own })
+	return slices.ContainsFunc(ys.of(wire.ClientID{Tenant: m.Tenant, ID: m.To}), func(y yield) bool { return y.epoch > own })
 }
 
 // has reports whether returned messages are under way to the recipient of m.
 func (ys *yielding) has(m *wire.Forward) bool {
-	ys.mu.Lock()
-	defer ys.mu.Unlock()
-	return len(ys.byID[wire.ClientID{Tenant: m.Tenant, ID: m.To}]) > 0
+	return len(ys.of(wire.ClientID{Tenant: m.Tenant, ID: m.To})) > 0
 }
 
 // returnedBy is the Sender of a returned message.

@@ -91,13 +91,12 @@ type Coordinator struct {
 
 	nextSender uint64 // owned by keepWriting, see retireSenders
 
-	mu      sync.Mutex
-	readers map[wire.ClientID][]*Reader // by user
+	readers readers
 }
 
 // New returns a Coordinator that ends with ctx. Attach must follow, and Start if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Coordinator {
-	k := &Coordinator{cfg: cfg, ctx: ctx, log: cfg.Seldom, readers: map[wire.ClientID][]*Reader{}}
+	k := &Coordinator{cfg: cfg, ctx: ctx, log: cfg.Seldom}
 	k.driver = drivers.Choose(cfg.Host, peers{k}, local{k})
 	k.gathered.give = k.give
 	k.writer.init(k)

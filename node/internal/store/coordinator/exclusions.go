@@ -1,13 +1,12 @@
 package coordinator
 
 import (
-	"maps"
-	"slices"
 	"sync"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 )
+
 
 // maxExclusions bounds the memberships that a node remembers. Beyond it, all count as excluded once.
 const maxExclusions = 4096
@@ -64,12 +63,6 @@ func (k *Coordinator) Exclude(group wire.Topic, user string) {
 		}
 		r.mu.Unlock()
 	}
-}
-
-func (k *Coordinator) allReaders() []*Reader {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return slices.Concat(slices.Collect(maps.Values(k.readers))...)
 }
 
 // unconfirmedLocked reports whether the user was excluded from a group after the reader last began to ask the store.

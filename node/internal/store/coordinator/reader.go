@@ -120,18 +120,17 @@ const (
 )
 
 // ReaderOf returns the Reader of a session, and makes it if necessary.
-func (k *Coordinator) ReaderOf(s Session, groups Groups) *Reader {
+func (k *Coordinator) ReaderOf(s Session, groups Groups) (r *Reader) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, r := range k.readers[user] {
-		if r.s == s {
-			return r
+	k.readers.change(user, func(all []*Reader) []*Reader {
+		if i := slices.IndexFunc(all, func(r *Reader) bool { return r.s == s }); i >= 0 {
+			r = all[i]
+			return all
 		}
-	}
-	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.beginning()}
-	k.readers[user] = append(slices.Clip(k.readers[user]), r)
-	k.writerConn.Want(writerconn.ChangesOf(user))
+		r = &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.beginning()}
+		k.writerConn.Want(writerconn.ChangesOf(user))
+		return append(slices.Clip(all), r)
+	})
 	return r
 }
 
@@ -184,14 +183,9 @@ func (r *Reader) End() {
 	if !ended { // the list has ended first, and Closed will come
 		return
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	rest := slices.DeleteFunc(slices.Clone(k.readers[user]), func(other *Reader) bool { return other == r })
-	if len(rest) == 0 {
-		delete(k.readers, user)
-		return
-	}
-	k.readers[user] = rest
+	k.readers.change(user, func(all []*Reader) []*Reader {
+		return slices.DeleteFunc(slices.Clone(all), func(other *Reader) bool { return other == r })
+	})
 }
 
 // begins records from where on the writer's changes come. If some are left out, all readers ask the

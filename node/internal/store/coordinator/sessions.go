@@ -331,8 +331,3 @@ func (k *Coordinator) syncedReader(s ownership.Holder) *Reader {
 	return nil
 }
 
-func (k *Coordinator) readersOf(user wire.ClientID) []*Reader {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.readers[user] // replaced at each change
-}
