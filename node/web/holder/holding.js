@@ -72,6 +72,8 @@ export class Holding {
   #requests = 0; // without an answer
   /** @type {"no" | "asked" | "sealed" | "stopped" | "finished"} how far the id is with leaving */
   #leaving = "no";
+  /** @type {ImrouteError | undefined} of a handler; the id ends with it once it is sealed */
+  #failure;
   /** @type {AbortController | undefined} */
   #abort;
   /** @type {NodeJS.Timeout | undefined} ends an id whose first login, or whose release, takes too long */
@@ -238,7 +240,7 @@ export class Holding {
 
   /** @returns {boolean} */
   mayBegin() {
-    if (!this.owns() || this.#opening || this.#leaving === "stopped" || this.#leaving === "finished") return false;
+    if (!this.owns() || this.#failure || this.#opening || this.#leaving === "stopped" || this.#leaving === "finished") return false;
     return this.context.turns?.admit(this.#mailbox) ?? true;
   }
 
@@ -293,7 +295,8 @@ export class Holding {
   /**
    * The state of the id is in doubt, so the id ends without onFinish. A live message stays unacknowledged, so
    * its sender gets unknown. A room acknowledges a stored one, which would otherwise end its successor too.
-   * A user's next socket should get it.
+   * A user's next socket should get it. A room first asks for the seal, so that it can return the messages that
+   * are still on their way.
    * @param {import("./mailbox.js").Call} call
    * @param {unknown} err
    */
@@ -307,7 +310,10 @@ export class Holding {
       this.#returnWaiting();
     }
     this.unfinished = true;
-    this.#close(new ImrouteError(codes.internal, "a handler failed", { cause: err }));
+    this.#failure = new ImrouteError(codes.internal, "a handler failed", { cause: err });
+    const awaitsSeal = this.fenced && this.#takesReturns && (this.#leaving === "no" || this.#leaving === "asked");
+    if (awaitsSeal) this.#askToLeave(STEP.move);
+    else this.#close(this.#failure);
   }
 
   /** Fails the requests that will never begin, and lets the other live messages follow the id. */
@@ -391,6 +397,10 @@ export class Holding {
   async sealed(f) {
     if (f.handover !== STEP.sealed || (this.#leaving !== "no" && this.#leaving !== "asked")) return;
     this.#leaving = "sealed";
+    if (this.#failure) {
+      this.#returnWaiting();
+      return this.#close(this.#failure);
+    }
     const time = Number(f.timeout_ms ?? 0);
     const began = performance.now();
     let deadline = began + time;
@@ -463,11 +473,11 @@ export class Holding {
   /** @param {ImrouteError} why */
   lose(why) {
     if (this.error) return;
-    this.error = why;
+    this.error = this.#failure ?? why;
     const unsaved = this.#handlers.onFinish !== undefined && this.#slot !== undefined && this.#leaving !== "finished";
     this.unfinished ||= unsaved || !this.#mailbox.idle;
     this.#mailbox.clear();
-    this.#abort?.abort(why);
+    this.#abort?.abort(this.error);
     this.changed();
   }
 

@@ -88,9 +88,12 @@ public final class Held extends Endpoint {
    * means that no successor has begun.
    */
   public boolean isHeld() {
+    return !broken && isOwner();
+  }
+
+  private boolean isOwner() {
     Lease current = lease;
-    return !broken
-        && session.epoch() != 0
+    return session.epoch() != 0
         && session.endedBy() == null
         && (current == null || current.holds());
   }
@@ -116,9 +119,20 @@ public final class Held extends Endpoint {
     return !message.isExpired() && (isOpen || !(holder.fenced || message.wantsAck()));
   }
 
-  /** The id ends after its queue, so that the callers of waiting requests get their answers. */
+  /** The id first asks for the seal, so that it can return the messages that are on their way. */
   private void listenerFailed() {
     broken = true;
+    loop.post(() -> {
+      if (session.receiver.returnsMessages && owedAtSeal < 0) {
+        giveUp(true);
+      } else {
+        endBroken();
+      }
+    });
+  }
+
+  /** The id ends after its queue, so that the callers of waiting requests get their answers. */
+  private void endBroken() {
     session.receiver.afterQueued(
         () -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed")));
   }
@@ -217,7 +231,8 @@ public final class Held extends Endpoint {
     } else if (frame.type().equals("pong") && frame.getInt("handover") == WITHDRAWN) {
       takerDue.cancel();
     } else {
-      if (holder.fenced && !isHeld()) {
+      boolean keepsMessages = session.receiver.returnsMessages ? isOwner() : isHeld();
+      if (holder.fenced && !keepsMessages) {
         session.sendsReceipts = false;
       }
       session.receive(slot, frame);
@@ -302,6 +317,10 @@ public final class Held extends Endpoint {
    */
   private void finish(Slots.Slot slot, long millis) {
     owedAtSeal = session.receiver.waiting.owedBegun();
+    if (broken) {
+      endBroken();
+      return;
+    }
     loop.after(millis - millis / 5, this::stopHandling);
     session.receiver.tell(listener -> {
       if (isHeld()) {
