@@ -71,7 +71,7 @@ const (
 
 	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
 
-	CallReturned CallKind = 210 // node → node: the messages that a holder has returned go first
+	CallMoves CallKind = 210 // node → node: expect successors for these ids, or let their returned messages go first
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

@@ -113,6 +113,7 @@ func (h *move) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, due
 	list := h.s.replayer.listLocked()
 	if list != nil {
 		list.Unwritten(ownership.NewMulticast(m, 0, nil))
+		list.KeepForReturned()
 	}
 	switch {
 	case p != nil:

@@ -14,7 +14,6 @@ import (
 	"imroute/raftfsm"
 )
 
-
 // A stored message reaches its recipient's node from the store's writer, and a live one through a lane. So a live message
 // could pass a stored one whose sender already has the result. To prevent that, the sender's node remembers the position
 // of the stored message, and later live messages to the same address carry it in wire.Forward.After.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 )
 
 const testBudget = 64 << 20
@@ -99,7 +100,7 @@ func TestReturnedMessageNeedsNoShare(t *testing.T) {
 	}
 	used := g.inFlight.bytes.Load()
 	var got wire.Code
-	g.SendReturned(1, []Returned{{Message: m, Report: func(o wire.Outcome) { got = o.Code }}})
+	g.SendReturned(1, []Returned{{Message: m, Deadline: clock.Now() + proofTime, Report: func(o wire.Outcome) { got = o.Code }}})
 	if left := g.inFlight.bytes.Load(); got != wire.Offline || left != used {
 		t.Errorf("%v with %d bytes in use, want offline with %d", got, left, used)
 	}

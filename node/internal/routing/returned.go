@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 )
 
@@ -121,8 +122,9 @@ const (
 	// returnedWindow is how many bytes of an id's returned messages are under way at a time. The queue of a session takes
 	// that much without the node's reserve.
 	returnedWindow = 256 << 10
-	// returnedTimeout is how long the next holder may take to accept one window.
-	returnedTimeout = 30 * time.Second
+	// ReturnedTimeout is how long the next holder may take to come and accept one window. It covers a device that has to
+	// notice the loss of its connection and reconnect.
+	ReturnedTimeout = 30 * time.Second
 )
 
 // Returned is a direct message for the next holder of an id. Its Ack asks for an outcome.
@@ -139,7 +141,7 @@ type Returned struct {
 // all have their outcomes, with the number of those that have failed although their senders were told delivered. The
 // caller passes each sender's messages in their order, after all routers have been told to Yield.
 //
-// If the next holder cannot be opened, or does not take a window in time, the rest fails too. Otherwise it would follow
+// If the next holder does not come, cannot be opened, or does not take a window in time, the rest fails too. Otherwise it would follow
 // a hole, and hold up all other messages to the id for one time-out after another.
 func (r *Router) SendReturned(epoch wire.Epoch, messages []Returned) (lost int) {
 	var failed atomic.Int64
@@ -157,7 +159,7 @@ func (r *Router) SendReturned(epoch wire.Epoch, messages []Returned) (lost int) 
 					m.Report(o)
 				} else if o.Code != wire.Delivered {
 					failed.Add(1)
-					stalled.CompareAndSwap(false, o.Code == wire.Timeout || o.Code == wire.Unavailable)
+					stalled.CompareAndSwap(false, r.failsAll(&m.Message, o.Code))
 				}
 			}})
 			if givenUp {
@@ -171,30 +173,39 @@ func (r *Router) SendReturned(epoch wire.Epoch, messages []Returned) (lost int) 
 	return int(failed.Load())
 }
 
+// failsAll reports whether the outcome of a returned message shows that the later ones would fail too.
+func (r *Router) failsAll(m *wire.Forward, code wire.Code) bool {
+	return code == wire.Timeout || code == wire.Unavailable || code == wire.Offline && !r.blocked(m)
+}
+
 // awaitReturned is await without a limit but the window. The messages that yield may have used up the recipient's share.
 func (r *Router) awaitReturned(m *Returned, s returnedBy) *inFlight {
 	now := clock.Now()
-	f := &inFlight{m: m.Message, sender: s, incarnation: r.incarnationOf(s), began: now, deadline: cmp.Or(m.Deadline, now+returnedTimeout)}
+	f := &inFlight{m: m.Message, sender: s, incarnation: r.incarnationOf(s), began: now, deadline: cmp.Or(m.Deadline, now+ReturnedTimeout)}
 	r.inFlight.reserveAlways(&f.m)
 	r.inFlight.add(f)
 	return f
 }
 
-// AwaitSuccessor reports whether an id gets a later holder than that of an epoch, within the time for which it is expected
-// back. It starts an id of a kind.
-func (r *Router) AwaitSuccessor(id wire.ClientID, epoch wire.Epoch) (found bool) {
-	ctx, cancel := context.WithTimeout(r.ctx, returnWait)
+// AwaitSuccessor reports whether an id gets a later holder than that of an epoch before a deadline, on the clock of package
+// clock. It starts an id of a kind.
+func (r *Router) AwaitSuccessor(id wire.ClientID, epoch wire.Epoch, deadline time.Duration) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, deadline-clock.Now())
 	defer cancel()
-	poll(ctx, func() bool {
+	for try := 0; ; try++ {
 		route, held := r.Table.Lookup(id)
-		if !held {
+		if !held && ctx.Err() == nil {
 			route, _ = r.Starter.Start(ctx, id, nil) // after an error, somebody else may still hold it
 		}
-		found = route.Epoch > epoch
-		return found
-	})
-	if route, _ := r.Table.Lookup(id); route.Epoch > epoch { // it is still being opened
-		return true
+		if route.Epoch > epoch {
+			return true
+		}
+		if !clock.Sleep(ctx, successorPauses.Pause(try)) {
+			route, _ = r.Table.Lookup(id) // it may still be opening
+			return route.Epoch > epoch
+		}
 	}
-	return found
 }
+
+// successorPauses grow, because thousands of ids may wait for a long time.
+var successorPauses = backoff.Policy{First: time.Millisecond, Max: 100 * time.Millisecond}

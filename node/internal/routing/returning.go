@@ -185,7 +185,12 @@ func (q *retryQueue) absent(r *Router, batch []*inFlight, index uint64) {
 
 // expectedUntil returns the time up to which a batch waits for its recipient, or 0.
 func (r *Router) expectedUntil(to wire.ClientID, batch []*inFlight, index uint64) time.Duration {
-	if r.blocked(&batch[0].m) || r.retries.n.Load() > maxTasks/2 { // the rest is for messages that can move
+	switch {
+	case r.blocked(&batch[0].m):
+		return 0
+	case returnerOf(batch[0].sender) != 0: // no sender would repeat them
+		return latest(batch)
+	case r.retries.n.Load() > maxTasks/2: // the rest is for messages that can move
 		return 0
 	}
 	route, stale := r.Table.Lookup(to)

@@ -20,12 +20,6 @@ import (
 // wait for a successor, and lets the programs finish before the node stops. The move of a single id is in
 // package gateway. node/hold/DESIGN.md explains the steps.
 
-// Limits of tellOthers. A node that misses the notice of Announce answers offline until the successor holds the id.
-const (
-	noticesAtOnce = 32
-	noticeWait    = 500 * time.Millisecond
-)
-
 // staleRoutes is how long other nodes may still send to an id that has left. A node that refuses these messages
 // before it ends leaves none of them in doubt.
 const staleRoutes = 250 * time.Millisecond
@@ -51,18 +45,21 @@ type MovesConfig struct {
 
 // Moves is safe for concurrent use.
 type Moves struct {
-	cfg        MovesConfig
-	ctx        context.Context
-	notifying  chan struct{} // one place for each running tellOthers
-	closing    atomic.Bool
-	forwarding atomic.Int64 // calls of Forward whose messages are under way
-	stuck      ondemand.StuckIDs
-	last       atomic.Int64 // when an id last left, on the clock of package clock
+	cfg         MovesConfig
+	ctx         context.Context
+	notices     notices
+	singleCalls chan struct{} // one place for each running announceAlone
+	closing     atomic.Bool
+	forwarding  atomic.Int64 // calls of Forward whose messages are under way
+	stuck       ondemand.StuckIDs
+	last        atomic.Int64 // when an id last left, on the clock of package clock
 }
 
 // NewMoves returns the Moves of a node that ends with ctx.
 func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
-	return &Moves{cfg: cfg, ctx: ctx, notifying: make(chan struct{}, noticesAtOnce)}
+	m := &Moves{cfg: cfg, ctx: ctx, singleCalls: make(chan struct{}, maxSingleCalls)}
+	m.notices = notices{send: m.sendNotices, start: cfg.Go, waiting: map[wire.NodeID]*noticeBatch{}}
+	return m
 }
 
 // Announce makes all nodes wait for the successor of an id, unless a call would start one anyway.
@@ -71,25 +68,68 @@ func (m *Moves) Announce(id wire.ClientID) {
 	if m.cfg.Starter.Declared(id) {
 		return
 	}
-	m.cfg.Router.Expect(id)
-	m.tellOthers(wire.CallMoving, id)
+	if m.cfg.Table.FeatureLevel() < raftfsm.NoticesFeatureLevel {
+		m.announceAlone(id)
+	} else {
+		m.tellAll(Notice{Client: id})
+	}
 }
 
-// tellOthers gives the other nodes a notice, as far as they take it within noticeWait.
-func (m *Moves) tellOthers(kind wire.CallKind, notice any) {
+const maxSingleCalls = 32
+
+// announceAlone is for nodes that know no batches. One that misses the call answers offline until the successor holds
+// the id.
+func (m *Moves) announceAlone(id wire.ClientID) {
+	m.cfg.Router.Expect(id)
 	ctx, cancel := context.WithTimeout(m.ctx, noticeWait)
 	defer cancel()
 	select {
-	case m.notifying <- struct{}{}:
-		defer func() { <-m.notifying }()
+	case m.singleCalls <- struct{}{}:
+		defer func() { <-m.singleCalls }()
 	case <-ctx.Done():
 		return
 	}
-	allnodes.Each(m.cfg.Table.Nodes(), func(_ int, peer raftfsm.Node) {
+	allnodes.Each(m.others(), func(_ int, to wire.NodeID) { _ = m.cfg.Quorum.Ask(ctx, to, wire.CallMoving, id, &struct{}{}) })
+}
+
+// tellAll returns when all nodes that answer have acted on a notice.
+func (m *Moves) tellAll(n Notice) {
+	m.apply(n)
+	m.notices.tell(m.ctx, m.others(), n)
+}
+
+func (m *Moves) others() (up []wire.NodeID) {
+	for _, peer := range m.cfg.Table.Nodes() {
 		if peer.ID != m.cfg.Self && peer.State != raftfsm.Down {
-			_ = m.cfg.Quorum.Ask(ctx, peer.ID, kind, notice, &struct{}{})
+			up = append(up, peer.ID)
 		}
-	})
+	}
+	return up
+}
+
+func (m *Moves) sendNotices(to wire.NodeID, some []Notice) error {
+	ctx, cancel := context.WithTimeout(m.ctx, noticeWait)
+	defer cancel()
+	return m.cfg.Quorum.Ask(ctx, to, wire.CallMoves, some, &struct{}{})
+}
+
+// HandleNotices answers wire.CallMoves.
+func (m *Moves) HandleNotices(_ context.Context, _ wire.NodeID, some *[]Notice) (*struct{}, error) {
+	for _, n := range *some {
+		m.apply(n)
+	}
+	return &struct{}{}, nil
+}
+
+func (m *Moves) apply(n Notice) {
+	switch {
+	case n.Epoch == 0:
+		m.cfg.Router.Expect(n.Client)
+	case n.Over:
+		m.cfg.Router.StopYielding(n.Client, n.Epoch)
+	default:
+		m.cfg.Router.Yield(n.Client, n.Epoch)
+	}
 }
 
 // ReportStuck notes an id whose handler does not return.

@@ -1,28 +1,20 @@
 package handler
 
 import (
-	"context"
 	"time"
 
-	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing"
 )
 
-// YieldRequest is a wire.CallReturned.
-type YieldRequest struct {
-	Client wire.ClientID `cbor:"1,keyasint"`
-	Epoch  wire.Epoch    `cbor:"2,keyasint"`
-	Over   bool          `cbor:"3,keyasint,omitempty"` // all returned messages have their outcome
-}
-
 // Forward sends the next holder of an id what its holder has returned. When it returns, the other nodes hold back their
-// messages to the id. A node that misses the notice may overtake the returned ones, which are then lost.
+// messages to the id. A node that does not answer may overtake the returned ones, which are then lost.
 func (m *Moves) Forward(r gateway.Returns) {
 	m.forwarding.Add(1)
-	q, sent := YieldRequest{Client: r.ID, Epoch: r.Epoch}, make(chan struct{})
+	q, sent := Notice{Client: r.ID, Epoch: r.Epoch}, make(chan struct{})
 	if len(r.Direct) > 0 {
-		m.askToYield(q)
+		m.tellAll(q)
 		m.cfg.Router.Expect(r.ID)
 		m.forwarding.Add(1)
 		m.cfg.Go(func() {
@@ -32,13 +24,13 @@ func (m *Moves) Forward(r gateway.Returns) {
 	}
 	m.cfg.Go(func() {
 		defer m.forwarding.Add(-1)
-		lost := r.Dropped
-		if r.Listed > 0 && !m.cfg.Router.AwaitSuccessor(r.ID, r.Epoch) {
-			lost += r.Listed
-		}
-		lost += m.cfg.Router.SendReturned(r.Epoch, r.Direct)
+		giveUp := clock.Now() + routing.ReturnedTimeout
+		lost := r.Dropped + m.cfg.Router.SendReturned(r.Epoch, r.Direct)
 		close(sent)
 		r.Done()
+		if r.Listed > 0 && !m.cfg.Router.AwaitSuccessor(r.ID, r.Epoch, giveUp) {
+			lost += r.Listed
+		}
 		if lost > 0 {
 			m.cfg.Log.Warn("an id was given up with waiting messages, and no next holder has confirmed them", "client", r.ID.String(), "messages", lost)
 		}
@@ -46,7 +38,7 @@ func (m *Moves) Forward(r gateway.Returns) {
 }
 
 // yieldUntil renews q until done is closed, and then ends it.
-func (m *Moves) yieldUntil(done <-chan struct{}, q YieldRequest) {
+func (m *Moves) yieldUntil(done <-chan struct{}, q Notice) {
 	for !q.Over {
 		select {
 		case <-done:
@@ -55,25 +47,6 @@ func (m *Moves) yieldUntil(done <-chan struct{}, q YieldRequest) {
 		case <-m.ctx.Done():
 			return
 		}
-		m.askToYield(q)
+		m.tellAll(q)
 	}
-}
-
-func (m *Moves) askToYield(q YieldRequest) {
-	m.yield(&q)
-	m.tellOthers(wire.CallReturned, q)
-}
-
-func (m *Moves) yield(q *YieldRequest) {
-	if q.Over {
-		m.cfg.Router.StopYielding(q.Client, q.Epoch)
-	} else {
-		m.cfg.Router.Yield(q.Client, q.Epoch)
-	}
-}
-
-// HandleYield answers wire.CallReturned, which another node's Forward sends.
-func (m *Moves) HandleYield(_ context.Context, _ wire.NodeID, q *YieldRequest) (*struct{}, error) {
-	m.yield(q)
-	return &struct{}{}, nil
 }

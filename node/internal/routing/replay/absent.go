@@ -69,6 +69,17 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	return true
 }
 
+// KeepForReturned follows Close if the list has messages that a holder has returned. Their senders were told delivered,
+// so they wait as long as direct ones.
+func (l *List) KeepForReturned() {
+	sv := l.client.sv
+	sv.mu.Lock()
+	defer sv.mu.Unlock()
+	if a := l.absence; a != nil {
+		a.keptUntil = max(a.keptUntil, clock.Now()+routing.ReturnedTimeout)
+	}
+}
+
 // Discard takes the place of Close if the session's id does not move.
 func (l *List) Discard() {
 	sv := l.client.sv

@@ -7,7 +7,6 @@ import (
 	"imroute/node/internal/access"
 )
 
-
 // maxExclusions bounds the memberships that a node remembers. Beyond it, all count as excluded once.
 const maxExclusions = 4096
 

@@ -330,4 +330,3 @@ func (k *Coordinator) syncedReader(s ownership.Holder) *Reader {
 	}
 	return nil
 }
-

@@ -109,6 +109,37 @@ func TestPanicLeavesWaitingMessagesToTheNextHolder(t *testing.T) {
 	})
 }
 
+// A device reconnects long after its id was given up. Messages that are sent meanwhile do not wait for it.
+func TestReturnedMessagesWaitForALateHolder(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		sender := s.hold(s.nodes[0], "sender", node.Handler{})
+		for _, pause := range []time.Duration{25 * time.Second, 35 * time.Second} {
+			id, next := fmt.Sprint("device-", pause), newHalfOpen()
+			groups := []string{"of-" + id}
+			slot := s.holdSlot(s.nodes[1], id, groups, nil)
+			want, results := s.numbered(sender, id, 0, 3, 200_000) // more than one window
+			s.expectDelivered(id, results)
+			s.sendToGroup(sender, groups[0], "to all")
+			slot.fail()
+			time.Sleep(pause / 2)
+			s.expect(id+": a message meanwhile", s.beginSend(id, "meanwhile", wire.AckOwner)(), wire.Offline)
+			time.Sleep(pause / 2)
+			s.hold(s.nodes[2], id, node.Handler{Message: next.write, Groups: groups})
+			later, results := s.numbered(sender, id, 3, 1, 0)
+			s.expectDelivered(id, results)
+			time.Sleep(time.Second)
+			got, inTime := next.written(), pause < 30*time.Second
+			if want = append(want, later...); !inTime {
+				want = later
+			}
+			direct := slices.DeleteFunc(slices.Clone(got), func(text string) bool { return text == "to all" })
+			if !slices.Equal(direct, want) || (len(got) == len(direct)+1) != inTime {
+				t.Errorf("%s: handled %.6q", id, got)
+			}
+		}
+	})
+}
+
 func TestTakeoverKeepsWaitingMessagesToAGroup(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.placements(func(id string, holder hold.IDs) {

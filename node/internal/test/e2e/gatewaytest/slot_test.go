@@ -121,7 +121,7 @@ func (sl *fencedSlot) returnWaiting() {
 	}
 }
 
-// fail gives the id up as the SDKs do after a handler has failed: without a seal.
+// fail gives the id up without a seal, which the protocol allows.
 func (sl *fencedSlot) fail() {
 	sl.returnWaiting()
 	sl.send(&wire.Frame{Type: wire.TypeBye, Slot: 1})
