@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any, Literal, Self
 
 from ._background import PerProcess
-from ._errors import Error, Error, NotAuthorError, UnavailableError, error_for
+from ._errors import Error, NotAuthorError, UnavailableError, error_for
 from ._nodes import Call, Nodes
 from ._pieces import Outbox, PieceSender
 from ._stream import AsyncStream
