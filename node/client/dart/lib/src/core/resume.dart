@@ -73,7 +73,7 @@ final class Resume {
         Zone.current.runUnaryGuarded(_onResume, gap);
       } else if (gap && _session.events.mayBeWanted) {
         warn(
-          '${_session.id} may have missed messages to groups; pass onResume to reload the state',
+          '${_session.id} may have missed messages; pass onResume to reload the state',
         );
       }
     }

@@ -124,7 +124,7 @@ final class ResumeTest {
           () -> {
             peer.write(
                 "{'type':'resume','ticket':'b','gap':true}"); // another test may have just logged
-            return events.stream().anyMatch(line -> line.startsWith("WARNING messages to groups"));
+            return events.stream().anyMatch(line -> line.startsWith("WARNING messages may be"));
           });
     } finally {
       logger.setFilter(null);
