@@ -18,6 +18,9 @@ func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Repl
 		return r, nil
 	}
 	since := second.Since
+	if r.More { // each part of a long sync would otherwise search all the rest
+		second.Until = r.At
+	}
 	past, err := ask(second)
 	if err != nil {
 		return Reply{}, err

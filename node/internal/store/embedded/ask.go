@@ -172,48 +172,6 @@ func (s *State) catchUp(q *store.SyncQuery, r *store.Reply) (err error) {
 	return s.collect(missed, r)
 }
 
-// missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
-// many for one reply, it adds the earliest, and lowers r.At. first is the earliest message.
-func (s *State) missed(
-	q *store.SyncQuery, user, conv hash, m *store.Membership, last store.At, r *store.Reply, list []store.At,
-) (_ []store.At, first store.Seq, err error) {
-	if q.Limit == 0 {
-		return list, 0, nil
-	}
-	begin, n, since := len(list), 0, max(q.Since, s.now().first)
-	in := key(rowIndex, []hash{conv})
-	for k, v := range s.rows(in, after(in), true, &err) {
-		at := store.At(number(k, 0))
-		if at > last || v[0] == 0 { // 0: a deleted change, see forget
-			continue
-		}
-		// Only messages count. So a recall is left out only if a later message is, too.
-		shown := !hiddenFrom(v, user)
-		if shown && v[0] == byte(store.Send) && (q.Whole == 0 || at <= q.Whole) {
-			n++
-		}
-		if n > q.Limit || at <= since || store.Seq(number(k, 1)) <= m.Joined {
-			break
-		}
-		if shown {
-			list = append(list, at)
-			if v[0] == byte(store.Send) {
-				first = store.Seq(number(k, 1))
-			}
-		}
-		if len(list)-begin == 2*mostOfOne {
-			list = slices.Delete(list, begin, begin+mostOfOne)
-		}
-	}
-	if len(list)-begin >= mostOfOne {
-		r.At, r.More = min(r.At, list[len(list)-mostOfOne]), true
-	}
-	return list, first, err
-}
-
-// mostOfOne bounds the changes of one conversation in a reply.
-const mostOfOne = 2 * store.MaxPage
-
 // collect reads the missed changes in their order, until the reply is full.
 func (s *State) collect(missed []store.At, r *store.Reply) (err error) {
 	slices.Sort(missed)

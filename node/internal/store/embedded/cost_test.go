@@ -49,6 +49,27 @@ func TestRowsOfManyConversations(t *testing.T) {
 	}
 }
 
+// TestRowsOfLongBacklog: a sync costs in proportion to what the device has missed.
+func TestRowsOfLongBacklog(t *testing.T) {
+	rows := func(messages int) (whole, last int) {
+		s, d := openDesk(t, 1)
+		b := &storetest.Backlog{T: t, User: "bob", Messages: messages, Apply: d.Apply, Ask: d.Ask}
+		b.Fill()
+		whole, last = b.Costs(func(work func()) int {
+			s.scanned.Store(0)
+			work()
+			return int(s.scanned.Load())
+		})
+		t.Logf("%d messages: %d rows for all, %d for the last one", messages, whole, last)
+		return whole, last
+	}
+	shortWhole, shortLast := rows(4000)
+	longWhole, longLast := rows(40_000)
+	if longWhole > 12*shortWhole || longLast > shortLast {
+		t.Error("the cost grows faster than the work")
+	}
+}
+
 func TestShortcutsChangeNoAnswer(t *testing.T) {
 	s, d := openDesk(t, 400)
 	d.Churn(rand.New(rand.NewPCG(seed.Of(t), 1)), func() {

@@ -138,14 +138,14 @@ const mostInReply = store.MaxReply/100 + 2
 // spans. It reads only the index. If there are more than fit, it adds the first ones and ends r there.
 func (s *State) missedOf(q *store.PastQuery, conv hash, of *reach, r *store.Reply, list []store.At) ([]store.At, error) {
 	user := hashOfUser(q.Tenant, q.User)
-	from, err := s.placeBefore(conv, q.Since, of.begin())
+	from, err := s.indexSince(conv, q.Since, of.begin())
 	if err != nil {
 		return nil, err
 	}
 	found := 0
-	for k, v := range s.rows(indexAfter(conv, from), after(key(rowIndex, []hash{conv})), false, &err) {
+	for k, v := range s.rows(from, after(key(rowIndex, []hash{conv})), false, &err) {
 		seq, at := store.Seq(number(k, 1)), store.At(number(k, 0))
-		if at > r.At {
+		if at > r.At || q.Until != 0 && at > q.Until {
 			break
 		}
 		kind := store.Kind(v[0])
@@ -162,34 +162,3 @@ func (s *State) missedOf(q *store.PastQuery, conv hash, of *reach, r *store.Repl
 	return list, err
 }
 
-// indexAfter returns a key of the index that follows all rows at a message's place.
-func indexAfter(conv hash, seq store.Seq) []byte {
-	return key(rowIndex, []hash{conv}, uint64(seq), math.MaxUint64)
-}
-
-// placeBefore returns a place, at least low, after which the index has all rows with changes after
-// since, and few others. A device reads a long span in many replies, so no reply may walk through
-// all the rest of it.
-func (s *State) placeBefore(conv hash, since store.At, low store.Seq) (_ store.Seq, err error) {
-	const nearby = 200 // rows; most devices have missed fewer
-	in, high, walked := key(rowIndex, []hash{conv}), low, 0
-	for k := range s.rows(indexAfter(conv, low), after(in), true, &err) {
-		high = store.Seq(number(k, 1))
-		if store.At(number(k, 0)) <= since {
-			return high - 1, nil
-		}
-		if walked++; walked == nearby {
-			break
-		}
-	}
-	for walked == nearby && high-low > 1 && err == nil {
-		middle := low + (high-low)/2
-		var k []byte // no row counts as zeros
-		if k, _, err = s.row(in, indexAfter(conv, middle), true); store.At(number(k, 0)) <= since {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	return low, err
-}

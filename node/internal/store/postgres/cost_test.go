@@ -68,3 +68,26 @@ func TestManyConversations(t *testing.T) {
 		}
 	}
 }
+
+// TestPagesOfLongBacklog: a sync costs in proportion to what the device has missed. The test counts pages, because
+// the server does not count the rows that it skips within an index.
+func TestPagesOfLongBacklog(t *testing.T) {
+	r := newRig(t)
+	fill := func(messages int) *storetest.Backlog {
+		b := &storetest.Backlog{T: t, User: fmt.Sprint("reader", messages), Messages: messages, Apply: r.apply}
+		b.Ask = func(q store.Query) (store.Reply, error) { return r.Store.Ask(t.Context(), q, 0) }
+		b.Fill()
+		return b
+	}
+	pages := func(b *storetest.Backlog) (whole, last int) {
+		whole, last = b.Costs(func(work func()) int { return r.cost(pagesRead, work) })
+		t.Logf("%d messages: %d pages for all, %d for the last one", b.Messages, whole, last)
+		return whole, last
+	}
+	short, long := fill(4000), fill(40_000) // first, so that both meet indexes of the same depth
+	shortWhole, shortLast := pages(short)
+	longWhole, longLast := pages(long)
+	if longWhole > 11*shortWhole || longLast > shortLast*5/4 {
+		t.Error("the cost grows faster than the work")
+	}
+}
