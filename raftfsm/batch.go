@@ -68,9 +68,7 @@ func (t *Table) op(s *stripe, k key, ord uint32, op *Op) (OpResult, rowValue) {
 		if row.epoch != op.Epoch || row.owner != ord {
 			return t.blocked(OpGone, row), row
 		}
-		s.remove(&t.w, k, pl)
-		t.owners.drop(ord)
-		t.rows--
+		t.removeRow(s, k, pl)
 		return OpResult{Code: OpOK, Epoch: row.epoch}, row
 	}
 	if _, banned := t.bans.of(k.ClientID); banned {
@@ -99,10 +97,19 @@ func (t *Table) op(s *stripe, k key, ord uint32, op *Op) (OpResult, rowValue) {
 		t.owners.drop(row.owner)
 	} else {
 		s.insert(&t.w, k, v)
+		t.routeIndexes.note(stripeOf(k.h), k.ClientID, true)
 		t.rows++
 	}
 	t.owners.add(ord)
 	return OpResult{Code: OpOK, Epoch: v.epoch}, row
+}
+
+// removeRow removes the route that s.find has returned.
+func (t *Table) removeRow(s *stripe, k key, pl place) {
+	t.owners.drop(pl.page().owner(pl.off))
+	s.remove(&t.w, k, pl)
+	t.routeIndexes.note(stripeOf(k.h), k.ClientID, false)
+	t.rows--
 }
 
 func (t *Table) blocked(code OpCode, row rowValue) OpResult {

@@ -64,6 +64,32 @@ func BenchmarkApplyBatch(b *testing.B) {
 	b.ReportMetric(float64(worst.Microseconds())/1000, "worst-ms")
 }
 
+// BenchmarkRegister registers and ends new ids, in a table that nobody lists and in one that has indexes of its names.
+func BenchmarkRegister(b *testing.B) {
+	for _, listed := range []bool{false, true} {
+		b.Run(fmt.Sprint("listed=", listed), func(b *testing.B) {
+			d, f := filled(), NewFSM(FSMConfig{})
+			f.table = d.t
+			ops, ends := make([]Op, 500), make([]Op, 500)
+			for i := range ops {
+				ops[i] = reg(twenty(*routesFlag + i))
+			}
+			for i := 0; b.Loop(); i++ {
+				if b.StopTimer(); listed && (i < 4 || i%50 == 0) {
+					f.GrabRoutes(RouteQuery{Prefix: "pump-"})
+				}
+				b.StartTimer()
+				r := d.batch(1, ops...)
+				for i := range ends {
+					ends[i] = Op{Kind: Unregister, Client: ops[i].Client, Epoch: r.Ops[i].Epoch}
+				}
+				d.batch(1, ends...)
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*1000), "ns/op-in-batch")
+		})
+	}
+}
+
 func BenchmarkSnapshotGrab(b *testing.B) {
 	d := filled()
 	var worst time.Duration
@@ -137,7 +163,7 @@ func BenchmarkHolders(b *testing.B) {
 func BenchmarkTopics(b *testing.B) {
 	d := filledTopics(b)
 	for b.Loop() {
-		if len(d.f.Grab().Topics("", wire.TopicGroup, group(1000).Name, 100)) != 100 {
+		if len(d.f.GrabTopics().Topics("", wire.TopicGroup, group(1000).Name, 100)) != 100 {
 			b.Fatal("missing")
 		}
 	}

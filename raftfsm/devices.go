@@ -104,10 +104,7 @@ func (t *Table) clearFenced(s *stripe, k key, op *Op) (Route, bool) {
 	}
 	old := makeKey(t.HashKey, gone.Client)
 	pl, _ := s.find(old)
-	ord := pl.page().owner(pl.off)
-	s.remove(&t.w, old, pl)
-	t.owners.drop(ord)
-	t.rows--
+	t.removeRow(s, old, pl)
 	return gone, true
 }
 

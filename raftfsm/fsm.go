@@ -39,11 +39,12 @@ var ErrStopped = errors.New("the state machine has stopped: see the log")
 // Any goroutine may call any method, except that Raft calls those of raft.FSM one at a time. An FSM
 // has no goroutine and needs no Close.
 //
-// Lock order: applyMu, metaMu, stripes in rising order. A reader holds metaMu or one stripe, never
+// Lock order: indexMu, applyMu, metaMu, stripes in rising order. A reader holds metaMu or one stripe, never
 // both.
 type FSM struct {
 	config FSMConfig // fixed after construction
 
+	indexMu sync.Mutex // held while a listing updates the indexes of names
 	applyMu sync.Mutex // held while one entry is applied, and by Grab and Restore: its holder may read the whole table
 
 	// The pointer, the nodes, the owners and the settings change only under metaMu and all stripes.

@@ -426,7 +426,7 @@ func TestReadersWhileApplying(t *testing.T) {
 	})
 	reader(20, func() {
 		v := d.f.Grab()
-		list, _, err := v.Routes("", 1<<20, nil)
+		list, _, err := v.Routes(RouteQuery{Limit: 1 << 20})
 		if err != nil || len(list) != v.rows {
 			t.Errorf("%d routes listed, %d counted", len(list), v.rows)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
+	"iter"
+	"math"
 	"slices"
 	"strings"
 
@@ -13,42 +15,99 @@ import (
 // ErrBadCursor is returned for a cursor that Routes did not make.
 var ErrBadCursor = errors.New("this cursor is not from a listing of routes: start again without one")
 
-// Routes lists at most limit live routes for which filter returns true; a nil filter accepts all.
-// The empty cursor starts at the beginning, and next is empty at the end.
+// RouteQuery asks for a page of the live routes.
+type RouteQuery struct {
+	Tenant *string // nil: all tenants
+	Prefix string  // of the ids
+	// Filter must return true for a route too, unless it is nil. It must not keep its argument.
+	Filter func(Route) bool
+	Cursor string // empty: the first page
+	Limit  int
+}
+
+// Selects reports whether an id has the query's tenant and prefix.
+func (q *RouteQuery) Selects(c wire.ClientID) bool {
+	return (q.Tenant == nil || c.Tenant == *q.Tenant) && strings.HasPrefix(c.ID, q.Prefix)
+}
+
+// Routes returns a page, and the cursor of the next one, which is empty at the end. The view should come
+// from GrabRoutes.
 //
 // Routes are sorted by the hashes of their ids, which are the same in every view. So a listing may
-// continue in a later view: it returns each route that existed all the time exactly once. filter
-// must not keep its argument.
-func (v *View) Routes(cursor string, limit int, filter func(Route) bool) (routes []Route, next string, err error) {
+// continue in a later view: it returns each route that existed all the time exactly once.
+func (v *View) Routes(q RouteQuery) (routes []Route, next string, err error) {
 	var after key // of the last route that the caller has
-	if cursor != "" {
-		c, err := decodeCursor(cursor)
+	if q.Cursor != "" {
+		c, err := decodeCursor(q.Cursor)
 		if err != nil {
 			return nil, "", err
 		}
 		after = makeKey(v.meta.HashKey, c)
 	}
-	first := stripeOf(after.h)
-	root := &v.stripes[first].root
-	i, _ := root.span(root.index(after))
-	var list []item
-	for n := first; n < stripes; n, i = n+1, 0 {
-		for i < len(v.stripes[n].root.refs) {
-			list, i = v.group(list[:0], n, i)
-			slices.SortFunc(list, func(a, b item) int { return compareKeys(a.key, b.key) })
-			for _, it := range list {
-				o := v.owners[it.p.owner(it.off)]
-				if !o.live || compareKeys(it.key, after) <= 0 || filter != nil && !filter(sharedRoute(it.p, it.off, o)) {
-					continue
-				}
-				if len(routes) >= limit {
-					return routes, nextCursor(routes, cursor), nil
-				}
-				routes = append(routes, route(it.p, it.off, o))
+	for list := range v.candidates(&q, after) {
+		slices.SortFunc(list, func(a, b item) int { return compareKeys(a.key, b.key) })
+		for _, it := range list {
+			o := v.owners[it.p.owner(it.off)]
+			if !o.live || compareKeys(it.key, after) <= 0 || q.Filter != nil && !q.Filter(sharedRoute(it.p, it.off, o)) || !q.Selects(it.ClientID) {
+				continue
 			}
+			if len(routes) >= q.Limit {
+				return routes, nextCursor(routes, q.Cursor), nil
+			}
+			routes = append(routes, route(it.p, it.off, o))
 		}
 	}
 	return routes, "", nil
+}
+
+// candidates yields lists that have all rows after a key which q selects, and perhaps others. Each list has higher
+// hashes than the one before, and is valid until the next.
+func (v *View) candidates(q *RouteQuery, after key) iter.Seq[[]item] {
+	return func(yield func([]item) bool) {
+		first := stripeOf(after.h)
+		root := &v.stripes[first].root
+		i, _ := root.span(root.index(after))
+		var list []item
+		for n := first; n < stripes; n, i = n+1, 0 {
+			var indexed bool
+			if list, indexed = v.fromIndex(list[:0], n, q); indexed && !yield(list) {
+				return
+			}
+			for !indexed && i < len(v.stripes[n].root.refs) {
+				if list, i = v.group(list[:0], n, i); !yield(list) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// fromIndex appends the rows of stripe n that q selects. It returns false if the stripe has no index, or if reading
+// the pages is cheaper: with m such rows, a page of the listing is full after q.Limit × rows / m rows.
+func (v *View) fromIndex(list []item, n int, q *RouteQuery) (_ []item, indexed bool) {
+	names, s := v.routeNames[n], &v.stripes[n]
+	if names == nil {
+		return list, false
+	}
+	tenants := tenantsOf(names)
+	if q.Tenant != nil {
+		tenants = slices.Values([]string{*q.Tenant})
+	}
+	most := int(math.Sqrt(float64(q.Limit) * float64(names.Len())))
+	for tenant := range tenants {
+		for c := range idsBetween(names, tenant, q.Prefix, q.Prefix+afterAllIDs) {
+			if len(list) == most {
+				return list, false
+			}
+			list = append(list, item{ClientID: c})
+		}
+	}
+	for i := range list {
+		k := makeKey(v.meta.HashKey, list[i].ClientID)
+		pl, _ := s.find(k) // the index has exactly the view's rows
+		list[i] = item{k, pl.page(), pl.off}
+	}
+	return list, true
 }
 
 func nextCursor(routes []Route, old string) string {

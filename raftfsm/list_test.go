@@ -8,7 +8,7 @@ import (
 func checkListing(t *testing.T, table *Table, limitTotal int) {
 	t.Helper()
 	v := table.Grab(0)
-	want, _, err := v.Routes("", limitTotal+1, nil)
+	want, _, err := v.Routes(RouteQuery{Limit: limitTotal + 1})
 	if err != nil || len(want) != limitTotal {
 		t.Fatalf("%d routes, want %d, %v", len(want), limitTotal, err)
 	}
@@ -16,7 +16,7 @@ func checkListing(t *testing.T, table *Table, limitTotal int) {
 		var got []Route
 		cursor := ""
 		for {
-			list, next, err := v.Routes(cursor, limit, nil)
+			list, next, err := v.Routes(RouteQuery{Cursor: cursor, Limit: limit})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -49,12 +49,12 @@ func TestListing(t *testing.T) {
 	d.fill(2, 0, 500, device)
 	checkListing(t, d.t, 1500)
 	v := d.t.Grab(0)
-	list, next, err := v.Routes("", 1000, func(r Route) bool { return r.Node == 2 })
+	list, next, err := v.Routes(RouteQuery{Limit: 1000, Filter: func(r Route) bool { return r.Node == 2 }})
 	if err != nil || next != "" || len(list) != 500 {
 		t.Fatalf("%d routes of node 2, next %q, %v", len(list), next, err)
 	}
 	for _, bad := range []string{"?", "YQ", "AA"} {
-		if _, _, err := v.Routes(bad, 1, nil); err == nil {
+		if _, _, err := v.Routes(RouteQuery{Cursor: bad, Limit: 1}); err == nil {
 			t.Fatalf("cursor %q was accepted", bad)
 		}
 	}

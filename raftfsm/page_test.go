@@ -126,7 +126,7 @@ func TestGrabDoesNotChange(t *testing.T) {
 	d.fill(2, 0, 800, device)
 	v := d.t.Grab(d.index)
 	before := v.Hash()
-	all, _, err := v.Routes("", 10000, nil)
+	all, _, err := v.Routes(RouteQuery{Limit: 10000})
 	if err != nil || len(all) != 5800 {
 		t.Fatalf("%d routes, %v", len(all), err)
 	}
@@ -142,7 +142,7 @@ func TestGrabDoesNotChange(t *testing.T) {
 	if got := v.Hash(); got != before {
 		t.Fatalf("hash of the grab went from %x to %x", before, got)
 	}
-	again, _, _ := v.Routes("", 10000, nil)
+	again, _, _ := v.Routes(RouteQuery{Limit: 10000})
 	if !slices.Equal(all, again) {
 		t.Fatal("routes of the grab changed")
 	}

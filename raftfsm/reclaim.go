@@ -51,6 +51,7 @@ func (t *Table) withoutVoid(d *dir, p page) (page, bool) {
 	for _, off := range p.rows {
 		if ord := p.owner(off); !t.owners.list[ord].live {
 			t.owners.drop(ord)
+			t.routeIndexes.note(t.sweep.stripe, p.client(off), false)
 			void++
 		}
 	}

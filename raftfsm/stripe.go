@@ -109,6 +109,14 @@ func (s *stripe) dropEmpty(d *dir) bool {
 	return true
 }
 
+// rows includes void rows.
+func (s *stripe) rows() (n int) {
+	for d := range s.dirs {
+		n += d.rows
+	}
+	return n
+}
+
 // each yields every page once, those of root first.
 func (s *stripe) each(yield func(page) bool) {
 	for d := range s.dirs {

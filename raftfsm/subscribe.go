@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"imroute/mesh/wire"
 )
 
 // hub passes events to subscriptions. It never waits for a reader.
@@ -20,17 +22,24 @@ type Subscription struct {
 	C <-chan Event
 
 	hub    *hub
-	kinds  []EventKind // none: all
-	events chan Event  // the last place is for a Resync
-	lost   bool        // guarded by hub.mu: the latest event is a Resync
+	kinds  []EventKind              // none: all
+	ids    func(wire.ClientID) bool // see SubscribeTo; nil: all
+	events chan Event               // the last place is for a Resync
+	lost   bool                     // guarded by hub.mu: the latest event is a Resync
 }
 
 // Subscribe returns a stream that begins with the next change. buffer is how many events it holds.
 // With kinds, the stream has only those events and Resync, so that a reader interested in nodes
 // does not fall behind during many logins. The caller closes it.
 func (f *FSM) Subscribe(buffer int, kinds ...EventKind) *Subscription {
+	return f.SubscribeTo(nil, buffer, kinds...)
+}
+
+// SubscribeTo is Subscribe for a reader that follows only some routes. It neither wakes for the logins of other
+// ids, nor falls behind because of them. The goroutine that applies calls ids, which must not block.
+func (f *FSM) SubscribeTo(ids func(wire.ClientID) bool, buffer int, kinds ...EventKind) *Subscription {
 	events := make(chan Event, buffer+1)
-	s := &Subscription{C: events, hub: &f.hub, kinds: kinds, events: events}
+	s := &Subscription{C: events, hub: &f.hub, kinds: kinds, ids: ids, events: events}
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
 	f.hub.subs = append(f.hub.subs, s)
@@ -41,10 +50,17 @@ func (h *hub) emit(e Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, s := range h.subs {
-		if e.Kind == Resync || len(s.kinds) == 0 || slices.Contains(s.kinds, e.Kind) {
+		if e.Kind == Resync || s.wants(&e) {
 			s.putLocked(e)
 		}
 	}
+}
+
+func (s *Subscription) wants(e *Event) bool {
+	if len(s.kinds) > 0 && !slices.Contains(s.kinds, e.Kind) {
+		return false
+	}
+	return s.ids == nil || e.Kind != RouteSet && e.Kind != RouteGone || s.ids(e.Route.Client)
 }
 
 func (s *Subscription) putLocked(e Event) {

@@ -34,6 +34,8 @@ type Table struct {
 	filters     filters
 	held        heldTopics
 	maxHoldings int // MaxHoldings, except in tests
+
+	routeIndexes, topicIndexes nameIndexes
 }
 
 // meta is the part of the state that fits into one record.

@@ -89,7 +89,8 @@ type topics struct {
 func (t *Table) hold(topic wire.Topic, ord uint32, on, room bool) OpResult {
 	var buf topicBuf
 	k := topicKey(t.HashKey, &buf, topic, int(ord/blockBits))
-	d := &t.topics.stripes[topicStripe(t.HashKey, topic)]
+	n := topicStripe(t.HashKey, topic)
+	d := &t.topics.stripes[n]
 	word, bit := int(ord%blockBits/32), uint32(1)<<(ord%32)
 	pl, found := d.find(k)
 	held := found && pl.page().word(pl.off, word)&bit != 0
@@ -103,6 +104,7 @@ func (t *Table) hold(topic wire.Topic, ord uint32, on, room bool) OpResult {
 		return OpResult{Code: OpOverloaded}
 	case !found:
 		d.insert(&t.w, k, rowValue{})
+		t.topicIndexes.note(n, k.ClientID, true)
 		pl, _ = d.find(k)
 	}
 	p := pl.own(&t.w)
@@ -112,6 +114,7 @@ func (t *Table) hold(topic wire.Topic, ord uint32, on, room bool) OpResult {
 	t.held.add(ord, topic.Tenant, change)
 	if !slices.ContainsFunc(p[pl.off:][:4*blockWords], func(b byte) bool { return b != 0 }) {
 		pl.remove(&t.w, k)
+		t.topicIndexes.note(n, k.ClientID, false)
 	}
 	return OpResult{Code: OpOK}
 }
@@ -164,6 +167,9 @@ func (t *Table) withoutVoidHolders(d *dir, p page) (page, bool) {
 				t.owners.dropVoidTopic(ord)
 				void++
 			}
+		}
+		if !anyLive(t.owners.list, p, off) {
+			t.topicIndexes.note(t.sweep.stripe, p.client(off), false)
 		}
 	}
 	if void == 0 {

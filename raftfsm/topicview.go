@@ -17,46 +17,90 @@ type TopicInfo struct {
 // Topics lists the live topics of a tenant, by name and then kind; kind 0 means all kinds. It
 // returns at most limit topics whose names come after the given one. To continue, pass the last
 // name. With kind 0, the result may have one topic more, so that it never ends between two kinds of
-// one name. Topics reads the whole table: use it for operators, not for messages.
+// one name. The view should come from GrabTopics.
 func (v *View) Topics(tenant string, kind wire.TopicKind, after string, limit int) []TopicInfo {
 	if limit <= 0 {
 		return nil
 	}
-	// names are the topics found so far. They share memory with the pages. cut keeps only the first
-	// limit of them.
-	var names []wire.Topic
-	most := 2*limit + 64
-	bound := ""
-	cut := func() {
-		slices.SortFunc(names, compareTopics)
-		names = slices.Compact(names) // a topic has one row for each block of owners
-		if len(names) <= limit {
-			return
-		}
-		n := limit
-		if names[n].Name == names[n-1].Name {
-			n++
-		}
-		names, bound = names[:n], names[n-1].Name
-	}
-	for i := range v.topics {
-		for p, off := range rowsOf(v.topics[i].each) {
-			t, _ := topicAt(p, off)
-			if t.Tenant != tenant || kind != 0 && t.Kind != kind || t.Name <= after || bound != "" && t.Name > bound || !anyLive(v.owners, p, off) {
-				continue
-			}
-			if names = append(names, t); len(names) >= most {
-				cut()
-			}
-		}
-	}
-	cut()
+	search := topicSearch{v: v, tenant: tenant, kind: kind, after: after, limit: limit}
+	names := search.run()
 	list := make([]TopicInfo, len(names))
 	for i, t := range names {
 		t = wire.Topic{Tenant: tenant, Kind: t.Kind, Name: strings.Clone(t.Name)}
 		list[i] = TopicInfo{t, v.Holders(t, nil)}
 	}
 	return list
+}
+
+// topicSearch collects one page of View.Topics from all stripes.
+type topicSearch struct {
+	v      *View
+	tenant string
+	kind   wire.TopicKind
+	after  string
+	limit  int
+
+	found   []wire.Topic // they share memory with the pages
+	bound   string       // no later name is on the page; empty: unknown
+	visited int          // rows
+}
+
+func (s *topicSearch) run() []wire.Topic {
+	for n, names := range s.v.topicNames {
+		if names == nil {
+			for p, off := range rowsOf(s.v.topics[n].each) {
+				s.visit(p, off)
+			}
+			continue
+		}
+		for kind := wire.TopicGroup; knownKind(kind); kind++ {
+			for block := 0; (s.kind == 0 || kind == s.kind) && block*blockBits < len(s.v.owners); block++ {
+				s.visitIndex(n, kind, block)
+			}
+		}
+	}
+	s.cut()
+	return s.found
+}
+
+// visitIndex visits rows of stripe n in the order of their names, as far as they can be on the page.
+func (s *topicSearch) visitIndex(n int, kind wire.TopicKind, block int) {
+	var buf topicBuf
+	hk := s.v.meta.HashKey
+	within := topicKey(hk, &buf, wire.Topic{Tenant: s.tenant, Kind: kind}, block).Tenant
+	for c := range idsBetween(s.v.topicNames[n], within, s.after, afterAllIDs) {
+		if s.bound != "" && c.ID > s.bound {
+			return
+		}
+		h := hk.ID(c)
+		pl, _ := s.v.topics[n].find(key{h, h, c}) // the index has exactly the view's rows
+		s.visit(pl.page(), pl.off)
+	}
+}
+
+func (s *topicSearch) visit(p page, off int) {
+	s.visited++
+	t, _ := topicAt(p, off)
+	if t.Tenant != s.tenant || s.kind != 0 && t.Kind != s.kind || t.Name <= s.after || s.bound != "" && t.Name > s.bound || !anyLive(s.v.owners, p, off) {
+		return
+	}
+	if s.found = append(s.found, t); len(s.found) >= 2*s.limit+64 {
+		s.cut()
+	}
+}
+
+// cut keeps only the topics that may still be on the page.
+func (s *topicSearch) cut() {
+	slices.SortFunc(s.found, compareTopics)
+	s.found = slices.Compact(s.found) // a topic has one row for each block of owners
+	if len(s.found) <= s.limit {
+		return
+	}
+	n := s.limit
+	if s.found[n].Name == s.found[n-1].Name {
+		n++
+	}
+	s.found, s.bound = s.found[:n], s.found[n-1].Name
 }
 
 // LiveTopics yields the live topics of all tenants, in no order and some repeatedly. Their names share memory with

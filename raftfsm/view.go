@@ -29,6 +29,8 @@ type View struct {
 	stripes [stripes]stripe
 	topics  [stripes]dir
 	holds   int // pairs of a topic and a live holder
+
+	routeNames, topicNames [stripes]*nameSet // see GrabRoutes and GrabTopics; nil: the stripe has no index
 }
 
 type removedNode struct {

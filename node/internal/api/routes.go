@@ -185,11 +185,12 @@ func (s *Service) Routes(ctx context.Context, q admin.RouteListQuery) (admin.Rou
 		}
 		node = v.ID
 	}
-	view := s.Table.Grab()
-	rows, next, err := view.Routes(q.Cursor, q.Limit, func(r raftfsm.Route) bool {
-		return (node == 0 || r.Node == node) && (q.Tenant == nil || r.Client.Tenant == *q.Tenant) &&
-			strings.HasPrefix(r.Client.ID, q.Prefix)
-	})
+	query := raftfsm.RouteQuery{Tenant: q.Tenant, Prefix: q.Prefix, Cursor: q.Cursor, Limit: q.Limit}
+	if node != 0 {
+		query.Filter = func(r raftfsm.Route) bool { return r.Node == node }
+	}
+	view := s.Table.GrabRoutes(query)
+	rows, next, err := view.Routes(query)
 	if err != nil {
 		return admin.RoutePage{}, admin.Errorf(admin.StatusBadRequest, "cursor: %v", err).WithHint("start again without a cursor")
 	}
@@ -290,7 +291,7 @@ const watchBuffer = 4096
 // EventResync. If emit blocks for long, events are dropped and EventResync follows. WatchRoutes returns nil when
 // ctx ends, and the error of emit if there is one.
 func (s *Service) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func(admin.RouteEvent) error) error {
-	sub := s.Table.Subscribe(watchBuffer)
+	sub := s.Table.SubscribeTo(func(c wire.ClientID) bool { return watches(&q, c) }, watchBuffer)
 	defer sub.Close()
 	if err := emit(admin.RouteEvent{Event: admin.EventResync, Index: s.Table.Applied()}); err != nil {
 		return err
@@ -303,7 +304,7 @@ func (s *Service) WatchRoutes(ctx context.Context, q admin.WatchQuery, emit func
 			}
 			return err
 		}
-		if out, ok := s.event(e); ok && passes(q, &out) {
+		if out, ok := s.event(e); ok {
 			if err := emit(out); err != nil {
 				return err
 			}
@@ -337,10 +338,6 @@ func (s *Service) event(e raftfsm.Event) (admin.RouteEvent, bool) {
 	return out, true
 }
 
-func passes(q admin.WatchQuery, e *admin.RouteEvent) bool {
-	if e.Event != admin.EventSet && e.Event != admin.EventGone {
-		return true
-	}
-	return (q.Tenant == nil || e.Tenant == *q.Tenant) && (q.Client == "" || e.Client == q.Client) &&
-		strings.HasPrefix(e.Client, q.Prefix)
+func watches(q *admin.WatchQuery, c wire.ClientID) bool {
+	return (q.Tenant == nil || c.Tenant == *q.Tenant) && (q.Client == "" || c.ID == q.Client) && strings.HasPrefix(c.ID, q.Prefix)
 }

@@ -23,7 +23,7 @@ func (s *Service) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.T
 	if err := s.fresh(ctx, "which "+kind.String()+"s there are"); err != nil {
 		return "", nil, err
 	}
-	table := s.Table.Grab()
+	table := s.Table.GrabTopics()
 	topics := table.Topics(q.Tenant, kind, q.Cursor, q.Limit+1)
 	if kind == wire.TopicFilter { // the name of a share begins with that of its filter
 		topics = append(topics, table.Topics(q.Tenant, wire.TopicShare, q.Cursor, q.Limit+1)...)

@@ -6,7 +6,6 @@ package registry
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -67,7 +66,9 @@ func (r *Registry) Page(ctx context.Context, q Query) (Page, error) {
 	if err := r.refresh(ctx); err != nil {
 		return Page{}, err
 	}
-	routes, next, err := r.Table.Grab().Routes(q.Cursor, pageSize, matching(q.Prefix))
+	query := routesWith(q.Prefix)
+	query.Cursor = q.Cursor
+	routes, next, err := r.Table.GrabRoutes(query).Routes(query)
 	if err != nil {
 		return Page{}, wire.Errorf(wire.BadRequest, "%v", err)
 	}
@@ -86,20 +87,20 @@ func (r *Registry) Follow(ctx context.Context, prefix string, emit func(Update) 
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
-	events := r.Table.Subscribe(eventBuffer, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded)
+	query := routesWith(prefix)
+	events := r.Table.SubscribeTo(query.Selects, eventBuffer, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded)
 	defer events.Close()
-	matches := matching(prefix)
-	listed, err := r.emitAll(matches, emit)
+	listed, err := r.emitAll(query, emit)
 	for err == nil {
 		var e raftfsm.Event
 		switch e, err = events.Next(ctx); {
 		case err != nil:
 		case e.Kind == raftfsm.Resync:
-			listed, err = r.emitAll(matches, emit)
+			listed, err = r.emitAll(query, emit)
 		case e.Index <= listed:
 		case e.Kind == raftfsm.IncarnationEnded: // its routes get no events of their own
-			listed, err = r.emitAll(matches, emit)
-		case !matches(e.Route):
+			listed, err = r.emitAll(query, emit)
+		case !query.Filter(e.Route):
 		case e.Kind == raftfsm.RouteSet:
 			err = emit(Update{Online: r.entries(e.Route)})
 		default:
@@ -110,14 +111,14 @@ func (r *Registry) Follow(ctx context.Context, prefix string, emit func(Update) 
 }
 
 // emitAll emits the whole list, and returns the index of the last log entry that it includes.
-func (r *Registry) emitAll(matches func(raftfsm.Route) bool, emit func(Update) error) (uint64, error) {
-	view := r.Table.Grab()
-	for cursor := ""; ; {
-		routes, next, err := view.Routes(cursor, pageSize, matches)
+func (r *Registry) emitAll(query raftfsm.RouteQuery, emit func(Update) error) (uint64, error) {
+	view := r.Table.GrabRoutes(query)
+	for {
+		routes, next, err := view.Routes(query)
 		if err == nil {
-			err = emit(Update{Online: r.entries(routes...), First: cursor == "", Last: next == ""})
+			err = emit(Update{Online: r.entries(routes...), First: query.Cursor == "", Last: next == ""})
 		}
-		if cursor = next; err != nil || next == "" {
+		if query.Cursor = next; err != nil || next == "" {
 			return view.Index, err
 		}
 	}
@@ -140,8 +141,7 @@ func (r *Registry) entries(routes ...raftfsm.Route) []Entry {
 	return entries
 }
 
-func matching(prefix string) func(raftfsm.Route) bool {
-	return func(r raftfsm.Route) bool {
-		return r.Client.Tenant == "" && strings.HasPrefix(r.Client.ID, prefix) && !ondemand.IsInternal(r.Client.ID)
-	}
+func routesWith(prefix string) raftfsm.RouteQuery {
+	notInternal := func(r raftfsm.Route) bool { return !ondemand.IsInternal(r.Client.ID) }
+	return raftfsm.RouteQuery{Tenant: new(""), Prefix: prefix, Filter: notInternal, Limit: pageSize}
 }

@@ -161,4 +161,3 @@ func (s *State) missedOf(q *store.PastQuery, conv hash, of *reach, r *store.Repl
 	}
 	return list, err
 }
-

@@ -64,11 +64,11 @@ func (b *Backlog) Costs(cost func(work func()) int) (whole, last int) {
 	var at []store.At
 	whole = cost(func() { at = b.Sync(0, 100, 1, 1, recalls) })
 	last = cost(func() { b.Sync(at[len(at)-3], 100, 1, store.Seq(b.Messages), 1) })
-	b.Sync(at[recallEvery], 100, 1, recallEvery+1, recalls-1)             // after the first recall
-	b.Sync(at[recallEvery-1], 100, 1, recallEvery+1, recalls)             // before it
-	b.Sync(at[0], 700, 0, store.Seq(b.Messages-699), recalls)             // the limit leaves out no recall
-	b.Sync(at[0], 100, at[recallEvery-1], recallEvery-99, recalls)        // it applies only up to Whole
-	b.Sync(at[len(at)-702], 700, 0, store.Seq(b.Messages-699), 1)         // it just fits
+	b.Sync(at[recallEvery], 100, 1, recallEvery+1, recalls-1)                 // after the first recall
+	b.Sync(at[recallEvery-1], 100, 1, recallEvery+1, recalls)                 // before it
+	b.Sync(at[0], 700, 0, store.Seq(b.Messages-699), recalls)                 // the limit leaves out no recall
+	b.Sync(at[0], 100, at[recallEvery-1], recallEvery-99, recalls)            // it applies only up to Whole
+	b.Sync(at[len(at)-702], 700, 0, store.Seq(b.Messages-699), 1)             // it just fits
 	b.Sync(at[len(at)-702], 699, at[len(at)-1], store.Seq(b.Messages-698), 1) // it just does not
 	return whole, last
 }

@@ -57,7 +57,7 @@ func (s *sample) sameNodes(table *raftfsm.FSM) {
 }
 
 func (s *sample) sameRoutes(table *raftfsm.FSM) {
-	routes, _, err := table.Grab().Routes("", 100, nil)
+	routes, _, err := table.Grab().Routes(raftfsm.RouteQuery{Limit: 100})
 	check(s.t, err)
 	var got []admin.RouteRow
 	for _, r := range routes {
