@@ -17,8 +17,13 @@ const Prefix = "$SYS/broker/"
 // Interval is the time between two updates for a subscriber.
 const Interval = 10 * time.Second
 
-// keptTenants is how many tenants a node remembers before it forgets those without a client.
-const keptTenants = 4096
+// The numbers of a tenant outlast its connections, because devices may connect only to publish. Without a connection,
+// they are forgotten after one to two times keptFor, or earlier if the node has keptTenants. Only the cap applies to
+// the default tenant.
+const (
+	keptFor     = 30 * time.Minute
+	keptTenants = 4096
+)
 
 // Broker has the numbers of one node. Several goroutines may use it.
 type Broker struct {
@@ -27,7 +32,8 @@ type Broker struct {
 
 	mu      sync.Mutex // taken before that of a tenant
 	tenants map[string]*tenant
-	sweepAt int // the number of tenants at which idle ones are forgotten
+	sweepAt int         // the number of tenants at which idle ones are forgotten
+	expiry  *time.Timer // nil while there is at most the default tenant
 }
 
 // New returns a Broker whose uptime begins now.
@@ -42,6 +48,7 @@ type tenant struct {
 	mu        sync.Mutex
 	open      int // meters in use
 	opened    uint
+	closed    time.Time // when a meter last was
 	connected int64
 	most      int64
 	sampled   time.Time
@@ -81,6 +88,9 @@ func (b *Broker) Open(name string) *Meter {
 		}
 		b.tenants[name] = t
 	}
+	if name != "" && b.expiry == nil {
+		b.expiry = time.AfterFunc(keptFor, b.expire)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.open++
@@ -98,6 +108,25 @@ func (b *Broker) sweepLocked() {
 		return t.open == 0
 	})
 	b.sweepAt = max(keptTenants, 2*len(b.tenants))
+}
+
+// expire forgets the tenants that have had no connection for keptFor.
+func (b *Broker) expire() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expiry = nil
+	for name, t := range b.tenants {
+		t.mu.Lock()
+		gone := t.open == 0 && time.Since(t.closed) >= keptFor
+		t.mu.Unlock()
+		switch {
+		case name == "":
+		case gone:
+			delete(b.tenants, name)
+		case b.expiry == nil:
+			b.expiry = time.AfterFunc(keptFor, b.expire)
+		}
+	}
 }
 
 // Connected records that the connection's client is welcome.
@@ -118,6 +147,7 @@ func (m *Meter) Close(connected bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.open--
+	t.closed = time.Now()
 	if connected {
 		t.connected--
 	}

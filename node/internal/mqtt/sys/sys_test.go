@@ -58,3 +58,27 @@ func TestIdleTenantsAreForgotten(t *testing.T) {
 	}
 	expect(t, b.Open("busy"), map[string]string{"clients/connected": "1"})
 }
+
+func TestPastTenantsExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New("1")
+		stays := b.Open("stays")
+		b.Open("").Close(false)
+		b.Open("gone").Close(false)
+		after := func(pause time.Duration, want int) {
+			t.Helper()
+			time.Sleep(pause)
+			synctest.Wait()
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			if len(b.tenants) != want {
+				t.Fatalf("%d tenants, want %d", len(b.tenants), want)
+			}
+		}
+		after(keptFor/2, 3)
+		after(keptFor, 2)
+		stays.Close(false)
+		after(keptFor-time.Second, 2)
+		after(keptFor, 1)
+	})
+}

@@ -156,7 +156,7 @@ func (sv *Service) take(r *Reply, asked []listKey) (all []answer, position uint6
 				if err != nil {
 					return nil, 0, err
 				}
-				number = sv.memory.add(sv.memory.ringOf(asked[i].Client.Tenant), f, deadline)
+				number = sv.memory.add(asked[i].Client.Tenant, f, deadline)
 				numbers[index], position = number, max(position, f.At)
 			}
 			all[i].numbers = append(all[i].numbers, number)

@@ -233,7 +233,11 @@ func (l *List) matches(k listKey) bool {
 func (l *List) free() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.settled.Store(true)
+	if l.ended {
+		return
+	}
 	l.ended, l.count = true, 0
 	l.resizeLocked(0)
-	l.settled.Store(true)
+	l.client.sv.memory.closeRing(l.ring)
 }

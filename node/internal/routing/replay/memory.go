@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"sort"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,8 +34,11 @@ type memory struct {
 	share atomic.Int64  // see connectedShare; 0: no session has had a list
 
 	mu    sync.Mutex
-	rings map[string]*ring // by tenant
-	usage                  // of all rings
+	rings map[string]*ring // by tenant; only those with a list, a message or a pin
+	// issued rises with each message, and is the first number of a new ring. So a number from a tenant's former ring
+	// names no message of the present one.
+	issued uint32
+	usage  // of all rings
 }
 
 // usage counts bytes. Only messageBytes can be evicted.
@@ -45,11 +49,12 @@ func (u *usage) total() int { return u.messageBytes + u.listBytes + u.pinnedByte
 // ring has the messages of a tenant, the oldest first. Their numbers rise in steps of numberStep, and may wrap
 // around. The low bits of a number tell the kind of its message, so that a list knows that even after the eviction.
 type ring struct {
+	tenant    string
+	lists     int           // see openRing
 	first     uint32        // the number of entries[0], without its low bits
 	evicted   time.Duration // when the last evicted message was added
 	evictedAt uint64        // the highest position of an evicted change
 	entries   []entry
-	seed      maphash.Seed
 	numbers   map[uint64]uint32 // by the hash of the frame, because a sender may use one id for different messages
 	usage
 }
@@ -106,13 +111,42 @@ func (r *ring) atLocked(number uint32) *entry {
 	return nil
 }
 
-func (m *memory) ringOf(tenant string) *ring {
+// openRing returns the ring for a new list, which must call closeRing once.
+func (m *memory) openRing(tenant string) *ring {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.rings[tenant] == nil {
-		m.rings[tenant] = &ring{seed: maphash.MakeSeed()}
+	r := m.ringOfLocked(tenant)
+	r.lists++
+	return r
+}
+
+func (m *memory) closeRing(r *ring) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.lists--
+	m.forgetIfUnusedLocked(r)
+}
+
+// findRing returns a tenant's ring for reading, or an empty one.
+func (m *memory) findRing(tenant string) *ring {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return cmp.Or(m.rings[tenant], &ring{})
+}
+
+func (m *memory) ringOfLocked(tenant string) *ring {
+	r := m.rings[tenant]
+	if r == nil {
+		r = &ring{tenant: strings.Clone(tenant), first: m.issued}
+		m.rings[r.tenant] = r
 	}
-	return m.rings[tenant]
+	return r
+}
+
+func (m *memory) forgetIfUnusedLocked(r *ring) {
+	if r.lists == 0 && len(r.entries) == 0 && r.pinnedBytes == 0 {
+		delete(m.rings, r.tenant)
+	}
 }
 
 // numbered is set in ownership.Multicast.Number, because 0 is a valid number.
@@ -121,17 +155,21 @@ const numbered = 1 << 32
 // number returns the number of a message. Only the first list that asks takes a lock.
 func (m *memory) number(r *ring, c *ownership.Multicast) uint32 {
 	if c.Number.Load() == 0 {
-		c.Number.Store(numbered | uint64(m.add(r, c.Content(), c.Deadline)))
+		c.Number.Store(numbered | uint64(m.add(r.tenant, c.Content(), c.Deadline)))
 	}
 	return uint32(c.Number.Load())
 }
 
-// add returns the number of a message, which is new unless the ring has an equal one.
-func (m *memory) add(r *ring, f *wire.Frame, deadline time.Time) uint32 {
+var frameSeed = maphash.MakeSeed()
+
+// add returns the number of a message, which is new unless the tenant's ring has an equal one. It looks the ring up,
+// because that of a list which has just ended may be forgotten.
+func (m *memory) add(tenant string, f *wire.Frame, deadline time.Time) uint32 {
 	frame := encode(*f)
-	hash := maphash.Bytes(r.seed, frame)
+	hash := maphash.Bytes(frameSeed, frame)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	r := m.ringOfLocked(tenant)
 	if number, known := r.numbers[hash]; known {
 		if e := r.atLocked(number); bytes.Equal(e.encoded(), frame) {
 			e.deadline = deadline // a repeat may have more time
@@ -151,6 +189,7 @@ func (m *memory) add(r *ring, f *wire.Frame, deadline time.Time) uint32 {
 	}
 	r.entries = append(r.entries, entry{frame: frame, seq: f.Seq, at: f.At, hash: hash, added: clock.Now(), deadline: deadline})
 	r.numbers[hash] = number
+	m.issued += numberStep
 	m.countLocked(r, len(frame)+entryCost)
 	m.evictLocked()
 	return number
@@ -192,6 +231,7 @@ func (m *memory) dropOldestLocked(r *ring) {
 	*e = entry{}
 	if r.entries = r.entries[1:]; len(r.entries) == 0 {
 		r.entries, r.numbers = nil, nil
+		m.forgetIfUnusedLocked(r)
 	}
 }
 

@@ -100,4 +100,5 @@ func (m *memory) unpin(r *ring, p *pinned) {
 	if e := r.atLocked(uint32(p.multicast.Number.Load())); e != nil && e.pinned == p {
 		m.setFrameLocked(r, e, e.encoded())
 	}
+	m.forgetIfUnusedLocked(r)
 }
