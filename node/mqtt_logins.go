@@ -52,10 +52,8 @@ func (n *Node) openAccounts() (d *accounts.Directory, err error) {
 	return d, err
 }
 
-const maxAccountsFile = 256 << 20 // bytes; about two million users
-
 func loaderOf[Content any](path string, parse func([]byte) (Content, error), set func(Content)) func() error {
-	read := func(path string) ([]byte, error) { return textfile.Read(path, maxAccountsFile) }
+	read := func(path string) ([]byte, error) { return textfile.Read(path, textfile.MaxAccountsFile) }
 	return reload.SettledLoader(path, read, parse, set)
 }
 

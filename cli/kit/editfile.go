@@ -11,6 +11,7 @@ import (
 
 	"imroute/cli/internal/owner"
 	"imroute/node/datadir"
+	"imroute/node/textfile"
 )
 
 // This file changes a file that belongs to the operator, and that running programs read.
@@ -58,7 +59,7 @@ func fillFile(next *os.File, path string, change func([]byte) ([]byte, error)) e
 	case !former.Mode().IsRegular():
 		return fmt.Errorf("%s is not a file", path)
 	default:
-		if text, err = os.ReadFile(path); err != nil {
+		if text, err = textfile.ReadBytes(path, textfile.MaxAccountsFile); err != nil {
 			return err
 		}
 		if err := errors.Join(keepOwner(next, former), next.Chmod(former.Mode().Perm())); err != nil {

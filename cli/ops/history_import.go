@@ -20,6 +20,20 @@ import (
 // importBytes is the size of input after which a request is sent. Its last message may exceed that.
 const importBytes = 128 << 10
 
+// mostImportedBytes bounds the JSON of one message. A stored payload has up to 1 MiB, and JSON may write each byte as six.
+const mostImportedBytes = 8 << 20
+
+// importInput is a sequence of JSON values, each of a bounded size.
+type importInput struct {
+	*jsontext.Decoder
+	items *textfile.ItemReader
+}
+
+func newImportInput(text io.Reader) importInput {
+	items := textfile.NewItemReader(text, mostImportedBytes)
+	return importInput{jsontext.NewDecoder(items), items}
+}
+
 func (o *historyOptions) newImportCmd() *cobra.Command {
 	return &cobra.Command{
 		Use: "import", Short: "Store messages from another system, with their original times",
@@ -34,7 +48,7 @@ input can be imported again.`,
 }
 
 func (o *historyOptions) importAll(ctx context.Context) error {
-	input := jsontext.NewDecoder(textfile.NewReader(o.IO.In))
+	input := newImportInput(textfile.NewReader(o.IO.In))
 	done := 0
 	for {
 		some, err := readImported(input)
@@ -63,7 +77,7 @@ func (o *historyOptions) importAll(ctx context.Context) error {
 }
 
 // readImported returns the messages of the next request, and none at the end of the input.
-func readImported(input *jsontext.Decoder) (some []admin.ImportedMessage, _ error) {
+func readImported(input importInput) (some []admin.ImportedMessage, _ error) {
 	for start := input.InputOffset(); len(some) < admin.MaxImport && input.InputOffset()-start < importBytes; {
 		value, err := nextImported(input)
 		if errors.Is(err, io.EOF) {
@@ -86,7 +100,8 @@ func readImported(input *jsontext.Decoder) (some []admin.ImportedMessage, _ erro
 }
 
 // nextImported returns the next value, and skips the brackets of an array around the values.
-func nextImported(input *jsontext.Decoder) (jsontext.Value, error) {
+func nextImported(input importInput) (jsontext.Value, error) {
+	input.items.Next()
 	for kind := input.PeekKind(); kind == ']' || kind == '[' && input.StackDepth() == 0; kind = input.PeekKind() {
 		if _, err := input.ReadToken(); err != nil {
 			return nil, err

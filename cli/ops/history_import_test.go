@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"encoding/json/jsontext"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -20,7 +19,7 @@ func TestImportReadsTimes(t *testing.T) {
 		`1714564800`:                 refusal + `"1714564800"`,
 		`null`:                       refusal + `"null"`,
 	} {
-		some, err := readImported(jsontext.NewDecoder(strings.NewReader(`{"key":"k","time":` + value + `}`)))
+		some, err := readImported(newImportInput(strings.NewReader(`{"key":"k","time":` + value + `}`)))
 		switch {
 		case want == "" && (err != nil || some[0].Key != "k" || some[0].Time.Unix() != 1714564800):
 			t.Errorf("%s: got %+v, %v", value, some, err)
@@ -77,13 +76,25 @@ func TestImportChangesNoText(t *testing.T) {
 	}
 }
 
+func TestImportRefusesEndlessMessage(t *testing.T) {
+	largest := `{"payload":"` + strings.Repeat(`\u0001`, 1<<20) + `"}`
+	text := strings.NewReader(largest + `{"payload":"` + strings.Repeat("x", 3*mostImportedBytes))
+	input := newImportInput(text)
+	if some, err := readImported(input); len(some) != 1 || err != nil {
+		t.Fatalf("the largest payload: %d messages, %v", len(some), err)
+	}
+	if _, err := readImported(input); err == nil || err.Error() != "it is larger than 8.0 MiB" || text.Len() < mostImportedBytes {
+		t.Errorf("%v, with %d bytes left", err, text.Len())
+	}
+}
+
 // FuzzReadImported: a payload has no replacement character that the input lacks.
 func FuzzReadImported(f *testing.F) {
 	for _, seed := range []string{importedLine, "[" + importedLine + "]", `{"payload":"\ud83d"}`, "{\"payload\":\"\xfc\"}"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, input string) {
-		some, _ := readImported(jsontext.NewDecoder(strings.NewReader(input)))
+		some, _ := readImported(newImportInput(strings.NewReader(input)))
 		given := strings.Contains(input, "\uFFFD") || strings.Contains(strings.ToLower(input), `\ufffd`)
 		for _, m := range some {
 			if m.Payload != nil && strings.ContainsRune(*m.Payload, utf8.RuneError) && !given {

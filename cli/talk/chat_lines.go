@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"imroute/cli/kit"
+	"imroute/node/textfile"
 )
 
 // chatTypingEvery is the shortest time between two typing notices.
@@ -30,10 +31,15 @@ type chatLines struct {
 
 // openChatLines returns plain streams.
 func (o *chatOptions) openChatLines() *chatLines {
-	r := bufio.NewReader(o.IO.In)
+	input := textfile.NewItemReader(o.IO.In, largestPayload)
+	r := bufio.NewReader(input)
 	return &chatLines{
 		read: func() (string, error) {
+			input.Next()
 			s, err := r.ReadString('\n')
+			if _, tooLarge := errors.AsType[textfile.TooLargeError](err); tooLarge {
+				return "", kit.Fail("too_large", "", "a line of the input cannot be sent: %w", err)
+			}
 			if s != "" {
 				err = nil // the last line may have no line end
 			}

@@ -232,3 +232,14 @@ func FuzzChatHear(f *testing.F) {
 		}
 	})
 }
+
+func TestChatRefusesEndlessLine(t *testing.T) {
+	input := strings.NewReader("one\n" + strings.Repeat("x", largestPayload+1<<20))
+	lines := (&chatOptions{App: kit.NewApp(kit.IOStreams{In: input})}).openChatLines()
+	if line, err := lines.next(t.Context()); line != "one\n" || err != nil {
+		t.Fatalf("%q, %v", line, err)
+	}
+	if line, err := lines.next(t.Context()); line != "" || err == nil || input.Len() == 0 {
+		t.Errorf("a line of %d bytes, %v, with %d bytes left", len(line), err, input.Len())
+	}
+}

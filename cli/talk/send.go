@@ -218,15 +218,17 @@ func (o *sendOptions) prepare(ctx context.Context, text string) (payload []byte,
 	return payload, cfg, err
 }
 
-// readInput reads the payload, up to the largest size that any node allows.
+// largestPayload is the largest size that any node allows.
+const largestPayload = 16 << 20
+
+// readInput reads the payload.
 func (o *sendOptions) readInput() ([]byte, error) {
-	const most = 16 << 20
-	b, err := io.ReadAll(io.LimitReader(o.IO.In, most+1))
+	b, err := io.ReadAll(io.LimitReader(o.IO.In, largestPayload+1))
 	if err != nil {
 		return nil, kit.Fail("input", "", "cannot read the message: %w", err)
 	}
-	if len(b) > most {
-		return nil, kit.Fail("too_large", "", "the message is larger than %d MiB", most>>20)
+	if len(b) > largestPayload {
+		return nil, kit.Fail("too_large", "", "the message is larger than %d MiB", largestPayload>>20)
 	}
 	return b, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/textfile"
 )
 
 // Values of ExportLine.Type. Later releases may add some.
@@ -58,6 +59,9 @@ type ExportLine struct {
 // exportSilence is how long a node may search for the next line of an export.
 const exportSilence = 10 * time.Minute
 
+// maxExportLine has space for an MQTT message of 16 MiB, each of whose bytes JSON may write as six.
+const maxExportLine = 128 << 20
+
 // ExportUser writes all that is stored of a user to w, as one ExportLine in JSON per line. It returns nil
 // only if the export is complete. ClientConfig.Timeout applies only to its beginning.
 func (c *Client) ExportUser(ctx context.Context, user wire.ClientID, w io.Writer) error {
@@ -68,7 +72,9 @@ func (c *Client) ExportUser(ctx context.Context, user wire.ClientID, w io.Writer
 	defer s.Close()
 	silence := time.AfterFunc(exportSilence, func() { s.stop(context.DeadlineExceeded) })
 	defer silence.Stop()
-	for lines := json.NewDecoder(s); ; silence.Reset(exportSilence) {
+	body := textfile.NewItemReader(s, maxExportLine)
+	for lines := json.NewDecoder(body); ; silence.Reset(exportSilence) {
+		body.Next()
 		line, last, err := nextExportLine(lines)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -9,6 +9,7 @@ import (
 
 	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/routing/registry"
+	"imroute/node/textfile"
 )
 
 // hostRegistry reads the routing table of the guest's present host.
@@ -31,7 +32,9 @@ func (r hostRegistry) Follow(ctx context.Context, prefix string, emit func(regis
 	}
 	defer netconn.Abort(conn)
 	defer context.AfterFunc(ctx, func() { netconn.Abort(conn) })()
-	for updates := cbor.NewDecoder(conn); ; {
+	stream := textfile.NewItemReader(conn, maxReply)
+	for updates := cbor.NewDecoder(stream); ; {
+		stream.Next()
 		var u registry.Update
 		if err := updates.Decode(&u); err != nil {
 			return err

@@ -34,6 +34,9 @@ func JSONError(err error) error {
 			return invalid
 		}
 	}
+	if e, ok := errors.AsType[TooLargeError](err); ok {
+		return e
+	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		switch {
 		case errors.Is(e, jsontext.ErrDuplicateName):

@@ -7,6 +7,10 @@ import (
 	"os"
 )
 
+// MaxAccountsFile is the limit in bytes of the largest files that people write: those with the passwords or rights of
+// about two million MQTT users.
+const MaxAccountsFile = 256 << 20
+
 // Read reads a text file that people write: settings, keys, certificates, secrets. It returns UTF-8
 // with "\n" as the line end. A file of more than limit bytes is refused without being read to its
 // end. An error names the file.
@@ -25,9 +29,13 @@ func ReadBytes(path string, limit int) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	tooLarge := fmt.Errorf("%s is larger than %d bytes", path, limit)
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > int64(limit) {
+		return nil, tooLarge
+	}
+	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1)) // a pipe has no size, and a file may grow
 	if len(b) > limit {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, limit)
+		return nil, tooLarge
 	}
 	return b, err
 }
