@@ -1514,7 +1514,7 @@ components:
       description: GroupMembers is a part of a group's members, by client id.
       properties:
         count:
-          description: of all members, not of this page
+          description: of all members, not of this page. After the first page, it may be up to 10 s old
           format: int64
           minimum: 0
           type: integer

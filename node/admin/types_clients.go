@@ -257,7 +257,7 @@ type GroupRow struct {
 type GroupMembers struct {
 	Group   string        `json:"group"`
 	Tenant  string        `json:"tenant"`
-	Count   uint32        `json:"count"` // of all members, not of this page
+	Count   uint32        `json:"count"` // of all members, not of this page. After the first page, it may be up to 10 s old
 	Members []GroupMember `json:"members"`
 	Next    string        `json:"next"`   // cursor of the next page; empty: this was the last
 	Errors  []NodeError   `json:"errors"` // nodes that did not answer; their members are missing

@@ -64,6 +64,8 @@ type membersCall struct {
 	After string     `cbor:"2,keyasint,omitempty"` // the page begins after this id
 	Limit int        `cbor:"3,keyasint"`
 	UpTo  wire.Epoch `cbor:"210,keyasint,omitempty"` // see Service.counted
+	// Uncounted lets the node leave Count out of its reply.
+	Uncounted bool `cbor:"211,keyasint,omitempty"`
 }
 
 type membersReply struct {

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 
@@ -70,12 +71,19 @@ func (s *Service) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
 	return slices.CompactFunc(out, func(x, y raftfsm.Node) bool { return x.ID == y.ID })
 }
 
-// members are the members that a group or service has here.
-func (s *Service) members(t wire.Topic) []*routing.Member {
-	if here := s.Host.Topics(); here != nil {
-		return slices.DeleteFunc(slices.Clone(here.Members(t)), (*routing.Member).Absent)
+// members yields the members that a group or service has here.
+func (s *Service) members(t wire.Topic) iter.Seq[*routing.Member] {
+	return func(yield func(*routing.Member) bool) {
+		here := s.Host.Topics()
+		if here == nil {
+			return
+		}
+		for _, m := range here.Members(t) {
+			if !m.Absent() && !yield(m) {
+				return
+			}
+		}
 	}
-	return nil
 }
 
 // counted returns how many members a group or service has here, such that the sum of all nodes has each id once.
@@ -84,7 +92,7 @@ func (s *Service) members(t wire.Topic) []*routing.Member {
 // a session closes before its successor is registered. So of the sessions that were registered before the call, which
 // have an epoch of upTo or less, only one can still be open for each id. An older node gives no such limit.
 func (s *Service) counted(t wire.Topic, upTo wire.Epoch) (n uint32) {
-	for _, m := range s.members(t) {
+	for m := range s.members(t) {
 		if epoch := m.Epoch(); epoch != 0 && (upTo == 0 || epoch <= upTo) && m.CloseCode() == wire.None {
 			n++
 		}
@@ -96,7 +104,7 @@ func (s *Service) topicCounts(_ context.Context, _ wire.NodeID, q *countCall) (*
 	out := &countReply{}
 	for _, t := range q.Topics {
 		open := 0
-		for _, m := range s.members(t) {
+		for m := range s.members(t) {
 			if instance := m.Instance(t); instance != nil {
 				open += instance.Open()
 			}
@@ -144,10 +152,14 @@ func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQ
 		return out, err
 	}
 	call := membersCall{Group: t, After: q.Cursor, Limit: q.Limit + 1, UpTo: s.Table.LatestEpoch()}
+	count, known := s.memberCounts.take(t, q.Cursor)
+	call.Uncounted = known
 	replies, errs := askAll[membersReply](ctx, s, nodes, wire.CallGroupMembers, call)
 	out.Errors = failures(nodes, errs)
 	for i, r := range replies {
-		out.Count += r.Count
+		if !known {
+			count.members += r.Count
+		}
 		for _, id := range r.Clients {
 			out.Members = append(out.Members, admin.GroupMember{Client: id, Node: nodes[i].Name})
 		}
@@ -156,10 +168,13 @@ func (s *Service) GroupMembers(ctx context.Context, t wire.Topic, q admin.GroupQ
 		return cmp.Or(strings.Compare(x.Client, y.Client), strings.Compare(x.Node, y.Node))
 	})
 	out.Members = s.eachClientOnce(t.Tenant, out.Members)
-	out.Count = max(out.Count, uint32(len(out.Members))) // the list also has those who have logged in during the call
+	out.Count = max(count.members, uint32(len(out.Members))) // the list also has those who have logged in during the call
 	if len(out.Members) > q.Limit {
 		out.Members = out.Members[:q.Limit]
 		out.Next = out.Members[q.Limit-1].Client
+	}
+	if out.Next != "" && len(out.Errors) == 0 {
+		s.memberCounts.keep(t, out.Next, count)
 	}
 	return out, nil
 }
@@ -184,6 +199,9 @@ func (s *Service) membersHere(_ context.Context, _ wire.NodeID, q *membersCall) 
 		return &membersReply{}, nil
 	}
 	ids, _ := here.Page(q.Group, q.After, min(max(q.Limit, 0), admin.MaxPage+1))
+	if q.Uncounted {
+		return &membersReply{Clients: ids}, nil
+	}
 	return &membersReply{Count: s.counted(q.Group, q.UpTo), Clients: ids}, nil
 }
 
