@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"iter"
 	"time"
 
 	"imroute/mesh/wire"
@@ -38,7 +39,13 @@ func (s *Session) describe(o *offer, f *wire.Frame) {
 	}
 }
 
-// Recipients is Sessions for the router.
-func (g *Gateway) Recipients(yield func(routing.Session) bool) {
-	g.Sessions(func(s *Session) bool { return yield(s) })
+// Recipients yields those of the Sessions that belong to a tenant and whose ids have a prefix. It visits no others.
+func (g *Gateway) Recipients(tenant, prefix string) iter.Seq[routing.Session] {
+	return func(yield func(routing.Session) bool) {
+		for _, s := range g.byID.WithPrefix(tenant, prefix) {
+			if s.isLoggedIn() && !yield(s) {
+				return
+			}
+		}
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/guard"
+	"imroute/node/internal/base/idindex"
 	"imroute/node/internal/telemetry/refusal"
 	"imroute/node/internal/transport"
 	"imroute/node/internal/transport/direct"
@@ -57,10 +58,11 @@ type Gateway struct {
 	slowLogins    atomic.Int64 // see watchLogin
 	slots         slotCount
 	sticky        stickyClients
-	parked        atomic.Bool   // deliver frames of some session wait for the lease
-	cutOff        atomic.Bool   // see noteCutOff
-	refusing      atomic.Uint32 // why logins are refused; 0: they are not
-	refusingSince atomic.Int64  // on the clock of now()
+	byID          idindex.Index[*Session] // from their opening until remove
+	parked        atomic.Bool             // deliver frames of some session wait for the lease
+	cutOff        atomic.Bool             // see noteCutOff
+	refusing      atomic.Uint32           // why logins are refused; 0: they are not
+	refusingSince atomic.Int64            // on the clock of now()
 
 	refusingChanged atomic.Pointer[chan struct{}] // closed and replaced by SetAccepting
 
@@ -258,13 +260,16 @@ func (g *Gateway) Stats() *Stats { return &g.st }
 // that come or go meanwhile may be missed or included. No lock is held.
 func (g *Gateway) Sessions(yield func(*Session) bool) {
 	for _, s := range g.snapshot() {
-		s.mu.Lock()
-		is := s.phase == open && !s.closing
-		s.mu.Unlock()
-		if is && !yield(s) {
+		if s.isLoggedIn() && !yield(s) {
 			return
 		}
 	}
+}
+
+func (s *Session) isLoggedIn() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.phase == open && !s.closing
 }
 
 // closeTogether is the number of sessions that are closed before other goroutines may run. Each one wakes
@@ -393,6 +398,9 @@ func (g *Gateway) admit(c conn) bool {
 }
 
 func (g *Gateway) remove(s *Session) {
+	if epoch := s.Epoch(); epoch != 0 {
+		g.byID.Delete(s.client, epoch)
+	}
 	g.mu.Lock()
 	delete(g.all, s)
 	delete(g.holders, s)

@@ -144,6 +144,7 @@ func (s *Session) openWith(epoch wire.Epoch, welcomeLocked func()) {
 		return
 	}
 	s.epoch, s.phase, s.opened = epoch, open, s.g.now()
+	s.g.byID.Add(s.client, epoch, s) // before the welcome, after which a message must reach the client
 	s.liveness.hearAt(s.opened)
 	welcomeLocked()
 	s.out.wakeLocked()

@@ -53,6 +53,14 @@ func queueOf(m *wire.Forward) address {
 // named reports whether sessions get the messages to a by joining or subscribing.
 func (a address) named() bool { return a.kind == wire.ToGroup || a.kind == wire.ToTopic }
 
+// prefix is what the recipients' ids begin with, for an address that is not named.
+func (a address) prefix() string {
+	if a.kind == wire.ToPrefix {
+		return a.to
+	}
+	return ""
+}
+
 func (a address) group() wire.Topic {
 	return wire.Topic{Tenant: a.tenant, Kind: wire.TopicGroup, Name: a.to}
 }
@@ -288,12 +296,8 @@ func (m *fanoutMessage) recipients(yield func(Session) bool) {
 	if l == nil {
 		return
 	}
-	l.sessions(func(s Session) bool {
-		c := s.Client()
-		skip := c.Tenant != a.tenant ||
-			a.kind == wire.ToPrefix && !strings.HasPrefix(c.ID, a.to) ||
-			a.kind == wire.ToOthers && m.sentBy(s) ||
-			m.r.Rules.Blocks(c, m.from)
+	l.sessions(a.tenant, a.prefix(), func(s Session) bool {
+		skip := a.kind == wire.ToOthers && m.sentBy(s) || m.r.Rules.Blocks(s.Client(), m.from)
 		return skip || yield(s)
 	})
 }

@@ -29,15 +29,15 @@ func (l *Incarnation) count(t wire.Topic, change int) {
 	}
 }
 
-// sessions yields the open sessions, and then the ended ones with a replay list. In this order, one that ends
-// meanwhile is not left out.
-func (l *Incarnation) sessions(yield func(Session) bool) {
-	for s := range l.Gateway.Recipients {
+// sessions yields the open sessions of a tenant whose ids have a prefix, and then the ended ones with a replay list.
+// In this order, one that ends meanwhile is not left out.
+func (l *Incarnation) sessions(tenant, prefix string, yield func(Session) bool) {
+	for s := range l.Gateway.Recipients(tenant, prefix) {
 		if !yield(s) {
 			return
 		}
 	}
-	l.Replay.Absent(yield)
+	l.Replay.Absent(tenant, prefix)(yield)
 }
 
 // Incarnations has the present incarnation of this node, and what the router must know of those that have ended on

@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/idindex"
 	"imroute/raftfsm"
 )
 
@@ -42,7 +43,7 @@ type formerClients struct {
 	until time.Duration
 
 	ending *raftfsm.Ending
-	all    func() []wire.ClientID // reads the former table once
+	all    func() *idindex.Index[wire.ClientID] // reads the former table once
 }
 
 func (rs *returning) expect(e *raftfsm.Ending) {
@@ -52,7 +53,14 @@ func (rs *returning) expect(e *raftfsm.Ending) {
 		rs.byNode = map[wire.NodeID]*formerClients{}
 	}
 	node, until := e.Node, clock.Now()+returnWait
-	rs.byNode[node] = &formerClients{has: e.Held, until: until, ending: e, all: sync.OnceValue(e.Clients)}
+	all := sync.OnceValue(func() *idindex.Index[wire.ClientID] {
+		var ids idindex.Index[wire.ClientID]
+		for _, id := range e.Clients() {
+			ids.Add(id, 0, id)
+		}
+		return &ids
+	})
+	rs.byNode[node] = &formerClients{has: e.Held, until: until, ending: e, all: all}
 	rs.nodes.Store(int32(len(rs.byNode)))
 	time.AfterFunc(returnWait, func() { // frees the old pages of the table
 		rs.mu.Lock()
@@ -131,7 +139,7 @@ func (r *Router) returningRecipients(m *wire.Forward) (n uint32) {
 				n++
 			}
 		default:
-			for _, id := range c.all() {
+			for _, id := range c.all().WithPrefix(m.Tenant, addressOf(m).prefix()) {
 				if r.leavesOut(m, id) {
 					n++
 				}
@@ -141,11 +149,8 @@ func (r *Router) returningRecipients(m *wire.Forward) (n uint32) {
 	return n
 }
 
-// leavesOut reports whether a message to all, to others or to a prefix would reach a client if that were online.
+// leavesOut reports whether a recipient of a message is still offline, and would get the message otherwise.
 func (r *Router) leavesOut(m *wire.Forward, id wire.ClientID) bool {
-	if id.Tenant != m.Tenant || m.Kind == wire.ToPrefix && !strings.HasPrefix(id.ID, m.To) {
-		return false
-	}
 	_, back := r.Table.Lookup(id)
 	return !back && !r.Rules.Blocks(id, m.From)
 }

@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -123,7 +124,7 @@ func (g *routerRig) Undelivered(*wire.Forward, wire.Code) {}
 // noReplay keeps no lists.
 type noReplay struct{}
 
-func (noReplay) Absent(func(Session) bool)                 {}
+func (noReplay) Absent(string, string) iter.Seq[Session]   { return slices.Values([]Session(nil)) }
 func (noReplay) AbsentOf(wire.ClientID) []ownership.Holder { return nil }
 func (noReplay) LostOnTheWay(wire.NodeID, *wire.Forward)   {}
 

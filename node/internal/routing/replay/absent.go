@@ -2,6 +2,7 @@ package replay
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -65,6 +66,9 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 		sv.startAnnouncingLocked()
 	}
 	l.absence, sv.absent[id] = a, append(sv.absent[id], l)
+	if len(sv.absent[id]) == 1 {
+		sv.absentIDs.Add(id, 0, id.ID)
+	}
 	work.Wake(sv.memory.used)
 	return true
 }
@@ -124,16 +128,24 @@ func (c *Client) endFormerList() {
 	}
 }
 
-// Absent yields the ended sessions whose lists collect messages.
-func (sv *Service) Absent(yield func(routing.Session) bool) {
-	for _, l := range sv.absentLists() {
-		if !yield(l.client.member) {
-			return
+// Absent yields the ended sessions of a tenant whose ids have a prefix, and whose lists collect messages.
+func (sv *Service) Absent(tenant, prefix string) iter.Seq[routing.Session] {
+	return func(yield func(routing.Session) bool) {
+		var lists []*List
+		sv.mu.Lock()
+		for _, id := range sv.absentIDs.WithPrefix(tenant, prefix) {
+			lists = append(lists, sv.absent[wire.ClientID{Tenant: tenant, ID: id}]...)
+		}
+		sv.mu.Unlock()
+		for _, l := range lists {
+			if !yield(l.client.member) {
+				return
+			}
 		}
 	}
 }
 
-// AbsentOf returns those of them that have had an id.
+// AbsentOf returns the ended sessions with a list that have had an id.
 func (sv *Service) AbsentOf(id wire.ClientID) (sessions []ownership.Holder) {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
@@ -218,6 +230,7 @@ func (sv *Service) end(l *List) {
 	sv.mu.Lock()
 	if sv.absent[id] = slices.DeleteFunc(sv.absent[id], func(o *List) bool { return o == l }); len(sv.absent[id]) == 0 {
 		delete(sv.absent, id)
+		sv.absentIDs.Delete(id, 0)
 	}
 	sv.mu.Unlock()
 	l.free()
