@@ -146,7 +146,7 @@ type PendingJoin = hooks.PendingJoin
 
 // GrantMatching is what Hooks.BeforeJoin returns to allow a Filter, and to grant every room that matches it. With nil,
 // the filter brings the messages of a room only to a client that has access to the room in another way.
-var GrantMatching = hooks.GrantMatching //nolint:staticcheck // like fs.SkipDir, it is no failure
+var GrantMatching = hooks.GrantMatching
 
 // Refusal is a string, and the error with which a hook refuses: return node.Refusal("no links here"). The client gets
 // the code forbidden and this text.

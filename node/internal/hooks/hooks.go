@@ -78,7 +78,7 @@ type PendingJoin struct {
 // GrantMatching is what BeforeJoin returns to allow a filter, and to grant every room that matches it.
 //
 //lint:ignore ST1012 like fs.SkipDir, it is an answer and not a failure
-var GrantMatching = errors.New("grant every group that matches") //nolint:staticcheck // like fs.SkipDir, it is no failure
+var GrantMatching = errors.New("grant every group that matches")
 
 // Refusal is the error with which a hook refuses. The client gets the code forbidden and this text.
 type Refusal string
