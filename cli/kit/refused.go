@@ -144,7 +144,8 @@ func (o *LoginOptions) loginError(ctx context.Context, cfg client.Config, err er
 	f.Text = where + f.Text
 	switch w.Code {
 	case wire.BadToken, wire.TokenExpired:
-		f.Hint = "pass a token with --client-token (\"" + o.Program() + " client token " + o.As + "\" makes one, unless the operator checks tokens with keys of their own; a reserved name needs --server)"
+		f.Hint = "pass a token with --client-token (\"" + o.Program() + " client token " + o.As + "\" makes one, " +
+			"unless the operator checks tokens with keys of their own; a reserved name needs --server)"
 	case wire.AlreadyOnline:
 		f.Hint = "this cluster refuses a second login under the same id: \"" + o.Program() + " route kick " + o.As + "\" ends the first"
 	case wire.ConnectionLost, wire.Timeout, wire.LoginTimeout:

@@ -45,7 +45,11 @@ func TestClientsAndBackEndsStartIDs(t *testing.T) {
 	n, ctx := c.Nodes[0], t.Context()
 	declareRooms(t, n)
 	dial := func(id wire.ClientID) *client.Client {
-		token, err := c.Admin.ClientToken(ctx, id, time.Hour, auth.Lists{Send: &[]string{"client:room-a*", "client:hall"}})
+		sign := c.Admin.ClientToken
+		if strings.HasPrefix(id.ID, "kind:") { // only a server may have such a name
+			sign = c.Admin.ServerToken
+		}
+		token, err := sign(ctx, id, time.Hour, auth.Lists{Send: &[]string{"client:room-a*", "client:hall"}})
 		if err != nil {
 			t.Fatal(err)
 		}
