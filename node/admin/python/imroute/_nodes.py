@@ -21,6 +21,7 @@ from ._types import Fields
 
 # A stream's author must get past a frozen node before it counts as silent, which takes 7 s.
 _ATTEMPT_TIMEOUT = 2.5
+_SLOW_UPLOAD = 1 << 20  # bytes per second; an attempt with a large body has that much longer
 _MAX_PAUSE = 0.5
 _MAX_REQUESTS = 64  # each needs a connection, so further ones wait
 _ORDERED_ROUNDS = 4
@@ -182,13 +183,15 @@ class Nodes:
             raise
 
     async def _send(self, url: str, call: Call, seconds: float) -> Response:
+        body = None if call.body is None else _encode(call.body)
+        upload = len(body or b"") / _SLOW_UPLOAD
         return await self._connections.get().request(
             call.method,
             url,
             call.path,
             query=call.query,
             headers=self._headers | call.headers,
-            body=None if call.body is None else _encode(call.body),
-            seconds=call.wait + seconds if call.repeatable else self._timeout,
+            body=body,
+            seconds=call.wait + seconds + upload if call.repeatable else self._timeout,
             connect_seconds=seconds,
         )

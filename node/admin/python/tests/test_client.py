@@ -204,11 +204,14 @@ def test_offline_after_a_lost_answer_is_unknown(client, proxied, proxy):
 
 
 @pytest.mark.parametrize("refusal", ["out_of_order", "forbidden", "too_large"])
-def test_refusal_after_a_lost_answer_is_unknown(proxied, proxy, refusal):
-    responses = [httpx.Response(200, json={"result": refusal}), httpx.Response(504)]
+def test_refusal_after_a_lost_answer_is_unknown(proxy, refusal):
+    counts = dict.fromkeys(["code", "count", "missed", "rtt_us"], 0)
+    result = {"result": refusal, "id": "0000000000000001.1", "owner": "n1"} | counts
+    responses = [httpx.Response(200, json=result), httpx.Response(504)]
     proxy.handle = lambda forward: responses.pop()
-    with pytest.raises(imroute.UnavailableError, match=refusal) as raised:
-        proxied.send_live(SHOP, "hello")
+    client = imroute.Client(proxy.address, KEY)
+    with client, pytest.raises(imroute.UnavailableError, match=refusal) as raised:
+        client.send_live(SHOP, "hello")
     assert raised.value.reason == "unknown"
 
 

@@ -21,6 +21,7 @@ func TestIndexes(t *testing.T) {
 	}
 	defer opened.Close()
 	s := &storage{Store: opened}
+	s.access.Store(int32(granted))
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

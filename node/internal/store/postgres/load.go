@@ -136,8 +136,13 @@ func (l *loader) Usage(u store.Usage) error {
 	return l.add("usage", 0, u.Tenant, u.Bytes, u.Messages, u.Quota)
 }
 
-// clear empties a table. Unlike truncate, it leaves the rows to readers until the commit.
+// clear empties a table. Unlike truncate, it leaves the rows to readers until the commit. The owner's record and
+// heartbeats are no part of a backup, and stay.
 func (l *loader) clear(table string) error {
-	_, err := l.conn.Exec(l.ctx, "delete from imroute."+table)
+	statement := "delete from imroute." + table
+	if table == "note" {
+		statement += " where conversation <> 'owner'"
+	}
+	_, err := l.conn.Exec(l.ctx, statement)
 	return err
 }

@@ -37,6 +37,7 @@ func (r *rig) open(url string) {
 	r.must(err)
 	r.t.Cleanup(s.Close)
 	r.storage = &storage{Store: s}
+	r.access.Store(int32(granted)) // no cluster owns the rig's database
 }
 
 func (r *rig) must(err error) {

@@ -140,12 +140,15 @@ func TestFlagMayBeDroppedBeforeAnyChange(t *testing.T) {
 // TestFoundingReplacesNoDatabase: the flag has stayed after a move to PostgreSQL, and all nodes are lost.
 func TestFoundingReplacesNoDatabase(t *testing.T) {
 	store, backup := pgrig.Start(t).URL("imroute"), lostCluster(t)
-	c := start(t, store, from(backup))
+	sameGroup := func(cfg *node.Config) {
+		cfg.Store, cfg.Discover = store, node.Discover{Mode: node.DiscoverOff, Cluster: "chat", Secret: "a secret of the whole group"}
+	}
+	c := start(t, store, sameGroup, from(backup))
 	c.expectRestored()
 	c.open("", "later", admin.AccessOpen)
 	c.lose()
-	failsToStart(t, "is not empty", from(backup), func(cfg *node.Config) { cfg.Store = store })
-	if c := start(t, store); !c.reads(mallory, "later") || c.reads(mallory, "ticket") {
+	failsToStart(t, "is not empty", sameGroup, from(backup))
+	if c := start(t, store, sameGroup); !c.reads(mallory, "later") || c.reads(mallory, "ticket") {
 		t.Error("the database has lost a message or a rule")
 	}
 }

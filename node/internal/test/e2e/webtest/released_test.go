@@ -32,6 +32,6 @@ func TestReleasedSDK(t *testing.T) {
 func runReleasedDriver(t *testing.T, source string) {
 	t.Helper()
 	driver := slices.Clone(jsDriver)
-	driver[len(driver)-1] = source + "/node/web/testdata/driver.mjs"
+	driver[len(driver)-1] = source + "/node/internal/test/e2e/webtest/testdata/driver.mjs"
 	scenario.TestReleased(t, source, driver...)
 }
