@@ -32,7 +32,7 @@ type Clients interface {
 	All() []Client
 	// CanMove tells whether another node takes clients, or may do so.
 	CanMove() bool
-	// Moving tells whether clients keep arriving at other nodes.
+	// Moving tells whether clients keep arriving at other nodes, or returned messages still wait for a next holder.
 	Moving() bool
 	// CloseAll closes every session and returns when nothing more is delivered to any.
 	CloseAll(code wire.Code)

@@ -10,6 +10,7 @@ import (
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/routing/replay"
 )
 
 // A holder that gives up its id sends back the deliver frames of the live messages that it has not begun, because
@@ -35,6 +36,8 @@ type Returns struct {
 	Direct  []routing.Returned // each sender's in their order
 	Listed  int                // messages to many, which the next holder finds in the replay list
 	Dropped int                // messages that the session could not keep
+
+	Retention *replay.Retention // of that list; nil unless Listed is above 0
 
 	Done func() // must be called once Direct is no longer needed
 }
@@ -110,16 +113,17 @@ func (h *move) takeReturnedLocked(due []receipt) (*Returns, []receipt) {
 // listReturnedLocked treats a message to many like one that was never written, and counts it in out unless its sender
 // learns of that. p may be nil.
 func (h *move) listReturnedLocked(out *Returns, m *wire.Forward, p *awaited, due []receipt) []receipt {
-	list := h.s.replayer.listLocked()
-	if list != nil {
+	var kept *replay.Retention
+	if list := h.s.replayer.listLocked(); list != nil {
 		list.Unwritten(ownership.NewMulticast(m, 0, nil))
-		list.KeepForReturned()
+		kept = list.KeepForReturned()
 	}
 	switch {
 	case p != nil:
 		return h.s.outcomes.resolveLocked(p, wire.Unavailable, due) // it counts as missed
-	case list != nil:
+	case kept != nil:
 		out.Listed++
+		out.Retention = kept
 	default:
 		out.Dropped++
 	}

@@ -2,7 +2,6 @@ package routing
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -187,25 +186,31 @@ func (r *Router) awaitReturned(m *Returned, s returnedBy) *inFlight {
 	return f
 }
 
-// AwaitSuccessor reports whether an id gets a later holder than that of an epoch before a deadline, on the clock of package
-// clock. It starts an id of a kind.
-func (r *Router) AwaitSuccessor(id wire.ClientID, epoch wire.Epoch, deadline time.Duration) bool {
-	ctx, cancel := context.WithTimeout(r.ctx, deadline-clock.Now())
-	defer cancel()
+// StartUntil has an id of a kind started whenever nobody holds it, and returns when done is closed or the router ends.
+func (r *Router) StartUntil(id wire.ClientID, done <-chan struct{}) {
+	var opens int
+	var notBefore time.Duration
 	for try := 0; ; try++ {
-		route, held := r.Table.Lookup(id)
-		if !held && ctx.Err() == nil {
-			route, _ = r.Starter.Start(ctx, id, nil) // after an error, somebody else may still hold it
+		select {
+		case <-done:
+			return
+		case <-r.ctx.Done():
+			return
+		case <-time.After(successorPauses.Pause(try)):
 		}
-		if route.Epoch > epoch {
-			return true
+		if _, held := r.Table.Lookup(id); held || clock.Now() < notBefore {
+			continue
 		}
-		if !clock.Sleep(ctx, successorPauses.Pause(try)) {
-			route, _ = r.Table.Lookup(id) // it may still be opening
-			return route.Epoch > epoch
+		if _, why := r.Starter.Start(r.ctx, id, done); why == nil || why.Code == wire.Unavailable {
+			notBefore = clock.Now() + reopenPauses.Pause(opens)
+			opens++
 		}
 	}
 }
 
-// successorPauses grow, because thousands of ids may wait for a long time.
-var successorPauses = backoff.Policy{First: time.Millisecond, Max: 100 * time.Millisecond}
+var (
+	// successorPauses grow, because thousands of ids may wait for a long time.
+	successorPauses = backoff.Policy{First: time.Millisecond, Max: 100 * time.Millisecond}
+	// reopenPauses follow each start that has run a program's Open, which may fail or lose the id at once.
+	reopenPauses = backoff.Policy{First: time.Second, Max: 8 * time.Second}
+)

@@ -58,7 +58,10 @@ type Moves struct {
 // NewMoves returns the Moves of a node that ends with ctx.
 func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
 	m := &Moves{cfg: cfg, ctx: ctx, singleCalls: make(chan struct{}, maxSingleCalls)}
-	m.notices = notices{send: m.sendNotices, start: cfg.Go, waiting: map[wire.NodeID]*noticeBatch{}}
+	m.notices = notices{
+		ctx: ctx, others: m.others, apply: m.apply, send: m.sendNotices, start: cfg.Go,
+		open: map[Notice]int{}, waiting: map[wire.NodeID]*noticeBatch{},
+	}
 	return m
 }
 
@@ -71,7 +74,8 @@ func (m *Moves) Announce(id wire.ClientID) {
 	if m.cfg.Table.FeatureLevel() < raftfsm.NoticesFeatureLevel {
 		m.announceAlone(id)
 	} else {
-		m.tellAll(Notice{Client: id})
+		m.notices.begin(Notice{Client: id})
+		m.notices.end(Notice{Client: id})
 	}
 }
 
@@ -90,12 +94,6 @@ func (m *Moves) announceAlone(id wire.ClientID) {
 		return
 	}
 	allnodes.Each(m.others(), func(_ int, to wire.NodeID) { _ = m.cfg.Quorum.Ask(ctx, to, wire.CallMoving, id, &struct{}{}) })
-}
-
-// tellAll returns when all nodes that answer have acted on a notice.
-func (m *Moves) tellAll(n Notice) {
-	m.apply(n)
-	m.notices.tell(m.ctx, m.others(), n)
 }
 
 func (m *Moves) others() (up []wire.NodeID) {
@@ -166,7 +164,7 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	m.cfg.Program.Shutdown(ctx)
 	for m.hasSession(isRemote) && clock.Sleep(remote, 20*time.Millisecond) {
 	}
-	for m.forwarding.Load() > 0 && clock.Sleep(ctx, 20*time.Millisecond) {
+	for m.Forwarding() > 0 && clock.Sleep(ctx, 20*time.Millisecond) {
 	}
 	if last := time.Duration(m.last.Load()); last != 0 {
 		clock.Sleep(ctx, last+staleRoutes-clock.Now())
@@ -178,7 +176,7 @@ func (m *Moves) Closing() bool { return m.closing.Load() }
 
 // Pending reports whether a drain still waits for a program.
 func (m *Moves) Pending() bool {
-	return m.forwarding.Load() > 0 || m.hasSession(func(s *gateway.Session) bool {
+	return m.Forwarding() > 0 || m.hasSession(func(s *gateway.Session) bool {
 		return s.HandsOver() && !m.cfg.Program.Streaming(s.Client()) || isGuest(s)
 	})
 }

@@ -1,35 +1,28 @@
 package handler
 
-import (
-	"time"
-
-	"imroute/node/internal/base/clock"
-	"imroute/node/internal/gateway"
-	"imroute/node/internal/routing"
-)
+import "imroute/node/internal/gateway"
 
 // Forward sends the next holder of an id what its holder has returned. When it returns, the other nodes hold back their
 // messages to the id. A node that does not answer may overtake the returned ones, which are then lost.
 func (m *Moves) Forward(r gateway.Returns) {
 	m.forwarding.Add(1)
-	q, sent := Notice{Client: r.ID, Epoch: r.Epoch}, make(chan struct{})
-	if len(r.Direct) > 0 {
-		m.tellAll(q)
+	yield, direct := Notice{Client: r.ID, Epoch: r.Epoch}, len(r.Direct) > 0
+	if direct {
+		m.notices.begin(yield)
 		m.cfg.Router.Expect(r.ID)
-		m.forwarding.Add(1)
-		m.cfg.Go(func() {
-			defer m.forwarding.Add(-1)
-			m.yieldUntil(sent, q)
-		})
 	}
 	m.cfg.Go(func() {
 		defer m.forwarding.Add(-1)
-		giveUp := clock.Now() + routing.ReturnedTimeout
 		lost := r.Dropped + m.cfg.Router.SendReturned(r.Epoch, r.Direct)
-		close(sent)
 		r.Done()
-		if r.Listed > 0 && !m.cfg.Router.AwaitSuccessor(r.ID, r.Epoch, giveUp) {
-			lost += r.Listed
+		if direct {
+			m.notices.end(yield)
+		}
+		if r.Listed > 0 {
+			m.cfg.Router.StartUntil(r.ID, r.Retention.Ended())
+			if !r.Retention.Confirmed() {
+				lost += r.Listed
+			}
 		}
 		if lost > 0 {
 			m.cfg.Log.Warn("an id was given up with waiting messages, and no next holder has confirmed them", "client", r.ID.String(), "messages", lost)
@@ -37,16 +30,11 @@ func (m *Moves) Forward(r gateway.Returns) {
 	})
 }
 
-// yieldUntil renews q until done is closed, and then ends it.
-func (m *Moves) yieldUntil(done <-chan struct{}, q Notice) {
-	for !q.Over {
-		select {
-		case <-done:
-			q.Over = true
-		case <-time.After(routing.YieldTime / 4):
-		case <-m.ctx.Done():
-			return
-		}
-		m.tellAll(q)
+// Forwarding returns the number of ids whose returned messages a node must wait for before it ends. The last node of a
+// cluster has none, because no next holder can come.
+func (m *Moves) Forwarding() int {
+	if n := m.forwarding.Load(); n > 0 && len(m.others()) > 0 {
+		return int(n)
 	}
+	return 0
 }

@@ -39,6 +39,7 @@ type absence struct {
 	keptUntil    time.Duration
 	awaitedUntil time.Duration // a drain waits for the fetch; 0: that is over
 	fetcher      source        // has the client's next session, once awaitedUntil is 0
+	retention    *Retention    // nil: the list has no returned messages
 }
 
 // Close follows the end of the list's session. It reports whether the list goes on collecting.
@@ -71,17 +72,6 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	}
 	work.Wake(sv.memory.used)
 	return true
-}
-
-// KeepForReturned follows Close if the list has messages that a holder has returned. Their senders were told delivered,
-// so they wait as long as direct ones.
-func (l *List) KeepForReturned() {
-	sv := l.client.sv
-	sv.mu.Lock()
-	defer sv.mu.Unlock()
-	if a := l.absence; a != nil {
-		a.keptUntil = max(a.keptUntil, clock.Now()+routing.ReturnedTimeout)
-	}
 }
 
 // Discard takes the place of Close if the session's id does not move.
@@ -228,6 +218,9 @@ func (sv *Service) fetched(l *List, by wire.NodeID) {
 func (sv *Service) end(l *List) {
 	id := l.client.member.Client()
 	sv.mu.Lock()
+	if r := l.absence.retention; r != nil {
+		r.end(nil)
+	}
 	if sv.absent[id] = slices.DeleteFunc(sv.absent[id], func(o *List) bool { return o == l }); len(sv.absent[id]) == 0 {
 		delete(sv.absent, id)
 		sv.absentIDs.Delete(id, 0)
