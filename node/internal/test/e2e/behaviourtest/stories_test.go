@@ -50,6 +50,7 @@ func TestStoriesOfTheLastRelease(t *testing.T) {
 	stories("the old JavaScript SDK", e2e+"webtest", sdkStories)
 	beside.Wait() // no build may see the file change
 	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))
+	confirmReceipts(t, filepath.Join(dir, e2e, "webtest/testdata"))
 	stories("today's JavaScript SDK", e2e+"webtest", sdkStories)
 }
 

@@ -89,3 +89,14 @@ func useTodaysImctl(t *testing.T, dir string) {
 	source := "package cli; import today " + todaysImport + `cli"; var Main = today.Main`
 	check(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o644))
 }
+
+// confirmReceipts makes the nodes that a release's scripts imitate confirm receipts, as its real nodes do.
+func confirmReceipts(t *testing.T, dir string) {
+	t.Helper()
+	for _, name := range []string{"fake_node.mjs", "races.mjs"} {
+		script, err := os.ReadFile(filepath.Join(dir, name))
+		check(t, err)
+		confirming := strings.ReplaceAll(string(script), "revision: 5,", "revision: 5, receipts: true,")
+		check(t, os.WriteFile(filepath.Join(dir, name), []byte(confirming), 0o644))
+	}
+}
