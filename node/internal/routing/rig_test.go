@@ -146,6 +146,10 @@ func (g *routerRig) Find(c wire.ClientID, epoch wire.Epoch) ownership.Holder {
 	return nil
 }
 
+func (g *routerRig) Holders(c wire.ClientID) (ownership.Holder, []ownership.Holder) {
+	return g.Current(c), nil
+}
+
 func (g *routerRig) Current(c wire.ClientID) ownership.Holder {
 	g.mu.Lock()
 	defer g.mu.Unlock()

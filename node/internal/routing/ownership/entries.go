@@ -164,8 +164,19 @@ func (c *entries) open(id wire.ClientID) (h Holder, epoch wire.Epoch) {
 	return nil, 0
 }
 
+// holders returns the holder that gets the deliveries, and those that were given up and may not be fenced yet.
+func (c *entries) holders(id wire.ClientID) (open Holder, closing []Holder) {
+	sh := c.shard(id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if seat := sh.by[id]; seat != nil {
+		return seat.Open, slices.Clone(seat.Closing)
+	}
+	return nil, nil
+}
+
 // closing returns the holders that were given up and may not be fenced yet.
-func (c *entries) closing(id wire.ClientID) (all []Holder) {
-	c.change(id, func(c *Entry[Holder]) { all = slices.Clone(c.Closing) })
-	return all
+func (c *entries) closing(id wire.ClientID) []Holder {
+	_, closing := c.holders(id)
+	return closing
 }

@@ -69,6 +69,11 @@ func (l *Incarnation) Current(id wire.ClientID) Holder {
 	return h
 }
 
+// Holders returns Current, and the holders that have lost the id here and were not yet released.
+func (l *Incarnation) Holders(id wire.ClientID) (current Holder, closing []Holder) {
+	return l.entries.holders(id)
+}
+
 var (
 	errEnded  = errors.New("the incarnation ended") // the node begins another incarnation
 	errNotYet = errors.New("this node cannot come up yet")

@@ -291,13 +291,16 @@ func (k *Coordinator) dispatch(c *live) {
 	}
 }
 
-// giveToID gives a direct message to the open session of an id, and then to its ended ones that have a replay list. In
-// this order, one that ends meanwhile is not left out.
+// giveToID gives a direct message to the open session of an id, to those that have lost the id and may not have ended
+// yet, and then to its ended ones that have a replay list. In this order, one that moves on meanwhile is not left out.
 func (k *Coordinator) giveToID(l *routing.Incarnation, id wire.ClientID, c *live) {
-	open := l.Current(id)
+	open, closing := l.Holders(id)
 	k.give(open, c)
+	for _, s := range closing {
+		k.give(s, c)
+	}
 	for _, s := range l.Replay.AbsentOf(id) {
-		if s != open {
+		if s != open && !slices.Contains(closing, s) {
 			k.give(s, c)
 		}
 	}

@@ -1,6 +1,8 @@
 package replaytest
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +43,45 @@ func TestStoredDirectMessagesAreReplayed(t *testing.T) {
 				ann.store("two", toBob)
 				tc.event(r, ann, seq)
 				bob.sees(strings.Fields(tc.want)...)
+			})
+		})
+	}
+}
+
+// Bob's handler owes an ack when he moves. So his former session outlasts its id, and the next one cannot open yet.
+func TestStoredDirectMessagesReachASessionThatHasLostItsID(t *testing.T) {
+	for _, resume := range []bool{false, true} {
+		t.Run(fmt.Sprint("resume=", resume), func(t *testing.T) {
+			three(t, func(t *testing.T, r *rig) {
+				ann, bob := r.app(r.config("ann", 0, false)), &app{r: r}
+				ann.store("first", client.ToGroup("elsewhere"))
+				cfg := r.config("bob", 1, resume)
+				cfg.OnMessage = func(m client.Message) {
+					if string(m.Payload) == "slow" {
+						time.Sleep(4 * time.Second)
+					} else {
+						bob.add(string(m.Payload))
+					}
+				}
+				var err error
+				bob.Client, err = client.Dial(r.Ctx, cfg)
+				r.Must(err)
+				r.closeLater(bob.Client)
+				time.Sleep(time.Second) // for his ticket
+				_, err = ann.SendAsync("bob", []byte("slow"), wire.AckClient, time.Minute, nil)
+				r.Must(err)
+				time.Sleep(100 * time.Millisecond)
+
+				former := bob.State().Epoch
+				_, err = r.Admin.Drain(r.Ctx, "n2", false)
+				r.Must(err)
+				var stored []string
+				for bob.State().Epoch <= former {
+					stored = append(stored, strconv.Itoa(len(stored)))
+					ann.store(stored[len(stored)-1], toBob)
+					time.Sleep(20 * time.Millisecond)
+				}
+				bob.sees(stored...)
 			})
 		})
 	}
