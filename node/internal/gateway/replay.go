@@ -470,21 +470,33 @@ func (r *replayer) endHoldLocked(missed []item) {
 	}
 }
 
-// sortBySender restores the order of each sender's messages within the places that they have. The former node and this
-// one have got them over different lanes, so either may have been ahead.
+// sortBySender restores the order of each sender's messages. The former node and this one have got them over different
+// lanes, so either may have been ahead. Stored messages only move forward and live ones only back, so no live message
+// passes a stored one that it has followed at its node.
 func sortBySender(items []item) {
-	bySender := map[uint64][]item{}
-	for _, it := range items {
-		sender := replay.IDOf(it.multicast).Instance
-		bySender[sender] = append(bySender[sender], it)
+	given := slices.Clone(items)
+	idAt := func(i int) wire.MessageID { return replay.IDOf(given[i].multicast) }
+	waiting := map[uint64][]int{} // indexes, by sender
+	for i := range given {
+		sender := idAt(i).Instance
+		waiting[sender] = append(waiting[sender], i)
 	}
-	for _, sent := range bySender {
-		slices.SortFunc(sent, func(a, b item) int {
-			return cmp.Compare(replay.IDOf(a.multicast).Counter, replay.IDOf(b.multicast).Counter)
-		})
+	for _, sent := range waiting {
+		slices.SortStableFunc(sent, func(a, b int) int { return cmp.Compare(idAt(a).Counter, idAt(b).Counter) })
 	}
-	for i, it := range items {
-		sender := replay.IDOf(it.multicast).Instance
-		items[i], bySender[sender] = bySender[sender][0], bySender[sender][1:]
+	sorted := items[:0]
+	for i := range given {
+		id := idAt(i)
+		isDue := func(next int) bool {
+			if id.Instance == replay.StoredSender {
+				return idAt(next).Counter <= id.Counter
+			}
+			return next <= i
+		}
+		sent := waiting[id.Instance]
+		for ; len(sent) > 0 && isDue(sent[0]); sent = sent[1:] {
+			sorted = append(sorted, given[sent[0]])
+		}
+		waiting[id.Instance] = sent
 	}
 }

@@ -129,6 +129,30 @@ func TestLiveMessageFollowsAStoredOneOfTheFormerSession(t *testing.T) {
 	})
 }
 
+// Carol's next node lags, so it holds back a stored message that is older than those of the replay.
+func TestLiveMessageFollowsAStoredOneInAReplay(t *testing.T) {
+	three(t, func(_ *testing.T, r *rig) {
+		ann, _, writer := r.laggingBob() // that member keeps the lagging node interested in the room
+		r.writeWithoutLeading(writer)
+		former, next := (writer+1)%3, (writer+2)%3
+		cfg := r.config("carol", former, true, "room")
+		cfg.BackoffMax = 50 * time.Millisecond
+		carol := r.app(cfg)
+		carol.pinned.Store(r.Nodes[next])
+		r.setPath(writer, next, simnet.Path{Delay: 400 * time.Millisecond})
+		ann.store("old", room)
+		time.Sleep(20 * time.Millisecond)
+		carol.Cut()
+		ann.store("stored", room)
+		_, err := ann.SendTo(r.Ctx, room, []byte("live"), client.WithAck(wire.AckNone))
+		r.Must(err)
+		time.Sleep(20 * time.Millisecond)
+		carol.Restore()
+		time.Sleep(5 * time.Second)
+		carol.sees("old", "back", "stored", "live")
+	})
+}
+
 // writeWithoutLeading gives the routing table another leader, so that a node can lose the store and keep its lease.
 func (r *rig) writeWithoutLeading(writer int) {
 	if leader := r.Nodes[(writer+1)%3]; r.Leader(r.Nodes...) != leader {
