@@ -116,8 +116,9 @@ sim: ## simulate faults, and then messages through moves, with random seeds, for
 	$(SEARCH) $(or $(ARGS),-for 5m) $(FAULTS) '^TestSimulation$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) ./node/internal/test/e2e/gatewaytest '^TestEveryMessageOnceAndInOrder$$'
 
-sim-fleet: ## simulate 500 events of an autoscaling group, with two random seeds; ARGS as for sim
-	$(SEARCH) $(or $(ARGS),-seeds 2) $(FAULTS) '^TestFleet$$' -args -size 500
+# With a fixed order, a run frees little memory: 500 events take more than the 6 GiB that a seed may have.
+sim-fleet: ## simulate 100 events of an autoscaling group for each of ten random seeds; ARGS as for sim
+	$(SEARCH) $(or $(ARGS),-seeds 10) $(FAULTS) '^TestFleet$$' -args -size 100
 
 mutations: ## disable each rule of the program and check that a test fails; about 11 minutes, or ONLY=TEXT
 	$(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v $(FAULTS) -manual -only '$(ONLY)'
