@@ -72,9 +72,7 @@ final class Resume {
       if (_onResume != null) {
         Zone.current.runUnaryGuarded(_onResume, gap);
       } else if (gap && _session.events.mayBeWanted) {
-        warn(
-          '${_session.id} may have missed messages; pass onResume to reload the state',
-        );
+        warn('${_session.id} may have missed messages; pass onResume to reload the state');
       }
     }
 
