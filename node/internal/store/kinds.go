@@ -63,6 +63,13 @@ const (
 	Index Kind = 50 // the store indexes more of what it had before Format7
 	Trim  Kind = 51 // a part of a deletion, which Payload describes in the terms of the store
 	Prune Kind = 52 // see Pruning
+
+	// The rows of ids, see id_rows.go.
+	DropIDRow Kind = 60
+
+	// Stored messages that wait for an id, or have failed.
+
+	// Scheduled messages.
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
@@ -206,6 +213,13 @@ var kinds = [256]Traits{
 		Maker: Member, In: OnlyGroups, Format: Format7, targets: only("membership"),
 		need: txnRules.needMembers, rule: txnRules.stay,
 	},
+
+	// The rows of ids.
+	DropIDRow: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needDroppedIDRow, rule: txnRules.applyDropIDRow},
+
+	// Stored messages that wait for an id, or have failed.
+
+	// Scheduled messages.
 
 	// The following ops are no changes: they get no number, and nobody hears of them.
 	Rule:      {Maker: Operator, Format: Format2, maintain: setRule},

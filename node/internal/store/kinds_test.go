@@ -30,6 +30,9 @@ func TestTableIsComplete(t *testing.T) {
 		if slices.Contains([]Kind{SetLastSeen, DeleteLastSeen, SetCursor, MarkDeletion, Stay}, Kind(kind)) { // they make no change
 			continue
 		}
+		if ConcernsIDRows(Kind(kind)) && k.need != nil && k.rule != nil && k.write == nil { // likewise, or a change of another kind
+			continue
+		}
 		if Kind(kind) == Reappend || Kind(kind) == Stall { // the one is no op, and no client hears of the other
 			continue
 		}

@@ -129,8 +129,11 @@ const (
 	// Format9 begins with the first op that is Uninvited or SelfMade, from raftfsm.ProtectionFeatureLevel on. It changes
 	// no existing row.
 	Format9 = 9
+	// Format10 begins with the first op for the rows of an id, from raftfsm.DurableFeatureLevel on. It adds attributes,
+	// and changes no existing row.
+	Format10 = 10
 
-	NewestFormat = Format9
+	NewestFormat = Format10
 )
 
 // FormatOf returns the oldest format that has all of these ops.

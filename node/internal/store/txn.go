@@ -114,6 +114,7 @@ type txnRules interface {
 	needLastSeen(*Op)
 	needCursor(*Op)
 	needDeletion(*Op)
+	needDroppedIDRow(*Op)
 
 	send(*Op) Answer
 	recall(*Op) Answer
@@ -142,6 +143,7 @@ type txnRules interface {
 	setLastSeen(*Op) Answer
 	deleteLastSeen(*Op) Answer
 	setCursor(*Op) Answer
+	applyDropIDRow(*Op) Answer
 }
 
 // maker is the key in Members of the user who makes an op.

@@ -17,7 +17,8 @@ func (k *Coordinator) storeVoters() ([]wire.NodeID, error) {
 // refusedHere reports whether this node must refuse an op because it has no store. It forwards the
 // others, so that operators and the rules of private groups work at every node.
 func refusedHere(op *store.Op) bool {
-	return nostore.Built && (op.Kind == store.Send || op.Kind == store.Command)
+	forProgram := store.ConcernsIDRows(op.Kind) && store.TraitsOf(op.Kind).Maker != store.Operator
+	return nostore.Built && (op.Kind == store.Send || op.Kind == store.Command || forProgram)
 }
 
 // cannotFound returns why the present nodes cannot found a store, or nil.

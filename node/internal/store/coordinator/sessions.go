@@ -133,7 +133,12 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	answer = k.stamp(&op, answer)
 	_, payload := op.Content()
 	tooLarge := len(payload) > writerconn.MaxPayload || len(op.Payload) > maxContent
-	if tooLarge && op.Kind != store.Command { // a command has a limit of its own
+	if store.ConcernsIDRows(op.Kind) {
+		if why := k.refusalOfIDRows(&op); why != nil {
+			answer(store.Answer{}, why)
+			return
+		}
+	} else if tooLarge && op.Kind != store.Command { // a command has a limit of its own
 		answer(store.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", writerconn.MaxPayload))
 		return
 	}

@@ -201,6 +201,9 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.SetCursor: func(s *story, _ store.Kind) store.Op {
 		return store.CursorOp(s.user(), new(uint64(s.recent())))
 	},
+	store.DropIDRow: func(s *story, _ store.Kind) store.Op {
+		return store.IDRowName{ID: s.user(), Key: []byte("s")}.DropOp()
+	},
 	store.Expire: func(s *story, _ store.Kind) store.Op { return store.Expiry{UpTo: s.recent()}.Op() },
 	store.Pushed: func(s *story, _ store.Kind) store.Op { return store.PushMark{UpTo: s.recent()}.Op() },
 	store.Begin:  func(*story, store.Kind) store.Op { return store.Renewal{Begins: true}.Op() },

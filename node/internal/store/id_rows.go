@@ -1,0 +1,276 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"imroute/mesh/wire"
+)
+
+// An id row is what the store keeps for one id beside its conversations: its state, a message that has failed, or one
+// that is due later. The rows are attributes, so both stores count them for quotas, back them up and move them without
+// knowing what they mean. They belong to Format10.
+//
+//	on the namespace of the id's user:  I device 0 key → IDRow
+//	on the store's namespace:           index, tenant 0 id 0 key, length of the index → nothing
+//
+// The first byte of a key says what the row is. An index entry exists exactly as long as its row names it, because
+// putIDRow and dropIDRow write both in one transaction.
+const (
+	attributeIDRows = 'I'
+	indexOfParties  = 'P' // P tenant 0 user 0, see IDRow.Party
+)
+
+// indexes has the first byte of each IDRow.Index.
+const indexes = "AFPTW"
+
+// IDRow is the content of an id row.
+type IDRow struct {
+	Value []byte `cbor:"1,keyasint,omitempty"`
+	// Index lists the row under these bytes, so that ReadIndex finds it among the rows of all ids.
+	Index []byte `cbor:"2,keyasint,omitempty"`
+	// Party is a further user of the tenant whose deletion also deletes the row.
+	Party string `cbor:"3,keyasint,omitempty"`
+}
+
+// IDRowName names an id row.
+type IDRowName struct {
+	ID  wire.ClientID
+	Key []byte
+}
+
+// KeyedIDRow is one of the rows of an id.
+type KeyedIDRow struct {
+	Key []byte
+	IDRow
+}
+
+// IndexEntry is a row's entry in an index.
+type IndexEntry struct {
+	IDRowName
+	Index    []byte // see IDRow.Index
+	Position []byte // the entry's own key; the next entries begin at Only(Position).To
+}
+
+// OpOfID returns an op that concerns the rows of an id and no conversation.
+func OpOfID(kind Kind, id wire.ClientID) Op {
+	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: Address{Name: id.User()}}
+}
+
+// ConcernsIDRows reports whether the ops of a kind read or write id rows. Those are the rows of the op's From, or of
+// the user in its To.
+func ConcernsIDRows(k Kind) bool { return kinds[k].Format == Format10 }
+
+func idRowKey(id string, key []byte) []byte {
+	device := strings.TrimPrefix(id, UserOf(id))
+	return append(append(append([]byte{attributeIDRows}, device...), 0), key...)
+}
+
+func namespaceOfID(id wire.ClientID) Namespace { return Namespace{Tenant: id.Tenant, User: id.User()} }
+
+func partyIndex(tenant, user string) []byte {
+	return append([]byte{indexOfParties}, tenant+"\x00"+user+"\x00"...)
+}
+
+func indexKey(index []byte, name IDRowName) []byte {
+	key := slices.Concat(index, []byte(name.ID.Tenant+"\x00"+name.ID.ID+"\x00"), name.Key)
+	return binary.BigEndian.AppendUint16(key, uint16(len(index)))
+}
+
+func indexEntryOf(key []byte) IndexEntry {
+	end := len(key) - 2
+	length := binary.BigEndian.Uint16(key[end:])
+	parts := bytes.SplitN(key[length:end], []byte{0}, 3)
+	id := wire.ClientID{Tenant: string(parts[0]), ID: string(parts[1])}
+	return IndexEntry{IDRowName: IDRowName{id, parts[2]}, Index: key[:length], Position: key}
+}
+
+// entries returns the keys of a row's index entries.
+func (r *IDRow) entries(name IDRowName) (keys [][]byte) {
+	if len(r.Index) > 0 {
+		keys = append(keys, indexKey(r.Index, name))
+	}
+	if r.Party != "" {
+		keys = append(keys, indexKey(partyIndex(name.ID.Tenant, r.Party), name))
+	}
+	return keys
+}
+
+// idRowOf reads the attribute of a row. It returns nil for nil.
+func idRowOf(n *Attribute) *IDRow {
+	if n == nil {
+		return nil
+	}
+	var row IDRow
+	_ = wire.Unmarshal(n.Value, &row) // putIDRow has written it, and the stores check what they read
+	return &row
+}
+
+func keyedIDRows(found []Attribute) []KeyedIDRow {
+	rows := make([]KeyedIDRow, len(found))
+	for i := range found {
+		_, key, _ := bytes.Cut(found[i].Key, []byte{0})
+		rows[i] = KeyedIDRow{key, *idRowOf(&found[i])}
+	}
+	return rows
+}
+
+// The following methods take an id of the op's tenant. A rule may read, put or drop only the rows that it has needed.
+
+func (d *Txn[K]) namespaceOfID(id string) K { return d.user(d.tenant, UserOf(id)) }
+
+func (d *Txn[K]) needIDRow(id string, key []byte) {
+	d.needAttribute(d.namespaceOfID(id), idRowKey(id, key))
+}
+
+func (d *Txn[K]) needIDRows(id string, prefix []byte) {
+	d.needAttributes(d.namespaceOfID(id), Under(idRowKey(id, prefix)))
+}
+
+// idRow returns a row, or nil if there is none.
+func (d *Txn[K]) idRow(id string, key []byte) *IDRow {
+	return idRowOf(d.attribute(d.namespaceOfID(id), idRowKey(id, key)))
+}
+
+// idRows returns the rows whose keys have a prefix, in the order of their keys.
+func (d *Txn[K]) idRows(id string, prefix []byte) []KeyedIDRow {
+	return keyedIDRows(d.attributes(d.namespaceOfID(id), Under(idRowKey(id, prefix))))
+}
+
+func idRowSize(key, value []byte) int { return MessageBytes + len(key) + len(value) }
+
+// reserveIDRow counts the growth of a row against the tenant's quota. It returns false if the value does not fit.
+func (d *Txn[K]) reserveIDRow(id string, key, value []byte) bool {
+	growth := idRowSize(key, value)
+	if n := d.attribute(d.namespaceOfID(id), idRowKey(id, key)); n != nil {
+		growth -= n.Size
+	}
+	return growth <= 0 || d.take(d.tenant, growth)
+}
+
+// putIDRow adds or replaces a row. The row counts for the quota, but only reserveIDRow checks that.
+func (d *Txn[K]) putIDRow(id string, key []byte, row IDRow) {
+	d.dropIDRow(id, key)
+	value, _ := wire.Marshal(row) // every field has a form in CBOR
+	d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: value, Size: idRowSize(key, row.Value)})
+	for _, entry := range row.entries(IDRowName{wire.ClientID{Tenant: d.tenant, ID: id}, key}) {
+		d.putAttribute(*new(K), Attribute{Key: entry})
+	}
+}
+
+// dropIDRow deletes a row, if there is one.
+func (d *Txn[K]) dropIDRow(id string, key []byte) {
+	row := d.idRow(id, key)
+	if row == nil {
+		return
+	}
+	d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
+	for _, entry := range row.entries(IDRowName{wire.ClientID{Tenant: d.tenant, ID: id}, key}) {
+		d.dropAttribute(*new(K), entry)
+	}
+}
+
+// DropOp returns the op that deletes a row.
+func (n IDRowName) DropOp() Op {
+	o := OpOfID(DropIDRow, n.ID)
+	o.Payload = n.Key
+	return o
+}
+
+func (d *Txn[K]) needDroppedIDRow(o *Op) { d.needIDRow(o.From, o.Payload) }
+
+func (d *Txn[K]) applyDropIDRow(o *Op) Answer {
+	d.dropIDRow(o.From, o.Payload)
+	return Answer{Code: wire.OK}
+}
+
+// asksForIDRows reports whether a query reads id rows or an index of them.
+func (q AttributesQuery) asksForIDRows() bool {
+	return slices.ContainsFunc(q.Ranges, func(r AttributeRange) bool {
+		if len(r.Keys.From) == 0 {
+			return false
+		}
+		if r.Namespace == (Namespace{}) {
+			return strings.IndexByte(indexes, r.Keys.From[0]) >= 0
+		}
+		return r.Keys.From[0] == attributeIDRows
+	})
+}
+
+// askRanges returns the attributes of each range. A cluster without a store has none.
+func askRanges(ask Asking, q AttributesQuery) ([][]Attribute, error) {
+	r, err := ask(q)
+	if err == nil && len(r.Attributes) == 0 {
+		r.Attributes = make([][]Attribute, len(q.Ranges))
+	}
+	return r.Attributes, err
+}
+
+// ReadIDRows returns the first rows of an id whose keys are in a range. most 0: all of them.
+func ReadIDRows(ask Asking, id wire.ClientID, keys Keys, most int) ([]KeyedIDRow, error) {
+	keys = Keys{idRowKey(id.ID, keys.From), idRowKey(id.ID, keys.To)}
+	found, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{{namespaceOfID(id), keys, most}}})
+	if err != nil {
+		return nil, err
+	}
+	return keyedIDRows(found[0]), nil
+}
+
+// ReadNamedIDRows returns the row of each name, or nil where there is none. All are as they were at one moment.
+func ReadNamedIDRows(ask Asking, names ...IDRowName) ([]*IDRow, error) {
+	var q AttributesQuery
+	for _, name := range names {
+		q.Ranges = append(q.Ranges, AttributeRange{Namespace: namespaceOfID(name.ID), Keys: Only(idRowKey(name.ID.ID, name.Key))})
+	}
+	found, err := askRanges(ask, q)
+	if err != nil {
+		return nil, err
+	}
+	rows := make([]*IDRow, len(names))
+	for i := range found {
+		if len(found[i]) > 0 {
+			rows[i] = idRowOf(&found[i][0])
+		}
+	}
+	return rows, nil
+}
+
+// ReadIndex returns the first entries in a range of an index. most 0: all of them.
+func ReadIndex(ask Asking, keys Keys, most int) ([]IndexEntry, error) {
+	q := AttributesQuery{Ranges: []AttributeRange{{Keys: keys, Most: most}}}
+	if !q.asksForIDRows() {
+		return nil, errors.New("the range is in no index of id rows")
+	}
+	found, err := askRanges(ask, q)
+	if err != nil {
+		return nil, err
+	}
+	entries := make([]IndexEntry, len(found[0]))
+	for i, n := range found[0] {
+		entries[i] = indexEntryOf(n.Key)
+	}
+	return entries, nil
+}
+
+// IDRowsOfUser names some of the rows that go with a user: up to most of the user's own ids, and as many that have the
+// user as their Party.
+func IDRowsOfUser(ask Asking, user wire.ClientID, most int) (names []IDRowName, _ error) {
+	found, err := askRanges(ask, AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{
+		{Namespace: namespaceOfID(user), Keys: Under([]byte{attributeIDRows}), Most: most},
+		{Keys: Under(partyIndex(user.Tenant, user.ID)), Most: most},
+	}})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range found[0] {
+		device, key, _ := bytes.Cut(n.Key[1:], []byte{0})
+		names = append(names, IDRowName{wire.ClientID{Tenant: user.Tenant, ID: user.ID + string(device)}, key})
+	}
+	for _, n := range found[1] {
+		names = append(names, indexEntryOf(n.Key).IDRowName)
+	}
+	return names, nil
+}

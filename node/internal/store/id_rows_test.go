@@ -1,0 +1,56 @@
+package store
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+
+	"imroute/mesh/wire"
+)
+
+// askTxn answers queries for attributes from what a Txn holds.
+func askTxn(d *Txn[string]) Asking {
+	return func(q Query) (r Reply, _ error) {
+		for _, in := range q.(AttributesQuery).Ranges {
+			r.Attributes = append(r.Attributes, d.attributes(KeyOfNamespace(in.Namespace, d.conversation, d.user), in.Keys))
+		}
+		return r, nil
+	}
+}
+
+func TestIndexFollowsIDRows(t *testing.T) {
+	d := NewTxn(nil, func(_, _ string, with Address) string { return with.Name }, func(tenant, user string) string { return tenant + "/" + user })
+	d.tenant = "acme"
+	ask := askTxn(d)
+	wantIndex := func(want ...string) {
+		t.Helper()
+		entries, err := ReadIndex(ask, Under([]byte("T")), 0)
+		var got []string
+		for _, e := range entries {
+			got = append(got, fmt.Sprintf("%s %s %s %q", e.Index, e.ID.Tenant, e.ID.ID, e.Key))
+		}
+		if err != nil || !slices.Equal(got, want) {
+			t.Fatalf("the index has %q, %v; want %q", got, err, want)
+		}
+	}
+	d.putIDRow("ann/phone", []byte("t\x00a"), IDRow{Value: []byte("one"), Index: []byte("T2"), Party: "bob"})
+	d.putIDRow("ann", []byte("tb"), IDRow{Value: []byte("two"), Index: []byte("T3")})
+	wantIndex(`T2 acme ann/phone "t\x00a"`, `T3 acme ann "tb"`)
+	d.putIDRow("ann", []byte("tb"), IDRow{Value: []byte("three"), Index: []byte("T1")})
+	wantIndex(`T1 acme ann "tb"`, `T2 acme ann/phone "t\x00a"`)
+
+	ann := wire.ClientID{Tenant: "acme", ID: "ann"}
+	rows, err := ReadIDRows(ask, ann, Under([]byte("t")), 0)
+	if err != nil || len(rows) != 1 || !bytes.Equal(rows[0].Value, []byte("three")) || len(d.idRows("ann", []byte("t"))) != 1 {
+		t.Fatalf("the id without a device has the rows %+v, %v", rows, err)
+	}
+	if own, _ := IDRowsOfUser(ask, ann, 0); len(own) != 2 {
+		t.Errorf("the user's deletion would drop %v", own)
+	}
+	asParty, _ := IDRowsOfUser(ask, wire.ClientID{Tenant: "acme", ID: "bob"}, 0)
+	for _, name := range asParty {
+		d.applyDropIDRow(new(name.DropOp()))
+	}
+	wantIndex(`T1 acme ann "tb"`)
+}
