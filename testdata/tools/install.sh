@@ -3,7 +3,7 @@
 #
 #	testdata/tools/install.sh [GROUP...]
 #
-# Each function install_GROUP below is a group. The default is all but redis, and gradle, which only a release needs.
+# Each function install_GROUP below is a group. The default is all but gradle, which only a release needs.
 # Debian's packages need root, and the rest needs micromamba. The other tools are of use without
 # those from conda-forge, so a failure there is an error only with STRICT=1.
 set -euo pipefail
@@ -154,7 +154,7 @@ install_python() {
 	$dir/bin/python3 -m pip install -q --disable-pip-version-check -r node/admin/python/tests/requirements.txt
 }
 
-[ $# -gt 0 ] || set -- jvm dart conda helm s3 node python debian
+[ $# -gt 0 ] || set -- jvm dart conda helm s3 node python debian redis
 for group; do
 	if ! has "install_$group"; then
 		echo "there is no group $group; choose from: $(compgen -A function install_ | cut -d_ -f2 | xargs)" >&2

@@ -7,7 +7,7 @@ bench: ## run the Go benchmarks
 crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
 	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
-compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
+compare: build ## measure in turns with etcd, NATS, Redis and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/tools/compare . $(ARGS)
 
 costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows
@@ -18,7 +18,7 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
-	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" $(ARGS)
+	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" -release-source "$$dir" $(ARGS)
 
-figures: build ## measure the tables of docs/reference/performance.md, and write them there; about an hour
+figures: build ## measure the tables of docs/reference/performance.md, and write them there; ARGS="-only redis,nats" selects tables
 	$(GO) run -C testdata/tools/compare . -page ../../../docs/reference/performance.md $(ARGS)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -21,7 +22,7 @@ const (
 )
 
 // costTurns keeps a whole run short.
-func costTurns() int { return min(*turns, 3) }
+func costTurns() int { return cmp.Or(*roundCount, 3) }
 
 // feature is some work whose amount has a size.
 type feature struct {
@@ -46,7 +47,7 @@ func (f feature) itemsOf(size int) int {
 }
 
 func features() []feature {
-	return slices.Concat(liveFeatures(), storedFeatures(), viewFeatures(), backEndFeatures(), mqttFeatures())
+	return slices.Concat(liveFeatures(), programFeatures(), storedFeatures(), viewFeatures(), backEndFeatures(), mqttFeatures())
 }
 
 // measureCosts returns the ranking of the wanted rows. It leaves out those that fail.
@@ -55,7 +56,7 @@ func measureCosts(wanted selection) ([]ranking.Ranked, error) {
 	var failures []error
 	for _, i := range interfaces() {
 		chosen := slices.DeleteFunc(features(), func(f feature) bool {
-			return !slices.Contains(i.offers, f.needs) || !wanted(f.name+", "+i.name, "interfaces")
+			return !slices.Contains(i.offers, f.needs) || !wanted(f.name+", "+i.name)
 		})
 		if len(chosen) > 0 {
 			measured, err := i.measure(chosen)
@@ -121,7 +122,7 @@ func (s *stage) measure(f feature) (row ranking.Row, err error) {
 func (s *stage) countTrips(f feature, size int) (trips float64, err error) {
 	err = s.try(f, size, s.gated, func(all processes, step func() error) (err error) {
 		switch {
-		case f.oneByOne:
+		case f.oneByOne, f.needs == offersPrograms: // the gate cannot stand between nodes
 			return step()
 		case s.roundTrip > 0:
 			idle, err := all.idleTime(step)
@@ -184,33 +185,6 @@ func printCosts(out io.Writer, wanted selection) error {
 		}
 		printRow(r.Feature+", "+r.Interface, number(r.Factor)+" × "+string(r.Reason), items[r.Feature],
 			both(r.Small), both(r.Large), thousands(r.Items), trips)
-	}
-	return err
-}
-
-// printInterfaces prints the manual's table: one line for each feature, with the costs of its large input.
-func printInterfaces(out io.Writer, wanted selection) error {
-	ranked, err := measureCosts(wanted)
-	if len(ranked) == 0 {
-		return err
-	}
-	columns := []string{"feature", "item"}
-	for _, i := range interfaces() {
-		columns = append(columns, i.name)
-	}
-	fmt.Fprintf(out, "\nEach figure is the lowest of %d turns.\n\n", costTurns())
-	printRow := startTable(out, columns...)
-	for _, f := range features() {
-		cells := make([]string, len(columns))
-		for _, r := range ranked {
-			if r.Feature == f.name {
-				cells[0], cells[1] = f.name, f.item
-				cells[slices.Index(columns, r.Interface)] = number(r.Large.Total())
-			}
-		}
-		if cells[0] != "" {
-			printRow(cells...)
-		}
 	}
 	return err
 }

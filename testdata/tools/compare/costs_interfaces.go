@@ -16,14 +16,15 @@ const projectRoot = "../../.."
 
 // What features need, and interfaces offer.
 const (
-	offersStore   = "store" // stored messages and changes to them
-	offersClients = "clients"
-	offersCrowds  = "crowds" // of connections, which a browser opens slowly on purpose
-	offersViews   = "views"
-	offersHolders = "holders"
-	offersBackEnd = "back end"
-	offersHTTP    = "HTTP"
-	offersMQTT    = "MQTT"
+	offersStore    = "store" // stored messages and changes to them
+	offersClients  = "clients"
+	offersCrowds   = "crowds" // of connections, which a browser opens slowly on purpose
+	offersViews    = "views"
+	offersHolders  = "holders"
+	offersBackEnd  = "back end"
+	offersHTTP     = "HTTP"
+	offersMQTT     = "MQTT"
+	offersPrograms = "programs" // the calls of a Go program that holds ids
 )
 
 // iface is a way to use a cluster, and the set-up of that cluster.
@@ -35,6 +36,7 @@ type iface struct {
 
 	store     store
 	tls       bool
+	guests    bool          // of a program
 	roundTrip time.Duration // between nodes
 }
 
@@ -44,6 +46,8 @@ func interfaces() []iface {
 	all := append(slices.Clone(inGo), offersViews, offersHolders)
 	return []iface{
 		{name: "Go", offers: inGo, driver: goDriver},
+		embedded,
+		guest,
 		{name: "Node.js", offers: all, driver: nodeDriver},
 		{name: "Chromium", offers: append(slices.Clone(sdk), offersViews), driver: browserDriver},
 		{name: "JVM", offers: all, driver: jvmDriver},
@@ -126,12 +130,16 @@ type stage struct {
 	nodes, gated     []node // the same nodes
 	gate             gate
 	process          *driver.Process // may be nil
+	program          instance        // in place of process, for a program that holds ids
 	clients, servers processes
 	idleRate         float64 // what the servers use without work, in µs per second
 }
 
 func (i iface) start(r *rig) (*stage, error) {
 	s := &stage{iface: i}
+	if slices.Contains(i.offers, offersPrograms) {
+		return s, s.startProgram(r)
+	}
 	r.atStop(s.gate.pumps.Wait)
 	dir, err := r.folder()
 	if err != nil {
@@ -174,17 +182,12 @@ func (s *stage) startCluster(r *rig, certificate string) (err error) {
 	s.servers = r.servers
 	for _, n := range s.nodes {
 		gated, err := s.gate.front(r, n)
-		if err == nil { // the first stored message founds the store
-			err = eventually(func() error { return n.call("POST", "messages", storedMessage(fresh(), fresh())) })
-		}
 		if err != nil {
 			return err
 		}
 		s.gated = append(s.gated, gated)
 	}
-	if s.store != postgreSQL {
-		_, _, err = awaitCopies(s.nodes)
-	}
+	err = s.store.bootstrap(s.nodes)
 	s.idleRate = s.servers.lowestRate()
 	return err
 }

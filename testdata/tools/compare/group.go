@@ -18,8 +18,8 @@ type member struct {
 // group spreads the members over all servers. Its sender paces itself like that of "imctl bench
 // group": when a member's window is full, it waits until half of that window is free.
 func (r *run) group() error {
-	const subject = "group"
-	sender, err := r.servers.connect(0)
+	subject := fresh()
+	sender, err := r.clients.connect(0)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (r *run) group() error {
 }
 
 func (r *run) join(m *member, subject string, server int) error {
-	conn, err := r.servers.connect(server)
+	conn, err := r.clients.connect(server)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (m *member) await(ctx context.Context, messages int64) {
 
 // reach returns when a new subscription at the server gets the messages of sender.
 func (r *run) reach(sender *nats.Conn, server int) error {
-	conn, err := r.servers.connect(server)
+	conn, err := r.clients.connect(server)
 	if err != nil {
 		return err
 	}

@@ -56,8 +56,8 @@ type bystanders struct {
 	usual   [2]float64 // their median waits before the first job
 }
 
-func (b *bystanders) row(i int, job string, in store, longest probe) growthRow {
-	return growthRow{
+func (b *bystanders) row(i int, job string, in store, longest probe) costRow {
+	return costRow{
 		name:    fmt.Sprintf("longest wait of a %s client during %s, %s", bystanderKinds[i], job, in),
 		against: "its usual wait", unit: "ms",
 		work: longest, reference: func(int) (float64, error) { return b.usual[i], nil },

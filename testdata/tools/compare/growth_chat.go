@@ -54,8 +54,8 @@ func conversationsScene() scene {
 			return took, err
 		})
 	}
-	row := func(name, request string, samples int) growthRow {
-		return growthRow{
+	row := func(name, request string, samples int) costRow {
+		return costRow{
 			name: name + " with 5,000 conversations", against: "with 500", unit: "ms",
 			work: newDevice(request, many, samples), reference: newDevice(request, few, samples),
 		}
@@ -69,13 +69,13 @@ func conversationsScene() scene {
 			at = nodes[0]
 			return errors.Join(converse(at, few), converse(at, many))
 		},
-		rows: []growthRow{row("the first sync", "sync", 1), row("the first page of the list", "list", 9)},
+		rows: []costRow{row("the first sync", "sync", 1), row("the first page of the list", "list", 9)},
 	}
 }
 
 func watchersScene() scene {
 	memory := twoProbes(watcherMemory)
-	return scene{rows: []growthRow{{
+	return scene{rows: []costRow{{
 		name: "heap and stacks of a user who watches 500 friends", against: "who watches nobody", unit: "KiB",
 		work: memory[1], reference: memory[0],
 	}}}

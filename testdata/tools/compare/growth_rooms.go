@@ -53,7 +53,7 @@ func roomJobsScene(s store) scene {
 			}
 			return others.connect(r, at)
 		},
-		rows: []growthRow{
+		rows: []costRow{
 			others.row(1, "an import of 50,000 messages", s, longest[0]),
 			others.row(1, "the deletion of a room with 50,000 messages", s, longest[1]),
 		},
@@ -70,7 +70,7 @@ func pushScene(s store) scene {
 	p := &pushes{arrived: make(chan int, roomMembers)}
 	return scene{
 		prepare: func(r *rig) error { return p.prepare(r, s) },
-		rows: []growthRow{{
+		rows: []costRow{{
 			name:    fmt.Sprintf("the pushes to %d members of a room with 50,000 imported messages, %s", roomMembers, s),
 			against: "with 5,000", unit: "ms", work: p.after("large"), reference: p.after("small"),
 		}},

@@ -46,7 +46,7 @@ func filtersScene() scene {
 			})
 		}
 		add := func(name string, work probe) {
-			s.rows = append(s.rows, growthRow{
+			s.rows = append(s.rows, costRow{
 				name: name + ", " + string(kind), against: "one filter", unit: "ms", work: work, reference: subscribe(1, 1),
 			})
 		}
@@ -112,7 +112,7 @@ func retainedScene() scene {
 				return withDevice(plants[machines][0], kind, func(d *device) error { return findMachine(d, machine) })
 			})
 		}
-		s.rows = append(s.rows, growthRow{
+		s.rows = append(s.rows, costRow{
 			name: "`plant/+/ID/#` among 100,000 retained topics, " + string(kind), against: "among 1,000", unit: "ms",
 			work: among(many), reference: among(few),
 		})
@@ -151,7 +151,7 @@ func stormScene() scene {
 			nodes, err = r.plant(3, 50_000)
 			return err
 		},
-		rows: []growthRow{
+		rows: []costRow{
 			{name: "600 persistent devices subscribe at once, beside 50,000 retained topics", unit: "refused", work: storm[0]},
 			{name: "600 persistent devices subscribe at once, until all are served", unit: "s", work: storm[1]},
 		},

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -46,39 +45,31 @@ func awaitCopies(nodes []node) (leader, writer string, err error) {
 	return cluster.Leader, store.Writer, err
 }
 
-func roundTripScene() scene {
-	var nodes []node
-	withoutStore := func() (node, error) { return nodes[1], nil }
-	withStore := sync.OnceValues(func() (node, error) { return followerOfBoth(nodes) })
-	row := func(name string, place func() (node, error), step func(at node) (float64, error)) growthRow {
-		return growthRow{name: name, unit: "round trips", work: func(int) (float64, error) {
-			at, err := place()
-			if err != nil {
-				return 0, err
-			}
+func distanceTable() table {
+	var at, other node
+	prepare := func(r *rig) error {
+		nodes, err := r.cluster(serverCount, roundTrip)
+		if err == nil {
+			at, err = followerOfBoth(nodes)
+			other = nodes[(slices.Index(nodes, at)+1)%len(nodes)]
+		}
+		return err
+	}
+	row := func(name string, step func() (float64, error)) costRow {
+		return costRow{name: name, unit: "round trips", work: func(int) (float64, error) {
 			time.Sleep(10 * roundTrip) // until the client of the turn before has left
-			took, err := step(at)
+			took, err := step()
 			return took / float64(roundTrip.Milliseconds()), err
 		}}
 	}
-	publish := func(at node) (float64, error) {
-		return publishAcross(at, nodes[(slices.Index(nodes, at)+1)%len(nodes)])
-	}
-	return scene{
-		prepare: func(r *rig) (err error) {
-			nodes, err = r.cluster(3, roundTrip)
-			return err
-		},
-		rows: []growthRow{
-			row("QoS 1 between clean clients, before anything is stored", withoutStore, publish), // so it comes first
-			row("QoS 1 between clean clients, with a store", withStore, publish),
-			row("a persistent client reconnects", withStore, reconnect),
-			row("its first subscription", withStore, func(at node) (float64, error) {
-				return withDevice(at, persistent, func(d *device) error { return d.subscribe(fresh()) })
-			}),
-			row("a login", withStore, timeLogin),
-		},
-	}
+	return costTable("distance", scene{prepare: prepare, rows: []costRow{
+		row("a login", func() (float64, error) { return timeLogin(at) }),
+		row("MQTT with QoS 1 between clean clients", func() (float64, error) { return publishAcross(at, other) }),
+		row("a persistent MQTT client reconnects", func() (float64, error) { return reconnect(at) }),
+		row("its first subscription", func() (float64, error) {
+			return withDevice(at, persistent, func(d *device) error { return d.subscribe(fresh()) })
+		}),
+	}})
 }
 
 func publishAcross(from, to node) (float64, error) {

@@ -20,85 +20,86 @@ const (
 
 // holdersRow measures the default send between the ids of two servers. Each has one connection, to a node
 // of its own: with a slot for each id, or with a subscription.
-func holdersRow() row {
-	return row{
-		name: fmt.Sprintf("two holders with %s ids each, %s default sends at a time", thousands(*heldIDs), thousands(holdersWindow)), peerName: "NATS",
-		ours: measureHolders, peer: measureSubscribers,
+func holdersRow() rateRow {
+	return rateRow{
+		fmt.Sprintf("two holders with %s ids each, %s default sends at a time", thousands(*heldIDs), thousands(holdersWindow)),
+		callersOf(twoHolders)(holdersWindow), "NATS", callersOf(twoSubscribers)(holdersWindow),
 	}
 }
 
 // heldID names id i of a server.
 func heldID(server, i int) string { return fmt.Sprint("s", server, "-", i) }
 
-// addCalls adds the loops of one server, which calls random ids of the other one.
-func (r *run) addCalls(server int, call func(ctx context.Context, to string, payload []byte) error) {
-	others := make([]string, *heldIDs)
-	for i := range others {
-		others[i] = heldID(1-server, i)
+// eachOther lets half of the callers use each server, and call random ids of the other server.
+func eachOther(call func(ctx context.Context, server int, to string, payload []byte) error) operation {
+	var ids [2][]string
+	for i := range 2 * *heldIDs {
+		ids[i%2] = append(ids[i%2], heldID(i%2, i/2))
 	}
-	for range holdersWindow / 2 {
-		r.roundTrips(func(ctx context.Context, payload []byte) error {
-			return call(ctx, others[rand.IntN(len(others))], payload)
-		})
+	payload := make([]byte, holdersSize)
+	return func(ctx context.Context, caller int) error {
+		server := caller % 2
+		return call(ctx, server, ids[1-server][rand.IntN(*heldIDs)], payload)
 	}
 }
 
-func measureHolders() (result, error) {
-	var rig rig
-	defer rig.stop()
-	nodes, err := rig.cluster(serverCount, 0)
+func twoHolders(r *rig) (operation, error) {
+	nodes, err := r.cluster(serverCount, 0)
 	if err != nil {
-		return result{}, err
+		return nil, err
 	}
-	r := &run{work: work{size: holdersSize}}
-	for server := range 2 {
-		h, err := dialHolder(nodes[server].tcp, holding{server: server, count: *heldIDs, instances: rand.Uint64(), attempt: 1})
+	var holders [2]*holder
+	for server := range holders {
+		holders[server], err = dialHolder(nodes[server].tcp, holding{server: server, count: *heldIDs, instances: rand.Uint64(), attempt: 1})
 		if err != nil {
-			return result{}, err
+			return nil, err
 		}
-		rig.atStop(h.close)
-		r.addCalls(server, h.send)
+		r.atStop(holders[server].close)
 	}
-	return r.measure()
+	return eachOther(func(ctx context.Context, server int, to string, payload []byte) error {
+		return holders[server].send(ctx, to, payload)
+	}), nil
 }
 
-func measureSubscribers() (result, error) {
-	r := &run{work: work{size: holdersSize}, servers: &servers{}}
-	defer r.servers.stop()
-	if err := r.servers.start(false); err != nil {
-		return result{}, err
+func twoSubscribers(r *rig) (operation, error) {
+	cluster, err := plainNATS(r)
+	if err != nil {
+		return nil, err
 	}
+	clients := cluster.natsClients("tcp")
 	var answering sync.WaitGroup
-	defer answering.Wait()
 	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
+	r.atStop(func() {
+		stop()
+		answering.Wait()
+		clients.close()
+	})
 	for server := range 2 {
-		conn, err := r.servers.connect(server)
+		conn, err := clients.connect(server)
 		if err != nil {
-			return result{}, err
+			return nil, err
 		}
 		requests := make(chan *nats.Msg, holdersWindow)
 		answering.Go(func() { answerAll(ctx, requests) })
 		for i := range *heldIDs {
 			if _, err := conn.ChanSubscribe(heldID(server, i), requests); err != nil {
-				return result{}, err
+				return nil, err
 			}
 		}
-		r.addCalls(server, func(ctx context.Context, to string, payload []byte) error {
-			_, err := conn.RequestWithContext(ctx, to, payload)
-			return err
-		})
 	}
-	for server, conn := range r.servers.conns { // subscriptions spread in their order
+	for server, conn := range clients.conns { // subscriptions spread in their order
 		err := eventually(func() error {
 			_, err := conn.Request(heldID(1-server, *heldIDs-1), nil, time.Second)
 			return err
 		})
 		if err != nil {
-			return result{}, err
+			return nil, err
 		}
 	}
-	return r.measure()
+	return eachOther(func(ctx context.Context, server int, to string, payload []byte) error {
+		_, err := clients.conns[server].RequestWithContext(ctx, to, payload)
+		return err
+	}), nil
 }
 
 // answerAll serves all subscriptions of a connection, as a holder's reader serves its slots.

@@ -1,27 +1,24 @@
 package main
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-var idleIDs = flag.Int("idle-ids", 100_000, "ids of the idle holder")
-
 // loginsAtOnce is that of "imctl bench login".
 const loginsAtOnce = 256
 
-// holdingScene compares the ids of one holder with as many clients that log in at the same node.
-func holdingScene() scene {
+// slotsTable compares the ids of one holder with as many clients that log in at the same node.
+func slotsTable() table {
 	var nodes []node
 	prepare := func(r *rig) (err error) {
 		nodes, err = r.cluster(serverCount, 0)
 		return err
 	}
-	clients := twoProbes(func() ([2]float64, error) { return costOfLogins(nodes) })
-	var rows []growthRow
+	clients := func(int) (float64, error) { return timeOfLogins(nodes) }
+	var rows []costRow
 	for _, work := range []struct {
 		name   string
 		former func(*holder) // ends the connection that had the ids before, or not; nil: there was none
@@ -30,52 +27,29 @@ func holdingScene() scene {
 		{" again at another node, after a lost connection", (*holder).close},
 		{" again at another node, while the former connection is open", func(*holder) {}},
 	} {
-		slots := twoProbes(func() ([2]float64, error) { return costOfHolding(nodes, work.former) })
-		name := fmt.Sprintf("holding %s ids%s", thousands(*heldIDs), work.name)
-		for i, figure := range []string{": time", ": processor time of the nodes"} {
-			rows = append(rows, growthRow{name: name + figure, unit: "ms", against: "as many clients", work: slots[i], reference: clients[i]})
-		}
+		rows = append(rows, costRow{
+			name: fmt.Sprintf("holding %s ids%s", thousands(*heldIDs), work.name), unit: "ms",
+			work: func(int) (float64, error) { return timeOfHolding(nodes, work.former) },
+		})
 	}
-	return scene{prepare: prepare, rows: rows}
+	rows[0].against, rows[0].reference = "as many clients", clients
+	return costTable("slots", scene{prepare: prepare, rows: rows})
 }
 
-// costOf returns how long a step takes, and the processor time of all nodes meanwhile, in milliseconds.
-func costOf(nodes []node, step func() error) (cost [2]float64, err error) {
-	addProcessorTime := func(factor float64) error {
-		for _, n := range nodes {
-			nanos, err := cpuNanos(n.pid)
-			if err != nil {
-				return err
-			}
-			cost[1] += factor * nanos
-		}
-		return nil
-	}
-	if err := addProcessorTime(-1e-6); err != nil {
-		return cost, err
-	}
-	if cost[0], err = millis(step); err != nil {
-		return cost, err
-	}
-	err = addProcessorTime(1e-6)
-	return cost, err
-}
-
-// awaitNoRoutes keeps the logouts of one measurement out of the next.
-func awaitNoRoutes(n node) error {
-	return eventually(func() error {
-		var status struct{ Routes int }
-		if err := n.ask("cluster status", &status); err != nil || status.Routes == 0 {
+// awaitRoutes waits until so many ids are online. With 0, it keeps the logouts of one turn out of the next.
+func awaitRoutes(n node, routes int) error {
+	var status struct{ Routes int }
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		if err := n.ask("cluster status", &status); err != nil || status.Routes == routes {
 			return err
 		}
-		time.Sleep(100 * time.Millisecond)
-		return fmt.Errorf("%d routes are left", status.Routes)
-	})
+	}
+	return fmt.Errorf("%d ids are online: want %d", status.Routes, routes)
 }
 
-func costOfLogins(nodes []node) ([2]float64, error) {
-	if err := awaitNoRoutes(nodes[0]); err != nil {
-		return [2]float64{}, err
+func timeOfLogins(nodes []node) (float64, error) {
+	if err := awaitRoutes(nodes[0], 0); err != nil {
+		return 0, err
 	}
 	clients := make([]*client, *heldIDs)
 	defer func() {
@@ -83,7 +57,7 @@ func costOfLogins(nodes []node) ([2]float64, error) {
 			_ = c.conn.Close() // the measurement is over
 		}
 	}()
-	return costOf(nodes, func() error {
+	return millis(func() error {
 		return inParallel(len(clients), loginsAtOnce, func(i int) (err error) {
 			clients[i], err = dialClient(nodes[1].tcp, login{id: heldID(0, i), instance: rand.Uint64(), attempt: 1}, 512)
 			return err
@@ -91,11 +65,11 @@ func costOfLogins(nodes []node) ([2]float64, error) {
 	})
 }
 
-func costOfHolding(nodes []node, former func(*holder)) (cost [2]float64, err error) {
+func timeOfHolding(nodes []node, former func(*holder)) (float64, error) {
 	var rig rig
 	defer rig.stop()
-	if err := awaitNoRoutes(nodes[0]); err != nil {
-		return cost, err
+	if err := awaitRoutes(nodes[0], 0); err != nil {
+		return 0, err
 	}
 	ids := holding{count: *heldIDs, instances: rand.Uint64(), attempt: 1}
 	hold := func(at node) (*holder, error) {
@@ -109,38 +83,12 @@ func costOfHolding(nodes []node, former func(*holder)) (cost [2]float64, err err
 	if former != nil {
 		h, err := hold(nodes[2])
 		if err != nil {
-			return cost, err
+			return 0, err
 		}
 		former(h)
 	}
-	return costOf(nodes, func() error {
+	return millis(func() error {
 		_, err := hold(nodes[1])
 		return err
 	})
-}
-
-// idleIDsScene watches two nodes at the same time, each of them a cluster.
-func idleIDsScene() scene {
-	var pids [2][]string
-	prepare := func(r *rig) error {
-		for side, count := range []int{*idleIDs, 0} {
-			nodes, err := r.cluster(1, 0)
-			if err != nil {
-				return err
-			}
-			h, err := dialHolder(nodes[0].tcp, holding{count: count, instances: rand.Uint64(), attempt: 1})
-			if err != nil {
-				return err
-			}
-			r.atStop(h.close)
-			pids[side] = []string{nodes[0].pid}
-		}
-		time.Sleep(settling)
-		return nil
-	}
-	cpu := twoProbes(func() ([2]float64, error) { return growthOf(cpuNanos, *restTime, 1e-6, pids) })
-	return scene{prepare: prepare, rows: []growthRow{{
-		name: fmt.Sprintf("processor time of a node with %s idle ids of a holder", thousands(*idleIDs)), unit: "millicores",
-		against: "a holder without ids", work: cpu[0], reference: cpu[1],
-	}}}
 }

@@ -17,17 +17,28 @@ import (
 // run is one measurement whose load this process generates. Its loops prepare first, and then start together.
 type run struct {
 	work
-	servers *servers
+	clients *natsClients // may be nil
+	servers processes
 	began   time.Time // before the warm-up; set before any loop starts
 	loops   []func(context.Context) error
 	tallies []*tally
 }
 
-// tally has the messages that one goroutine saw during the measured time.
+// tally has the messages that one goroutine saw.
 type tally struct {
-	mu    sync.Mutex
-	count int
-	took  []time.Duration
+	mu sync.Mutex
+	counts
+}
+
+// counts are the operations of a turn.
+type counts struct {
+	All      int             // including those of the warm-up
+	Measured int             // those that ended in the measured time
+	Took     []time.Duration // of a sample of the measured ones
+}
+
+func (c *counts) add(more counts) {
+	c.All, c.Measured, c.Took = c.All+more.All, c.Measured+more.Measured, append(c.Took, more.Took...)
 }
 
 // sampled is of how many latencies a tally keeps one. Keeping all would slow NATS's clients down.
@@ -42,29 +53,19 @@ func (r *run) newTally() *tally {
 // count notes the arrival of a message that was sent so long after the run began.
 func (r *run) count(t *tally, sent time.Duration) {
 	now := time.Since(r.began)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.All++
 	if now >= warmUp && now < warmUp+*duration {
-		t.mu.Lock()
-		if t.count++; t.count%sampled == 1 {
-			t.took = append(t.took, now-sent)
+		if t.Measured++; t.Measured%sampled == 1 {
+			t.Took = append(t.Took, now-sent)
 		}
-		t.mu.Unlock()
 	}
-}
-
-func measureNATS(w work) (result, error) {
-	r := &run{work: w, servers: &servers{transport: w.transport}}
-	defer r.servers.stop()
-	if err := r.servers.start(w.ack == "stored"); err != nil {
-		return result{}, err
-	}
-	if err := r.prepare(); err != nil {
-		return result{}, err
-	}
-	return r.measure()
 }
 
 // measure runs the loops.
 func (r *run) measure() (result, error) {
+	servers, self := r.servers.startMeter(), startOwnMeter()
 	r.began = time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), warmUp+*duration)
 	defer cancel()
@@ -81,7 +82,13 @@ func (r *run) measure() (result, error) {
 	if err := errors.Join(errs...); err != nil {
 		return result{}, err
 	}
-	return r.result()
+	var all counts
+	for _, t := range r.tallies {
+		t.mu.Lock()
+		all.add(t.counts)
+		t.mu.Unlock()
+	}
+	return all.result(servers(), self())
 }
 
 // prepare connects all clients and adds their loops.
@@ -97,32 +104,50 @@ func (r *run) prepare() error {
 	return r.publishers()
 }
 
-func (r *run) result() (result, error) {
-	var all []time.Duration
-	count := 0
-	for _, t := range r.tallies {
-		t.mu.Lock()
-		all = append(all, t.took...)
-		count += t.count
-		t.mu.Unlock()
+// result takes the microseconds of processor time of the whole turn.
+func (c counts) result(servers, clients float64) (result, error) {
+	if len(c.Took) == 0 {
+		return result{}, errors.New("no operation ended in the measured time")
 	}
-	return resultOf(count, all)
+	slices.Sort(c.Took)
+	micros := func(percent int) float64 { return c.Took[len(c.Took)*percent/100].Seconds() * 1e6 }
+	return result{
+		Rate: float64(c.Measured) / duration.Seconds(), ServerCPU: servers / float64(c.All), LoadCPU: clients / float64(c.All),
+		latency: latency{P50: micros(50), P99: micros(99)},
+	}, nil
 }
 
-// resultOf takes the number of messages in the measured time, and a sample of their latencies.
-func resultOf(count int, all []time.Duration) (result, error) {
-	if len(all) == 0 {
-		return result{}, errors.New("no message arrived")
+// operation is one request of a caller. Callers are numbered from 0, and each makes one request at a time.
+type operation func(ctx context.Context, caller int) error
+
+// callersOf returns the sides that repeat an operation in this process, with any number of callers.
+// They share the servers that start has started.
+func callersOf(start func(*rig) (operation, error)) func(callers int) side {
+	var servers processes
+	started := shared(func(r *rig) (operation, error) {
+		call, err := start(r)
+		servers = r.servers
+		return call, err
+	})
+	return func(callers int) side {
+		return func(r *rig) (result, error) {
+			call, err := started(r)
+			if err != nil {
+				return result{}, err
+			}
+			turn := run{servers: servers}
+			for caller := range callers {
+				turn.roundTrips(func(ctx context.Context, _ []byte) error { return call(ctx, caller) })
+			}
+			return turn.measure()
+		}
 	}
-	slices.Sort(all)
-	micros := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1e6 }
-	return result{Rate: float64(count) / duration.Seconds(), latency: latency{P50: micros(50), P99: micros(99)}}, nil
 }
 
 // connectPair subscribes a recipient at the second server. It returns a sender at the first, once
 // that reaches the recipient.
 func (r *run) connectPair(subject string, handle nats.MsgHandler) (*nats.Conn, error) {
-	recipient, err := r.servers.connect(1)
+	recipient, err := r.clients.connect(1)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +161,7 @@ func (r *run) connectPair(subject string, handle nats.MsgHandler) (*nats.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	sender, err := r.servers.connect(0)
+	sender, err := r.clients.connect(0)
 	if err != nil {
 		return nil, err
 	}
@@ -148,9 +173,8 @@ func (r *run) connectPair(subject string, handle nats.MsgHandler) (*nats.Conn, e
 
 // publishers keep up to a window of messages in flight for each pair.
 func (r *run) publishers() error {
-	var senders []func(context.Context) error
-	for pair := range r.pairs {
-		subject, tally := fmt.Sprint("pair.", pair), r.newTally()
+	for range r.pairs {
+		subject, tally := fresh(), r.newTally()
 		inFlight := make(chan struct{}, r.window)
 		sender, err := r.connectPair(subject, func(m *nats.Msg) {
 			r.count(tally, sentAt(m))
@@ -160,19 +184,12 @@ func (r *run) publishers() error {
 			return err
 		}
 		payload := make([]byte, r.size)
-		senders = append(senders, func(ctx context.Context) error {
+		r.flatOut(func(ctx context.Context) error {
 			if !enter(ctx, inFlight) {
 				return ctx.Err()
 			}
 			return sender.Publish(subject, r.stamp(payload))
 		})
-	}
-	if r.rate > 0 {
-		r.atRate(senders)
-		return nil
-	}
-	for _, send := range senders {
-		r.flatOut(send)
 	}
 	return nil
 }
@@ -190,22 +207,6 @@ func (r *run) flatOut(send func(context.Context) error) {
 			err = send(ctx)
 		}
 		return err
-	})
-}
-
-// leastNap is the shortest pause at a fixed rate, as in "imctl bench".
-const leastNap = 200 * time.Microsecond
-
-// atRate adds one loop in which the senders take turns.
-func (r *run) atRate(senders []func(context.Context) error) {
-	n := 0
-	r.flatOut(func(ctx context.Context) error {
-		n++
-		due := time.Duration(n) * time.Second / time.Duration(r.rate)
-		if wait := due - time.Since(r.began); wait > 0 {
-			time.Sleep(max(wait, leastNap))
-		}
-		return senders[n%len(senders)](ctx)
 	})
 }
 
@@ -238,8 +239,8 @@ func (r *run) roundTrips(call func(ctx context.Context, payload []byte) error) {
 }
 
 func (r *run) requesters() error {
-	for pair := range r.pairs {
-		subject := fmt.Sprint("pair.", pair)
+	for range r.pairs {
+		subject := fresh()
 		sender, err := r.connectPair(subject, func(*nats.Msg) {})
 		if err != nil {
 			return err
@@ -280,7 +281,7 @@ func (r *run) writers() error {
 
 // openBucket returns once the bucket accepts writes through that server.
 func (r *run) openBucket(server int) (bucket jetstream.KeyValue, err error) {
-	conn, err := r.servers.connect(server)
+	conn, err := r.clients.connect(server)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"imroute/testdata/tools/rounds"
 	"io"
 	"math"
 	"slices"
@@ -44,4 +45,20 @@ func thousands(n int) string {
 	return text
 }
 
-func ratio(x float64) string { return fmt.Sprintf("%.2f ×", x) }
+func span(s rounds.Summary) string { return number(s.Low) + "–" + number(s.High) }
+
+// withRange writes the median of some rounds, and its range.
+func withRange(values []float64) string {
+	s := rounds.Summarize(values)
+	return number(s.Median) + " (" + span(s) + ")"
+}
+
+// ratio names a factor only if the rounds agree on which side is larger.
+func ratio(a, b []float64) string {
+	s, agreed := rounds.Ratio(a, b)
+	factor := "no clear difference"
+	if agreed {
+		factor = fmt.Sprintf("%.2f ×", s.Median)
+	}
+	return fmt.Sprintf("%s (%.2f–%.2f)", factor, s.Low, s.High)
+}

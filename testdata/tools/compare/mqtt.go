@@ -14,86 +14,56 @@ import (
 
 // Mosquitto queues as much as a run has in flight, and sends small packets at once, as imroute does.
 const mosquittoConfig = `
-listener %d 127.0.0.1
+listener %s %s
 allow_anonymous true
 max_queued_messages 100000
 set_tcp_nodelay true
 log_dest none
 `
 
-// mqttRows have the same load generator on both sides. NATS has no shared subscriptions in MQTT.
-func mqttRows() (rows []row) {
-	const pairs, fanOut, shared = "mqtt --pattern pairs", "mqtt --pattern fan-out", "mqtt --pattern shared"
-	for _, args := range []string{pairs, fanOut, shared} {
-		// A flood rewards batching. Most devices have only one message in flight.
-		for _, load := range []string{args, args + " --window 1"} {
-			rows = append(rows, benchRow(load+" --nodes 1", "Mosquitto", mosquittoSide(load)))
+// mqttTable has the same load generator on both sides.
+func mqttTable() table {
+	return rateTable("mqtt", func() []rateRow {
+		single, broker := shared(clusterOf(1)), shared(mosquitto)
+		oneNode := func(args string) rateRow {
+			return rateRow{benchName(args + " --nodes 1"), benchSide(single, args), "Mosquitto", benchSide(broker, args)}
 		}
-	}
-	for _, args := range []string{pairs, fanOut, pairs + " --qos 1 --persistent --clients 100 --warm 1.5s"} {
-		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(args)))
-	}
-	const devices = "mqtt --clients 1000 --window 1"
-	rows = append(rows, benchRow(devices, "one Mosquitto", mosquittoSide(devices)).in(setLone))
-	const (
-		lonePersistent = "mqtt --qos 1 --persistent --clients 1 --window 1 --warm 1.5s"
-		loneStored     = "send --ack stored --pairs 1 --window 1 --warm 1.5s"
-	)
-	rows = append(rows, benchRow(lonePersistent, benchName(loneStored), benchSide(*imctl, loneStored)).in(setLone))
-	const filters = pairs + " --clients 100 --filters "
-	return append(rows, benchRow(filters+"100000", "1,000 filters", benchSide(*imctl, filters+"1000")))
+		cluster := shared(mqttNATS)
+		threeNodes := func(args string, ours func(*rig) (target, error)) rateRow {
+			return rateRow{benchName(args), benchSide(shared(ours), args), "NATS", benchSide(cluster, args)}
+		}
+		return []rateRow{
+			oneNode("mqtt --window 1"),
+			oneNode("mqtt --pattern fan-out --window 1"),
+			oneNode("mqtt --clients 100"),
+			threeNodes("mqtt --clients 100", clusterOf(serverCount)),
+			threeNodes("mqtt --clients 100 --qos 1 --persistent --window 4", builtIn.target),
+		}
+	}, natsVersion, mosquittoVersion)
 }
 
-func mosquittoSide(args string) side {
-	return func() (result, error) {
-		var s servers
-		defer s.stop()
-		if err := s.startMosquitto(); err != nil {
-			return result{}, err
-		}
-		return s.benchMQTT(args)
+func mosquittoVersion() (string, error) {
+	help, err := exec.Command("mosquitto", "-h").Output() // it exits with an error after its help
+	if line, _, found := strings.Cut(string(help), "\n"); found {
+		return strings.Replace(line, "mosquitto version", "Mosquitto", 1), nil
 	}
+	return "", fmt.Errorf(`mosquitto: %w ("make tools" installs it)`, err)
 }
 
-func natsMQTTSide(args string) side {
-	return func() (result, error) {
-		s := servers{mqtt: true}
-		defer s.stop()
-		if err := s.start(true); err != nil {
-			return result{}, err
-		}
-		return s.benchMQTT(args)
+func mosquitto(r *rig) (target, error) {
+	dir, err := r.folder()
+	if err != nil {
+		return target{}, err
 	}
-}
-
-func (s *servers) startMosquitto() (err error) {
-	if s.dir, err = os.MkdirTemp("", "compare-"); err != nil {
-		return err
+	addr, config := freeAddr(), filepath.Join(dir, "mosquitto.conf")
+	host, port, _ := net.SplitHostPort(addr)
+	if err := os.WriteFile(config, fmt.Appendf(nil, mosquittoConfig, port, host), 0o600); err != nil {
+		return target{}, err
 	}
-	config := filepath.Join(s.dir, "mosquitto.conf")
-	if err := os.WriteFile(config, fmt.Appendf(nil, mosquittoConfig, mqttPort), 0o600); err != nil {
-		return err
+	if err := r.run(exec.Command("mosquitto", "-c", config), os.Kill); err != nil {
+		return target{}, err
 	}
-	cmd := exec.Command("mosquitto", "-c", config)
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf(`%w ("make tools" installs it)`, err)
-	}
-	s.processes = append(s.processes, cmd)
-	return nil
-}
-
-// benchMQTT runs "imctl bench mqtt" against the servers, once each of them accepts a client.
-func (s *servers) benchMQTT(args string) (result, error) {
-	var addrs, pids []string
-	for i, p := range s.processes {
-		addr := fmt.Sprint("127.0.0.1:", mqttPort+i)
-		if err := eventually(func() error { return tryMQTT(addr) }); err != nil {
-			return result{}, err
-		}
-		addrs = append(addrs, addr)
-		pids = append(pids, fmt.Sprint(p.Process.Pid))
-	}
-	return bench(*imctl, args+" --addr "+strings.Join(addrs, ",")+" --pids "+strings.Join(pids, ","))
+	return target{mqtt: []string{addr}, pids: r.servers, servers: r.servers}, eventually(func() error { return tryMQTT(addr) })
 }
 
 func tryMQTT(addr string) error {

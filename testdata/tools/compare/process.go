@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -73,6 +74,19 @@ func (p processes) startMeter() func() float64 {
 		return micros
 	}
 }
+
+// startOwnMeter is like startMeter for this process, without the servers that it has started.
+func startOwnMeter() func() float64 {
+	self := strconv.Itoa(os.Getpid())
+	before, _ := cpuNanos(self) // only Linux has the figure
+	return func() float64 {
+		nanos, _ := cpuNanos(self)
+		return (nanos - before) / 1e3
+	}
+}
+
+// descendants returns all processes that this one has started.
+func descendants() processes { return processes{strconv.Itoa(os.Getpid())}.withChildren()[1:] }
 
 // lowestRate watches the processes for a while, and returns their microseconds per second.
 func (p processes) lowestRate() float64 {

@@ -1,163 +1,121 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
-	"runtime"
+	"os/exec"
 	"strings"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 var (
-	restTime    = flag.Duration("rest", 10*time.Second, "measured time of a run at rest; clients ping every 10 s")
-	idleClients = flag.Int("clients", 15_000, "idle TLS clients")
+	restTime    = flag.Duration("rest", 10*time.Second, "length of a round with idle servers; clients ping every 10 s")
+	idleClients = flag.Int("idle-clients", 15_000, "idle TLS clients")
+	idleIDs     = flag.Int("idle-ids", 100_000, "ids of the idle holder")
 )
 
-// settling lets servers finish what follows their start, such as the search for the largest packet.
-const settling = 10 * time.Second
+// idlers starts servers that then have nothing to do, and returns their processes.
+type idlers func(*rig) (processes, error)
 
-// diskTime is the measured time of a turn for disk writes, which are rare.
-const diskTime = 30 * time.Second
-
-// restScenes measure servers that have nothing to do. They need the counters of Linux.
-func restScenes() []scene {
-	if runtime.GOOS != "linux" {
-		return nil
-	}
-	return []scene{noClientScene(), idleClientsScene(), idleIDsScene()}
+// idleWatch observes all servers during the same time, which is possible because none of them needs a whole processor.
+type idleWatch struct {
+	starts  []idlers
+	servers []processes
+	rounds  [][]float64 // millicores per process: by round, and then by the index in servers
 }
 
-// noClientScene watches both clusters at the same time, since neither keeps the other from running.
-func noClientScene() scene {
-	var ours, peers []string // process ids
-	prepare := func(r *rig) (err error) {
-		if ours, err = r.restingCluster(*imctl, 19500); err != nil {
+// add returns the probe for the millicores of one of the processes that start returns, times a factor.
+func (w *idleWatch) add(start idlers, factor float64) probe {
+	i := len(w.starts)
+	w.starts = append(w.starts, start)
+	return func(round int) (float64, error) {
+		if round == len(w.rounds) {
+			w.observe()
+		}
+		return w.rounds[round][i] * factor, nil
+	}
+}
+
+func (w *idleWatch) prepare(r *rig) error {
+	for _, start := range w.starts {
+		servers, err := start(r.part())
+		if err != nil {
 			return err
 		}
-		if *release != "" {
-			peers, err = r.restingCluster(*release, 19600)
-		} else {
-			peers, err = r.restingNATS()
-		}
-		time.Sleep(settling)
-		return err
+		w.servers = append(w.servers, servers)
 	}
-	perSecond := func(read counter, over time.Duration, scale float64) [2]probe {
-		return twoProbes(func() ([2]float64, error) { return growthOf(read, over, scale, [2][]string{ours, peers}) })
-	}
-	cpu, disk := perSecond(cpuNanos, *restTime, 1e-6), perSecond(writtenBytes, diskTime, 24*60*60/1e6)
-	cpuRow := growthRow{
-		name: "processor time of a node with a store and no client", unit: "millicores",
-		against: "NATS with JetStream", work: cpu[0], reference: cpu[1],
-	}
-	diskRow := growthRow{name: "disk writes of a node with a store and no client", unit: "MB per day", work: disk[0]}
-	if *release != "" {
-		cpuRow.against, diskRow.against, diskRow.reference = "the release", "the release", disk[1]
-	}
-	return scene{prepare: prepare, rows: []growthRow{cpuRow, diskRow}}
+	time.Sleep(*restTime) // servers finish what follows their start, such as the search for the largest packet
+	return nil
 }
 
-// restingCluster starts three nodes, and stores a few messages.
-func (r *rig) restingCluster(binary string, portBase int) (pids []string, err error) {
-	var c cluster
-	r.atStop(c.stop)
-	if err := c.launch(binary, portBase); err != nil {
-		return nil, err
+func (w *idleWatch) observe() {
+	var meters []func() float64
+	for _, servers := range w.servers {
+		meters = append(meters, servers.startMeter())
 	}
-	_, err = bench(binary, "send --ack stored --pairs 3 --rate 10"+c.flags())
-	return c.pids, err
+	time.Sleep(*restTime)
+	var millicores []float64
+	for i, micros := range meters {
+		millicores = append(millicores, micros()/1000/restTime.Seconds()/float64(len(w.servers[i])))
+	}
+	w.rounds = append(w.rounds, millicores)
 }
 
-// restingNATS starts three servers, and waits until JetStream answers.
-func (r *rig) restingNATS() (pids []string, err error) {
-	var s servers
-	r.atStop(s.stop)
-	if err := s.start(true); err != nil {
-		return nil, err
-	}
-	for _, p := range s.processes {
-		pids = append(pids, fmt.Sprint(p.Process.Pid))
-	}
-	conn, err := s.connect(0)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	js, err := jetstream.New(conn)
-	if err != nil {
-		return nil, err
-	}
-	return pids, eventually(func() error {
-		_, err := js.AccountInfo(context.Background()) // it has a time-out of its own
-		return err
-	})
-}
-
-// counter reads a figure of a process that only grows.
-type counter func(pid string) (float64, error)
-
-// growthOf returns by how much a counter grows per second and process on each side, times scale.
-func growthOf(read counter, over time.Duration, scale float64, sides [2][]string) (rates [2]float64, err error) {
-	add := func(factor float64) {
-		for side, pids := range sides {
-			for _, pid := range pids {
-				figure, failure := read(pid)
-				rates[side] += factor * figure / float64(len(pids))
-				err = errors.Join(err, failure)
+// restTable has the processor time of servers that have nothing to do.
+func restTable() table {
+	var w idleWatch
+	var rows []costRow
+	add := func(name string, ours idlers, factor float64, against string, reference idlers) {
+		if againstRelease() {
+			against, reference = "the release", func(r *rig) (processes, error) {
+				r.ofRelease = true
+				return ours(r)
 			}
 		}
+		row := costRow{name: name, unit: "millicores", work: w.add(ours, factor), against: against}
+		if reference != nil {
+			row.reference = w.add(reference, factor)
+		}
+		rows = append(rows, row)
 	}
-	add(-scale / over.Seconds())
-	time.Sleep(over)
-	add(scale / over.Seconds())
-	return rates, err
+	add("a node with a store and no client", serversOf(builtIn.target), 1, "NATS with JetStream", serversOf(jetStreamNATS))
+	add(fmt.Sprintf("a single node with %s idle ids of a holder", thousands(*idleIDs)), idleHolder, 1, "", nil)
+	add(fmt.Sprintf("three nodes with %s idle TLS clients", thousands(*idleClients)), idleCrowd, serverCount, "", nil)
+	return costTable("rest", scene{prepare: w.prepare, rows: rows})
 }
 
-func writtenBytes(pid string) (float64, error) {
-	return numberAfter("\nwrite_bytes:", "/proc/"+pid+"/io")
+func serversOf(start func(*rig) (target, error)) idlers {
+	return func(r *rig) (processes, error) {
+		t, err := start(r)
+		return t.pids, err
+	}
 }
 
-func numberAfter(label, path string) (number float64, err error) {
-	text, err := os.ReadFile(path)
+func idleHolder(r *rig) (processes, error) {
+	nodes, err := r.cluster(1, 0)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	_, after, _ := strings.Cut(string(text), label)
-	_, err = fmt.Sscan(after, &number)
-	return number, err
+	h, err := dialHolder(nodes[0].tcp, holding{count: *idleIDs, instances: rand.Uint64(), attempt: 1})
+	if err != nil {
+		return nil, err
+	}
+	r.atStop(h.close)
+	return r.servers, nil
 }
 
-func idleClientsScene() scene {
-	r := growthRow{
-		name: fmt.Sprintf("processor time of three nodes with %s idle TLS clients", thousands(*idleClients)),
-		unit: "millicores", work: idleClientsProbe(*imctl),
+func idleCrowd(r *rig) (processes, error) {
+	nodes, t, err := r.tlsCluster("--idle", "30s") // the default, from which the interval of pings follows
+	if err != nil {
+		return nil, err
 	}
-	if *release != "" {
-		r.against, r.reference = "the release", idleClientsProbe(*release)
+	args := t.aim(fmt.Sprint("idle --transport ws --duration 1h --clients ", *idleClients))
+	cmd := exec.Command(r.binary(), strings.Fields("bench "+args)...)
+	cmd.Stderr = os.Stderr
+	if err := r.run(cmd, os.Kill); err != nil {
+		return nil, err
 	}
-	return scene{rows: []growthRow{r}}
-}
-
-func idleClientsProbe(binary string) probe {
-	return func(int) (float64, error) {
-		args := fmt.Sprintf("bench idle --output json --transport ws --tls --clients %d --warm %v --duration %v",
-			*idleClients, settling, *restTime)
-		out, err := output(binary, strings.Fields(args)...)
-		if err != nil {
-			return 0, err
-		}
-		var r struct {
-			Idle struct {
-				Millicores float64 `json:"server_cpu_ms_per_s"`
-			} `json:"idle"`
-		}
-		err = json.Unmarshal(out, &r)
-		return r.Idle.Millicores, err
-	}
+	return t.pids, awaitRoutes(nodes[0], *idleClients)
 }

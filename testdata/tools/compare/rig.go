@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"imroute/testdata/kit/child"
 	"net"
@@ -9,13 +10,42 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
-// rig owns the processes, folders and connections of a scene.
+// rig owns the processes, folders and connections of a table or a scene.
 type rig struct {
-	cleanups []func()
-	servers  processes // that this rig has started
+	ofRelease bool // it starts the release's imctl, and builds programs on the release's source
+	cleanups  []func()
+	servers   processes // that this rig has started
+}
+
+// part returns a rig with its own list of servers, which stops with r.
+func (r *rig) part() *rig {
+	part := &rig{ofRelease: r.ofRelease}
+	r.atStop(part.stop)
+	return part
+}
+
+// shared returns a function that calls start once, with a rig of its own. So the servers of a table start with
+// the first turn that needs them, and serve all later turns.
+func shared[T any](start func(*rig) (T, error)) func(*rig) (T, error) {
+	var once sync.Once
+	var started T
+	var err error
+	return func(r *rig) (T, error) {
+		once.Do(func() { started, err = start(r.part()) })
+		return started, err
+	}
+}
+
+// binary returns the path of the rig's imctl.
+func (r *rig) binary() string {
+	if r.ofRelease {
+		return *release
+	}
+	return *imctl
 }
 
 func (r *rig) atStop(cleanup func()) { r.cleanups = append(r.cleanups, cleanup) }
@@ -81,6 +111,9 @@ func (n node) ask(command string, answer any) error {
 
 // cluster starts nodes that are a round trip apart, and returns when all of them vote.
 func (r *rig) cluster(size int, roundTrip time.Duration, flags ...string) (nodes []node, err error) {
+	if r.binary() == "" {
+		return nil, errors.New("this row needs -release")
+	}
 	for i := range size {
 		entry := []string{"--bootstrap"}
 		if i > 0 {
@@ -96,13 +129,17 @@ func (r *rig) cluster(size int, roundTrip time.Duration, flags ...string) (nodes
 		}
 		nodes = append(nodes, n)
 	}
-	return nodes, eventually(func() error {
+	return nodes, awaitVoters(nodes)
+}
+
+func awaitVoters(nodes []node) error {
+	return eventually(func() error {
 		var status struct{ Voters int }
-		if err := nodes[0].ask("cluster status", &status); err != nil || status.Voters == size {
+		if err := nodes[0].ask("cluster status", &status); err != nil || status.Voters == len(nodes) {
 			return err
 		}
 		time.Sleep(100 * time.Millisecond)
-		return fmt.Errorf("%d of %d nodes vote", status.Voters, size)
+		return fmt.Errorf("%d of %d nodes vote", status.Voters, len(nodes))
 	})
 }
 
@@ -132,7 +169,7 @@ func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, 
 		"--dev", "--no-context", "--log-level", "error", "--advertise-mesh", n.mesh, "--mqtt", n.mqtt,
 		"--idle", "10m", // our clients send no heartbeats
 	}, flags...)
-	if err := (child.Imctl{Path: *imctl, Dir: dir}).Start(process); err != nil {
+	if err := (child.Imctl{Path: r.binary(), Dir: dir}).Start(process); err != nil {
 		return n, err
 	}
 	n.pid = fmt.Sprint(process.Cmd.Process.Pid)
@@ -141,4 +178,16 @@ func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, 
 		return n, eventually(func() error { return n.call("GET", "cluster", nil) })
 	}
 	return n, eventually(func() error { return tryMQTT(n.mqtt) })
+}
+
+// eventually repeats a step that fails while the cluster is forming.
+func eventually(step func() error) error {
+	deadline := time.Now().Add(30 * time.Second)
+	for {
+		err := step()
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
 }

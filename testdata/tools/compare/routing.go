@@ -10,47 +10,34 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 )
 
 var etcdServer = flag.String("etcd", "etcd", `the etcd to compare with; "make tools-conda" installs one`)
 
 const lookUpsAtOnce = 64
 
-// operation is one request of a caller. Callers are numbered from 0, and each makes one request at a time.
-type operation func(ctx context.Context, caller int) error
-
-// routingRows compare the routing table with etcd. Clients use a follower, without TLS.
-func routingRows() []row {
-	return []row{
-		routingRow("look-ups, one caller", 1, lookUp, etcdLookUp),
-		routingRow(fmt.Sprintf("look-ups, %d callers", lookUpsAtOnce), lookUpsAtOnce, lookUp, etcdLookUp),
-		routingRow(fmt.Sprintf("registrations, %d at a time", loginsAtOnce), loginsAtOnce, registration, etcdRegistration),
-	}
+// etcdTable compares the routing table with etcd. Clients use a follower, without TLS.
+func etcdTable() table {
+	return rateTable("etcd", func() []rateRow {
+		ours, peer := callersOf(lookUp), callersOf(etcdLookUp)
+		return []rateRow{
+			{"look-ups, one caller", ours(1), "etcd", peer(1)},
+			{fmt.Sprintf("look-ups, %d callers", lookUpsAtOnce), ours(lookUpsAtOnce), "etcd", peer(lookUpsAtOnce)},
+			{
+				fmt.Sprintf("registrations, %d at a time", loginsAtOnce), callersOf(registration)(loginsAtOnce),
+				"etcd", callersOf(etcdRegistration)(loginsAtOnce),
+			},
+		}
+	}, etcdVersion)
 }
 
-// routingRow keeps both clusters through all turns, so one is idle while the other is measured.
-func routingRow(name string, callers int, ours, peer func(*rig) (operation, error)) row {
-	var operations [2]operation
-	measure := func(i int) side {
-		return func() (result, error) {
-			var r run
-			for caller := range callers {
-				r.roundTrips(func(ctx context.Context, _ []byte) error { return operations[i](ctx, caller) })
-			}
-			return r.measure()
-		}
+func etcdVersion() (string, error) {
+	line, err := firstLine(*etcdServer, "--version")
+	if err != nil {
+		return "", fmt.Errorf(`%w ("make tools-conda" installs it)`, err)
 	}
-	prepare := func() (stop func(), err error) {
-		var servers rig
-		for i, start := range []func(*rig) (operation, error){ours, peer} {
-			if operations[i], err = start(&servers); err != nil {
-				servers.stop()
-				return nil, err
-			}
-		}
-		return servers.stop, nil
-	}
-	return row{name: name, peerName: "etcd", ours: measure(0), peer: measure(1), prepare: prepare}
+	return strings.Replace(line, " Version:", "", 1), nil
 }
 
 // clusterWithFollower starts three nodes, and also returns one that does not lead.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 )
 
@@ -74,27 +73,35 @@ func (n node) fetch(method, path string, body fields) ([]byte, error) {
 	return text, errors.Join(err, answer.Body.Close())
 }
 
-// storedRateScene has the inverse of the rate, so that a lower figure is better as in all other rows.
-func storedRateScene() scene {
-	load := work{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1}.args()
-	timeEach := func(s store) probe {
-		return func(int) (float64, error) {
-			var r rig
-			defer r.stop()
-			nodes, err := s.cluster(&r, 3)
-			if err != nil {
-				return 0, err
-			}
-			var addrs []string
-			for _, n := range nodes {
-				addrs = append(addrs, n.tcp)
-			}
-			got, err := bench(*imctl, load+" --addr "+strings.Join(addrs, ","))
-			return 1e6 / got.Rate, err
+// target starts three nodes, and returns when their store is ready.
+func (s store) target(r *rig) (target, error) {
+	nodes, err := s.cluster(r, serverCount)
+	if err != nil {
+		return target{}, err
+	}
+	return targetOf(r, nodes), s.bootstrap(nodes)
+}
+
+// bootstrap stores a message through each node, and waits for all replicas of the store.
+func (s store) bootstrap(nodes []node) (err error) {
+	for _, n := range nodes {
+		if err := eventually(func() error { return n.call("POST", "messages", storedMessage(fresh(), fresh())) }); err != nil {
+			return err
 		}
 	}
-	return scene{rows: []growthRow{{
-		name: "a million stored messages at the highest rate, PostgreSQL", against: string(builtIn), unit: "s",
-		work: timeEach(postgreSQL), reference: timeEach(builtIn),
-	}}}
+	if s != postgreSQL {
+		_, _, err = awaitCopies(nodes)
+	}
+	return err
+}
+
+func storesTable() table {
+	return rateTable("stores", func() []rateRow {
+		w := work{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1}
+		ours := benchSide(shared(builtIn.target), w.args())
+		return []rateRow{
+			{benchName(w.args()), ours, "JetStream", natsSide(shared(jetStreamNATS), w)},
+			{"the same with PostgreSQL", benchSide(shared(postgreSQL.target), w.args()), "the built-in store", ours},
+		}
+	}, natsVersion)
 }

@@ -4,42 +4,75 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 )
 
-// table is a table of the output. -only selects it by its name.
+// table is a table of the output. rateTable and costTable make one.
 type table struct {
 	name    string
 	measure func(out io.Writer, wanted selection) error // prints nothing if no row is wanted
 }
 
+// selection reports whether to measure the row with this name.
+type selection func(row string) bool
+
+// tables has one line for each table. Constructing a table starts no process.
 func tables() []table {
-	if *release != "" {
-		return []table{peersTable("release", releaseRows, releaseVersion), scenesTable("rest", restScenes())}
-	}
-	if *allCosts {
-		return []table{{"interfaces", printCosts}}
-	}
-	var holding []scene
-	if runtime.GOOS == "linux" { // which has the counters of processor time
-		holding = append(holding, holdingScene())
-	}
 	return []table{
-		peersTable("etcd", routingRows, etcdVersion),
-		peersTable("nats", natsRows, natsVersion),
-		peersTable("redis", redisRows, redisVersion),
-		peersTable("mqtt", mqttRows, brokerVersions),
-		{"clients", measureClients},
-		scenesTable("slots", holding),
-		scenesTable("rest", restScenes()),
-		scenesTable("distance", []scene{roundTripScene()}),
-		scenesTable("stores", []scene{storedRateScene()}),
-		{"interfaces", printInterfaces},
-		scenesTable("growth", growthScenes()),
+		gatewayTable(),
+		programsTable(),
+		natsTable(),
+		storesTable(),
+		besideTable(),
+		etcdTable(),
+		mqttTable(),
+		clientsTable(),
+		slotsTable(),
+		restTable(),
+		distanceTable(),
+		growthTable(),
 	}
+}
+
+// releaseTables have work that the last release can do too.
+var releaseTables = []string{"redis", "nats", "stores", "etcd", "mqtt", "rest"}
+
+// choose returns the tables that the flags select, and the pattern for their rows.
+func choose() (chosen []table, rows *regexp.Regexp, err error) {
+	chosen = tables()
+	switch {
+	case *allCosts:
+		chosen = []table{{"costs", printCosts}}
+	case againstRelease():
+		chosen = slices.DeleteFunc(chosen, func(t table) bool { return !slices.Contains(releaseTables, t.name) })
+	case *page != "":
+		text, err := os.ReadFile(*page)
+		if err != nil {
+			return nil, nil, err
+		}
+		chosen = slices.DeleteFunc(chosen, func(t table) bool {
+			_, _, found := t.split(string(text))
+			return !found
+		})
+	}
+	var named []table
+	for name := range strings.SplitSeq(*only, ",") {
+		i := slices.IndexFunc(chosen, func(t table) bool { return t.name == name })
+		if i >= 0 {
+			named = append(named, chosen[i])
+			continue
+		}
+		if *page != "" && *only != "" {
+			return nil, nil, fmt.Errorf("%s has no table %q: with -page, -only must name whole tables", *page, name)
+		}
+		rows, err = regexp.Compile(*only)
+		return chosen, rows, err
+	}
+	return named, regexp.MustCompile(""), nil
 }
 
 // origin says which build is measured, when and where.
@@ -59,30 +92,11 @@ func (t table) split(page string) (before, after string, found bool) {
 	return before + mark, endMark + after, found
 }
 
-// tablesOf returns the tables that a page has, or the one of them that -only names.
-func tablesOf(path string) ([]table, error) {
-	page, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	chosen := slices.DeleteFunc(tables(), func(t table) bool {
-		_, _, found := t.split(string(page))
-		return !found || *only != "" && *only != t.name
-	})
-	if len(chosen) == 0 {
-		return nil, fmt.Errorf("%s has no table %q: with -page, -only must name a whole table", path, *only)
-	}
-	return chosen, nil
-}
-
 // update measures the whole table, and replaces it in a page. If a row fails, the page stays as it is.
-func (t table) update(path, origin string) error {
+func (t table) update(path, origin string, wanted selection) error {
 	var rows strings.Builder
-	if err := t.measure(io.MultiWriter(os.Stdout, &rows), func(string, ...string) bool { return true }); err != nil {
+	if err := t.measure(io.MultiWriter(os.Stdout, &rows), wanted); err != nil {
 		return err
-	}
-	if rows.Len() == 0 {
-		return fmt.Errorf("the table %s cannot be measured on %s", t.name, runtime.GOOS)
 	}
 	page, err := os.ReadFile(path)
 	if err != nil {

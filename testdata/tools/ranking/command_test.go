@@ -31,7 +31,10 @@ func TestCommandMeasuresRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$")
+	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$|^.Request. to a held id, Go guest$")
+	if !regexp.MustCompile(`(?m)^\| .Request. to a held id, Go guest \|.* \| 1,000 \|`).Match(out) {
+		t.Errorf("no row for guests in\n%s", out)
+	}
 	for _, row := range []string{"history, Go", "history, Go with TLS", "history, HTTP", "subscriptions, MQTT"} {
 		// The last cell has the round trips, of which each of these steps needs one at least.
 		if !regexp.MustCompile(`(?m)^\| ` + row + ` \|.*\| [1-9][0-9]* \|$`).Match(out) {

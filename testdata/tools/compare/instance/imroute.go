@@ -4,17 +4,31 @@ import (
 	"context"
 	"fmt"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/guest"
+	"imroute/node/hold"
 	"strings"
 )
 
-type onImroute struct{ node *node.Node }
+const cluster, secret = "compare", "only for a comparison on loopback"
+
+type onImroute struct{ node nodeOrGuest }
+
+type nodeOrGuest interface {
+	hold.IDs
+	Where(ctx context.Context, id string) (admin.Route, error)
+}
 
 func startImroute(ctx context.Context) (gateway, error) {
 	all := strings.Split(*meshes, ",")
+	if *asGuest {
+		g, err := guest.Start(ctx, guest.Config{Join: all, Cluster: cluster, Secret: secret}, nil)
+		return onImroute{g}, err
+	}
 	n, err := node.Start(ctx, node.Config{
 		Name: fmt.Sprint("instance-", *index), Data: *data, Mesh: node.Bind{Bind: all[*index]}, Join: all,
-		Discover: node.Discover{Cluster: "compare", Secret: "only for a comparison on loopback"},
+		Discover: node.Discover{Cluster: cluster, Secret: secret},
 	}, nil)
 	return onImroute{n}, err
 }

@@ -1,6 +1,8 @@
 // Command instance is one process of a device gateway under load, built on imroute or on Redis. Its devices answer
 // each command with the command itself.
 //
+// It is also built on the source of the last release, so it uses only what that release has.
+//
 // It prints "ready" once it has its devices. Each line of its input is a load in JSON, for which it prints a report.
 package main
 
@@ -16,6 +18,7 @@ import (
 	"os"
 	"runtime/pprof"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -23,7 +26,6 @@ import (
 )
 
 const (
-	instances   = 3
 	devicesEach = 1000
 	commandSize = 128
 )
@@ -33,7 +35,7 @@ var (
 	redis   = flag.String("redis", "", "address of Redis; empty: use imroute")
 	meshes  = flag.String("meshes", "", "mesh addresses of all instances")
 	data    = flag.String("data", "", "data folder")
-	profile = flag.String("profile", "", "write a CPU profile of the latest load to this file")
+	asGuest = flag.Bool("guest", false, "be a guest of the nodes at -meshes")
 )
 
 // gateway is what both systems are measured through.
@@ -46,13 +48,16 @@ type gateway interface {
 type load struct {
 	Where          bool // look devices up, instead of sending them commands
 	Callers        int
+	To             []int // the indexes of the instances whose devices are called
 	WarmUp, Length time.Duration
+	Profile        string // the file for a CPU profile; may be empty
 }
 
-// report has the calls that ended after the warm-up.
+// report counts the calls of a load.
 type report struct {
-	Calls int
-	Took  []time.Duration // of a sample of them
+	All      int             // including those of the warm-up
+	Measured int             // those that ended in the measured time
+	Took     []time.Duration // of a sample of the measured ones
 }
 
 const sampled = 7
@@ -73,12 +78,8 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	devices := make([]string, instances*devicesEach)
-	for i := range devices {
-		devices[i] = fmt.Sprint("device-", i)
-	}
 	var logins errgroup.Group
-	for _, device := range devices[*index*devicesEach:][:devicesEach] {
+	for _, device := range devicesOf(*index) {
 		logins.Go(func() error { return g.attach(ctx, device) })
 	}
 	if err := logins.Wait(); err != nil {
@@ -92,7 +93,7 @@ func run(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
-		r, err := l.measure(ctx, g, devices)
+		r, err := l.measure(ctx, g)
 		if err != nil {
 			return err
 		}
@@ -102,9 +103,19 @@ func run(ctx context.Context) error {
 	}
 }
 
-func (l load) measure(ctx context.Context, g gateway, devices []string) (all report, err error) {
-	if *profile != "" {
-		file, err := os.Create(*profile)
+func devicesOf(instances ...int) (devices []string) {
+	for _, instance := range instances {
+		for i := range devicesEach {
+			devices = append(devices, "device-"+strconv.Itoa(instance*devicesEach+i))
+		}
+	}
+	return devices
+}
+
+func (l load) measure(ctx context.Context, g gateway) (all report, err error) {
+	devices := devicesOf(l.To...)
+	if l.Profile != "" {
+		file, err := os.Create(l.Profile)
 		if err != nil {
 			return all, err
 		}
@@ -122,15 +133,16 @@ func (l load) measure(ctx context.Context, g gateway, devices []string) (all rep
 			r, err := l.call(ctx, g, devices, rand.New(rand.NewPCG(uint64(*index), uint64(caller))), began)
 			mu.Lock()
 			defer mu.Unlock()
-			all.Calls, all.Took = all.Calls+r.Calls, append(all.Took, r.Took...)
+			all.All, all.Measured, all.Took = all.All+r.All, all.Measured+r.Measured, append(all.Took, r.Took...)
 			return err
 		})
 	}
+	time.Sleep(l.WarmUp + l.Length) // the profile of an instance without callers covers the load too
 	err = callers.Wait()
 	return all, err
 }
 
-// call makes one call after another, each to a random device of any instance.
+// call makes one call after another, each to a random device.
 func (l load) call(ctx context.Context, g gateway, devices []string, random *rand.Rand, began time.Time) (r report, err error) {
 	command := make([]byte, commandSize)
 	for sent := time.Since(began); sent < l.WarmUp+l.Length; {
@@ -139,9 +151,10 @@ func (l load) call(ctx context.Context, g gateway, devices []string, random *ran
 		if err := l.callOnce(ctx, g, device, command); err != nil {
 			return r, fmt.Errorf("%s: %w", device, err)
 		}
+		r.All++
 		now := time.Since(began)
 		if now >= l.WarmUp && now < l.WarmUp+l.Length {
-			if r.Calls++; r.Calls%sampled == 1 {
+			if r.Measured++; r.Measured%sampled == 1 {
 				r.Took = append(r.Took, now-sent)
 			}
 		}

@@ -41,7 +41,7 @@ var broadcastText = strings.Repeat("text", 256)
 
 // BenchmarkBroadcast compares an app's processor time for a message of 1 KiB to all its sockets with that of the
 // same app on Redis pub/sub. The Redis side reads its subscription without a library, and acknowledges nothing.
-// Run it with -benchtime 1x, after "make tools tools-redis".
+// Run it with -benchtime 1x, after "make tools".
 func BenchmarkBroadcast(b *testing.B) {
 	b.Run("node", func(b *testing.B) { compareWithRedis(b, nodeApp(b, "broadcast.mjs")) })
 	b.Run("spring", func(b *testing.B) { compareWithRedis(b, springApp(b)) })

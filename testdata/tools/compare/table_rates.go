@@ -1,0 +1,155 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"imroute/testdata/tools/rounds"
+	"io"
+	"log"
+	"slices"
+	"strings"
+	"time"
+)
+
+// warmUp precedes the measured time of each turn.
+const warmUp = 150 * time.Millisecond
+
+func rateRounds() int { return cmp.Or(*roundCount, 9) }
+
+// result is what a turn has measured. It has the names of "imctl bench send --output json".
+type result struct {
+	Rate      float64 `json:"rate_per_s"`
+	ServerCPU float64 `json:"server_cpu_s_per_million"` // microseconds per operation
+	LoadCPU   float64 `json:"load_cpu_s_per_million"`   // the same for the clients
+	latency   `json:"send"`
+}
+
+// latency counts from the moment of sending, in microseconds. So the timers of the two load
+// generators do not enter the comparison.
+type latency struct {
+	P50 float64 `json:"sent_p50_us"`
+	P99 float64 `json:"sent_p99_us"`
+}
+
+// side takes one turn: it works for warmUp, and then measures for -duration. The rig lasts until the table is
+// complete, so a side starts its servers through shared. benchSide and callersOf make sides.
+type side func(*rig) (result, error)
+
+// rateRow compares two rates.
+type rateRow struct {
+	name    string
+	ours    side
+	against string
+	peer    side // nil: the rate stands alone
+}
+
+// version returns the name and the version of a peer.
+type version func() (string, error)
+
+// rateTable measures all its rows in the same rounds. To compare with a release, it calls rows a second time,
+// and runs those sides with the release in place of the peers.
+func rateTable(name string, rows func() []rateRow, peers ...version) table {
+	return table{name, func(out io.Writer, wanted selection) error {
+		var servers rig
+		defer servers.stop()
+		chosen := rows()
+		if againstRelease() {
+			peers = nil
+			released := servers.part()
+			released.ofRelease = true
+			for i, r := range rows() {
+				chosen[i].against, chosen[i].peer = "the release", func(*rig) (result, error) { return r.ours(released) }
+			}
+		}
+		if chosen = slices.DeleteFunc(chosen, func(r rateRow) bool { return !wanted(r.name) }); len(chosen) == 0 {
+			return nil
+		}
+		heading, err := rateHeading(peers)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "\n%s\n\n", heading)
+		return printRates(out, chosen, measureRates(&servers, chosen))
+	}}
+}
+
+func rateHeading(peers []version) (string, error) {
+	heading := fmt.Sprintf("Rounds: %d, with turns of %v.", rateRounds(), *duration)
+	var versions []string
+	for _, peer := range peers {
+		v, err := peer()
+		if err != nil {
+			return "", err
+		}
+		versions = append(versions, v)
+	}
+	if len(versions) > 0 {
+		heading += " Compared with " + strings.Join(versions, " and ") + "."
+	}
+	return heading, nil
+}
+
+// measureRates begins with a round that does not count, in which the servers start and warm up.
+func measureRates(servers *rig, rows []rateRow) []rounds.Outcome[result] {
+	turns := make([][]rounds.Turn[result], len(rows))
+	for i, r := range rows {
+		turns[i] = append(turns[i], r.ours.turn(servers, r.name))
+		if r.peer != nil {
+			turns[i] = append(turns[i], r.peer.turn(servers, r.name+", against "+r.against))
+		}
+	}
+	outcomes := rounds.Run(1+rateRounds(), turns)
+	for _, o := range outcomes {
+		for i := 0; i < len(o.Sides) && o.Err == nil; i++ {
+			o.Sides[i] = o.Sides[i][1:]
+		}
+	}
+	return outcomes
+}
+
+// restLimit bounds the wait for work that the turn before has left, such as logouts.
+const restLimit = 500 * time.Millisecond
+
+func (s side) turn(servers *rig, name string) rounds.Turn[result] {
+	return func(round int) (result, error) {
+		began := time.Now()
+		descendants().awaitRest(restLimit)
+		r, err := s(servers)
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", name, err)
+		}
+		if *verbose {
+			log.Printf("round %d, %s: %s per second, CPU %s + %s µs, p50 %s µs, p99 %s µs, in %.1f s", round, name,
+				number(r.Rate), number(r.ServerCPU), number(r.LoadCPU), number(r.P50), number(r.P99), time.Since(began).Seconds())
+		}
+		return r, nil
+	}
+}
+
+func printRates(out io.Writer, rows []rateRow, outcomes []rounds.Outcome[result]) (err error) {
+	rate := func(r result) float64 { return r.Rate }
+	cpu := func(r result) float64 { return r.ServerCPU + r.LoadCPU }
+	inNodes := func(r result) float64 { return r.ServerCPU }
+	printRow := startTable(out, "work", "per second", "range", "CPU µs", "in nodes", "compared with", "its CPU µs", "ratio of rates")
+	for i, o := range outcomes {
+		if o.Err != nil { // the other rows are still of use
+			printRow(rows[i].name, "failed")
+			err = errors.Join(err, o.Err)
+			continue
+		}
+		of := func(side int, figure func(result) float64) (values []float64) {
+			for _, r := range o.Sides[side] {
+				values = append(values, figure(r))
+			}
+			return values
+		}
+		ours := rounds.Summarize(of(0, rate))
+		cells := []string{rows[i].name, number(ours.Median), span(ours), withRange(of(0, cpu)), number(rounds.Summarize(of(0, inNodes)).Median)}
+		if rows[i].peer != nil {
+			cells = append(cells, rows[i].against, withRange(of(1, cpu)), ratio(of(0, rate), of(1, rate)))
+		}
+		printRow(cells...)
+	}
+	return err
+}
