@@ -37,6 +37,7 @@ type Session struct {
 	statuses   sendLog
 	defs       definitions
 	nack       uint64 // newest refusal in statuses
+	lastAnswer uint64 // newest message with a ReRef
 	taken      taken
 	idle       bool        // the writer waits for wake or for its timer
 	idleWriter *attachment // whose writer set idle last; nil after that writer ended
@@ -124,8 +125,18 @@ func (s *Session) Send(m *wire.Forward, c *Context) (seq uint64, err error) {
 		s.stats.Short++
 	}
 	seq = s.msgs.commit(len(rec))
+	if m.ReRef != 0 {
+		s.lastAnswer = seq
+	}
 	s.queuedLocked(len(rec))
 	return seq, nil
+}
+
+// HoldsAnswers reports whether the peer may lack an answer that has replaced a receipt. Only the lane has a copy of it.
+func (s *Session) HoldsAnswers() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastAnswer > s.msgs.acked
 }
 
 // Say queues the late result of an accepted message. st.Seq must be 0, and st.MissedIDs must fit:

@@ -140,7 +140,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, ack & 1, id&1 != 0, id & 1 * re, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
+			re >> 1, ms >> 3, 0, ack & 1, id&1 != 0, id & 1 * re, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
 		})
 	})
 }
@@ -177,6 +177,9 @@ func TestEachFieldOfForward(t *testing.T) {
 	m.Uninvited, m.Relay = true, 77
 	checkForward(t, &m)
 	checkForward(t, &Forward{})
+	checkForward(t, &Forward{Re: 3, ReInstance: 4, ReRef: 5})
+	checkForward(t, &Forward{Ref: 5, Terms: LiveTerms(true, false, true)})
+	checkForward(t, &Forward{Ref: 5, Terms: LiveTerms(true, false, false)})
 	all := reflect.ValueOf(m)
 	for i := range all.NumField() {
 		var one Forward

@@ -11,9 +11,18 @@ import (
 
 // journal records an event of this session: "write" or "told", see ownership.JournalLine.
 func (s *Session) journal(event string, checked time.Duration, ids []wire.MessageID) {
-	s.g.cfg.Journal.Write(ownership.JournalLine{
-		Event: event, Client: s.Client().String(), Epoch: s.Epoch(), Session: s.ID().String(), Checked: checked, IDs: ids,
-	})
+	s.g.cfg.Journal.Write(s.journalLine(event, s.Epoch(), checked, ids))
+}
+
+// journalOneLocked is journal for one message, if there is a journal.
+func (s *Session) journalOneLocked(event string, checked time.Duration, id wire.MessageID) {
+	if j := s.g.cfg.Journal; j != nil {
+		j.Write(s.journalLine(event, s.epoch, checked, []wire.MessageID{id}))
+	}
+}
+
+func (s *Session) journalLine(event string, epoch wire.Epoch, checked time.Duration, ids []wire.MessageID) ownership.JournalLine {
+	return ownership.JournalLine{Event: event, Client: s.Client().String(), Epoch: epoch, Session: s.ID().String(), Checked: checked, IDs: ids}
 }
 
 // journalWrite reports a chunk that is about to be written.

@@ -182,6 +182,8 @@ func (r *Router) answerLost(id wire.MessageID) {
 type receipts interface {
 	ownership.Receipt
 	say(wire.Status)
+	// answer sends an answer with a ReRef the same way. It returns false if there is no capacity.
+	answer(m *wire.Forward) bool
 }
 
 func (r *Router) say(st wire.Status)   { r.answered(r.Self, st) }

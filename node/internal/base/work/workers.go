@@ -15,11 +15,17 @@ const idleFor = time.Second
 // Workers runs short tasks on goroutines that stay while tasks keep coming. A new goroutine for each task would
 // spend much of its time on growing its stack. No task waits for another one, so the caller must bound their number.
 // The zero value is ready, and all methods are safe for concurrent use.
+//
+// A worker goes on with the next task, so a burst of short tasks wakes few goroutines. Invariant: while a task waits,
+// a worker is on its way that has not begun one. That worker calls the next one before it begins.
 type Workers struct {
 	mu      sync.Mutex
-	idle    []chan Task // the one that has waited longest comes first
-	unused  int         // so many of idle have had no task since the last sweep
-	sweeper *time.Timer // nil: no worker is idle
+	tasks   []Task // those from next on are waiting
+	next    int
+	called  bool            // a worker is on its way
+	idle    []chan struct{} // the one that has waited longest comes first
+	unused  int             // so many of idle have had no task since the last sweep
+	sweeper *time.Timer     // nil: no worker is idle
 	closed  bool
 }
 
@@ -29,40 +35,63 @@ type Task func(goroutine uint64)
 // Go runs a task on a goroutine that does nothing else meanwhile.
 func (w *Workers) Go(task Task) {
 	w.mu.Lock()
+	w.tasks = append(w.tasks, task)
+	w.unlockAndCall()
+}
+
+// unlockAndCall calls a worker if a task waits and none is on its way.
+func (w *Workers) unlockAndCall() {
+	if w.called || w.next == len(w.tasks) {
+		w.mu.Unlock()
+		return
+	}
+	w.called = true
 	last := len(w.idle) - 1
 	if last < 0 {
 		w.mu.Unlock()
-		go w.work(task)
+		go w.work()
 		return
 	}
 	worker := w.idle[last]
 	w.idle, w.unused = w.idle[:last], min(w.unused, last)
 	w.mu.Unlock()
-	worker <- task
+	worker <- struct{}{}
 }
 
-func (w *Workers) work(task Task) {
-	id, tasks := GoroutineID(), make(chan Task, 1)
-	for ; task != nil; task = <-tasks {
-		task(id)
-		if !w.rest(tasks) {
-			return
+func (w *Workers) work() {
+	id, calls := GoroutineID(), make(chan struct{}, 1)
+	for goesOn := true; goesOn; _, goesOn = <-calls {
+		w.mu.Lock()
+		w.called = false
+		for w.next < len(w.tasks) {
+			task := w.takeLocked()
+			w.unlockAndCall()
+			task(id)
+			w.mu.Lock()
 		}
+		w.restLocked(calls)
+		w.mu.Unlock()
 	}
 }
 
-// rest reports whether the worker is to wait for another task.
-func (w *Workers) rest(worker chan Task) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (w *Workers) takeLocked() Task {
+	task := w.tasks[w.next]
+	if w.next++; w.next > len(w.tasks)/2 { // one copy for many tasks
+		w.tasks, w.next = slices.Delete(w.tasks, 0, w.next), 0
+	}
+	return task
+}
+
+// restLocked lets a worker wait for its next call, or end.
+func (w *Workers) restLocked(worker chan struct{}) {
 	if w.closed {
-		return false
+		close(worker)
+		return
 	}
 	w.idle = append(w.idle, worker)
 	if w.sweeper == nil {
 		w.sweeper = time.AfterFunc(idleFor, w.sweep)
 	}
-	return true
 }
 
 func (w *Workers) sweep() {

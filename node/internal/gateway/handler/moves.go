@@ -164,7 +164,7 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	m.cfg.Program.Shutdown(ctx)
 	for m.hasSession(isRemote) && clock.Sleep(remote, 20*time.Millisecond) {
 	}
-	for m.Forwarding() > 0 && clock.Sleep(ctx, 20*time.Millisecond) {
+	for (m.Forwarding() > 0 || m.cfg.Router.HoldsAnswers()) && clock.Sleep(ctx, 20*time.Millisecond) {
 	}
 	if last := time.Duration(m.last.Load()); last != 0 {
 		clock.Sleep(ctx, last+staleRoutes-clock.Now())
