@@ -25,6 +25,8 @@ type Reading struct {
 
 	Corrections Corrections `cbor:"3,keyasint,omitempty"`
 	Agreement   agreement   `cbor:"4,keyasint,omitzero"`
+
+	Lead time.Duration `cbor:"5,keyasint,omitempty"` // of Confirmed, see estimate.lead
 }
 
 // Reading returns this node's clocks.
@@ -36,7 +38,7 @@ func (c *Clock) Reading() Reading {
 		r.System = system.UnixMilli()
 	}
 	if e.confirmed {
-		r.Confirmed = cluster.UnixMilli()
+		r.Confirmed, r.Lead = cluster.UnixMilli(), max(cluster.Sub(c.Passed()), 0)
 	}
 	return r
 }
@@ -133,7 +135,7 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	}
 	c.deciding.Lock()
 	defer c.deciding.Unlock()
-	p.add(r, began+took/2)
+	p.add(r, began, took)
 	was := *c.estimate.Load()
 	next := p.decide(was)
 	from, to := was.origin.Add(clock.Now()), next.origin.Add(clock.Now())
@@ -168,21 +170,27 @@ type poll struct {
 
 	answers     int
 	clocks      []time.Time // of the machines, in order; one that is not set has no vote
+	bounds      []time.Time // likewise, but as if each clock was read when its answer arrived, so none is too late
 	confirmed   []time.Time
+	lead        time.Duration // the most by which a confirmed time may be ahead
 	agreement   agreement
 	corrections []Correction
 }
 
-// add notes a reading that was taken at a moment of clock.Now.
-func (p *poll) add(r Reading, at time.Duration) {
+// add notes the answer to a call that began at a moment of clock.Now.
+func (p *poll) add(r Reading, began, took time.Duration) {
+	at := began + took/2
 	p.answers++
 	p.agreement = p.agreement.merge(r.Agreement)
 	p.corrections = append(p.corrections, r.Corrections...)
 	if system := time.UnixMilli(r.System); IsSet(system) {
 		p.clocks = append(p.clocks, system.Add(-at))
 		slices.SortFunc(p.clocks, time.Time.Compare)
+		p.bounds = append(p.bounds, system.Add(-began-took))
+		slices.SortFunc(p.bounds, time.Time.Compare)
 	}
 	if r.Confirmed != 0 {
+		p.lead = max(p.lead, r.Lead+took/2)
 		p.confirmed = append(p.confirmed, time.UnixMilli(r.Confirmed).Add(-at))
 	}
 }
@@ -199,10 +207,10 @@ func (p *poll) decide(e estimate) estimate {
 	e.settled = true
 	switch origin, found := p.agreed(); {
 	case found:
-		e.origin, e.confirmed = origin, true
+		e.origin, e.confirmed, e.lead = origin, true, origin.Sub(p.bounds[len(p.bounds)-p.majority])
 	case e.confirmed: // time continues from the last agreement
 	case len(p.confirmed) > 0:
-		e.origin, e.confirmed = slices.MinFunc(p.confirmed, time.Time.Compare), true
+		e.origin, e.confirmed, e.lead = slices.MinFunc(p.confirmed, time.Time.Compare), true, p.lead
 	case len(p.clocks) > 0: // a clock that is ahead deletes at once; for one that is behind, see Corrections
 		e.origin = p.earliestAfter(e.floor)
 	}

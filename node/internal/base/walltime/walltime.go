@@ -82,6 +82,8 @@ type estimate struct {
 	origin    time.Time // see originOf
 	settled   bool      // most voters have answered since the start
 	confirmed bool      // it goes back to a majority that agreed
+	// lead is how far origin may be ahead of a majority's clocks, because clocks that agree still differ.
+	lead time.Duration
 
 	// Origins of the moment at which it was settled: of the last agreement, and of the latest clock.
 	floor, latest time.Time
@@ -125,6 +127,20 @@ func (c *Clock) Attach(raft Raft, nodes Caller, log *slog.Logger) {
 func (c *Clock) Now() time.Time {
 	_, cluster := c.read()
 	return cluster
+}
+
+// Passed returns a time that the clocks of a majority of the voters have reached. Now follows a machine's clock that is
+// a few seconds ahead, so whatever must never happen early goes by Passed. It is the zero time until the Clock is Settled.
+func (c *Clock) Passed() time.Time {
+	e := c.estimate.Load()
+	if !e.settled {
+		return time.Time{}
+	}
+	now, majority := c.Now(), e.origin.Add(clock.Now()-e.lead)
+	if now.Before(majority) {
+		return now
+	}
+	return majority
 }
 
 func (c *Clock) read() (system, cluster time.Time) {

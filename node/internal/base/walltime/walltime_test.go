@@ -175,3 +175,39 @@ func TestJumpWaitsForTheMajority(t *testing.T) {
 		}
 	})
 }
+
+func TestOneClockThatIsAheadHasPassedNothing(t *testing.T) {
+	clock.UseRuntime()
+	const little = 4 * time.Second // within the tolerance
+	type offsets = []time.Duration
+	for _, row := range []struct {
+		name         string
+		first, later offsets
+		restart      bool // the first node, with the later offsets
+	}{
+		{name: "its own", first: offsets{little, 0, 0}},
+		{name: "its own, by much", first: offsets{day, 0, 0}},
+		{name: "its own, while a node is down", first: offsets{little, 0, down}},
+		{name: "another one, while a node is down", first: offsets{0, little, down}},
+		{name: "two of five", first: offsets{little, little, 0, 0, 0}},
+		{name: "it jumps while the node is cut off", first: offsets{0, 0, 0}, later: offsets{little, down, down}},
+		{name: "the time comes from it", first: offsets{0, little, 0}, later: offsets{day, little, down}, restart: true},
+		{name: "one is far behind", first: offsets{0, 0, 0}, later: offsets{0, -day, down}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			v := startVoters(t.Context(), row.first...)
+			copy(v.offsets, row.later)
+			if row.restart {
+				v.start(0)
+				if passed := v.clocks[0].Passed(); !passed.IsZero() {
+					t.Errorf("%s: %v has passed before any comparison", row.name, passed)
+				}
+			}
+			time.Sleep(time.Minute)
+			v.clocks[0].compare(t.Context(), false)
+			if off := v.clocks[0].Passed().Sub(trueTime()); off != 0 {
+				t.Errorf("%s: the time that has passed is off by %v", row.name, off)
+			}
+		})
+	}
+}
