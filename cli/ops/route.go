@@ -110,6 +110,11 @@ func printRoute(a *kit.App, r admin.Route) {
 	if r.Waiting != nil {
 		a.Printf("%s\n", waitingText(r.Waiting))
 	}
+	if s := r.Scheduled; s != nil && s.Error != "" {
+		a.Printf("next scheduled message: unknown (%s)\n", s.Error)
+	} else if s != nil {
+		a.Printf("next scheduled message: due at %s\n", s.NextDue.Format(time.RFC3339))
+	}
 	for _, in := range r.Incidents {
 		a.Printf("%s\n", incidentText(&in))
 	}

@@ -22,6 +22,7 @@ func (f *Frame) stored() Frame {
 		Revised: f.Revised, Edited: f.Edited, Reactions: f.Reactions, Open: f.Open, Incomplete: f.Incomplete,
 		Imported: f.Imported, Data: f.Data, Stopped: f.Stopped,
 		Author: f.Author, Exclusive: f.Exclusive, StoppableBy: f.StoppableBy,
+		Schedule: f.Schedule, Due: f.Due, Unschedule: f.Unschedule,
 	}
 	if f.Type.Revises() {
 		g.Order, g.IfVersion = f.Order, f.IfVersion
@@ -39,7 +40,7 @@ func (f *Frame) hasStored() bool {
 // hasState reports whether f has a field that comes with revisions.
 func (f *Frame) hasState() bool {
 	return f.Revised|f.Edited != 0 || f.Open|f.Incomplete|f.Imported != 0 || len(f.Reactions) > 0 || f.Type.Revises() ||
-		f.Stopped != 0 || f.hasTerms()
+		f.Stopped != 0 || f.hasTerms() || f.Schedules()
 }
 
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
@@ -54,6 +55,7 @@ func FrameSize(f *Frame) int {
 	}
 	if f.hasState() {
 		n += 128 + len(f.Key) + len(f.Data) + len(f.StoppableBy)
+		n += 21 + len(f.Schedule) + len(f.Unschedule)
 		for _, r := range f.Reactions {
 			n += 12 + len(r.Key)
 		}
@@ -271,6 +273,7 @@ func (f *Frame) Clone() *Frame {
 		*s = strings.Clone(*s)
 	}
 	g.Data, g.StoppableBy = strings.Clone(f.Data), strings.Clone(f.StoppableBy)
+	g.Schedule, g.Unschedule = strings.Clone(f.Schedule), strings.Clone(f.Unschedule)
 	for _, list := range [...]*[]string{&g.Addrs, &g.Groups, &g.IDs, &g.MissedIDs, &g.Left} {
 		*list = slices.Clone(*list)
 		for i, s := range *list {

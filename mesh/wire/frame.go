@@ -31,7 +31,7 @@ const (
 	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision, first]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
-	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
+	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent, schedule, due, unschedule] · payload
 	// A holder that gives up its id sends back the messages that it has not begun: see node/hold/PROTOCOL.md.
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
 	TypeAck     Type = 6 // C → S  instance, id, [code]: of a deliver with ack client, or of one that wants a receipt
@@ -294,6 +294,11 @@ type Frame struct {
 	Author      uint64 `cbor:"102,keyasint,omitempty"`
 	StoppableBy string `cbor:"103,keyasint,omitempty"`
 	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded
+
+	// Of a send with keep, from ScheduleRevision on.
+	Schedule   string `cbor:"220,keyasint,omitempty"` // the key under which the message waits until it is due
+	Due        uint64 `cbor:"221,keyasint,omitempty"` // in milliseconds since 1970
+	Unschedule string `cbor:"222,keyasint,omitempty"` // the key of a waiting message to remove; the frame is no message itself
 
 	Payload []byte `cbor:"-"`
 	Props   []byte `cbor:"-"` // see Forward.Props; no form of this package has them

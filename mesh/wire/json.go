@@ -132,6 +132,9 @@ var jsonFields = [...]struct {
 	{"received", func(f *Frame) any { return &f.Received }},
 	{"receipts", func(f *Frame) any { return &f.Receipts }},
 	{"gap", func(f *Frame) any { return &f.Gap }},
+	{"schedule", func(f *Frame) any { return &f.Schedule }},
+	{"due", func(f *Frame) any { return &f.Due }},
+	{"unschedule", func(f *Frame) any { return &f.Unschedule }},
 }
 
 // ignoresInJSON reports whether frames of this type accept any value under a name. Programs may have fields of

@@ -237,7 +237,7 @@ func (f *Frame) fields() error {
 	case len(f.Groups) > 0 && (f.Type != TypeLogin || len(f.Addrs) > 0 || f.Text != ""):
 		return errors.New("groups is not allowed here")
 	}
-	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.terms(), f.preferences()); err != nil {
+	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.terms(), f.preferences(), f.schedule()); err != nil {
 		return err
 	}
 	if f.Type != TypeEntry && (f.Re != 0 || f.ReInstance != 0 || f.Fault != 0) {

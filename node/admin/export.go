@@ -20,6 +20,7 @@ const (
 	ExportTypeConversation     = "conversation"
 	ExportTypeMembership       = "membership"
 	ExportTypeMessage          = "message"
+	ExportTypeScheduled        = "scheduled" // by the user; the message has its due time
 	ExportTypeMQTTSession      = "mqtt_session"
 	ExportTypeMQTTSubscription = "mqtt_subscription"
 	ExportTypeMQTTWill         = "mqtt_will"

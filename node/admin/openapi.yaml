@@ -1259,6 +1259,7 @@ components:
             - conversation
             - membership
             - message
+            - scheduled
             - mqtt_session
             - mqtt_subscription
             - mqtt_will
@@ -1291,6 +1292,7 @@ components:
         - conversation
         - membership
         - message
+        - scheduled
         - mqtt_session
         - mqtt_subscription
         - mqtt_will
@@ -3343,6 +3345,9 @@ components:
             - denied
             - unreachable
             - skipped
+        scheduled:
+          $ref: '#/components/schemas/Scheduled'
+          description: in a linearizable answer, if a message is scheduled for the client's user
         session:
           type: string
         since:
@@ -3601,6 +3606,17 @@ components:
         - name
         - node
       type: object
+    Scheduled:
+      description: Scheduled describes the messages that are scheduled for a user.
+      properties:
+        error:
+          description: why the store could not be asked
+          type: string
+        next_due:
+          description: when the first one is sent
+          format: date-time
+          type: string
+      type: object
     Scope:
       description: What an API key may do.
       enum:
@@ -3685,6 +3701,10 @@ components:
           allOf:
             - {}
           description: Any JSON of up to 4096 bytes, stored beside the payload. It implies "keep".
+        due:
+          description: 'When a scheduled message is sent, by the cluster''s clock: never earlier, and once.'
+          format: date-time
+          type: string
         from:
           description: the sender that the recipient sees; default api
           type: string
@@ -3714,6 +3734,9 @@ components:
           items:
             $ref: '#/components/schemas/MessageRef'
           type: array
+        schedule:
+          description: A key of up to 255 bytes under which the message waits until "due". It implies "keep". The message replaces a waiting one with the same key and recipient, whichever server has scheduled it.
+          type: string
         stoppable_by:
           description: The user who may stop an open message, or * for all its readers.
           type: string
@@ -3725,6 +3748,9 @@ components:
           minimum: 0
           type: integer
         to:
+          type: string
+        unschedule:
+          description: Removes the waiting message with this key and recipient, instead of sending one. It needs no payload. The result's "count" is 1 if there was such a message.
           type: string
       type: object
     SendResult:

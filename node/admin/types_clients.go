@@ -65,6 +65,14 @@ type SendRequest struct {
 	Author string `json:"author,omitempty"`
 	// The user who may stop an open message, or * for all its readers.
 	StoppableBy string `json:"stoppable_by,omitempty"`
+	// A key of up to 255 bytes under which the message waits until "due". It implies "keep". The
+	// message replaces a waiting one with the same key and recipient, whichever server has scheduled it.
+	Schedule string `json:"schedule,omitempty"`
+	// When a scheduled message is sent, by the cluster's clock: never earlier, and once.
+	Due time.Time `json:"due,omitzero"`
+	// Removes the waiting message with this key and recipient, instead of sending one. It needs no
+	// payload. The result's "count" is 1 if there was such a message.
+	Unschedule string `json:"unschedule,omitempty"`
 }
 
 // SendResult is the outcome of a message. Every outcome has HTTP status 200.

@@ -53,6 +53,8 @@ type Route struct {
 	Stored *StoredSession `json:"stored,omitzero"`
 	// in a linearizable answer, unless the client's user has read all stored messages
 	Waiting *WaitingMessages `json:"waiting,omitzero"`
+	// in a linearizable answer, if a message is scheduled for the client's user
+	Scheduled *Scheduled `json:"scheduled,omitzero"`
 	// in a linearizable answer: the last of each kind that nodes remember, the newest first
 	Incidents []Incident `json:"incidents,omitempty"`
 	// of a confirmed MQTT client
@@ -63,6 +65,12 @@ type Route struct {
 	Holder Holder `json:"holder,omitzero"` // of a confirmed slot
 	Slot   uint32 `json:"slot,omitempty"`  // its number there
 	Slots  uint32 `json:"slots,omitempty"` // that the connection of a confirmed client carries
+}
+
+// Scheduled describes the messages that are scheduled for a user.
+type Scheduled struct {
+	NextDue time.Time `json:"next_due,omitzero"` // when the first one is sent
+	Error   string    `json:"error,omitempty"`   // why the store could not be asked
 }
 
 // WaitingMessages counts the stored messages that a user has not marked as read.

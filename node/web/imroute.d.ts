@@ -632,6 +632,13 @@ export interface SendOptions {
   refs?: Ref[];
   /** Any value of up to 4 KiB in JSON, stored beside the payload. It implies `keep`, and excludes `refs`. */
   data?: unknown;
+  /**
+   * Stores the message now, and sends it at `due` by the cluster's clock: never earlier, and once. A number is in
+   * milliseconds since 1970. The message replaces a waiting one with the same `key` and recipient.
+   */
+  schedule?: { key: string; due: Date | number };
+  /** Removes the waiting message with this key instead of sending one. Give "" as the payload. `count` is 1 if there was one. */
+  unschedule?: string;
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too, unless it is invalid. */
   traceparent?: string;
   /**

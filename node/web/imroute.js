@@ -502,7 +502,7 @@ function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "once", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "schedule", "unschedule", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
   request: ["kind", "once", "timeout", "signal"],
@@ -1992,6 +1992,30 @@ function instanceOfKey({ tenant, grantedId }, key, id = grantedId) {
   return grantedId && hashOf(keyNumber(key), [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(id)]);
 }
 
+// ---- schedule.js ----
+// The options of a send that schedule its message, or remove a scheduled one.
+
+/** An earlier node ignores the due time, and would send the message at once. */
+const SCHEDULE_REVISION = 6;
+
+/** @type {(frame: import("./types.js").Frame) => boolean} */
+const schedules = (frame) => "schedule" in frame || "unschedule" in frame;
+
+/**
+ * Returns the fields of the frame for these options, or null if there are none. The node checks their limits.
+ * @param {import("../imroute.js").SendOptions} options
+ */
+function schedulingFields({ schedule, unschedule }) {
+  if (schedule === undefined && unschedule === undefined) return null;
+  if (schedule !== undefined && unschedule !== undefined) throw new ImrouteError(codes.bad_request, "give either schedule or unschedule");
+  const key = unschedule ?? schedule?.key;
+  if (typeof key !== "string" || key === "") throw new ImrouteError(codes.bad_request, "the key of a scheduled message: want a text that is not empty");
+  if (!schedule) return { unschedule: key };
+  const due = Math.ceil(schedule.due instanceof Date ? schedule.due.getTime() : schedule.due);
+  if (!Number.isSafeInteger(due) || due <= 0) throw new ImrouteError(codes.bad_request, "schedule.due: want a Date, or milliseconds since 1970");
+  return { schedule: key, due: String(due) };
+}
+
 // ---- cbor.js ----
 // The bytes of a frame: integers, texts, and the part of CBOR that frames use.
 
@@ -2220,7 +2244,7 @@ const FRAME_TYPES = {
 const TEXT_KEYS = {
   ticket: 132, client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19,
   groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, description: 140, key: 73,
-  data: 79, own_data: 88, stoppable_by: 103, claim: 104,
+  data: 79, own_data: 88, stoppable_by: 103, claim: 104, schedule: 220, unschedule: 222,
 };
 
 /** @type {Record<string, number>} */
@@ -2235,6 +2259,7 @@ const NUMERAL_KEYS = {
   sent: 122, received: 133, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34,
   at: 35, time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44,
   revised: 71, edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
+  due: 221,
 };
 
 /** @type {Record<string, number>} */
@@ -2944,13 +2969,15 @@ class Sender {
   send(to, payload, options, fields) {
     return new Promise((resolve, reject) => {
       const data = encodeData(options.data);
-      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
+      const scheduling = schedulingFields(options);
+      const { kind = "client", key, keep = key !== undefined || data !== "" || scheduling !== null, ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
+      if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       /** @type {Record<string, unknown>} */
-      const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
       if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
@@ -3036,6 +3063,10 @@ class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
+      if (this.#core.nodeRevision < SCHEDULE_REVISION && schedules(p.frame)) {
+        this.#refuse(p, codes.refused, "the node is too old for scheduled messages: upgrade the cluster to 0.10.0 or later");
+        continue;
+      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
@@ -3051,11 +3082,18 @@ class Sender {
     this.#unsent.clear();
     for (const p of [...this.#pending.values()]) {
       if (p.once && p.tries) continue; // never repeated: the session that took it reports the outcome
-      const tooLarge = `the cluster takes ${this.#core.maxPayload()} bytes at most`;
       if (p.size <= this.#core.maxPayload()) this.#unsent.add(p);
-      else if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(codes.too_large, tooLarge) });
-      else this.#settle(p, codes.too_large, { text: tooLarge });
+      else this.#refuse(p, codes.too_large, `the cluster takes ${this.#core.maxPayload()} bytes at most`);
     }
+  }
+
+  /**
+   * Ends a message that the present node cannot take. An earlier node may have taken it.
+   * @type {(p: Pending, code: number, why: string) => void}
+   */
+  #refuse(p, code, why) {
+    if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(code, why) });
+    else this.#settle(p, code, { text: why });
   }
 
   /** @param {AnySession} s */
@@ -3089,7 +3127,7 @@ class Sender {
     if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
     const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#core.env.now() - p.start };
     if (claim) Object.assign(result, { claim });
-    if (p.frame.keep) this.#core.stored.sent(p.frame, code);
+    if (p.frame.keep && !schedules(p.frame)) this.#core.stored.sent(p.frame, code);
     if (p.ack === "none") return void this.#core.emit("refused", result);
     if (SENT.has(code)) return p.resolve(result);
     const err = new ImrouteError(code, said, cause === undefined ? undefined : { cause });
@@ -4671,6 +4709,7 @@ class Core {
   streams;
 
   #maxPayload = MAX_PAYLOAD;
+  nodeRevision = 0; // of the present session's node
   /** @type {Receiver | undefined} */
   #receiver;
   /** @type {Requests | undefined} */
@@ -4833,6 +4872,7 @@ class Core {
   /** @type {(s: AnySession, welcome: Frame) => void} restores all that the former session had */
   welcomed(s, welcome) {
     this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
+    this.nodeRevision = number(welcome.revision);
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;

@@ -183,6 +183,18 @@ func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic s
 	return p.Guard.Enter(ctx, MembershipOf(from, topic), true, func(bool) {})
 }
 
+// MaySendDue returns why a message that a client has scheduled may not go out now that it is due, or nil. Like a will, it
+// has no session any more, so its token is not checked again. It may wait for the store.
+func (p *Policy) MaySendDue(ctx context.Context, from wire.ClientID, kind wire.Kind, to string) *wire.Error {
+	if kind == wire.ToGroup {
+		return p.MayPublishWill(ctx, from, to)
+	}
+	if _, banned := p.Table.Ban(from); banned {
+		return wire.Errorf(wire.Forbidden, "this client is banned")
+	}
+	return nil
+}
+
 // maySendToGroup is the part of MaySend that concerns a group.
 func (p *Policy) maySendToGroup(ctx context.Context, c Client, group string, joined func() bool) (why *wire.Error) {
 	s := MembershipOf(c.Client(), group)

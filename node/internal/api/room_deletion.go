@@ -47,6 +47,9 @@ func (s *Service) deleteGroup(ctx context.Context, group wire.Topic) error {
 	if err := s.Access.Empty(ctx, group, users); err != nil {
 		return err
 	}
+	if err := s.deleteSchedules(ctx, group); err != nil {
+		return err
+	}
 	if err := s.deleteMessages(ctx, group); err != nil {
 		return err
 	}

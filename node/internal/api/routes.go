@@ -50,6 +50,7 @@ func (s *Service) Route(ctx context.Context, q RouteQuery) (admin.Route, error) 
 	}
 	if linearizable {
 		out.Stored, out.Waiting = s.storedSession(ctx, q.Client), s.waitingMessages(ctx, q.Client)
+		out.Scheduled = s.scheduledFor(ctx, q.Client)
 	}
 	if !out.Found && out.Stored != nil && out.Stored.Subscriptions > 0 {
 		out.StoredSubscriptions = s.storedSubscriptions(ctx, q.Client)

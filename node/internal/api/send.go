@@ -43,6 +43,11 @@ func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *
 	} else {
 		s.Coordinator.Send(sender, &one.forward, one.seenID, m.Refs, left)
 	}
+	return s.awaitStored(ctx, one)
+}
+
+// awaitStored is awaitResult for a message to the store. It returns an error if the store can never take the message.
+func (s *Service) awaitStored(ctx context.Context, one *send) (admin.SendResult, error) {
 	result := s.awaitResult(ctx, one)
 	if result.Code == wire.BadRequest || result.Code == wire.Refused {
 		return admin.SendResult{}, wire.Errorf(result.Code, "%s", result.Text)

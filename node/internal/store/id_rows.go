@@ -180,9 +180,21 @@ func (n IDRowName) DropOp() Op {
 	return o
 }
 
-func (d *Txn[K]) needDroppedIDRow(o *Op) { d.needIDRow(o.From, o.Payload) }
+func droppedIDRow(o *Op) IDRowName {
+	return IDRowName{wire.ClientID{Tenant: o.Tenant, ID: o.From}, o.Payload}
+}
+
+func (d *Txn[K]) needDroppedIDRow(o *Op) {
+	d.needIDRow(o.From, o.Payload)
+	if name := droppedIDRow(o); name.isSchedule() {
+		d.needScheduleNamed(name)
+	}
+}
 
 func (d *Txn[K]) applyDropIDRow(o *Op) Answer {
+	if name := droppedIDRow(o); name.isSchedule() {
+		d.dropScheduleNamed(name)
+	}
 	d.dropIDRow(o.From, o.Payload)
 	return Answer{Code: wire.OK}
 }

@@ -69,7 +69,11 @@ const (
 
 	// Stored messages that wait for an id, or have failed.
 
-	// Scheduled messages.
+	// Scheduled messages, see schedule.go.
+	Schedule        Kind = 75
+	Unschedule      Kind = 76
+	DropSchedule    Kind = 77 // removes one that its sender may no longer send
+	ForgetSchedules Kind = 78 // deletes what is left of some that have ended
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
@@ -219,7 +223,23 @@ var kinds = [256]Traits{
 
 	// Stored messages that wait for an id, or have failed.
 
-	// Scheduled messages.
+	// Scheduled messages. One that is due becomes a Send.
+	Schedule: {
+		Maker: AnyUser, In: AnyConversation, Format: Format10, Space: NeedsSpace,
+		check: checkScheduling, need: txnRules.needSend, rule: txnRules.schedule,
+	},
+	Unschedule: {
+		Maker: AnyUser, In: AnyConversation, Format: Format10,
+		check: checkScheduling, need: txnRules.needScheduleRows, rule: txnRules.unschedule,
+	},
+	DropSchedule: {
+		Maker: Node, In: AnyConversation, Format: Format10,
+		check: checkScheduling, need: txnRules.needScheduleRows, rule: txnRules.dropSchedule,
+	},
+	ForgetSchedules: {
+		Maker: Node, In: AnyConversation, Format: Format10,
+		check: checkEndedSchedules, need: txnRules.needEndedSchedules, rule: txnRules.forgetSchedules,
+	},
 
 	// The following ops are no changes: they get no number, and nobody hears of them.
 	Rule:      {Maker: Operator, Format: Format2, maintain: setRule},

@@ -64,12 +64,17 @@ func (d *Txn[K]) take(tenant string, bytes int) bool {
 	if !d.fits(tenant, bytes) {
 		return false
 	}
+	d.count(tenant, bytes)
+	return true
+}
+
+// count changes what a tenant has used, for the later ops of the Txn.
+func (d *Txn[K]) count(tenant string, bytes int) {
 	if d.usage != nil {
 		u := d.usage[tenant]
 		u.Bytes += int64(bytes)
 		d.usage[tenant] = u
 	}
-	return true
 }
 
 func (d *Txn[K]) fits(tenant string, bytes int) bool {

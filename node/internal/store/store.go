@@ -97,6 +97,10 @@ type Op struct {
 
 	Stamp     wire.Stamp // lets the op take effect once, see stamps.go
 	IfVersion At         // an Edit needs the text as it was after this change; 0: any
+
+	// Scheduling is set in the ops of schedule.go, and in the Send of a message that is due. It belongs to format 10, and
+	// no change has it.
+	Scheduling *Scheduling
 }
 
 // Change is an Op that took effect.

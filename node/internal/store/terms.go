@@ -23,11 +23,13 @@ type terms struct {
 
 	SelfMade bool   `cbor:"180,keyasint,omitempty"`
 	Relay    uint64 `cbor:"181,keyasint,omitempty"`
+
+	Scheduling *Scheduling `cbor:"220,keyasint,omitempty"`
 }
 
 func termsOf(o *Op) terms {
 	return terms{
-		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay,
+		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay, Scheduling: o.Scheduling,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
 		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
 	}
@@ -37,6 +39,7 @@ func setTerms(o *Op, t terms) {
 	o.Stamp, o.IfVersion, o.SelfMade, o.Relay = t.Stamp, t.IfVersion, t.SelfMade, t.Relay
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
+	o.Scheduling = t.Scheduling
 }
 
 func hasTerms(o *Op) bool { return termsOf(o) != terms{} }

@@ -157,6 +157,9 @@ func FormatOf(ops []Op) uint8 {
 		if o.Uninvited || o.SelfMade {
 			format = max(format, Format9)
 		}
+		if o.Scheduling != nil {
+			format = max(format, Format10)
+		}
 	}
 	return format
 }

@@ -98,6 +98,8 @@ func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with 
 // txnRules has the methods of a Txn that the table of kinds names. The table cannot name those of a
 // generic type. Each gets an op in the conversation Txn.conv.
 type txnRules interface {
+	scheduleRules
+
 	needSend(*Op)
 	needMessage(*Op)
 	needMembers(*Op)
@@ -157,6 +159,9 @@ func (d *Txn[K]) needSend(o *Op) {
 	d.Senders[o.Sender], d.Sent[wire.MessageID{Instance: o.Sender, Counter: o.ID}] = Latest{}, nil
 	if o.Withheld {
 		d.Members[d.other(o)] = nil
+	}
+	if o.Scheduling != nil {
+		d.needScheduleRows(o)
 	}
 	d.needOpenCount(o)
 	from := UserOf(o.From)
@@ -243,6 +248,9 @@ func (d *Txn[K]) add(o Op, at Place[K]) *Change {
 }
 
 func (d *Txn[K]) send(o *Op) Answer {
+	if o.Scheduling != nil {
+		return d.sendDue(o)
+	}
 	from, conv := UserOf(o.From), d.conv
 	id, before := wire.MessageID{Instance: o.Sender, Counter: o.ID}, d.Senders[o.Sender]
 	if o.Imported && before.ID != 0 && before.ID != o.ID { // its key has come with another time

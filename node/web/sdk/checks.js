@@ -41,7 +41,7 @@ export function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "once", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "schedule", "unschedule", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
   request: ["kind", "once", "timeout", "signal"],

@@ -15,7 +15,7 @@ export const FRAME_TYPES = {
 export const TEXT_KEYS = {
   ticket: 132, client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19,
   groups: 21, ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, description: 140, key: 73,
-  data: 79, own_data: 88, stoppable_by: 103, claim: 104,
+  data: 79, own_data: 88, stoppable_by: 103, claim: 104, schedule: 220, unschedule: 222,
 };
 
 /** @type {Record<string, number>} */
@@ -30,6 +30,7 @@ export const NUMERAL_KEYS = {
   sent: 122, received: 133, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34,
   at: 35, time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44,
   revised: 71, edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
+  due: 221,
 };
 
 /** @type {Record<string, number>} */

@@ -12,6 +12,7 @@ import { encodePayload, number, numeral, text, texts } from "./frames.js";
 import { Recent } from "./ids.js";
 import { keyNumber } from "./keys.js";
 import { ACKS, COST, HIGH_WATER, LARGE_UPLOAD, MAX_LATE, MAX_TRACE, NEVER } from "./limits.js";
+import { SCHEDULE_REVISION, schedules, schedulingFields } from "./schedule.js";
 import { deadline } from "./session.js";
 import { byteLength } from "./utf8.js";
 
@@ -56,13 +57,15 @@ export class Sender {
   send(to, payload, options, fields) {
     return new Promise((resolve, reject) => {
       const data = encodeData(options.data);
-      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
+      const scheduling = schedulingFields(options);
+      const { kind = "client", key, keep = key !== undefined || data !== "" || scheduling !== null, ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
+      if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       /** @type {Record<string, unknown>} */
-      const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
       if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
@@ -148,6 +151,10 @@ export class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
+      if (this.#core.nodeRevision < SCHEDULE_REVISION && schedules(p.frame)) {
+        this.#refuse(p, codes.refused, "the node is too old for scheduled messages: upgrade the cluster to 0.10.0 or later");
+        continue;
+      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
@@ -163,11 +170,18 @@ export class Sender {
     this.#unsent.clear();
     for (const p of [...this.#pending.values()]) {
       if (p.once && p.tries) continue; // never repeated: the session that took it reports the outcome
-      const tooLarge = `the cluster takes ${this.#core.maxPayload()} bytes at most`;
       if (p.size <= this.#core.maxPayload()) this.#unsent.add(p);
-      else if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(codes.too_large, tooLarge) });
-      else this.#settle(p, codes.too_large, { text: tooLarge });
+      else this.#refuse(p, codes.too_large, `the cluster takes ${this.#core.maxPayload()} bytes at most`);
     }
+  }
+
+  /**
+   * Ends a message that the present node cannot take. An earlier node may have taken it.
+   * @type {(p: Pending, code: number, why: string) => void}
+   */
+  #refuse(p, code, why) {
+    if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(code, why) });
+    else this.#settle(p, code, { text: why });
   }
 
   /** @param {AnySession} s */
@@ -201,7 +215,7 @@ export class Sender {
     if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
     const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#core.env.now() - p.start };
     if (claim) Object.assign(result, { claim });
-    if (p.frame.keep) this.#core.stored.sent(p.frame, code);
+    if (p.frame.keep && !schedules(p.frame)) this.#core.stored.sent(p.frame, code);
     if (p.ack === "none") return void this.#core.emit("refused", result);
     if (SENT.has(code)) return p.resolve(result);
     const err = new ImrouteError(code, said, cause === undefined ? undefined : { cause });

@@ -120,6 +120,8 @@ class Client:
     request = _blocking(AsyncClient.request)
     token = _blocking(AsyncClient.token)
     send = _blocking(AsyncClient.send)
+    schedule = _blocking(AsyncClient.schedule)
+    unschedule = _blocking(AsyncClient.unschedule)
     send_live = _blocking(AsyncClient.send_live)
     stop = _blocking(AsyncClient.stop)
     edit = _blocking(AsyncClient.edit)

@@ -4,6 +4,7 @@ import functools
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
+from datetime import UTC, datetime
 from typing import Any, Literal, Self
 
 from ._background import PerProcess
@@ -138,6 +139,29 @@ class AsyncClient:
         """Stores a message once, and returns its number. A `key` makes your own retries safe."""
         body = _envelope(conversation) | payload_fields(payload) | given(keep=True, data=data)
         return int((await self._send(body, key))["seq"])
+
+    async def schedule(
+        self,
+        conversation: Conversation,
+        payload: str | bytes,
+        *,
+        key: str,
+        due: datetime,
+        data: Any = None,
+    ) -> None:
+        """Stores a message now, and sends it at `due`: never earlier, and once.
+
+        The message replaces a waiting one with the same `key` and recipient.
+        """
+        if due.utcoffset() is None:
+            raise ValueError("due has no time zone")
+        options = given(schedule=key, due=due.astimezone(UTC).isoformat(), data=data)
+        await self._send(_envelope(conversation) | payload_fields(payload) | options, None)
+
+    async def unschedule(self, conversation: Conversation, key: str) -> bool:
+        """Removes a scheduled message. Returns False if none was waiting under this key."""
+        result = await self._send(_envelope(conversation) | {"unschedule": key}, None)
+        return bool(result["count"])
 
     async def send_live(self, conversation: Conversation, payload: str | bytes) -> bool:
         """Sends a message without storing it. Returns False if nobody is online to receive it."""

@@ -180,7 +180,12 @@ func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 	if !m.Keep {
 		terms = nil
 	}
-	res, err := r.service.SendMessage(ctx, m, q.Open, terms)
+	var res admin.SendResult
+	if schedules(q) {
+		res, err = schedule(ctx, r, q, m, terms)
+	} else {
+		res, err = r.service.SendMessage(ctx, m, q.Open, terms)
+	}
 	if err != nil {
 		return admin.SendResult{}, err
 	}

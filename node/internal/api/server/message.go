@@ -44,7 +44,10 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 		}
 	}
 	m.From = q.From
-	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null
+	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null || schedules(q)
+	if q.Unschedule != "" && q.Payload == nil && q.PayloadB64 == nil {
+		q.Payload = new("")
+	}
 	for _, ref := range q.Refs {
 		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them
 			return m, refused

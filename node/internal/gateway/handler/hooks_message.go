@@ -15,7 +15,7 @@ import (
 )
 
 func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
-	wanted := h.Policy.ScreensMessages(s, f.Kind) && !h.Hooks.Spares(f.Keep != 0)
+	wanted := h.Policy.ScreensMessages(s, f.Kind) && !h.Hooks.Spares(f.Keep != 0) && f.Unschedule == ""
 	if !wanted && h.queue(s).Idle() {
 		h.Clients.Send(s, f)
 		return

@@ -140,6 +140,7 @@ func (k *Coordinator) Start() {
 		k.group.Go(k.keepWriting)
 		k.group.Go(k.keepPushing)
 		k.group.Go(k.keepEnding)
+		k.group.Go(k.keepSendingDue)
 		k.group.Go(func() { k.writer.server.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.writerConn.Run(all) })
 	})

@@ -47,19 +47,17 @@ type Clients interface {
 	// AnnounceRoom is access.Guard.AnnounceRoom, and MayNotifySelfMade the policy's method.
 	AnnounceRoom(group wire.Topic, done func(error))
 	MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error)
+	// MaySendDue is the policy's method for the Send of a scheduled message. RefusedDue reports that one was not stored.
+	MaySendDue(ctx context.Context, op *store.Op) *wire.Error
+	RefusedDue(op *store.Op, why *wire.Error)
 }
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
 // only. Recipients see id, and the store recognises a repeated message by it.
 func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
 	counter := m.Counter
-	op := sendOf(m, id)
+	op := messageOf(m, id)
 	op.Refs = slices.Clone(refs)
-	op.SetContent(m.Props, m.Payload)
-	op.Streamed, op.Uninvited, op.Relay = m.Open, m.Uninvited, m.Relay
-	if t := m.Terms; t != nil {
-		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
-	}
 	if op.Streamed {
 		k.open(op, timeout, func(o wire.Outcome) { end.Ended(counter, o) })
 		return
@@ -85,6 +83,17 @@ func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.
 		}
 		answer(a, why)
 	}
+}
+
+// messageOf returns the op for a message, with a copy of its content.
+func messageOf(m *wire.Forward, id wire.MessageID) store.Op {
+	op := sendOf(m, id)
+	op.SetContent(m.Props, m.Payload)
+	op.Streamed, op.Uninvited, op.Relay = m.Open, m.Uninvited, m.Relay
+	if t := m.Terms; t != nil {
+		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
+	}
+	return op
 }
 
 // sendOf returns the op for a message, without its content. Conversations are between users, so only

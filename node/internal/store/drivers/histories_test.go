@@ -158,6 +158,24 @@ func (s *story) command(store.Kind) store.Op {
 	return op(s.nextID(), mqttstate.Command{Publish: &mqttstate.Publish{Message: m.Append(nil)}})
 }
 
+// scheduled schedules a message, and makes an op on it.
+func (s *story) scheduled(kind store.Kind) store.Op {
+	o := s.inGroup(store.Schedule)
+	if s.IntN(2) == 0 {
+		o.To = store.Address{Name: pick(s, users)}
+	}
+	o.Sender, o.ID, o.Payload = 1e9+s.nextID(), 1, s.text()
+	o.Scheduling = &store.Scheduling{Key: pick(s, groups), Due: int64(s.nextID()), Own: s.IntN(2) == 0, Call: wire.Stamp{Caller: 1, Number: s.nextID()}}
+	if kind != store.Schedule {
+		s.apply(o)
+	}
+	if o.Kind = kind; kind == store.Unschedule {
+		o.Scheduling = new(*o.Scheduling)
+		o.Scheduling.Call.Number = s.nextID()
+	}
+	return o
+}
+
 func (*story) bare(kind store.Kind) store.Op { return store.Op{Kind: kind} }
 
 // makers must have every kind, and its op must take effect now and then.
@@ -204,11 +222,15 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.DropIDRow: func(s *story, _ store.Kind) store.Op {
 		return store.IDRowName{ID: s.user(), Key: []byte("s")}.DropOp()
 	},
-	store.Expire: func(s *story, _ store.Kind) store.Op { return store.Expiry{UpTo: s.recent()}.Op() },
-	store.Pushed: func(s *story, _ store.Kind) store.Op { return store.PushMark{UpTo: s.recent()}.Op() },
-	store.Begin:  func(*story, store.Kind) store.Op { return store.Renewal{Begins: true}.Op() },
-	store.Prune:  func(s *story, _ store.Kind) store.Op { return store.Pruning{Leave: s.recent()}.Op() },
-	store.Renew:  func(s *story, _ store.Kind) store.Op { return store.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
+	store.Schedule:        (*story).scheduled,
+	store.Unschedule:      (*story).scheduled,
+	store.DropSchedule:    (*story).scheduled,
+	store.ForgetSchedules: func(s *story, kind store.Kind) store.Op { return store.OpOfID(kind, s.user()) },
+	store.Expire:          func(s *story, _ store.Kind) store.Op { return store.Expiry{UpTo: s.recent()}.Op() },
+	store.Pushed:          func(s *story, _ store.Kind) store.Op { return store.PushMark{UpTo: s.recent()}.Op() },
+	store.Begin:           func(*story, store.Kind) store.Op { return store.Renewal{Begins: true}.Op() },
+	store.Prune:           func(s *story, _ store.Kind) store.Op { return store.Pruning{Leave: s.recent()}.Op() },
+	store.Renew:           func(s *story, _ store.Kind) store.Op { return store.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
 	store.Retire: func(s *story, _ store.Kind) store.Op {
 		m := s.inGroup(store.Send)
 		m.Sender, m.ID = 4, s.nextID()

@@ -39,6 +39,7 @@ func TestMove(t *testing.T) {
 		{"random histories", moveRandomHistories},
 		{"releases", moveReleases},
 		{"lost names", moveLostNames},
+		{"schedules", moveSchedules},
 		{"interrupted", moveInterrupted},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, server) })

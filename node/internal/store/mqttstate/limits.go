@@ -15,6 +15,12 @@ const (
 	MaxUserSubscriptions = 1_000_000
 )
 
+// Limits of the scheduled messages that wait at one time.
+const (
+	MaxUserSchedules      = 10_000  // from one user who is no server
+	MaxRecipientSchedules = 100_000 // from all servers to one user or group
+)
+
 // Limit says which one an op has reached. It is the At of an answer with wire.Full, also for
 // conversations. Numbers are append-only.
 type Limit uint64
@@ -26,6 +32,8 @@ const (
 	SubscriptionsLimit
 	UserSessionsLimit
 	UserSubscriptionsLimit
+	UserSchedulesLimit
+	RecipientSchedulesLimit
 )
 
 // sizeShift is where the bytes of a quota begin in a Limit.
@@ -52,6 +60,10 @@ func (l Limit) String() string {
 		return fmt.Sprintf("a user may have %d stored sessions at most", MaxUserSessions)
 	case UserSubscriptionsLimit:
 		return fmt.Sprintf("the sessions of a user may have %d subscriptions at most", MaxUserSubscriptions)
+	case UserSchedulesLimit:
+		return fmt.Sprintf("a user may have %d scheduled messages at most", MaxUserSchedules)
+	case RecipientSchedulesLimit:
+		return fmt.Sprintf("servers may schedule %d messages at most for one recipient", MaxRecipientSchedules)
 	}
 	return "the store has no room, or the tenant has reached its quota"
 }

@@ -59,7 +59,9 @@ func (s *Store) resolveOps(ops []store.Op) error {
 	users := make([]wire.ClientID, len(ops))
 	for i := range ops {
 		users[i] = wire.ClientID{Tenant: ops[i].Tenant, ID: store.UserOf(ops[i].From)}
-		if store.ConcernsIDRows(ops[i].Kind) && ops[i].To.Kind == wire.ToClient {
+		if ops[i].Scheduling != nil {
+			users = append(users, store.ScheduleRow(&ops[i]).ID)
+		} else if store.ConcernsIDRows(ops[i].Kind) && ops[i].To.Kind == wire.ToClient {
 			users = append(users, wire.ClientID{Tenant: ops[i].Tenant, ID: ops[i].To.Name})
 		}
 	}

@@ -73,6 +73,9 @@ var elsewhere = map[string]string{
 
 	"`watch` and `unwatch` frames of a session that wait for their result": "node/internal/routing/presence TestWaitingWatchesAreLimited",
 
+	"a [scheduled message](../build/durable-ids.md#due-times)": "node/internal/test/e2e/storetest TestLimitsOfAScheduledMessage",
+	"scheduled messages that wait":                             "node/internal/store TestLimitsOfSchedules",
+
 	"messages in a replay list": "node/internal/routing/replay TestListIsCompleteOrSaysSo",
 
 	"memory of a node's replay lists and of the replays that it is writing": "node/internal/test/e2e/replaytest TestOneTenantCannotUseAllMemory",

@@ -175,7 +175,10 @@ final class Layout {
           .add(133, "received", LONG)
           .add(134, "receipts", FLAG)
           .add(140, "description", TEXT)
-          .add(180, "hides_sender", FLAG);
+          .add(180, "hides_sender", FLAG)
+          .add(220, "schedule", TEXT)
+          .add(221, "due", LONG)
+          .add(222, "unschedule", TEXT);
 
   private Layout() {}
 }

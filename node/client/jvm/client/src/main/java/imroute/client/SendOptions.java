@@ -66,6 +66,36 @@ public final class SendOptions {
     return with(fields.copy().put("keep", true).put("data", json));
   }
 
+  /**
+   * Stores the message now, and sends it when it is due by the cluster's clock: never earlier, and
+   * once. The message replaces a waiting one with the same key and recipient.
+   *
+   * @param dueMillis the time in milliseconds since 1970
+   */
+  public SendOptions schedule(String key, long dueMillis) {
+    return with(withKey("schedule", key).putLong("due", Settings.positive("dueMillis", dueMillis)));
+  }
+
+  /**
+   * Removes the waiting message with this key and recipient instead of sending one. The payload
+   * must be empty. {@link Result#getCount} is 1 if there was such a message.
+   */
+  public SendOptions unschedule(String key) {
+    return with(withKey("unschedule", key));
+  }
+
+  private Frame withKey(String field, String key) {
+    if (key.isEmpty()) { // the frame would lack the field, and be an ordinary message
+      throw new IllegalArgumentException("the key is empty");
+    }
+    return fields.copy().put("keep", true).put(field, key);
+  }
+
+  /** Returns whether a frame schedules its message, or removes a scheduled one. */
+  static boolean schedules(Frame send) {
+    return send.has("schedule") || send.has("unschedule");
+  }
+
   /** Passes a W3C trace context on to the recipient. */
   public SendOptions traceparent(String context) {
     return with(fields.copy().put("traceparent", context));

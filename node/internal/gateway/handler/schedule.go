@@ -1,0 +1,39 @@
+package handler
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/hold"
+	"imroute/node/internal/gateway"
+	"imroute/node/internal/store"
+	"imroute/node/internal/telemetry/refusal"
+)
+
+// schedule carries out a send frame that schedules m, or removes a scheduled message. The policy has allowed it.
+func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f *wire.Frame, timeout time.Duration) {
+	scheduling := store.Scheduling{Own: !s.OfServer(), Call: wire.Stamp{Caller: sender, Number: f.ID}}
+	if f.Unschedule != "" {
+		scheduling.Key = strings.Clone(f.Unschedule)
+		c.Coordinator.Unschedule(s, m, scheduling, timeout)
+		return
+	}
+	scheduling.Key, scheduling.Due, scheduling.FromSession = strings.Clone(f.Schedule), int64(f.Due), true
+	if s.OfServer() && f.Kind != wire.ToGroup && f.To == s.Client().User() {
+		m.From = hold.StoredSender // an alarm must count as unread, which an id's own messages never do
+	}
+	c.Coordinator.Schedule(s, m, storedID(s, sender, f), scheduling, timeout)
+}
+
+// MaySendDue implements coordinator.Clients.
+func (c *Clients) MaySendDue(ctx context.Context, op *store.Op) *wire.Error {
+	return c.Policy.MaySendDue(ctx, wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.To.Kind, op.To.Name)
+}
+
+// RefusedDue implements coordinator.Clients.
+func (c *Clients) RefusedDue(op *store.Op, why *wire.Error) {
+	sender := wire.ClientID{Tenant: op.Tenant, ID: op.From}
+	c.Refusals.Report(refusal.Event{What: refusal.Message, Client: sender, Target: op.To.Name, Code: why.Code, Text: why.Text})
+}

@@ -1,0 +1,173 @@
+package coordinator
+
+import (
+	"log/slog"
+	"math"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/work"
+	"imroute/node/internal/routing"
+	"imroute/node/internal/store"
+)
+
+// Schedule is Send for a message that is stored now, and sent when it is due. Recipients see id, whose counter must be 1.
+func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id wire.MessageID, s store.Scheduling, timeout time.Duration) {
+	counter := m.Counter
+	answer := func(a store.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
+	const year = 365 * 24 * time.Hour
+	switch due := time.UnixMilli(s.Due); {
+	case len(m.Payload) > store.MaxScheduledPayload:
+		answer(store.Answer{}, wire.Errorf(wire.TooLarge, "a scheduled message has at most %d bytes", store.MaxScheduledPayload))
+	case due.Sub(k.cfg.Clock.Now()).Abs() > store.MaxScheduleDistance:
+		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time %s is more than %d years from now",
+			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year))
+	default:
+		op := messageOf(m, id)
+		op.Kind, op.Scheduling = store.Schedule, &s
+		k.Do(op, timeout, answer)
+	}
+}
+
+// Unschedule removes the scheduled message that has a key and m's recipient. The outcome is wire.Stored, with the count 1
+// if there was such a message.
+func (k *Coordinator) Unschedule(end routing.Sender, m *wire.Forward, s store.Scheduling, timeout time.Duration) {
+	counter := m.Counter
+	op := sendOf(m, wire.MessageID{})
+	op.Kind, op.Scheduling = store.Unschedule, &s
+	k.Do(op, timeout, func(a store.Answer, why *wire.Error) {
+		switch {
+		case why == nil && a.Code == wire.OK:
+			end.Ended(counter, wire.Outcome{Code: wire.Stored, Count: 1})
+		case why == nil && a.Code == wire.Gone:
+			end.Ended(counter, wire.Outcome{Code: wire.Stored})
+		default:
+			end.Ended(counter, outcome(a, why))
+		}
+	})
+}
+
+const (
+	// scheduleTick is the longest time between two looks for due messages.
+	scheduleTick = time.Second
+	// rescanEvery is how often a look begins at the earliest message. It then finds those that could not be sent, and those
+	// that a restore has brought.
+	rescanEvery = 5 * time.Second
+	// minSchedulePause lets messages that are due at nearly the same time share a batch.
+	minSchedulePause = 10 * time.Millisecond
+)
+
+// newSchedules tells keepSendingDue of the schedules that this writer stores. Its methods are safe for concurrent use.
+type newSchedules struct {
+	soon chan struct{} // has a token if one of them is due before the next tick; capacity 1
+
+	mu       sync.Mutex
+	earliest int64 // their first due time, in milliseconds; 0: there are none
+}
+
+func (n *newSchedules) add(due int64, now time.Time) {
+	n.mu.Lock()
+	if n.earliest == 0 || due < n.earliest {
+		n.earliest = due
+	}
+	n.mu.Unlock()
+	if time.UnixMilli(due).Sub(now) <= scheduleTick {
+		work.Wake(n.soon)
+	}
+}
+
+// take returns the first due time of the schedules since the last call, or the highest time.
+func (n *newSchedules) take() int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	due := n.earliest
+	if n.earliest = 0; due == 0 {
+		return math.MaxInt64
+	}
+	return due
+}
+
+// keepSendingDue sends the scheduled messages when they are due, while this node is elected.
+//
+// Only one page of messages is on its way at a time. While more are due, the pause after a page is as long as the page
+// took. So a backlog of any size needs little memory, and leaves the store at least half of its time for other ops.
+func (k *Coordinator) keepSendingDue() {
+	var scan store.ScheduleScan
+	var rescanAt time.Duration
+	for k.ctx.Err() == nil {
+		began, c := clock.Now(), k.elected()
+		if c == nil || began >= rescanAt {
+			scan, rescanAt = store.ScheduleScan{}, began+rescanEvery
+		}
+		scan.Rewind(k.writer.schedules.take())
+		var found store.DueWork
+		if now := k.cfg.Clock.Passed(); c != nil && !now.IsZero() && !k.writer.server.Full() {
+			// A failed look is an outage of the store, which others report.
+			found, _ = scan.Look(func(q store.Query) (store.Reply, error) { return c.Ask(k.ctx, q, c.Last()) }, now, 2*scheduleTick)
+		}
+		if err := k.sendDue(found); err != nil && k.ctx.Err() == nil {
+			k.log.Write(slog.LevelWarn, "schedules", "scheduled messages are due and could not be stored; trying again", "err", err)
+			found, rescanAt = store.DueWork{}, 0
+		}
+		k.awaitDue(found, clock.Now()-began)
+	}
+}
+
+// awaitDue returns when the next look should begin. took is the duration of the last one, with its ops.
+func (k *Coordinator) awaitDue(last store.DueWork, took time.Duration) {
+	if last.More {
+		clock.Sleep(k.ctx, min(max(took, minSchedulePause), scheduleTick))
+		return
+	}
+	tick := time.After(clock.UntilTick(scheduleTick))
+	if len(last.Messages) > 0 {
+		clock.Sleep(k.ctx, minSchedulePause)
+	}
+	var next <-chan time.Time
+	if !last.Next.IsZero() {
+		next = time.After(last.Next.Sub(k.cfg.Clock.Passed()))
+	}
+	select {
+	case <-tick:
+	case <-next:
+	case <-k.writer.schedules.soon:
+	case <-k.ctx.Done():
+	}
+}
+
+// sendDue stores the messages that their senders may still send, and removes the others. A message about which the policy
+// cannot decide at the moment stays for a later look.
+func (k *Coordinator) sendDue(found store.DueWork) error {
+	var ops []store.Op
+	var refusals []*wire.Error // of each op
+	for _, op := range found.Messages {
+		var why *wire.Error
+		if op.Scheduling.FromSession {
+			why = k.clients.MaySendDue(k.ctx, &op)
+		}
+		if why == nil {
+			ops, refusals = append(ops, op), append(refusals, nil)
+		} else if why.Code == wire.Forbidden {
+			ops, refusals = append(ops, store.DropOf(&op)), append(refusals, why)
+		}
+	}
+	answers, err := k.DoAll(k.ctx, defaultTimeout, append(ops, found.Cleanup...)...)
+	if err != nil {
+		return err
+	}
+	for i := range ops {
+		switch op, a := &ops[i], answers[i]; {
+		case a.Code == wire.Stored && k.mayReachShares(op):
+			k.clients.KeptToShares(op)
+		case a.Code == wire.OK:
+			k.clients.RefusedDue(op, wire.Errorf(refusals[i].Code, "its scheduled message is deleted: %s", refusals[i].Text))
+		case a.Code == wire.BadRequest: // its key has been used in another conversation since
+			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is deleted: %s", reasons[a.Code]))
+		case a.Code == wire.Full:
+			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is postponed: %s", store.LimitOf(a)))
+		}
+	}
+	return nil
+}

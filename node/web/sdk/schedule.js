@@ -1,0 +1,26 @@
+// @ts-check
+// The options of a send that schedule its message, or remove a scheduled one.
+
+import { codes } from "./codes.js";
+import { ImrouteError } from "./errors.js";
+
+/** An earlier node ignores the due time, and would send the message at once. */
+export const SCHEDULE_REVISION = 6;
+
+/** @type {(frame: import("./types.js").Frame) => boolean} */
+export const schedules = (frame) => "schedule" in frame || "unschedule" in frame;
+
+/**
+ * Returns the fields of the frame for these options, or null if there are none. The node checks their limits.
+ * @param {import("../imroute.js").SendOptions} options
+ */
+export function schedulingFields({ schedule, unschedule }) {
+  if (schedule === undefined && unschedule === undefined) return null;
+  if (schedule !== undefined && unschedule !== undefined) throw new ImrouteError(codes.bad_request, "give either schedule or unschedule");
+  const key = unschedule ?? schedule?.key;
+  if (typeof key !== "string" || key === "") throw new ImrouteError(codes.bad_request, "the key of a scheduled message: want a text that is not empty");
+  if (!schedule) return { unschedule: key };
+  const due = Math.ceil(schedule.due instanceof Date ? schedule.due.getTime() : schedule.due);
+  if (!Number.isSafeInteger(due) || due <= 0) throw new ImrouteError(codes.bad_request, "schedule.due: want a Date, or milliseconds since 1970");
+  return { schedule: key, due: String(due) };
+}
