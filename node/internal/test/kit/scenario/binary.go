@@ -28,6 +28,9 @@ func readBinary(stream []byte) (frames []frame, rest []byte) {
 }
 
 func fromBinary(raw []byte) frame {
+	if len(raw) > mostRead {
+		return largeFrame(raw)
+	}
 	var decoded wire.Frame
 	var text []byte
 	err := wire.DecodeFrame(raw[wire.LengthBytes:], &decoded)

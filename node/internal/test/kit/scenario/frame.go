@@ -9,8 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// frame is one frame, with the fields of the JSON form. Two types are not of the protocol: "close" is the end of a
-// connection, with its close code if it has one, and "part" is a message that is no frame.
+// frame is one frame, with the fields of the JSON form. Three types are not of the protocol: "close" is the end of a
+// connection, with its close code if it has one, "part" is a message that is no frame, and "large" is a frame that the
+// proxy has not read.
 type frame struct {
 	fields fields
 	raw    []byte // as it was received; nil once the fields have changed
@@ -23,7 +24,18 @@ func decode(text []byte) (fields, error) {
 	return f, decoder.Decode(&f)
 }
 
+// mostRead is the size of the largest frame that the proxy reads. On a busy machine, converting a larger one takes so long
+// that its recipient sees a silent node and logs in elsewhere, whereas a network would show it the first bytes at once.
+const mostRead = 8 << 20
+
+func largeFrame(raw []byte) frame {
+	return frame{fields: fields{"type": "large", "bytes": len(raw)}, raw: raw}
+}
+
 func readFrame(message []byte) frame {
+	if len(message) > mostRead {
+		return largeFrame(message)
+	}
 	f, err := decode(message)
 	if err != nil || f == nil {
 		f = fields{"type": "part", "text": string(message)}
