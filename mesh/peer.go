@@ -26,7 +26,8 @@ type peer struct {
 	calls  chan struct{} // calls of this peer that run here
 	leases chan struct{} // the same for the calls that leases depend on, which no others may crowd out
 
-	lanes [MaxLanes]atomic.Pointer[lane.Session] // set under mu
+	lanes     [MaxLanes]atomic.Pointer[lane.Session] // set under mu
+	laneGroup lane.Group
 
 	onDemand [kindsOnDemand]onDemand
 	ownBytes onDemand // a second one of kindBytes: see Mesh.OpenOwnStream
@@ -80,7 +81,9 @@ func (p *peer) lane(k int) *lane.Session {
 	if l := p.lanes[k].Load(); l != nil || p.ctx.Err() != nil {
 		return l
 	}
-	l, err := lane.New(p.m.laneConfig(p.id, k))
+	cfg := p.m.laneConfig(p.id, k)
+	cfg.Group = &p.laneGroup
+	l, err := lane.New(cfg)
 	if err != nil { // Open checked the settings
 		p.m.log.Error("cannot make a lane", "peer", p.id, "lane", k, "err", err)
 		return nil

@@ -134,17 +134,13 @@ func TestWrittenDirectly(t *testing.T) {
 	const n = 3000
 	for id := uint64(1); id <= n; id++ {
 		if chance(2) == 0 { // as after an idle time
-			a.mu.Lock()
-			a.lastWrite = time.Time{}
-			a.mu.Unlock()
+			a.cfg.Group.forgetWrites()
 		}
 		if _, err := a.Send(forward(id, 8+chance(1500)), nil); err != nil {
 			t.Fatal(err)
 		}
 		if chance(3) == 0 {
-			b.mu.Lock()
-			b.lastWrite = time.Time{}
-			b.mu.Unlock()
+			b.cfg.Group.forgetWrites()
 			b.Say(&wire.Status{Ref: id, Code: 1})
 		}
 		if chance(4) == 0 {
@@ -162,5 +158,66 @@ func TestWrittenDirectly(t *testing.T) {
 	}
 	if took.Load() == 0 {
 		t.Error("nothing was written directly")
+	}
+}
+
+func (g *Group) forgetWrites() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lastWrite = time.Time{}
+}
+
+// The lanes of a group write for each other while their streams break. Each keeps its order, and no record is left
+// unwritten, also beside a lane without a stream.
+func TestLanesOfAGroupWriteForEachOther(t *testing.T) {
+	const lanes, bursts, burst = 4, 100, 12
+	rnd := seeded(t)
+	var mu sync.Mutex
+	chance := func(n int) int { mu.Lock(); defer mu.Unlock(); return rnd.IntN(n) }
+	var took atomic.Int64
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	group := new(Group)
+	var senders []*Session
+	var received []*recorder
+	for range lanes {
+		rb := newRecorder()
+		a, b := newSession(t, newRecorder(), func(c *Config) { c.Group = group }), newSession(t, rb, nil)
+		senders, received = append(senders, a), append(received, rb)
+		wg.Go(func() {
+			for ctx.Err() == nil {
+				ca, cb := net.Pipe()
+				feel := func() bool { return chance(8) > 0 }
+				_, _ = join(ctx, a, b, newTrying(&cutter{Conn: ca, left: 500 + chance(50_000)}, feel, &took), cb)
+			}
+		})
+	}
+	unattached := newSession(t, newRecorder(), func(c *Config) { c.Group = group })
+	var sent [lanes]int
+	for range bursts {
+		for range burst {
+			k := chance(lanes)
+			sent[k]++
+			for _, s := range []*Session{unattached, senders[k]} {
+				if _, err := s.Send(forward(uint64(sent[k]), 8+chance(1500)), nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		for k, rb := range received {
+			rb.await(t, "message", count("message", sent[k]))
+		}
+	}
+	for k, rb := range received {
+		for i, e := range rb.only("message") {
+			if e.seq != uint64(i+1) {
+				t.Fatalf("lane %d: message %d arrived as the %d.", k, e.seq, i+1)
+			}
+		}
+	}
+	if took.Load() == 0 {
+		t.Error("no lane has written for another one")
 	}
 }

@@ -80,6 +80,7 @@ type Config struct {
 	Peer       wire.NodeID  // node on the other side
 	Lane       int          // number of the lane, for logs
 	Handler    Handler      // required
+	Group      *Group       // of the lanes to this peer; nil: it is the only one
 	MaxPayload int          // largest payload that Send takes, in bytes; 0 means wire.MaxPayload
 	QueueBytes int          // limit for unacknowledged messages in encoded bytes; 0 means 8 MiB, or four of the largest
 	Logger     *slog.Logger // nil: no logs
@@ -89,6 +90,7 @@ type Config struct {
 func (c *Config) complete() error {
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)
 	c.QueueBytes = cmp.Or(c.QueueBytes, max(defaultQueueBytes, queuedLargest*(c.MaxPayload+besidePayload)))
+	c.Group = cmp.Or(c.Group, new(Group))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	switch {
 	case c.Handler == nil:

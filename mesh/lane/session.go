@@ -10,7 +10,7 @@ import (
 
 // Session is one end of a lane. Several goroutines may call its methods.
 //
-// Lock order: mu, then attachment.mu. Of a Handler, only Clock and Resend are called while a lock is held.
+// Lock order: mu, then attachment.mu or Group.mu. Of a Handler, only Clock and Resend are called while a lock is held.
 // Nothing is read or written then, except by tryDirectLocked, which never waits.
 type Session struct {
 	// Fixed after construction.
@@ -41,7 +41,8 @@ type Session struct {
 	taken      taken
 	idle       bool        // the writer waits for wake or for its timer
 	idleWriter *attachment // whose writer set idle last; nil after that writer ended
-	lastWrite  time.Time   // when the writer became idle, or a sender wrote directly
+	idleBytes  int         // of the unwritten records, while idle is set
+	role       role        // see direct.go
 	stats      Stats
 	oldest     uint64    // the message without an ack that Waiting saw first
 	seen       time.Time // when Waiting saw it

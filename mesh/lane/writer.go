@@ -1,24 +1,9 @@
 package lane
 
-import (
-	"runtime"
-	"time"
-)
+import "runtime"
 
-const (
-	// scratchBytes is the size up to which pieces are copied into one write.
-	scratchBytes = 16 << 10
-	// directBytes is the largest record that a sender writes itself. It fits into a packet with an
-	// ack.
-	directBytes = 1000
-	// directPause is the silence that must precede a direct write. Frequent messages are better
-	// gathered.
-	directPause = 100 * time.Microsecond
-)
-
-// tryStream is a Stream that can write without waiting. TryWriteAll writes all of p, or nothing and
-// returns an error.
-type tryStream interface{ TryWriteAll(p []byte) error }
+// scratchBytes is the size up to which pieces are copied into one write.
+const scratchBytes = 16 << 10
 
 // wanted reports whether the peer lacks an ack.
 func (t *taken) wanted() bool { return t.message > t.ackedMessage || t.status > t.ackedStatus }
@@ -30,43 +15,6 @@ func (a *attachment) armLocked() {
 		t.armed = true
 		a.timer.Reset(ackDelay)
 	}
-}
-
-// queuedLocked has a new record of n bytes written: directly if possible, otherwise by the writer.
-// A single message is written by its sender, because waking the writer costs more than the write.
-func (s *Session) queuedLocked(n int) {
-	if a := s.idleWriter; s.idle && (a == nil || a.try == nil || n > directBytes || !a.tryDirectLocked()) {
-		s.wakeLocked()
-	}
-}
-
-// tryDirectLocked does the next round of an idle writer. It returns false if the writer must be
-// woken.
-func (a *attachment) tryDirectLocked() bool {
-	s := a.s
-	now := time.Now()
-	if now.Sub(s.lastWrite) < directPause {
-		return false
-	}
-	select {
-	case <-a.done: // a stopped stream takes no more bytes
-		return false
-	default:
-	}
-	s.lastWrite = now
-	if s.statuses.pending() {
-		a.takeLocked(&s.statuses)
-	}
-	a.ackLocked()
-	if s.msgs.pending() && a.clockLocked() {
-		a.takeLocked(&s.msgs)
-	}
-	if err := a.try.TryWriteAll(a.scratch); err != nil {
-		a.rest = true // the writer waits for room, or gets the error
-		return false
-	}
-	a.scratch = a.scratch[:0]
-	return true
 }
 
 // write is the writer of a stream. It writes statuses first, then the ack that they allow, then
@@ -99,15 +47,6 @@ func (a *attachment) write(resume []byte) error {
 	}
 }
 
-// endDirect ends direct writes over this stream.
-func (a *attachment) endDirect() {
-	a.s.mu.Lock()
-	defer a.s.mu.Unlock()
-	if a.s.idleWriter == a {
-		a.s.idleWriter = nil
-	}
-}
-
 // piece is unsent bytes of a busy chunk.
 type piece struct {
 	c *chunk
@@ -121,6 +60,7 @@ func (a *attachment) gather() (first piece, mid []byte, last piece, ok bool) {
 	s := a.s
 	for {
 		s.mu.Lock()
+		s.leadLocked()
 		if a.rest { // bytes of tryDirectLocked go first
 			a.rest = false
 			s.mu.Unlock()
@@ -139,7 +79,8 @@ func (a *attachment) gather() (first piece, mid []byte, last piece, ok bool) {
 			s.mu.Unlock()
 			return first, a.scratch, last, true
 		}
-		s.idle, s.idleWriter, s.lastWrite = true, a, time.Now()
+		s.idle, s.idleWriter, s.idleBytes = true, a, 0
+		s.cfg.Group.noteWrite()
 		if s.taken.wanted() {
 			a.armLocked()
 		}

@@ -11,11 +11,6 @@ import (
 const (
 	openMost = 16 << 20
 	openCost = 256 // bytes that a message takes in addition to its payload
-
-	// All calls of a Go program share one session. Its SDK gives what is beyond openMost only to recipients with
-	// few open messages, so that a slow one holds up nobody else. The SDK stops at twice openMost. The node
-	// allows more than that, because openCost is higher than what the SDK counts for a message.
-	openTimesForProgram = 3
 )
 
 // underWay are the messages with one id that wait for their outcome. Usually there is one.
@@ -100,16 +95,13 @@ func (o *openMessages) count(size int, t *tenant) {
 func (o *openMessages) empty() bool { return o.bytes.Load() == 0 }
 
 // mayWait notes that a message waits for its outcome. It returns false if too many do, and the
-// client has been told.
+// client has been told. A Go program of the cluster is trusted to count its messages itself.
 func (r *reader) mayWait(f *wire.Frame) bool {
 	s := r.s
-	if f.Ack == wire.AckNone && s.open.empty() {
+	if f.Ack == wire.AckNone && s.open.empty() || s.role.program != nil && f.Type == wire.TypeSend {
 		return true
 	}
 	most := int64(max(openMost, 2*s.g.cfg.MaxPayload)) // the largest message must not need an idle client
-	if s.role.program != nil {
-		most *= openTimesForProgram
-	}
 	s.mu.Lock()
 	may := s.open.add(f, most, s.tenant)
 	s.mu.Unlock()
