@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-var crowd = flag.Int("clients", 5000, "clients in the rows on memory and failover")
+var crowd = flag.Int("clients", 5000, "clients in the rows on failover and on memory with TLS")
 
 // clientsResult has the names of "imctl bench --output json".
 type clientsResult struct {
@@ -29,23 +29,23 @@ func clientsTable() table {
 		r, err := run("login --warm 500ms --duration 1s")
 		return r.Rate, err
 	}
-	clients := fmt.Sprint(" --clients ", *crowd)
-	memory := func(flags string) costRow {
-		args := "idle" + clients + flags
+	failoverArgs := fmt.Sprint("failover --clients ", *crowd)
+	memory := func(clients int, flags string) costRow {
+		args := fmt.Sprint("idle --clients ", clients) + flags
 		return costRow{name: benchName(args) + ": memory of a connection", unit: "KiB", work: func(int) (float64, error) {
 			r, err := run(args)
 			return r.Idle.PerConnection / 1024, err
 		}}
 	}
 	failover := twoProbes(func() ([2]float64, error) {
-		r, err := run("failover" + clients)
+		r, err := run(failoverArgs)
 		return [2]float64{r.Failover.AllRoutedMS / 1000, r.Failover.MeanwhileP99 / 1000}, err
 	})
 	return costTable("clients", scene{rows: []costRow{
 		{name: "`login`: logins, each with its logout", unit: "per second", work: logins},
-		memory(""),
-		memory(" --transport ws --tls"),
-		{name: benchName("failover"+clients) + ": until all clients of the killed node are reachable again", unit: "s", work: failover[0]},
+		memory(*idleClients, ""),
+		memory(*crowd, " --transport ws --tls"), // fewer, because their logins are slow
+		{name: benchName(failoverArgs) + ": until all clients of the killed node are reachable again", unit: "s", work: failover[0]},
 		{name: "meanwhile, the p99 latency of other clients' messages", unit: "ms", work: failover[1]},
 	}})
 }

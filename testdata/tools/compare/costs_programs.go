@@ -83,10 +83,16 @@ func (s *stage) startProgram(r *rig) error {
 func programsTable() table {
 	var stages [2]*stage
 	s := scene{prepare: func(r *rig) (err error) {
-		if stages[0], err = embedded.start(r.part()); err == nil {
-			stages[1], err = guest.start(r.part())
+		for i, through := range []iface{embedded, guest} {
+			if stages[i], err = through.start(r.part()); err != nil {
+				return err
+			}
+			warmUp := programFeatures()[0]
+			if _, err := stages[i].cost(warmUp, warmUp.small*largeFactor); err != nil {
+				return err
+			}
 		}
-		return err
+		return nil
 	}}
 	for _, f := range programFeatures() {
 		through := func(i int) probe {

@@ -28,16 +28,15 @@ func mqttTable() table {
 		oneNode := func(args string) rateRow {
 			return rateRow{benchName(args + " --nodes 1"), benchSide(single, args), "Mosquitto", benchSide(broker, args)}
 		}
-		cluster := shared(mqttNATS)
 		threeNodes := func(args string, ours func(*rig) (target, error)) rateRow {
-			return rateRow{benchName(args), benchSide(shared(ours), args), "NATS", benchSide(cluster, args)}
+			return rateRow{benchName(args), benchSide(shared(ours), args), "NATS", benchSide(shared(mqttNATS), args)}
 		}
 		return []rateRow{
 			oneNode("mqtt --window 1"),
 			oneNode("mqtt --pattern fan-out --window 1"),
-			oneNode("mqtt --clients 100"),
-			threeNodes("mqtt --clients 100", clusterOf(serverCount)),
-			threeNodes("mqtt --clients 100 --qos 1 --persistent --window 4", builtIn.target),
+			oneNode("mqtt --clients 100 --window 64"),
+			threeNodes("mqtt --clients 100 --window 64", clusterOf(serverCount)),
+			threeNodes("mqtt --clients 20 --qos 1 --persistent --warm 500ms", builtIn.target),
 		}
 	}, natsVersion, mosquittoVersion)
 }

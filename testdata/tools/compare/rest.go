@@ -12,7 +12,7 @@ import (
 
 var (
 	restTime    = flag.Duration("rest", 10*time.Second, "length of a round with idle servers; clients ping every 10 s")
-	idleClients = flag.Int("idle-clients", 15_000, "idle TLS clients")
+	idleClients = flag.Int("idle-clients", 15_000, "idle clients in the table rest, and in the row on memory without TLS")
 	idleIDs     = flag.Int("idle-ids", 100_000, "ids of the idle holder")
 )
 

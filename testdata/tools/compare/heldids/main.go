@@ -89,6 +89,7 @@ func start(ctx context.Context) ([]hold.Instance, error) {
 					Name: name, Data: filepath.Join(*data, name), Dev: true, Join: join,
 					Mesh: node.Bind{Bind: mesh}, Admin: node.Bind{Bind: strings.Split(*admins, ",")[i]},
 					Discover: node.Discover{Cluster: cluster, Secret: secret},
+					Timings:  node.Timings{Lease: time.Minute, Quiet: 2 * time.Minute}, // for the pauses of a busy machine
 				}, nil)
 			case i > 0:
 				instances[i], err = guest.Start(ctx, guest.Config{Join: []string{mesh}, Cluster: cluster, Secret: secret}, nil)
