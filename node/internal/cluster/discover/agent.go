@@ -228,6 +228,9 @@ func (a *Agent) take(packet []byte, from string) {
 		a.key = key
 	}
 	a.cfg.Conn.Heard(from, true)
+	if msg.Introduces != "" && a.hosts != nil && a.book.state == Seeking {
+		a.hosts.greet(msg.Introduces)
+	}
 	answer := a.book.hear(msg, from, a.now())
 	for _, p := range a.book.foreign(a.now()) {
 		ours := Announcement{Name: a.cfg.Name, Mesh: a.book.mesh, Cluster: a.book.cluster}

@@ -211,6 +211,9 @@ func (b *book) compose(now time.Duration) *Announcement {
 		if b.seenAt != "" || b.probed != "" {
 			a.Expect = expectNever
 		}
+		if b.known && len(a.View) <= maxView-introductionViews {
+			a.Introduces = b.introduce()
+		}
 		return &a
 	}
 	a.Cluster, a.CAHash, a.Mesh = b.cluster, b.caHash, b.mesh
@@ -226,6 +229,25 @@ func (b *book) compose(now time.Duration) *Announcement {
 	}
 	a.View = lowest(a.View)
 	return &a
+}
+
+// introductionViews is how many entries of a view need the space of the longest address.
+const introductionViews = 7
+
+// introduce returns the address of another seeker, a different one in each announcement. Seekers that all list only
+// the first node would otherwise never hear each other, and a bootstrap needs them to have the same view.
+func (b *book) introduce() string {
+	var seekers []string
+	for _, p := range b.peers {
+		if p.State == Seeking && p.prove && len(p.from) <= maxAddr {
+			seekers = append(seekers, p.from)
+		}
+	}
+	if len(seekers) < 2 {
+		return ""
+	}
+	slices.Sort(seekers)
+	return seekers[b.seq%uint64(len(seekers))]
 }
 
 // decision is the next step of a seeker. If found, members and err are empty, the seeker waits,

@@ -6,6 +6,9 @@
 // makes guessing expensive. An announcement also names the processes that its sender hears. If it
 // names this process, it was made during this process's life, so it is no replay of an old one.
 //
+// Without multicast, a node announces itself to the addresses that it lists and to those from which it hears. Seekers
+// introduce each other, so it is enough if all list the same node.
+//
 // A seeking node founds a cluster only if all of this is true for a whole waiting time:
 //
 //   - neither it nor a seeker that it hears has ever seen a member, and no node is founding,

@@ -21,7 +21,7 @@ type Hosts struct {
 
 	mu       sync.Mutex
 	heard    map[string]time.Time // other nodes with the secret
-	once     map[string]bool      // those with another one, until the next announcement
+	once     map[string]bool      // those with another one, and introduced ones, until the next announcement
 	listed   []host               // written only by Send, which reads it without mu
 	answered string               // see member
 
@@ -170,6 +170,15 @@ func (h *Hosts) Heard(from string, valid bool) {
 		h.once[from] = true
 	case valid && (known || len(h.heard) < maxHeard):
 		h.heard[from] = time.Now()
+	}
+}
+
+// greet sends the next announcement also to a seeker that another one has introduced. Its answer keeps it known.
+func (h *Hosts) greet(addr string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.once) < maxHeard {
+		h.once[addr] = true
 	}
 }
 

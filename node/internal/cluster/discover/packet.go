@@ -73,6 +73,9 @@ type Announcement struct {
 	Summary  Summary `cbor:"11,keyasint,omitempty"` // members
 	JoinOnly bool    `cbor:"12,keyasint,omitempty"` // seekers: takes no part in a founding
 
+	// Introduces is the address from which a seeker hears another one: see book.introduce.
+	Introduces string `cbor:"13,keyasint,omitempty"`
+
 	stranger bool // set by the receiver, see Host.IsMember
 }
 
@@ -169,7 +172,9 @@ func (k *Key) open(b []byte) (*Announcement, error) {
 
 func (a *Announcement) valid() bool {
 	switch {
-	case a.State < Seeking || a.State > Member, a.Node == 0, a.Seq == 0, len(a.View) > maxView, len(a.Mesh) > maxAddr, len(a.Name) > 255:
+	case a.State < Seeking || a.State > Member, a.Node == 0, a.Seq == 0, len(a.View) > maxView, len(a.Name) > 255:
+		return false
+	case len(a.Mesh) > maxAddr, len(a.Introduces) > maxAddr:
 		return false
 	case a.State == Member && (a.Mesh == "" || a.Cluster == 0 || a.CAHash == [32]byte{}):
 		return false
