@@ -14,8 +14,8 @@
 // With [Node.Declare], an id opens on demand when it is first called. [Node.Dial] opens a stream to its holder.
 // [Node.Where], [Node.List] and [Node.Watch] tell which ids are online, and at which instance.
 //
-// Exit when [Node.Done] is closed. To stop an instance yourself, call [Node.StepDown] and [Node.Close]: its ids finish
-// their work and move to the others. [Node.Leave] takes it out of the cluster permanently.
+// Call [Node.Stop] at SIGTERM, or when [Node.Done] is closed: the instance's ids finish their work and move to the
+// others. [Node.Readiness] tells a load balancer or a rolling deploy whether the instance is ready.
 //
 // Package guest has the same calls without a disk, and package local starts a cluster for a test. The guide is
 // docs/build/go-programs.md, and node/README.md maps the parts for contributors.

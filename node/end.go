@@ -8,7 +8,7 @@ import (
 )
 
 // Done returns a channel that is closed when the node has ended, for any reason: Close, a failed disk, or an operator
-// who restarts or removes it. The node then holds no ids and takes no calls, so the program should call Close and exit.
+// who restarts or removes it. The node then holds no ids and takes no calls, so the program should call Stop and exit.
 //
 // `imctl cluster restart` refuses a node whose program has called neither Done nor Wait.
 func (n *Node) Done() <-chan struct{} {

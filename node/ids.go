@@ -9,8 +9,10 @@ import (
 	"imroute/node/hold"
 )
 
-// Types for programs that hold ids. `go doc imroute/node/hold.Handler` shows the fields of the first one, and so on.
+// Types for programs that hold ids. `go doc imroute/node/hold.Handler` shows the fields of Handler, and so on.
 type (
+	// Instance is a *Node or a *guest.Guest, for code that runs as either.
+	Instance = hold.Instance
 	// Handler is what a program does for an id: above all its function Message, which gets the messages one at a time.
 	Handler = hold.Handler
 	// Held is an id that this instance holds. Release gives it up, and Context ends when it is lost.

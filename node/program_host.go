@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/guest"
 	"imroute/node/hold"
 	"imroute/node/internal/routing/quorum"
+	"imroute/raftfsm"
 )
 
 // programHost implements hold.Host for the program around the node, and guest.Host for the others. Users must not see
@@ -23,6 +25,17 @@ func (n programHost) Paced() bool              { return n.member.Draining() && !
 
 func (n programHost) Leaving() bool {
 	return n.member.Draining() || n.member.Leaving() || n.moves.Closing()
+}
+
+func (n programHost) Guests() *atomic.Int32 { return &n.guests }
+
+func (n programHost) Others() (mesh []string) {
+	for _, other := range n.fsm.Nodes() {
+		if other.ID != n.id && other.State == raftfsm.Up {
+			mesh = append(mesh, other.Addrs.Mesh)
+		}
+	}
+	return mesh
 }
 
 // LeaseMayReturn is true because the end of an incarnation closes its sessions.

@@ -43,6 +43,8 @@ type loop struct {
 	cur      *session    // current or arriving
 	stopping bool
 	epoch    wire.Epoch // of the latest session; 0 before the first
+
+	relogin chan<- error // gets the outcome of next, if a held id has asked for that login; otherwise nil
 }
 
 // poke makes the loop look at its timers again.
@@ -240,7 +242,7 @@ func (c *Client) login() {
 	l.attempt++
 	l.dueAt = never
 	s := newSession(c, a, l.attempt)
-	s.began = c.now()
+	s.began, s.again = c.now(), l.relogin != nil
 	if l.sparing() {
 		s.spareFor = l.cur
 	}
@@ -321,6 +323,7 @@ func (c *Client) welcome(s *session, addrs []string) {
 	default:
 		close(c.up)
 	}
+	l.endRelogin(nil)
 }
 
 // arrive lets the new session deliver once the former one is read to its end, so that messages stay

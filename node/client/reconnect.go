@@ -77,6 +77,9 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 	}
 	s.patience.Stop()
 	c.arrive()
+	if c.cfg.Holder != nil && c.leaveToHolder(s, e, was) {
+		return
+	}
 	class := c.classify(s, e)
 	st := State{Kind: Closed, Addr: s.addr.String(), Code: e.code, Text: e.text, Peer: e.peer}
 	taken := !c.cfg.EvictOnReturn && e.code == wire.AlreadyOnline // so a silent session has ended too

@@ -43,11 +43,25 @@ func (c *Client) syncUnread(maxAge time.Duration) {
 	}
 }
 
-// begin follows the node's reset frame.
-func (u *unread) begin() {
+// resyncUnreadLocked continues the sync of an id that has changed its node.
+func (c *Client) resyncUnreadLocked(s *session) {
+	u := c.unread.Load()
+	if u == nil {
+		return
+	}
+	c.counter++
+	s.out.append(&wire.Frame{Type: wire.TypeSync, ID: c.counter, Handover: handover.Unread})
+	if u.marks.open > 0 { // their results ended with the former session
+		u.marks.sendLocked()
+	}
+}
+
+// begin follows the node's reset frame. It returns false if the sync has begun in an earlier session.
+func (u *unread) begin() (first bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.begun = true
+	first, u.begun = !u.begun, true
+	return first
 }
 
 // admits reports whether a message that has arrived goes into the inbox.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"time"
 
 	"imroute/node/dial"
 	"imroute/node/internal/cluster/discover"
@@ -19,6 +20,9 @@ func (g *Guest) visitOne() (served bool, err error) {
 		return false, err
 	}
 	g.lastAddr, g.lastLost = v.addr, false
+	if v.welcome != nil {
+		g.others = v.welcome.Others
+	}
 	over := make(chan struct{})
 	g.group.Go(func() {
 		defer close(over)
@@ -53,13 +57,48 @@ func (g *Guest) candidates() ([]string, error) {
 	return addrs, nil
 }
 
-// dial connects to the first node that answers.
-func (g *Guest) dial() (*visit, error) {
+// dial connects to a node of Config.Join. If none of them takes the guest, it tries the other nodes of the cluster.
+func (g *Guest) dial() (v *visit, err error) {
 	addrs, err := g.candidates()
+	if err == nil {
+		if v, err = g.choose(slices.Clone(addrs)); err == nil {
+			return v, nil
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(g.others), func(a string) bool { return slices.Contains(addrs, a) })
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	if v, failure := g.choose(others); failure == nil {
+		return v, nil
+	}
+	return nil, err
+}
+
+const (
+	mostCompared = 5                      // nodes, of which a guest takes the one with the fewest guests
+	compareTime  = 500 * time.Millisecond // how long it looks for a better node than the first one that answers
+)
+
+// choose connects to the node with the fewest guests among the first few that answer. A node counts a guest from its
+// connection on, so guests that start at the same moment get different counts, and do not all choose the same node.
+func (g *Guest) choose(addrs []string) (*visit, error) {
+	best, err := g.first(g.ctx, addrs, g.dialHost)
 	if err != nil {
 		return nil, err
 	}
-	return g.first(g.ctx, addrs, g.dialHost)
+	ctx, cancel := context.WithTimeout(g.ctx, compareTime)
+	defer cancel()
+	for compared, last := 1, best; compared < mostCompared && best.guests() > 0; compared++ {
+		addrs = slices.DeleteFunc(addrs, func(a string) bool { return a == last.addr })
+		if last, err = g.first(ctx, addrs, g.dialHost); err != nil {
+			break
+		}
+		worse := last
+		if last.guests() < best.guests() {
+			worse, best = best, last
+		}
+		worse.discard()
+	}
+	return best, nil
 }
 
 // dialHost races the IP addresses of a name, of which the mesh would only try one.
@@ -85,8 +124,5 @@ func (g *Guest) first(ctx context.Context, addrs []string, connect func(context.
 	if g.cfg.ListenPacket != nil { // it need not be safe for concurrent use
 		stagger = 0
 	}
-	return dial.First(ctx, addrs, stagger, connect, func(v *visit) {
-		v.end(nil)
-		v.conn.Close()
-	})
+	return dial.First(ctx, addrs, stagger, connect, (*visit).discard)
 }

@@ -89,9 +89,10 @@ func (p *Program) HoldsConns() bool { return p.conns.Load() > 0 }
 // number.
 func (p *Program) endWithLease(since time.Duration) int {
 	waits := p.HoldsConns() && clock.Now()-since < maxOutage && p.cfg.Host.LeaseMayReturn()
-	lost := p.heldIf(func(h *Held) bool { return h.ctx.Err() == nil && !(waits && h.hasConn.Load()) })
+	outlast := waits || p.isGuest() // a guest takes them to another node
+	lost := p.heldIf(func(h *Held) bool { return h.ctx.Err() == nil && !(outlast && h.hasConn.Load()) })
 	if !waits {
-		if len(lost) > 0 {
+		if len(lost) > 0 || p.HoldsConns() {
 			p.cfg.Host.CloseAll()
 		}
 		return len(lost)

@@ -109,6 +109,9 @@ func (m *move) endLocked() {
 }
 
 func (h *Held) giveUp(m *move, step uint32, code wire.Code) {
+	if h.place.detached.Load() { // no node could take part in the move
+		h.lose(h.causeOf(code))
+	}
 	agreed := h.link.Tell(step, code, 0)
 	if !agreed { // without a session, no node will seal the id
 		h.change(func() { m.sealed = true })

@@ -119,7 +119,8 @@ func (h *Held) mayBegin() bool {
 // owns reports whether the program still holds the id. After a pause of the process, the lease shows a loss
 // before Lost does. owns then waits for the loss or for a renewal.
 func (h *Held) owns() bool {
-	for try := 0; h.program.LeaseLeft() <= 0 && h.program.leaseless.Sleep(h.ctx, backoff.Every(poll), try); try++ {
+	waits := func() bool { return h.program.LeaseLeft() <= 0 || h.place.detached.Load() } // in this order: see place
+	for try := 0; waits() && h.program.leaseless.Sleep(h.ctx, backoff.Every(poll), try); try++ {
 	}
 	return h.ctx.Err() == nil
 }

@@ -54,8 +54,8 @@ type Handler struct {
 	Finish func(ctx context.Context)
 	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it go to the next holder.
 	// With Finish, the contexts of handlers that are still running end then.
-	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its StepDown
-	// or Close has a later deadline. Without Finish, the move also ends in time for the context of a Hold
+	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its
+	// Stop has a later deadline. Without Finish, the move also ends in time for the context of a Hold
 	// that takes the id over.
 	FinishTimeout time.Duration
 
@@ -102,6 +102,8 @@ type state struct {
 	sender  bool // it is the program's own id
 
 	lose context.CancelCauseFunc // ends Held.ctx
+
+	place place
 
 	hasConn   atomic.Bool // handler is fixed, and has a Conn
 	closeOnce sync.Once   // of that Conn
@@ -156,7 +158,8 @@ func (h *Held) Context() context.Context { return h.ctx }
 //
 //	UPDATE rooms SET text = $1, epoch = $2 WHERE id = $3 AND epoch <= $2
 //
-// Then a paused program that does not yet know of its loss can overwrite nothing.
+// Then a paused program that does not yet know of its loss can overwrite nothing. The number stays the same when a guest
+// changes its node, although Where and Message.Epoch then show a higher one.
 func (h *Held) Epoch() wire.Epoch { return h.epoch }
 
 // Release finishes the work of the id, as described at Handler.Finish, and gives the id up. When it returns,

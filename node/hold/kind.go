@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net"
+	"net/http"
 	"sync"
 	"time"
 
@@ -51,6 +52,13 @@ type Instance interface {
 	List(ctx context.Context, prefix string) iter.Seq2[Holder, error]
 	// Watch reports those ids, and then each change, until ctx ends: see node.Node.Watch.
 	Watch(ctx context.Context, prefix string, report func(Event)) error
+
+	// Readiness returns the handler for a readiness probe: see node.Node.Readiness.
+	Readiness() http.Handler
+	// Done returns a channel that is closed when the instance has ended. The program should then call Stop, and exit.
+	Done() <-chan struct{}
+	// Stop gives up the ids at a steady pace, and ends the instance: see node.Node.Stop.
+	Stop(ctx context.Context) error
 }
 
 const (

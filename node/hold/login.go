@@ -31,6 +31,9 @@ var errDrained = fmt.Errorf("%w: %w", client.ErrUnavailable,
 // ids have finished, because a loop that holds a lost id again may exit the process over it.
 func (p *Program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
 	h, err := p.hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
+	if errors.Is(err, errEnded) && p.draining.Load() && p.ctx.Err() == nil {
+		return nil, fmt.Errorf("holding %q: %w", id, errDrained)
+	}
 	if errors.Is(err, errEnded) && !p.calledByHandler() {
 		select {
 		case <-p.ctx.Done():
@@ -72,8 +75,12 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 	h.epoch = h.State().Epoch
 	h.adoptConn()
 	p.track(h)
-	if how.step != 0 && (life.Err() != nil || a.moves != p.moves.Load()) { // Shutdown or Move may have missed it
+	switch { // Shutdown or Move may have missed the id
+	case how.step == 0:
+	case life.Err() != nil:
 		h.letGo(handover.Move, wire.Draining)
+	case h.place.isBefore(p.moves.Load()):
+		p.goTask(h.followMove)
 	}
 	if how.step != handover.Paused {
 		h.leave()
@@ -102,6 +109,7 @@ func (h holder) Context() context.Context     { return h.held.handlerContext() }
 func (h holder) Go(handlers func())           { h.held.goHandlers(handlers) }
 func (h holder) MayBegin() bool               { return h.held.mayBegin() }
 func (h holder) Leaves() bool                 { return h.held.leavesStored() }
+func (h holder) Detached() bool               { return h.held.place.detached.Load() }
 func (h holder) Panicked(value any)           { h.held.onPanic("Message", value) }
 func (h holder) Sealed(left time.Duration)    { h.held.onSealed(left) }
 func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
@@ -115,18 +123,21 @@ func (h holder) Sealing(left time.Duration, takeover bool) { h.held.onSealing(le
 type attempt struct {
 	held   *Held
 	cancel context.CancelCauseFunc
-	moves  uint64 // Program.moves before the last login
 }
 
 func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
-	p := a.held.program
-	lost, lose := context.WithCancelCause(context.Background())
-	a.held.ctx, a.held.lose, a.moves = lost, lose, p.moves.Load()
-	conn, err := p.cfg.Host.Connect(ctx, func(why wire.Code) { lose(a.held.causeOf(why)) })
+	h := a.held
+	if next := h.place.next.Load(); next != nil { // a relocation has opened it
+		return next.conn, nil
+	}
+	h.ctx, h.lose = context.WithCancelCause(context.Background())
+	first := &slot{counts: true}
+	h.place.begin(first)
+	err := h.openSlot(ctx, first)
 	if isFull(err) {
 		a.cancel(err) // another login would meet the same limit
 	}
-	return conn, err
+	return first.conn, err
 }
 
 // onState gives up a start on demand at the first refusal, because another instance can do it. A drain

@@ -7,12 +7,11 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/work"
 	"imroute/node/internal/transport/handover"
 )
 
 // stopTimeout is the time that a node which drains or stops gives a holder.
-const stopTimeout = 10 * time.Second
+const stopTimeout = handover.DrainGrace
 
 // allowedBy returns that time, or more if the program has given its stop a later deadline.
 func allowedBy(ctx context.Context) time.Duration {
@@ -33,17 +32,20 @@ func (p *Program) ReleaseAll() {
 func (p *Program) StepDown(ctx context.Context) (wait func()) {
 	p.noteStop()
 	allowed := allowedBy(ctx)
-	slow := p.letGoOf(allowed, wire.Draining, func(h *Held) bool {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return h.handler.Finish != nil && min(h.handler.FinishTimeout, allowed) > stopTimeout
-	})
+	slow := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) })
 	soon, cancel := context.WithTimeout(ctx, closeWait)
 	defer cancel()
 	for _, h := range slow { // only the first seal counts, so the drain's must come later
 		h.await(soon, func() bool { return h.move == nil || h.move.sealed })
 	}
 	return func() { awaitLost(ctx, slow) }
+}
+
+// isSlowToFinish reports whether Handler.Finish needs more time than a drain gives an id, and may have it.
+func (h *Held) isSlowToFinish(allowed time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.handler.Finish != nil && min(h.handler.FinishTimeout, allowed) > stopTimeout
 }
 
 // noteStop remembers the ids that are held at a step of the program's stop, for Unfinished.
@@ -92,30 +94,6 @@ func (p *Program) Shutdown(ctx context.Context) {
 	defer cancel()
 	p.closeOwnID(ctx)
 	awaitLost(ctx, p.letGoOf(stopTimeout, code, func(*Held) bool { return true }))
-}
-
-// Move is for a guest whose node is about to stop, once Host.Connect leads there no more. It does not wait.
-// The ids stay at that node until it seals them, or until the guest calls release, which gives them all up in good order.
-func (p *Program) Move() (release func()) {
-	p.moves.Add(1)
-	moving := p.heldIf(func(h *Held) bool { return h.link.Login != 0 })
-	p.mu.Lock()
-	for _, k := range p.kinds {
-		work.Wake(k.moved)
-	}
-	p.mu.Unlock()
-	p.goTask(func() {
-		awaitLost(p.ctx, slices.Clone(moving)) // their handlers can still call, even if no other node is up
-		if p.self.lock(p.ctx) {
-			defer p.self.unlock()
-			p.self.retireLocked()
-		}
-	})
-	return func() {
-		for _, h := range moving {
-			h.letGo(handover.Move, wire.Draining)
-		}
-	}
 }
 
 func (p *Program) isGuest() bool { return p.cfg.Self == 0 }

@@ -86,7 +86,7 @@ func (p *Program) Take(req []byte) (serve func(net.Conn), err error) {
 	p.mu.Lock()
 	h := p.held[q.To]
 	p.mu.Unlock()
-	if h == nil || h.epoch != q.Epoch || h.ctx.Err() != nil {
+	if h == nil || h.State().Epoch != q.Epoch || h.ctx.Err() != nil {
 		serve, err := p.cfg.Host.Other(q)
 		if err != nil {
 			return nil, err

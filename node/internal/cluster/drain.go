@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -18,10 +19,12 @@ const (
 	routesWait  = 3 * time.Second // for the last logins elsewhere to take their routes
 
 	// DrainGrace is the time from asking a client to go until its session is closed, unless others keep moving.
-	DrainGrace = 10 * time.Second
+	DrainGrace = handover.DrainGrace
 
-	usualStepDown = drainSpread + DrainGrace + time.Second
-	restartTime   = 90 * time.Second // to step down and close; "imctl cluster restart" waits two minutes
+	// UsualStepDown is the least time that StepDown allows itself.
+	UsualStepDown = drainSpread + DrainGrace + time.Second
+
+	restartTime = 90 * time.Second // to step down and close; "imctl cluster restart" waits two minutes
 )
 
 // Clients are the sessions of this node's clients.
@@ -34,6 +37,8 @@ type Clients interface {
 	CanMove() bool
 	// Moving tells whether clients keep arriving at other nodes, or returned messages still wait for a next holder.
 	Moving() bool
+	// Relocating tells whether a session belongs to a guest that takes its ids to another node by itself.
+	Relocating(Client) bool
 	// CloseAll closes every session and returns when nothing more is delivered to any.
 	CloseAll(code wire.Code)
 }
@@ -126,17 +131,10 @@ func (m *Member) followDrain(ctx context.Context) {
 // moveClients asks every session to go, for as long as wanted holds. Clients go some at a time, and the ids of
 // programs at their own pace: see pace.go.
 func (m *Member) moveClients(ctx context.Context, wanted func() bool) {
-	var clients, ids []Client
-	for _, s := range m.Clients.All() {
-		if isHeld(s) {
-			ids = append(ids, s)
-		} else if !isSender(s) {
-			clients = append(clients, s)
-		}
-	}
+	clients := slices.DeleteFunc(m.Clients.All(), func(s Client) bool { return isHeld(s) || isSender(s) })
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	asking.Go(func() { m.releaseIDs(ctx, ids, wanted) })
+	asking.Go(func() { m.releaseIDs(ctx, m.idsAfterRelocations(ctx, wanted), wanted) })
 	const steps = 50
 	pause := min(drainSpread, time.Duration(len(clients))*time.Millisecond) / steps
 	for i := 0; i < steps && wanted(); i++ {
@@ -192,7 +190,7 @@ func (m *Member) restartWhenAsked(ctx context.Context) {
 func (m *Member) StepDown(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.stepDownTime(ctx))
 	defer cancel()
-	usualEnd := clock.Now() + usualStepDown
+	usualEnd := clock.Now() + UsualStepDown
 	end, _ := ctx.Deadline()
 	m.SetDrainTime(time.Until(end))
 	m.ending.Store(true)
@@ -215,9 +213,9 @@ func (m *Member) stepDownTime(ctx context.Context) time.Duration {
 		return m.DrainTimeout
 	}
 	if deadline, ok := ctx.Deadline(); ok {
-		return max(usualStepDown, time.Until(deadline)/3*2)
+		return max(UsualStepDown, time.Until(deadline)/3*2)
 	}
-	return usualStepDown
+	return UsualStepDown
 }
 
 // clientIDs returns who has a session here.

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 )
 
@@ -20,10 +21,10 @@ import (
 const (
 	// defaultDrainTime is for a drain that was given no time, on a node without Parts.DrainTimeout.
 	defaultDrainTime = time.Minute
-	// maxPause between two ids keeps the drain of a few ids short.
-	maxPause = 50 * time.Millisecond
-	// minPause is the shortest one that is worth a timer. Shorter ones add up.
+	// minPause is the shortest pause between two ids that is worth a timer. Shorter ones add up.
 	minPause = 5 * time.Millisecond
+	// relocationPoll is the time between two looks at the ids of guests.
+	relocationPoll = 100 * time.Millisecond
 )
 
 // pace is the state of that part of a drain.
@@ -35,7 +36,7 @@ type pace struct {
 // SetDrainTime says how long from now the running or the next drain may take. The last id gets its grace within
 // that time, if there is enough of it.
 func (m *Member) SetDrainTime(d time.Duration) {
-	m.pace.ends.Store(int64(clock.Now() + max(d-DrainGrace-time.Second, d/4)))
+	m.pace.ends.Store(int64(clock.Now() + handover.TurnsTime(d)))
 }
 
 // beginDrain gives the drain of an operator its default time, unless the operator has just named another.
@@ -59,13 +60,24 @@ func (m *Member) releaseIDs(ctx context.Context, ids []Client, wanted func() boo
 			return
 		}
 		s.Goaway(wire.Draining, DrainGrace)
-		left := max(time.Duration(m.pace.ends.Load())-next, 0)
-		next += min(left/time.Duration(len(ids)-i), maxPause)
+		next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
 	}
 	m.pace.over.Store(true) // before the list is made, so that AskToGo misses no login
 	for _, s := range m.Clients.All() {
 		if isSender(s) {
 			s.Goaway(wire.Draining, DrainGrace)
+		}
+	}
+}
+
+// idsAfterRelocations returns the ids of programs that are left once the guests have taken theirs to other nodes. Those
+// are not lost, so they need no pace. A guest that takes too long has the rest released like any other ids.
+func (m *Member) idsAfterRelocations(ctx context.Context, wanted func() bool) []Client {
+	for {
+		ids := slices.DeleteFunc(m.Clients.All(), func(s Client) bool { return !isHeld(s) })
+		late := clock.Now() > time.Duration(m.pace.ends.Load())+DrainGrace/2
+		if late || !slices.ContainsFunc(ids, m.Clients.Relocating) || !wanted() || !clock.Sleep(ctx, relocationPoll) {
+			return ids
 		}
 	}
 }
@@ -77,6 +89,9 @@ func (m *Member) hasSuccessor() bool {
 
 // AskToGo is for a session whose login has ended during a drain. It gets the same notice as the others.
 func (m *Member) AskToGo(s Client) {
+	if isHeld(s) && m.Clients.Relocating(s) {
+		return
+	}
 	if !isSender(s) || m.pace.over.Load() {
 		s.Goaway(wire.Draining, DrainGrace)
 	}

@@ -126,6 +126,8 @@ type Moves interface {
 	Announce(wire.ClientID)
 	// Forward sends the next holder of an id what its holder has returned. It precedes the fence, and may wait briefly.
 	Forward(Returns)
+	// Relocated is called when a guest has taken an id to another node.
+	Relocated()
 	// ReportStuck is called when a holder reports a handler that does not return.
 	ReportStuck(wire.ClientID)
 }

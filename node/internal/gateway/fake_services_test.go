@@ -44,6 +44,7 @@ type noMoves struct{}
 
 func (noMoves) Announce(wire.ClientID)    {}
 func (noMoves) Forward(r Returns)         { r.Done() }
+func (noMoves) Relocated()                {}
 func (noMoves) ReportStuck(wire.ClientID) {}
 
 type noBlocks struct{}

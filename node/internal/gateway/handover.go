@@ -38,6 +38,8 @@ type move struct {
 	// notes that the holder has missed a message which nobody repeats.
 	required *sealing
 
+	relocated chan struct{} // see Stopped; nil unless a later login of the same program has closed the session
+
 	resumesAt time.Duration // until then, messages to the id wait although the move was called off
 }
 
@@ -263,6 +265,23 @@ func (h *move) refusalLocked(o *offer) wire.Code {
 	return refusal
 }
 
+// noteRelocationLocked follows when a later login of the same instance closes the session.
+func (h *move) noteRelocationLocked() {
+	if h.terms == programHandover {
+		h.relocated = make(chan struct{})
+	}
+}
+
+// Stopped implements ownership.Holder. It must follow Close.
+func (h *move) Stopped() <-chan struct{} {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+	if h.relocated != nil {
+		return h.relocated
+	}
+	return h.s.fenced
+}
+
 // isSealed reports whether the holder has been sent its last message.
 func (h *move) isSealed() bool { return h.finished != nil }
 
@@ -271,6 +290,9 @@ func (h *move) isPaused() bool { return h.refusal != wire.None }
 
 // moves reports whether the id is likely to get a successor that needs a replay list.
 func (h *move) moves() bool {
+	if h.relocated != nil {
+		return true
+	}
 	if h.returned != nil && h.returned.toMany { // as after a failed handler, which needs no seal
 		return true
 	}

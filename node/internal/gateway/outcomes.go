@@ -166,6 +166,8 @@ func (o *outcomes) abandonLocked(due []receipt) []receipt {
 		code := wire.Unknown
 		if p.returned {
 			code = wire.NotOwner
+		} else if o.s.move.relocated != nil && !p.toService { // the handler still has it, and acknowledges the repeat
+			code = wire.Superseded
 		}
 		due = o.resolveLocked(p, code, due)
 	}

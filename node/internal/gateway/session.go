@@ -188,6 +188,7 @@ func (s *Session) Close(code wire.Code, text string) {
 	}
 	if code == wire.Superseded {
 		s.liveness.noteMove()
+		s.move.noteRelocationLocked()
 	}
 	s.replayer.closeListLocked(code)
 	s.closing, s.code, s.text = true, code, text
@@ -214,16 +215,24 @@ func (s *Session) finish() {
 	s.replayer.leavePositionLocked(list)
 	s.dedupe = dedupe{}
 	s.writer.giveBackLocked()
+	relocated := s.move.relocated
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
 	sendReceipts(due)
-	s.out.beforeFence()
+	if relocated == nil {
+		s.out.beforeFence()
+	}
 	s.replayer.link.AwaitDone()
 	if returned != nil {
 		s.g.services.Moves.Forward(*returned)
 	}
 	if list != nil {
 		list.AwaitAnnouncement()
+	}
+	if relocated != nil { // the guest confirms only after its next session is open
+		s.g.services.Moves.Relocated()
+		close(relocated)
+		s.out.beforeFence()
 	}
 	close(s.fenced)
 }

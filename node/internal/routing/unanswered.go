@@ -12,9 +12,9 @@ import (
 	"imroute/node/internal/routing/ownership"
 )
 
-// A program's id cannot answer under a later epoch, because the handler that has the request ends with its
-// session. So the caller's node remembers each request that such an id has taken, until the answer passes. If
-// the epoch ends first, the node answers with wire.FaultLost, and the caller need not wait out its time. Other
+// A program's id cannot answer once it is lost, because the handler that has the request ends with it.
+// So the caller's node remembers each request that such an id has taken, until the answer passes. If
+// the holder ends first, the node answers with wire.FaultLost, and the caller need not wait out its time. Other
 // clients may reconnect and answer then, so their requests are forgotten once they are delivered.
 
 const (
@@ -45,12 +45,12 @@ type awaitedAnswer struct {
 }
 
 type holderAt struct {
-	id    wire.ClientID
-	epoch wire.Epoch
+	id       wire.ClientID
+	instance uint64 // of its sessions. A guest that changes its node keeps it, and still answers
 }
 
 // expectAnswer precedes each attempt to deliver a request, because its answer may overtake its outcome.
-func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch, doubt bool) {
+func (r *Router) expectAnswer(f *inFlight, instance uint64, doubt bool) {
 	if _, part := f.sender.(*device); part {
 		return
 	}
@@ -61,7 +61,7 @@ func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch, doubt bool) {
 		return
 	}
 	u.by[wire.MessageID{Instance: f.m.Instance, Counter: f.m.Counter}] = awaitedAnswer{
-		ref: f.ref, from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, epoch},
+		ref: f.ref, from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, instance},
 		doubt: doubt, deadline: f.deadline,
 	}
 	u.n.Store(int64(len(u.by)))
@@ -123,7 +123,7 @@ func (u *unanswered) byHolder() (waiting map[holderAt][]wire.MessageID, goesOn b
 	return waiting, u.watched
 }
 
-// watchHolders answers one look after it has found an epoch ended, so an answer on its way comes first.
+// watchHolders answers one look after it has found a holder ended, so an answer on its way comes first.
 func (r *Router) watchHolders() {
 	var lost []wire.MessageID
 	for clock.Sleep(r.ctx, unansweredEvery) {
@@ -143,7 +143,7 @@ func (r *Router) watchHolders() {
 func (r *Router) withoutHolder(waiting map[holderAt][]wire.MessageID) (lost []wire.MessageID) {
 	holds := func(h holderAt) bool {
 		route, found := r.Table.Lookup(h.id)
-		return found && route.Epoch == h.epoch
+		return found && route.Session.Instance == h.instance
 	}
 	refresh := sync.OnceValue(func() error {
 		ctx, cancel := context.WithTimeout(r.ctx, time.Second)

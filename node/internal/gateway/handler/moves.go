@@ -40,6 +40,7 @@ type MovesConfig struct {
 	Starter *ondemand.Starter
 	Router  *routing.Router
 	Log     *slog.Logger
+	Awaited func() int        // counts the replay lists that their next sessions have yet to fetch
 	Go      func(task func()) // the node waits for the task when it closes
 }
 
@@ -51,6 +52,7 @@ type Moves struct {
 	singleCalls chan struct{} // one place for each running announceAlone
 	closing     atomic.Bool
 	forwarding  atomic.Int64 // calls of Forward whose messages are under way
+	relocated   atomic.Bool  // a guest has taken an id away while the node closes
 	stuck       ondemand.StuckIDs
 	last        atomic.Int64 // when an id last left, on the clock of package clock
 }
@@ -77,6 +79,12 @@ func (m *Moves) Announce(id wire.ClientID) {
 		m.notices.begin(Notice{Client: id})
 		m.notices.end(Notice{Client: id})
 	}
+}
+
+// Relocated implements gateway.Moves.
+func (m *Moves) Relocated() {
+	m.last.Store(int64(clock.Now()))
+	m.relocated.Store(m.Closing())
 }
 
 const maxSingleCalls = 32
@@ -162,7 +170,7 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 		}
 	}
 	m.cfg.Program.Shutdown(ctx)
-	for m.hasSession(isRemote) && clock.Sleep(remote, 20*time.Millisecond) {
+	for (m.hasSession(isRemote) || m.relocated.Load() && m.cfg.Awaited() > 0) && clock.Sleep(remote, 20*time.Millisecond) {
 	}
 	for (m.Forwarding() > 0 || m.cfg.Router.HoldsAnswers()) && clock.Sleep(ctx, 20*time.Millisecond) {
 	}

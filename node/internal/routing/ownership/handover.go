@@ -28,9 +28,9 @@ func takerWaits(taker Holder) time.Duration {
 //
 // wait is the taker's time. handOver then returns after one step, and the taker calls it again until the holder
 // has finished. If ctx ends, the taker has given up. A wait of 0 means that no client waits, so the holder gets all of ctx.
-func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
+func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, by wire.SessionID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
 	h, epoch := l.entries.open(id)
-	if h == nil || epoch > upTo {
+	if h == nil || epoch > upTo || relocates(h, by) {
 		return true, nil
 	}
 	if wait == 0 {
@@ -47,10 +47,29 @@ func (l *Incarnation) handOver(ctx context.Context, id wire.ClientID, upTo wire.
 	return step.Err() == nil, context.Cause(ctx)
 }
 
+// relocates reports whether the login by belongs to the Go program that holds the id through h. The id then stays with
+// its handlers and only changes its node, so there is no work to finish.
+func relocates(h Holder, by wire.SessionID) bool {
+	if h.ID().Instance != by.Instance || !h.HandsOver() {
+		return false
+	}
+	_, program := h.Program()
+	return program
+}
+
+// fenceFor returns what the login by must wait for after h was closed. A guest that relocates an id confirms the end of
+// the former session only after the next one is open. All other logins wait for that, so none can come in between.
+func fenceFor(h Holder, by wire.SessionID) <-chan struct{} {
+	if relocates(h, by) {
+		return h.Stopped()
+	}
+	return h.Fenced()
+}
+
 // handOverHere is handOver for a taker at the holder's own node.
 func (l *Incarnation) handOverHere(ctx context.Context, taker Holder) error {
 	for {
-		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, taker.LoginWait())
+		finished, err := l.handOver(ctx, taker.Client(), taker.ID(), math.MaxUint64, taker.LoginWait())
 		if finished || err != nil {
 			return err
 		}

@@ -233,7 +233,7 @@ func (l *Incarnation) answered(ops []operation, r raftfsm.Result) {
 	}
 	settle := func(t registered) {
 		for _, h := range t.closing {
-			<-h.Fenced()
+			<-fenceFor(h, t.op.Session)
 		}
 		if t.open {
 			l.journal("open", t.op.Client, t.res.Epoch, t.op.Session)

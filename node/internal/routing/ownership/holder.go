@@ -63,6 +63,8 @@ type Holder interface {
 	// Fenced returns a channel that is closed once the holder has ended and no byte of a message
 	// can leave it any more. The next owner of the id waits for that.
 	Fenced() <-chan struct{}
+	// Stopped is Fenced for a later login of the same guest, which need not wait until that guest has confirmed the loss.
+	Stopped() <-chan struct{}
 
 	// Deliver gives the holder a message. The message is valid only during the call. wire.None
 	// means accepted: if m.Ack asks for an outcome, receipt then gets it once. Any other code is

@@ -106,7 +106,7 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 		if l.hasNewer(q.Client, nil, q.By, q.AgeMS) {
 			return &wire.RevokeReply{Code: wire.AlreadyOnline}, nil
 		}
-		finished, err := l.handOver(ctx, q.Client, q.Epoch, time.Duration(q.WaitMS)*time.Millisecond)
+		finished, err := l.handOver(ctx, q.Client, q.By, q.Epoch, time.Duration(q.WaitMS)*time.Millisecond)
 		if err != nil {
 			return nil, err // the other node repeats the request
 		}
@@ -126,7 +126,7 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 	// them may write after the answer.
 	for _, h := range l.entries.closing(q.Client) {
 		select {
-		case <-h.Fenced():
+		case <-fenceFor(h, q.By):
 		case <-ctx.Done(): // no answer: the other node repeats the request
 			return nil, context.Cause(ctx)
 		}

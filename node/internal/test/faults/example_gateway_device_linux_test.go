@@ -24,9 +24,9 @@ const (
 // before it records a command, it reads what waits in its older connections, so a reader that is scheduled
 // late does not look like a second session.
 type gatewayDevice struct {
-	name    string
-	addrs   []string
-	readers *sync.WaitGroup
+	name      string
+	instances []*gatewayInstance
+	readers   *sync.WaitGroup
 
 	visited sync.Mutex // held by the one caller that sends to the device
 
@@ -34,6 +34,7 @@ type gatewayDevice struct {
 	random   *rand.Rand
 	away     bool
 	opened   int
+	dropped  int                  // connections that the gateway has closed although the device had no newer one
 	failures int                  // connections in a row that were lost early
 	open     []*gatewayConnection // oldest first
 	history  gatewayHistory
@@ -112,8 +113,8 @@ func (d *gatewayDevice) move(oldIsDead bool) {
 
 func (d *gatewayDevice) connectLocked() {
 	d.opened++
-	c := &gatewayConnection{number: d.opened, instance: d.random.IntN(len(d.addrs)), opened: time.Now()}
-	conn, err := net.DialTimeout("tcp", d.addrs[c.instance], time.Second)
+	c := &gatewayConnection{number: d.opened, instance: balance(d.instances, d.random), opened: time.Now()}
+	conn, err := net.DialTimeout("tcp", d.instances[c.instance].devices, time.Second)
 	if err != nil {
 		d.redialLocked(c)
 		return
@@ -174,6 +175,9 @@ func (d *gatewayDevice) receive(c *gatewayConnection) (ended bool) {
 	if ended {
 		_ = c.Close()
 		d.open = slices.DeleteFunc(d.open, func(other *gatewayConnection) bool { return other == c })
+		if !d.away && d.opened == c.number {
+			d.dropped++
+		}
 		d.redialLocked(c)
 	}
 	return ended

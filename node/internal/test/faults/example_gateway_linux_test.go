@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/node/guest"
 	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/seed"
@@ -36,18 +37,20 @@ func TestExampleGatewayIsShortAndInItsGuide(t *testing.T) {
 	if guide, err := os.ReadFile("../../../../docs/build/gateway.md"); !strings.Contains(string(guide), "```go\n"+string(source)+"```") {
 		t.Errorf("the guide does not show the example as it is: %v", err)
 	}
-	if lines := strings.Count(string(source), "\n"); lines > 150 {
-		t.Errorf("the example has %d lines, want at most 150", lines)
+	if lines := strings.Count(string(source), "\n"); lines >= 150 {
+		t.Errorf("the example has %d lines, want fewer than 150", lines)
 	}
-	if imports := strings.Count(string(source), `"imroute/`); imports > 2 {
-		t.Errorf("the example imports %d of our packages, want at most 2", imports)
+	if imports := strings.Count(string(source), `"imroute/`); imports > 3 {
+		t.Errorf("the example imports %d of our packages, want at most 3", imports)
 	}
 }
 
 // Rolling restarts, kill -9 and pauses lose and reorder no acknowledged command, and no device has two sessions.
 // Each fault hits every instance in turn, and so the leader too. The flag -size counts devices.
 func TestExampleGateway(t *testing.T) {
-	g := startGateway(t, sizeOr(300))
+	g := newGatewayRun(t, buildExample(t, "gateway"), 3, nil)
+	g.startAll(0, 1, 2)
+	g.connectDevices(sizeOr(300))
 	defer g.check()
 	stopLoad := g.startLoad()
 	defer stopLoad()
@@ -70,10 +73,13 @@ func TestExampleGateway(t *testing.T) {
 	wait.For(t, "the stored commands arrive", g.allArrived)
 }
 
-// gatewayRun is three processes of docs/examples/gateway, with their devices and callers.
+// gatewayRun is some processes of docs/examples/gateway, with their devices and callers.
 type gatewayRun struct {
 	t         *testing.T
 	program   string
+	nodes     []string     // mesh addresses
+	observer  *guest.Guest // lists the devices
+	readers   sync.WaitGroup
 	instances []*gatewayInstance
 	devices   []*gatewayDevice
 	random    *rand.Rand // owned by the load once that runs
@@ -86,61 +92,102 @@ type gatewayRun struct {
 type gatewayInstance struct {
 	*child.Process // the latest run
 	url, log       string
-	flags          []string
+	devices        string // their address
+	flags, env     []string
 	paused         atomic.Bool
+	unlisted       atomic.Bool // the load balancer has no such instance
 }
 
-func startGateway(t *testing.T, devices int) *gatewayRun {
+const gatewaySecret = "correct horse battery"
+
+// newGatewayRun prepares instances, and starts none. They are guests if there are nodes. Otherwise they are nodes that
+// all list the first three.
+func newGatewayRun(t *testing.T, program string, instances int, nodes []string) *gatewayRun {
 	g := &gatewayRun{
-		t: t, program: buildExample(t, "gateway"), random: rand.New(rand.NewPCG(seed.Of(t), 0)), pauses: gatewayPauses{},
+		t: t, program: program, nodes: nodes, random: rand.New(rand.NewPCG(seed.Of(t), 0)), pauses: gatewayPauses{},
 		listing: time.NewTicker(time.Second),
 		http:    &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
 	}
 	t.Cleanup(g.http.CloseIdleConnections)
-	meshes := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
-	var addrs []string
-	for i, mesh := range meshes {
-		dir, listen := t.TempDir(), ports.Free(t)
-		addrs = append(addrs, ports.Free(t))
-		in := &gatewayInstance{url: "http://" + listen + "/", log: filepath.Join(dir, "log"), flags: []string{
-			"-data", filepath.Join(dir, "data"), "-devices", addrs[i], "-listen", listen, "-mesh", mesh, "-join", strings.Join(meshes, ","),
-		}}
+	var meshes []string
+	for range instances {
+		meshes = append(meshes, ports.Free(t))
+	}
+	if nodes == nil {
+		g.nodes = meshes[:3]
+	}
+	for _, mesh := range meshes {
+		dir, listen, data := t.TempDir(), ports.Free(t), ""
+		if nodes == nil {
+			data = filepath.Join(dir, "data")
+		}
+		in := &gatewayInstance{url: "http://" + listen + "/", log: filepath.Join(dir, "log"), devices: ports.Free(t)}
+		in.flags = []string{"-data", data, "-devices", in.devices, "-listen", listen, "-mesh", mesh, "-join", strings.Join(g.nodes, ",")}
+		in.env = append(os.Environ(), "IMROUTE_SECRET="+gatewaySecret)
+		in.unlisted.Store(true)
 		g.instances = append(g.instances, in)
-		g.start(i)
 		t.Cleanup(func() {
-			in.Kill()
-			if t.Failed() {
+			if in.Process == nil {
+				return
+			}
+			if in.Kill(); t.Failed() {
 				t.Log(in.Report())
 			}
 		})
 	}
-	for i := range g.instances {
-		g.awaitReady(i)
-	}
+	return g
+}
 
-	var readers sync.WaitGroup
-	t.Cleanup(func() {
-		for _, d := range g.devices {
-			d.leave()
-		}
-		readers.Wait()
-	})
+// startAll starts instances at the same moment, and gives them to the load balancer when they are ready.
+func (g *gatewayRun) startAll(instances ...int) {
+	for _, i := range instances {
+		g.start(i)
+	}
+	for _, i := range instances {
+		g.awaitReady(i)
+		g.instances[i].unlisted.Store(false)
+	}
+}
+
+func (g *gatewayRun) connectDevices(count int) {
+	t := g.t
+	var err error
+	if g.observer, err = guest.Start(t.Context(), guest.Config{Join: g.nodes, Cluster: "imroute", Secret: gatewaySecret}, nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(g.observer.Close)
+	t.Cleanup(g.readers.Wait)
 	began := time.Now()
-	for i := range devices {
-		d := &gatewayDevice{name: fmt.Sprint("pump-", i), addrs: addrs, readers: &readers, random: forkRandom(g.random)}
-		g.devices = append(g.devices, d)
-		d.arrive()
+	for i := range count {
+		g.devices = append(g.devices, g.newDevice(fmt.Sprint("pump-", i)))
 	}
 	g.awaitDevices()
-	t.Logf("%d devices have connected in %v", devices, time.Since(began).Round(time.Second/10))
-	return g
+	t.Logf("%d devices have connected in %v", count, time.Since(began).Round(time.Second/10))
+}
+
+func (g *gatewayRun) newDevice(name string) *gatewayDevice {
+	d := &gatewayDevice{name: name, instances: g.instances, readers: &g.readers, random: forkRandom(g.random)}
+	g.t.Cleanup(d.leave)
+	d.arrive()
+	return d
+}
+
+// balance returns the number of a random instance that the load balancer has.
+func balance(instances []*gatewayInstance, random *rand.Rand) int {
+	for {
+		if i := random.IntN(len(instances)); !instances[i].unlisted.Load() {
+			return i
+		}
+	}
 }
 
 func forkRandom(r *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(r.Uint64(), 0)) }
 
 func (g *gatewayRun) start(i int) {
 	in := g.instances[i]
-	process, err := child.Start(exec.Command(g.program, in.flags...), in.log)
+	cmd := exec.Command(g.program, in.flags...)
+	cmd.Env = in.env
+	process, err := child.Start(cmd, in.log)
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -148,27 +195,43 @@ func (g *gatewayRun) start(i int) {
 }
 
 func (g *gatewayRun) awaitReady(i int) {
-	if err := g.instances[i].AwaitOutput(g.t.Context(), "\nready\n"); err != nil {
+	g.awaitProbe(g.instances[i].Process, g.instances[i].url+"readyz")
+}
+
+func (g *gatewayRun) awaitProbe(p *child.Process, url string) {
+	err := p.Await(g.t.Context(), func() error {
+		if status, body := g.call(http.MethodGet, url, ""); status != http.StatusOK {
+			return fmt.Errorf("%s: status %d: %s", url, status, body)
+		}
+		return nil
+	})
+	if err != nil {
 		g.t.Fatal(err)
+	}
+}
+
+// terminate sends SIGTERM to processes at the same moment, and waits until they have exited with 0.
+func (g *gatewayRun) terminate(all ...*child.Process) {
+	for _, p := range all {
+		if err := p.Terminate(); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+	for _, p := range all {
+		if wait.Until(g.t, "the process exits", func() bool { return !p.Running() }); p.Err != nil {
+			g.t.Errorf("after SIGTERM: %v\n%s", p.Err, p.Report())
+		}
 	}
 }
 
 func (g *gatewayRun) restart(i int) {
-	in := g.instances[i]
-	if err := in.Terminate(); err != nil {
-		g.t.Fatal(err)
-	}
-	wait.Until(g.t, "the instance exits", func() bool { return !in.Running() })
-	if in.Err != nil {
-		g.t.Errorf("after SIGTERM: %v\n%s", in.Err, in.Report())
-	}
-	g.start(i)
-	g.awaitReady(i)
+	g.terminate(g.instances[i].Process)
+	g.startAll(i)
 }
 
 func (g *gatewayRun) kill(i int) {
 	g.instances[i].Kill()
-	g.awaitFailover(i)
+	g.awaitFailover()
 	g.start(i)
 	g.awaitReady(i)
 }
@@ -182,17 +245,16 @@ func (g *gatewayRun) pause(i int) {
 	g.pauses[i] = time.Now()
 	g.instances[i].paused.Store(true)
 	defer g.instances[i].paused.Store(false)
-	g.awaitFailover(i)
+	g.awaitFailover()
 	if err := resumeProcess(process); err != nil {
 		g.t.Fatal(err)
 	}
 }
 
 // awaitFailover waits until the other instances have freed the ids of one that has failed, and serve without it.
-func (g *gatewayRun) awaitFailover(failed int) {
-	other := (failed + 1) % len(g.instances)
+func (g *gatewayRun) awaitFailover() {
 	wait.For(g.t, "the ids of the failed instance are free", func() error {
-		listed, err := g.list(other)
+		listed, err := g.list()
 		if err != nil {
 			return err
 		}
@@ -217,7 +279,7 @@ func (g *gatewayRun) awaitAnswers() {
 // awaitMostDevices waits until the devices have returned, apart from those that the load keeps away.
 func (g *gatewayRun) awaitMostDevices() {
 	wait.For(g.t, "most devices are listed", func() error {
-		listed, err := g.list(0)
+		listed, err := g.list()
 		if err == nil && len(listed) < len(g.devices)*4/5 {
 			err = fmt.Errorf("the list has %d", len(listed))
 		}
@@ -228,7 +290,7 @@ func (g *gatewayRun) awaitMostDevices() {
 // awaitDevices waits until each device has one connection, and the list shows that one.
 func (g *gatewayRun) awaitDevices() {
 	wait.For(g.t, "all devices are listed", func() error {
-		listed, err := g.list(0)
+		listed, err := g.list()
 		if err != nil {
 			return err
 		}
@@ -244,20 +306,18 @@ func (g *gatewayRun) awaitDevices() {
 type gatewayEntry struct{ instance, addr string }
 
 // list returns who is online, by name.
-func (g *gatewayRun) list(at int) (map[string]gatewayEntry, error) {
+func (g *gatewayRun) list() (map[string]gatewayEntry, error) {
 	<-g.listing.C
-	status, body := g.call(http.MethodGet, g.instances[at].url, "")
-	if status != http.StatusOK {
-		return nil, fmt.Errorf("status %d: %s", status, body)
-	}
 	listed := map[string]gatewayEntry{}
-	for line := range strings.Lines(body) {
-		name, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		instance, addr, _ := strings.Cut(rest, " ")
+	for holder, err := range g.observer.List(g.t.Context(), "device-pump-") {
+		if err != nil {
+			return nil, err
+		}
+		name := strings.TrimPrefix(holder.ID, "device-")
 		if _, twice := listed[name]; twice {
 			g.t.Errorf("%s is listed twice", name)
 		}
-		listed[name] = gatewayEntry{instance, addr}
+		listed[name] = gatewayEntry{holder.Instance, holder.Description}
 	}
 	return listed, nil
 }
@@ -358,7 +418,7 @@ func (g *gatewayRun) send(ctx context.Context, d *gatewayDevice, random *rand.Ra
 // pick seldom chooses a paused instance, or soon all callers would be waiting for it.
 func (g *gatewayRun) pick(random *rand.Rand) *gatewayInstance {
 	for {
-		if in := g.instances[random.IntN(len(g.instances))]; !in.paused.Load() || random.IntN(16) == 0 {
+		if in := g.instances[balance(g.instances, random)]; !in.paused.Load() || random.IntN(16) == 0 {
 			return in
 		}
 	}

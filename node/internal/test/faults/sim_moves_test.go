@@ -41,7 +41,6 @@ func testOrderlyMove(t *testing.T, r *programRig, holder, how string) {
 	var from hold.IDs = r.node(1)
 	if holder == "guest" {
 		from = r.guest(1)
-		r.call(from, "nobody", wire.Offline) // it knows no other node at which its own id could log in later
 	}
 	sender := r.hold(r.node(0), "sender", hold.Handler{Message: func(m client.Message) { m.Reply(nil) }})
 	const messages = 60
@@ -91,10 +90,14 @@ func testOrderlyMove(t *testing.T, r *programRig, holder, how string) {
 	case "close guest":
 		all.Go(r.guests[0].Close)
 	}
-	_, refused := take(r.ctx, "room", hold.Handler{Message: func(m client.Message) { events <- "second " + string(m.Payload) }})
+	var refused error
+	stays := holder == "guest" && (how == "drain" || how == "leave" || how == "close") // it only changes its node
+	if !stays {
+		_, refused = take(r.ctx, "room", hold.Handler{Message: func(m client.Message) { events <- "second " + string(m.Payload) }})
+	}
 	all.Wait()
 	r.ok(errors.Join(err, refused))
-	time.Sleep(time.Second)
+	time.Sleep(4 * time.Second)
 	var got, want []string
 	for len(events) > 0 {
 		got = append(got, <-events)
@@ -106,7 +109,7 @@ func testOrderlyMove(t *testing.T, r *programRig, holder, how string) {
 		}
 		want = append(want, by+strconv.Itoa(i))
 	}
-	if !slices.Equal(got, want) || by == "first " {
+	if !slices.Equal(got, want) || stays != (by == "first ") {
 		t.Errorf("the holders did %q", got)
 	}
 }

@@ -326,7 +326,8 @@ func TestRequestEndsWithItsContext(t *testing.T) {
 func TestLoginLastsAsLongAsItsCallers(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		patient, hasty := r.guest(1), r.guest(1)
-		r.c.Net.Isolate(1)
+		r.c.Net.Isolate(0)
+		r.c.Net.Isolate(1) // no node has a quorum
 		time.Sleep(10 * time.Second)
 
 		ctx, cancel := context.WithTimeout(r.ctx, 100*time.Millisecond)

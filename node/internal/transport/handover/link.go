@@ -37,6 +37,8 @@ type Holder interface {
 	Leaves() bool
 	// Panicked is called by a deferred function of the handler of messages.
 	Panicked(value any)
+	// Detached reports whether the id outlasts the end of its session, and is going to call Relogin.
+	Detached() bool
 
 	// These report the node's steps. TakenOver stands for Sealed if a takeover has sealed the session.
 	Sealed(left time.Duration)
@@ -62,6 +64,12 @@ type Session interface {
 	// Return gives back the live messages that wait, and lets none begin any more. told is closed when the callers
 	// of requests know.
 	Return() (told <-chan struct{})
+	// Pause lets no further message begin until resume is called. It returns when the running one has ended and Flush
+	// would return, or when ctx ends.
+	Pause(context.Context) (resume func())
+	// Relogin makes one attempt to continue in a new session, which replaces the present one if there is any. It takes
+	// the id from no other holder.
+	Relogin(context.Context) error
 	// Abort ends the session without waiting for the node.
 	Abort(wire.Code)
 }

@@ -93,6 +93,22 @@ func (m *Mux) Lose(slot uint32, why wire.Code) {
 	}
 }
 
+// AwaitSuccessor precedes Lose for a slot that a later login has superseded: see Conn.ExpectSuccessor.
+func (m *Mux) AwaitSuccessor(ctx context.Context, slot uint32) {
+	var settled <-chan struct{}
+	m.mu.Lock()
+	if c := m.slots[slot]; c != nil {
+		settled = c.successor
+	}
+	m.mu.Unlock()
+	if settled != nil {
+		select {
+		case <-settled:
+		case <-ctx.Done():
+		}
+	}
+}
+
 func (m *Mux) slot(number uint32) *Conn {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -43,7 +43,7 @@ func (s *site) expectPace(all []*node.Held, over time.Duration) {
 func TestDrainSpreadsIDsOverItsTime(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		n := s.nodes[1]
-		all := slices.Concat(s.holdMany(n, "tracker-", 150), s.holdMany(s.guestAt(n), "meter-", 150))
+		all := s.holdMany(n, "tracker-", 300)
 		s.hold(s.nodes[0], "slow", node.Handler{Message: func(m node.Message) {
 			time.Sleep(15 * time.Second)
 			m.Reply(nil)

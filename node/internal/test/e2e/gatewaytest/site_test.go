@@ -26,11 +26,13 @@ type site struct {
 func withSite(t *testing.T, test func(*testing.T, *site)) {
 	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		test(t, &site{c, c.Start(3, func(cfg *node.Config) {
-			cfg.Timings = node.Timings{}
-			cfg.Discover = node.Discover{Mode: node.DiscoverOff, Cluster: siteCluster, Secret: siteSecret, Wait: time.Second}
-		})})
+		test(t, &site{c, c.Start(3, admitGuests)})
 	})
+}
+
+func admitGuests(cfg *node.Config) {
+	cfg.Timings = node.Timings{}
+	cfg.Discover = node.Discover{Mode: node.DiscoverOff, Cluster: siteCluster, Secret: siteSecret, Wait: time.Second}
 }
 
 func (s *site) guestAt(n *node.Node) *guest.Guest {

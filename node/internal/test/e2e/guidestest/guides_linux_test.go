@@ -31,6 +31,8 @@ func TestGuides(t *testing.T) {
 		{"deploy and recover", deployAndRecover, nil},
 		{"grow machines", growMachines, nil},
 		{"grow pods", growPods, nil},
+		{"gateway on machines", gatewayOnMachines, nil},
+		{"gateway in pods", gatewayInPods, nil},
 		{"proxies", proxies, []string{"nginx", "haproxy"}},
 		{"firewall", firewall, []string{"nft"}},
 	} {

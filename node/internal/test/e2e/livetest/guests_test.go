@@ -118,13 +118,8 @@ func TestGuest(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Stop(c.Named(at.Node))
-		select {
-		case <-ids.Lost():
-		case <-c.Ctx.Done():
-			t.Fatal("the guest still believes that it holds the id")
-		}
-		if _, err := three.Hold(c.Ctx, "three", echo); err != nil {
-			t.Error(err)
+		if next, err := three.Where(c.Ctx, "three"); err != nil || next.Node == at.Node || ids.Context().Err() != nil {
+			t.Errorf("the id is at %q, after %q: %v, %v", next.Node, at.Node, err, context.Cause(ids.Context()))
 		}
 		three.Close()
 		two.Close()
