@@ -126,14 +126,14 @@ func (s *Session) Send(m *wire.Forward, c *Context) (seq uint64, err error) {
 		s.stats.Short++
 	}
 	seq = s.msgs.commit(len(rec))
-	if m.ReRef != 0 {
+	if m.Re != 0 && m.Ack == wire.AckNone {
 		s.lastAnswer = seq
 	}
 	s.queuedLocked(len(rec))
 	return seq, nil
 }
 
-// HoldsAnswers reports whether the peer may lack an answer that has replaced a receipt. Only the lane has a copy of it.
+// HoldsAnswers reports whether the peer may lack an answer that gets no receipt. Only the lane has a copy of it.
 func (s *Session) HoldsAnswers() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -3209,6 +3209,133 @@ components:
         - user
         - service
       type: string
+    Reply:
+      description: Reply is the end of a request. Every outcome has HTTP status 200.
+      properties:
+        code:
+          description: the same as a number
+          minimum: 0
+          type: integer
+        fault:
+          description: the error number that the handler has answered with
+          format: int64
+          minimum: 0
+          type: integer
+        from:
+          description: the client that has answered
+          type: string
+        id:
+          description: of the request, as its recipient sees it
+          type: string
+        payload:
+          description: 'with ok: the reply, if it is UTF-8'
+          type: string
+        payload_b64:
+          description: 'with ok: any other reply, in standard base64'
+          type: string
+        result:
+          description: 'ok: the recipient has replied. refused: its handler has failed, see "fault". After offline, unavailable and overloaded, nobody has begun the request. After timeout and unknown, it may have been handled. A value of CodeName, or one that a later release adds.'
+          type: string
+          x-extensible-enum:
+            - none
+            - delivered
+            - offline
+            - unavailable
+            - timeout
+            - unknown
+            - overloaded
+            - too_large
+            - bad_request
+            - out_of_order
+            - forbidden
+            - accepted
+            - not_owner
+            - rate_limited
+            - stored
+            - gone
+            - full
+            - not_author
+            - stopped
+            - joined
+            - left
+            - group_closed
+            - version_mismatch
+            - bye
+            - replaced
+            - superseded
+            - kicked
+            - idle_timeout
+            - draining
+            - lease_lost
+            - bad_token
+            - token_expired
+            - slow_reader
+            - protocol_error
+            - busy
+            - already_online
+            - login_timeout
+            - bad_version
+            - shutting_down
+            - connection_lost
+            - no_quorum
+            - ok
+            - not_leader
+            - not_member
+            - bad_incarnation
+            - not_ready
+            - refused
+            - internal
+        rtt_us:
+          description: duration in microseconds
+          format: int64
+          minimum: 0
+          type: integer
+        text:
+          description: the text of the fault, or why there is no reply
+          type: string
+      required:
+        - code
+        - id
+        - result
+        - rtt_us
+      type: object
+    Request:
+      additionalProperties: false
+      description: Request is a message whose sender waits for the reply. It is never stored.
+      properties:
+        from:
+          description: the sender that the recipient sees, and must be allowed to send to; default api
+          type: string
+        kind:
+          $ref: '#/components/schemas/RequestKind'
+          description: 'The kind of "to": client (default) or service. A client id without a device reaches all devices of that user, and the first reply counts.'
+        once:
+          description: If a failure leaves open whether the client got the request, end with unknown, and do not give the request to the id's next holder. A request to a service is never repeated.
+          type: boolean
+        payload:
+          description: text; any other JSON value is sent as its text
+          type: string
+        payload_b64:
+          description: bytes in standard base64, padded
+          type: string
+        tenant:
+          type: string
+        timeout_ms:
+          description: 'how long to wait for the reply; 0: 5000'
+          format: int64
+          minimum: 0
+          type: integer
+        to:
+          type: string
+      required:
+        - to
+      type: object
+    RequestKind:
+      description: What the recipient of a request is.
+      enum:
+        - client
+        - service
+      type: string
     RetainedMessage:
       description: RetainedMessage describes the retained message of a topic.
       properties:
@@ -7622,6 +7749,44 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Clients, messages, delivery time and failures of the last hour
       x-scope: read
+  /v1/requests:
+    post:
+      operationId: sendRequest
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/Request'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Reply'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Send a request to a client, a held id or a service, and wait for the reply
+      x-scope: send
   /v1/route:
     get:
       operationId: findRoute

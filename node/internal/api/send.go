@@ -95,16 +95,21 @@ func (s *Service) awaitResult(ctx context.Context, one *send) admin.SendResult {
 			out = ending{wire.Outcome{Code: wire.Unknown}, time.Now()}
 		}
 	}
-	if f := &one.forward; refusal.Is(out.Code) {
-		s.Gateway.Refusals().Report(refusal.Event{
-			What: refusal.Message, Client: wire.ClientID{Tenant: f.Tenant, ID: f.From}, Target: f.To,
-			Code: out.Code, Text: out.Text, Traced: true,
-		})
-	}
+	s.reportRefusal(&one.forward, out.Code, out.Text)
 	return admin.SendResult{
 		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: one.ID.String(), SeenID: one.seenID.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
 		RTTUS: uint32(out.time.Sub(one.began).Microseconds()), Stream: out.Claim,
+	}
+}
+
+// reportRefusal counts and logs the outcome of f, if that is a refusal.
+func (s *Service) reportRefusal(f *wire.Forward, code wire.Code, text string) {
+	if refusal.Is(code) {
+		s.Gateway.Refusals().Report(refusal.Event{
+			What: refusal.Message, Client: wire.ClientID{Tenant: f.Tenant, ID: f.From}, Target: f.To,
+			Code: code, Text: text, Traced: true,
+		})
 	}
 }
 

@@ -176,7 +176,7 @@ func (q *request) wait() {
 		return
 	}
 	if q.pause > 0 {
-		r.services.waiting.pause(r.ctx, q.m.Instance, q.pause, q.deadline-clock.Now()-q.slack)
+		r.services.waiting.pause(r.ctx, waitsAs(&q.m), q.pause, q.deadline-clock.Now()-q.slack)
 	}
 	// The longer a request waits, the longer are its pauses: thousands may wait for one instance.
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: max(100*time.Millisecond, (clock.Now()-q.began)/4)}

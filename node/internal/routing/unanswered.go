@@ -168,13 +168,14 @@ func (r *Router) answerLost(id wire.MessageID) {
 	if !open || l == nil {
 		return
 	}
-	if caller := l.Current(wire.ClientID{Tenant: q.holder.id.Tenant, ID: q.from}); caller != nil {
-		u.counter++
-		caller.Deliver(&wire.Forward{
-			Tenant: q.holder.id.Tenant, To: q.from, From: q.holder.id.ID, Instance: u.instance, Counter: u.counter,
-			Ack: wire.AckOwner, Re: id.Counter, ReInstance: id.Instance, Fault: wire.FaultLost,
-			Payload: []byte("the holder of the id has ended without an answer"),
-		}, r, nil)
+	u.counter++
+	lost := &wire.Forward{
+		Tenant: q.holder.id.Tenant, To: q.from, From: q.holder.id.ID, Instance: u.instance, Counter: u.counter,
+		Ack: wire.AckOwner, Re: id.Counter, ReInstance: id.Instance, Fault: wire.FaultLost,
+		Payload: []byte("the holder of the id has ended without an answer"),
+	}
+	if caller := l.Current(wire.ClientID{Tenant: lost.Tenant, ID: lost.To}); !r.takeAnswer(lost) && caller != nil {
+		caller.Deliver(lost, r, nil)
 	}
 }
 

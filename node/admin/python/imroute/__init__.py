@@ -6,6 +6,7 @@ from ._client import AsyncClient
 from ._errors import (
     AnswerError,
     Error,
+    FaultError,
     NotAuthorError,
     SignatureError,
     StoppedError,
@@ -37,6 +38,7 @@ __all__ = [
     "Client",
     "Conversation",
     "Error",
+    "FaultError",
     "Member",
     "Message",
     "NotAuthorError",

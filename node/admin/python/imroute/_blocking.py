@@ -123,6 +123,7 @@ class Client:
     schedule = _blocking(AsyncClient.schedule)
     unschedule = _blocking(AsyncClient.unschedule)
     send_live = _blocking(AsyncClient.send_live)
+    ask = _blocking(AsyncClient.ask)
     stop = _blocking(AsyncClient.stop)
     edit = _blocking(AsyncClient.edit)
     set_data = _blocking(AsyncClient.set_data)

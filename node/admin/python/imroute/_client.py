@@ -1,6 +1,7 @@
 """The calls of the HTTP API, for asyncio."""
 
 import functools
+import math
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
@@ -8,7 +9,7 @@ from datetime import UTC, datetime
 from typing import Any, Literal, Self
 
 from ._background import PerProcess
-from ._errors import Error, NotAuthorError, UnavailableError, error_for
+from ._errors import Error, FaultError, NotAuthorError, UnavailableError, error_for
 from ._nodes import Call, Nodes
 from ._pieces import Outbox, PieceSender
 from ._stream import AsyncStream
@@ -24,6 +25,7 @@ from ._types import (
     Summary,
     given,
     payload_fields,
+    payload_of,
     segment,
 )
 
@@ -167,6 +169,45 @@ class AsyncClient:
         """Sends a message without storing it. Returns False if nobody is online to receive it."""
         result = await self._send(_envelope(conversation) | payload_fields(payload, MAX_LIVE), None)
         return bool(result["result"] == "delivered")
+
+    async def ask(
+        self,
+        to: str,
+        payload: str | bytes,
+        *,
+        sender: str | None = None,
+        service: bool = False,
+        timeout: float = 5,  # noqa: ASYNC109 (the recipient learns of it)
+        once: bool = False,
+    ) -> bytes:
+        """Sends a request to a client, a held id or a `service`, and returns the reply.
+
+        The recipient has `timeout` seconds, at most 60, and sees `sender`, or else "api". With
+        `once`, a failure never gives the request to the id's next holder. A handler's failure
+        raises FaultError, and an absent recipient an Error with the reason "offline". After the
+        reasons "timeout" and "unknown", the request may have been handled, so it is not repeated.
+        Cancelling the call cancels the request.
+        """
+        if not timeout > 0:
+            raise ValueError(f"timeout is {timeout}: want a positive number of seconds")
+        body = self._tenant | {"to": to, "timeout_ms": math.ceil(timeout * 1000)}
+        body |= payload_fields(payload, MAX_LIVE)
+        body |= given(**{"from": sender}, kind="service" if service else None, once=once or None)
+        call = Call(
+            "POST",
+            "/v1/requests",
+            body=body,
+            wait=timeout,
+            queued=False,
+            repeatable=False,
+            unsent=("unreachable", "unavailable", "overloaded"),
+        )
+        reply = await self._nodes.do(call)
+        if "fault" in reply:
+            raise FaultError(reply["fault"], reply.get("text", ""))
+        if reply["result"] != "ok":
+            raise error_for(reply["result"], reply.get("text", ""))
+        return payload_of(reply)
 
     async def stream(
         self,

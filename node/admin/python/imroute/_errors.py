@@ -34,6 +34,15 @@ class NotAuthorError(Error):
     """The stream has another author, or had ended before it was opened."""
 
 
+class FaultError(Error):
+    """The handler of a request has failed. `fault` is its error number, and `message` its text."""
+
+    def __init__(self, fault: int, message: str = "") -> None:
+        super().__init__("refused", message)
+        self.fault = fault
+        self.args = (fault, message)  # for pickle
+
+
 class SignatureError(Error):
     """A webhook request has no valid signature."""
 

@@ -42,6 +42,7 @@ class Call:
     wait: float = 0  # seconds that a healthy node may hold the request
     queued: bool = True  # counts against _MAX_REQUESTS
     repeatable: bool = True
+    unsent: tuple[str, ...] = ("unreachable",)  # the reasons after which any call is repeated
     check: Callable[[Fields], None] | None = None  # raises for a failure that has status 200
     # Gets the result or the refusal, if an earlier attempt may have counted.
     check_repeat: Callable[[Fields | Error], None] | None = None
@@ -155,11 +156,15 @@ class Nodes:
                     result = await self._attempt(call, self._attempt_timeout(failures))
                 break
             except UnavailableError as error:
-                if not call.repeatable and error.reason != "unreachable":
+                if not call.repeatable and error.reason not in call.unsent:
                     raise
                 failures.append(error)
             except Error as refusal:
                 _check_repeat(call, failures, refusal)
+                raise
+            except asyncio.CancelledError:
+                if not call.repeatable:  # the earlier failures would say that nothing was sent
+                    failures.append(UnavailableError("timeout", "the last node did not answer"))
                 raise
             await asyncio.sleep(min(0.1 * rounds, _MAX_PAUSE) * random.uniform(0.5, 1))
         _check_repeat(call, failures, result)
@@ -192,6 +197,6 @@ class Nodes:
             query=call.query,
             headers=self._headers | call.headers,
             body=body,
-            seconds=call.wait + seconds + upload if call.repeatable else self._timeout,
+            seconds=call.wait + (seconds + upload if call.repeatable else self._timeout),
             connect_seconds=seconds,
         )

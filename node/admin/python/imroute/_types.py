@@ -83,6 +83,11 @@ class _Content:
         return self.payload.decode(errors="replace")
 
 
+def payload_of(raw: Fields) -> bytes:
+    text: str = raw.get("payload", "")
+    return text.encode() or base64.b64decode(raw.get("payload_b64", ""))
+
+
 def _content(raw: Fields) -> Fields:
     flags = ("recalled", "imported", "open", "stopped", "incomplete")
     return {
@@ -90,7 +95,7 @@ def _content(raw: Fields) -> Fields:
         "at": int(raw["at"]),
         "time": datetime.fromisoformat(raw["time"]),
         "user": raw.get("from", "").partition("/")[0],
-        "payload": raw.get("payload", "").encode() or base64.b64decode(raw.get("payload_b64", "")),
+        "payload": payload_of(raw),
         "data": raw.get("data"),
         "raw": raw,
     } | {flag: raw.get(flag, False) for flag in flags}

@@ -34,7 +34,7 @@ func enums(t *testing.T) []enum {
 		{"AssignTransport", "What a client wants to connect with", strings.Fields("tcp ws mqtt"), "?transport Assignment.transport"},
 		{"ChangeType", "What happened in a stored conversation", beside("changes.go", "ChangeMessage"), "Change.type"},
 		{"ClusterHealth", "The state of the cluster", beside("types_cluster.go", "HealthOK"), "ClusterStatus.health"},
-		{"CodeName", "The name of a result, or of the reason why a session ended", codeNames(), "SendResult.result Incident.reason"},
+		{"CodeName", "The name of a result, or of the reason why a session ended", codeNames(), "SendResult.result Reply.result Incident.reason"},
 		{"Consistency", "How current an answer is", beside("types_routes.go", "Linearizable"), "?consistency Route.consistency"},
 		{
 			"ConversationKind", "Whom a conversation is with", strings.Fields("user group"),
@@ -51,6 +51,7 @@ func enums(t *testing.T) []enum {
 		{"PendingChange", "What the message hook is asked about", strings.Fields("message edit react append"), "PendingMessage.change"},
 		{"PublishOutcome", "What became of an MQTT message", beside("mqtt_publish.go", "PublishDelivered"), "PublishResult.result"},
 		{"RaftState", "The state of a node's Raft", strings.Fields("follower candidate leader shutdown"), "Detail.raft_state"},
+		{"RequestKind", "What the recipient of a request is", strings.Fields("client service"), "Request.kind"},
 		{"RecipientKind", "What the recipient of a message is", kindNames(), "SendRequest.kind TraceStep.kind PendingMessage.kind PendingRef.kind"},
 		{"RouteEventKind", "What happened in the routing table", beside("types_routes.go", "EventSet"), "RouteEvent.event"},
 		{"Scope", "What an API key may do", scopeNames(), "APIKeyRequest.scopes APIKey.scopes APIKeyInfo.scopes Caller.scopes"},

@@ -87,6 +87,11 @@ func messagingRoutes() []route {
 			required: "to", statuses: serverStatuses, example: `{"to":["bob","eve"],"payload":"hi"}`,
 		},
 		{
+			endpoint: "POST /v1/requests", scope: wire.ScopeSend, action: "message.request", payloads: true, handler: body(sendRequest),
+			id: "sendRequest", summary: "Send a request to a client, a held id or a service, and wait for the reply",
+			required: "to", example: `{"to":"bob","payload":"hi"}`,
+		},
+		{
 			endpoint: "GET /v1/presence/count", query: "tenant", scope: wire.ScopeRead, handler: noBody(presenceCount),
 			id: "countPresence", summary: "How many clients and users are online, in one tenant or in all",
 		},

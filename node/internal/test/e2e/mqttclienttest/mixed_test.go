@@ -24,6 +24,7 @@ func TestMixedWorlds(t *testing.T) {
 		"direct":             directBetweenDevices,
 		"window":             directWithinWindow,
 		"request of an SDK":  requestOfSDK,
+		"request over HTTP":  requestOverHTTP,
 		"request of MQTT":    requestOfDevice,
 		"request among MQTT": requestAmongDevices,
 		"presence":           watchPresence,
@@ -183,6 +184,19 @@ func requestOfSDK(t *testing.T, c *cluster) {
 	failure.Properties.User = []packet.UserProperty{{Name: "fault", Value: "404"}}
 	device.PublishWith(failure)
 	expect(t, "reply", <-replies, "fault 404")
+}
+
+func requestOverHTTP(t *testing.T, c *cluster) {
+	device := c.device(t, 1, hello("valve"))
+	device.Subscribe("$u/valve", 1)
+	replies, ctx := make(chan string), patient(t)
+	go func() {
+		reply, err := c.admin.Request(ctx, admin.Request{To: "valve", Payload: new("read")})
+		payload, failure := reply.Bytes()
+		replies <- fmt.Sprintf("%s %v", payload, errors.Join(err, failure))
+	}()
+	device.PublishWith(answerTo(device.Take("$u/valve", "read"), "42"))
+	expect(t, "reply", <-replies, "42 <nil>")
 }
 
 func requestOfDevice(t *testing.T, c *cluster) {

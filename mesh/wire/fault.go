@@ -1,0 +1,18 @@
+package wire
+
+// FaultTimeout is the answer of an SDK whose handler did not end within the request's time-out.
+const FaultTimeout uint32 = 4
+
+// CodeOfFault returns the outcome that the fault of an answer stands for, or None for a failure of the handler. to is
+// the kind of the request.
+func CodeOfFault(fault uint32, to Kind) Code {
+	switch {
+	case fault == FaultTimeout:
+		return Timeout
+	case fault == FaultDropped && to == ToClient:
+		return Unavailable
+	case fault == FaultLost && to == ToClient:
+		return Unknown
+	}
+	return None
+}

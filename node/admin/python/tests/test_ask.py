@@ -1,0 +1,73 @@
+import asyncio
+import base64
+import contextlib
+import pickle
+
+import aiohttp
+import pytest
+
+import imroute
+
+
+@contextlib.asynccontextmanager
+async def pump(aclient, tenant):
+    """Connects the client "pump", and yields the payloads that it has received."""
+    query = {"client": "pump", "tenant": tenant, "transport": "ws"}
+    address = (await aclient.request("GET", "/v1/assign", query=query))["url"]
+    login = {"type": "login", "client": "pump", "instance": "2", "attempt": "1", "version": 1}
+    received = []
+
+    async def answer(socket):
+        async for message in socket:
+            frame = message.json()
+            if frame["type"] != "deliver":
+                continue
+            received.append(frame["payload"])
+            reply = {"type": "send", "to": frame["from"], "id": str(len(received))}
+            reply |= {"re": frame["id"], "re_instance": frame["instance"]}
+            match frame["payload"]:
+                case "fail":
+                    await socket.send_json(reply | {"fault": 404, "payload": "no such part"})
+                case "bytes":
+                    await socket.send_json(
+                        reply | {"payload_b64": base64.b64encode(b"\xff").decode()}
+                    )
+                case "who":
+                    await socket.send_json(reply | {"payload": frame["from"]})
+
+    async with (
+        aiohttp.ClientSession() as session,
+        session.ws_connect(address, protocols=["imroute.v1.json"]) as socket,
+    ):
+        await socket.send_json(login | {"token": await aclient.token("pump")})
+        assert (await socket.receive_json())["type"] == "welcome"
+        answering = asyncio.create_task(answer(socket))
+        yield received
+        answering.cancel()
+
+
+@pytest.mark.anyio
+async def test_ask(aclient, client, tenant):
+    async with pump(aclient, tenant):
+        assert await aclient.ask("pump", "who", timeout=60) == b"api"
+        assert await aclient.ask("pump", "bytes", timeout=60, once=True) == b"\xff"
+        assert (
+            await asyncio.to_thread(client.ask, "pump", "who", sender="shop", timeout=60) == b"shop"
+        )
+        with pytest.raises(imroute.FaultError) as failure:
+            await aclient.ask("pump", "fail", timeout=60)
+        fault = pickle.loads(pickle.dumps(failure.value))
+        assert (fault.reason, fault.fault, fault.message) == ("refused", 404, "no such part")
+        with pytest.raises(imroute.UnavailableError, match="timeout"):
+            await aclient.ask("pump", "silence", timeout=0.2)
+        with pytest.raises(imroute.Error, match="offline"):
+            await aclient.ask("pump", "who", service=True, timeout=60)
+
+
+@pytest.mark.anyio
+async def test_ask_is_not_repeated(aclient, tenant, proxy, proxied):
+    async with pump(aclient, tenant) as received:
+        proxy.lose_responses()
+        with pytest.raises(imroute.UnavailableError, match="unknown"):
+            await asyncio.to_thread(proxied.ask, "pump", "who", timeout=60)
+        assert received == ["who"]
