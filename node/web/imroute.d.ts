@@ -620,7 +620,7 @@ export interface SendOptions {
   ack?: Ack;
   /**
    * Stores a message to a user or a group, so that recipients who are away get it later. `send`
-   * then waits until the message is on the disks of a majority, whatever `ack` says.
+   * then waits until the message is on the disks of a majority. `ack` and `once` then only cause a warning.
    */
   keep?: boolean;
   /**
@@ -642,7 +642,7 @@ export interface SendOptions {
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too, unless it is invalid. */
   traceparent?: string;
   /**
-   * Never repeats a message to a client. If a failure leaves its outcome open, the error is `unknown`.
+   * Never repeats a live message to a client or user. If a failure leaves its outcome open, the error is `unknown`.
    * Without it, the next holder of the id may get the message too.
    */
   once?: boolean;
@@ -712,6 +712,8 @@ export interface RequestOptions {
   kind?: "client" | "service";
   /** As for `send`. A request to a service is never repeated anyway. */
   once?: boolean;
+  /** As for `send`. The answer continues the trace. */
+  traceparent?: string;
   /** How long to wait for the answer. Default: the client's `timeout`. */
   timeout?: number;
   /** Stops waiting. A holder then does not begin the request, but may have done so already. */
@@ -738,6 +740,8 @@ export interface Request {
   readonly id: string;
   readonly text: string;
   readonly bytes: Uint8Array;
+  /** The caller's trace context, or "". */
+  readonly traceparent: string;
   /** Aborts with the requester's time-out, and when the service or the client ends. */
   readonly signal: AbortSignal;
 }

@@ -505,7 +505,7 @@ const KNOWN_OPTIONS = {
   send: ["kind", "ack", "keep", "key", "data", "refs", "schedule", "unschedule", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
-  request: ["kind", "once", "timeout", "signal"],
+  request: ["kind", "once", "traceparent", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;
 /** @type {Set<string>} */
@@ -519,10 +519,32 @@ const warnedOptions = new Set();
 function warnOfUnknownOptions(call, options) {
   const known = KNOWN_OPTIONS[call];
   for (const name of Object.keys(options)) {
-    if (known.includes(name) || warnedOptions.has(`${call} ${name}`) || warnedOptions.size >= MAX_WARNINGS) continue;
-    warnedOptions.add(`${call} ${name}`);
-    console.warn(`imroute: ${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
+    if (!known.includes(name)) warnOnce(`${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
   }
+}
+
+/**
+ * Warns once of each option that has no effect on a stored message.
+ * @param {import("../imroute.js").SendOptions} options
+ */
+function warnOfLiveOptions({ ack = "owner", once }) {
+  if (ack !== "owner") warnOnce("send ignores ack for a stored message: its result says that it is stored, and not that it was handled");
+  if (once) warnOnce("send ignores once for a stored message: a recipient that fails to handle it gets it again");
+}
+
+/** @param {string} text */
+function warnOnce(text) {
+  if (warnedOptions.has(text) || warnedOptions.size >= MAX_WARNINGS) return;
+  warnedOptions.add(text);
+  console.warn(`imroute: ${text}`);
+}
+
+/**
+ * Returns the field of a frame for a trace context, or null. The node drops the other values that are not valid.
+ * @param {unknown} traceparent
+ */
+function traceField(traceparent) {
+  return typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE ? { traceparent } : null;
 }
 
 /** A number of a stored message as the application names it. */
@@ -1844,7 +1866,7 @@ class Requests {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      const more = { ...(kind === "client" && { request: true, ...(options.once && { once: true }) }), ...traceField(options.traceparent) };
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),
@@ -2975,10 +2997,11 @@ class Sender {
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
       if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
-      const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
+      if (keep) warnOfLiveOptions(options);
       /** @type {Record<string, unknown>} */
-      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
-      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
+      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...traceField(traceparent) };
+      const once = options.once && !keep && (kind === "client" || kind === "user"); // other live messages never arrive twice
+      if (once) more.once = true;
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
         more.data = data;
@@ -2987,17 +3010,18 @@ class Sender {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
         more.instance = keyNumber(key);
       }
-      this.post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
+      // Nodes take once only with the kind client, which reaches a user's devices too.
+      this.post({ kind: once ? "client" : kind, to: once ? checkTo(kind, to) : to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
     });
   }
 
   /**
    * Answers a message or a request. The outcome is not reported: the requester has a time-out.
-   * @type {(to: {from: string, instance: string, id: string}, payload: Encoded, fault: number) => void}
+   * @type {(to: {from: string, instance: string, id: string, traceparent?: string}, payload: Encoded, fault: number) => void}
    */
-  reply({ from, instance, id }, payload, fault) {
+  reply({ from, instance, id, traceparent }, payload, fault) {
     /** @type {(payload: Encoded, fault: number) => void} */
-    const post = (payload, fault) => this.post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }) }, resolve() {}, reject() {} });
+    const post = (payload, fault) => this.post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }), ...traceField(traceparent) }, resolve() {}, reject() {} });
     try {
       post(payload, fault);
     } catch (err) {
@@ -3216,7 +3240,7 @@ class Services {
   given(f) {
     const cancel = new AbortController();
     const ids = { instance: u64(f, "instance").toString(), id: u64(f, "id").toString() };
-    const q = /** @type {ServiceCall} */ (Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, signal: cancel.signal })));
+    const q = /** @type {ServiceCall} */ (Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, traceparent: text(f.traceparent), signal: cancel.signal })));
     const v = this.memberships.get(q.service)?.service;
     if (!v) return this.#core.sender.reply(q, encodePayload(`this instance does not serve ${q.service} any more`), faults.gone);
     if (v.open.size >= v.capacity) return this.#core.sender.reply(q, encodePayload("this instance has as many requests as it takes"), faults.busy);

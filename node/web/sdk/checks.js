@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { MAX_U64 } from "./frames.js";
-import { KINDS, MAX_OWN_DATA, MAX_REACTION_KEY, MAX_REFS, MAX_REFS_BYTES, MAX_STORED_PAGE, MAX_TENANT, MAX_TIMEOUT, MAX_UPLOAD_TIMEOUT, SLOW_UPLOAD } from "./limits.js";
+import { KINDS, MAX_OWN_DATA, MAX_REACTION_KEY, MAX_REFS, MAX_REFS_BYTES, MAX_STORED_PAGE, MAX_TENANT, MAX_TIMEOUT, MAX_TRACE, MAX_UPLOAD_TIMEOUT, SLOW_UPLOAD } from "./limits.js";
 import { byteLength, wellFormed } from "./utf8.js";
 
 // eslint-disable-next-line no-control-regex
@@ -44,7 +44,7 @@ const KNOWN_OPTIONS = {
   send: ["kind", "ack", "keep", "key", "data", "refs", "schedule", "unschedule", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
-  request: ["kind", "once", "timeout", "signal"],
+  request: ["kind", "once", "traceparent", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;
 /** @type {Set<string>} */
@@ -58,10 +58,32 @@ const warnedOptions = new Set();
 export function warnOfUnknownOptions(call, options) {
   const known = KNOWN_OPTIONS[call];
   for (const name of Object.keys(options)) {
-    if (known.includes(name) || warnedOptions.has(`${call} ${name}`) || warnedOptions.size >= MAX_WARNINGS) continue;
-    warnedOptions.add(`${call} ${name}`);
-    console.warn(`imroute: ${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
+    if (!known.includes(name)) warnOnce(`${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
   }
+}
+
+/**
+ * Warns once of each option that has no effect on a stored message.
+ * @param {import("../imroute.js").SendOptions} options
+ */
+export function warnOfLiveOptions({ ack = "owner", once }) {
+  if (ack !== "owner") warnOnce("send ignores ack for a stored message: its result says that it is stored, and not that it was handled");
+  if (once) warnOnce("send ignores once for a stored message: a recipient that fails to handle it gets it again");
+}
+
+/** @param {string} text */
+function warnOnce(text) {
+  if (warnedOptions.has(text) || warnedOptions.size >= MAX_WARNINGS) return;
+  warnedOptions.add(text);
+  console.warn(`imroute: ${text}`);
+}
+
+/**
+ * Returns the field of a frame for a trace context, or null. The node drops the other values that are not valid.
+ * @param {unknown} traceparent
+ */
+export function traceField(traceparent) {
+  return typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE ? { traceparent } : null;
 }
 
 /** A number of a stored message as the application names it. */

@@ -4,7 +4,7 @@
 /** @import { Payload } from "../imroute.js" */
 /** @import { Core } from "./core.js" */
 /** @import { Ask, Frame } from "./types.js" */
-import { warnOfUnknownOptions } from "./checks.js";
+import { traceField, warnOfUnknownOptions } from "./checks.js";
 import { codes } from "./codes.js";
 import { Fault, ImrouteError, errorOfFault } from "./errors.js";
 import { encodePayload, number, u64 } from "./frames.js";
@@ -44,7 +44,7 @@ export class Requests {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      const more = { ...(kind === "client" && { request: true, ...(options.once && { once: true }) }), ...traceField(options.traceparent) };
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),

@@ -4,14 +4,14 @@
 /** @import { Payload, SendOptions } from "../imroute.js" */
 /** @import { Core } from "./core.js" */
 /** @import { AnySession, Encoded, Frame, Pending, Post } from "./types.js" */
-import { checkConversation, checkRefs, checkSignal, checkTimeout, checkTo, warnOfUnknownOptions } from "./checks.js";
+import { checkConversation, checkRefs, checkSignal, checkTimeout, checkTo, traceField, warnOfLiveOptions, warnOfUnknownOptions } from "./checks.js";
 import { SENT, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
 import { ImrouteError, faults } from "./errors.js";
 import { encodePayload, number, numeral, text, texts } from "./frames.js";
 import { Recent } from "./ids.js";
 import { keyNumber } from "./keys.js";
-import { ACKS, COST, HIGH_WATER, LARGE_UPLOAD, MAX_LATE, MAX_TRACE, NEVER } from "./limits.js";
+import { ACKS, COST, HIGH_WATER, LARGE_UPLOAD, MAX_LATE, NEVER } from "./limits.js";
 import { SCHEDULE_REVISION, schedules, schedulingFields } from "./schedule.js";
 import { deadline } from "./session.js";
 import { byteLength } from "./utf8.js";
@@ -63,10 +63,11 @@ export class Sender {
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
       if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
-      const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
+      if (keep) warnOfLiveOptions(options);
       /** @type {Record<string, unknown>} */
-      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
-      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
+      const more = { ...fields, ...scheduling, ...(keep && { keep: true, refs: checkRefs(refs) }), ...traceField(traceparent) };
+      const once = options.once && !keep && (kind === "client" || kind === "user"); // other live messages never arrive twice
+      if (once) more.once = true;
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
         more.data = data;
@@ -75,17 +76,18 @@ export class Sender {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
         more.instance = keyNumber(key);
       }
-      this.post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
+      // Nodes take once only with the kind client, which reaches a user's devices too.
+      this.post({ kind: once ? "client" : kind, to: once ? checkTo(kind, to) : to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
     });
   }
 
   /**
    * Answers a message or a request. The outcome is not reported: the requester has a time-out.
-   * @type {(to: {from: string, instance: string, id: string}, payload: Encoded, fault: number) => void}
+   * @type {(to: {from: string, instance: string, id: string, traceparent?: string}, payload: Encoded, fault: number) => void}
    */
-  reply({ from, instance, id }, payload, fault) {
+  reply({ from, instance, id, traceparent }, payload, fault) {
     /** @type {(payload: Encoded, fault: number) => void} */
-    const post = (payload, fault) => this.post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }) }, resolve() {}, reject() {} });
+    const post = (payload, fault) => this.post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }), ...traceField(traceparent) }, resolve() {}, reject() {} });
     try {
       post(payload, fault);
     } catch (err) {

@@ -57,7 +57,7 @@ export class Services {
   given(f) {
     const cancel = new AbortController();
     const ids = { instance: u64(f, "instance").toString(), id: u64(f, "id").toString() };
-    const q = /** @type {ServiceCall} */ (Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, signal: cancel.signal })));
+    const q = /** @type {ServiceCall} */ (Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, traceparent: text(f.traceparent), signal: cancel.signal })));
     const v = this.memberships.get(q.service)?.service;
     if (!v) return this.#core.sender.reply(q, encodePayload(`this instance does not serve ${q.service} any more`), faults.gone);
     if (v.open.size >= v.capacity) return this.#core.sender.reply(q, encodePayload("this instance has as many requests as it takes"), faults.busy);

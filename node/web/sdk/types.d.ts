@@ -180,7 +180,7 @@ export interface Membership {
   retry: unknown;
 }
 
-export type ServiceCall = { service: string; from: string; instance: string; id: string; text: string; bytes: Uint8Array };
+export type ServiceCall = { service: string; from: string; instance: string; id: string; traceparent: string; text: string; bytes: Uint8Array };
 
 export interface Service {
   name: string;

@@ -948,6 +948,28 @@ const tests = {
     equal(await warningsOf((c) => c.inbox && c.on("message", () => {})), 1);
   },
 
+  async "each option of a message or a request takes effect, or causes a warning"(m, w) {
+    const c = await w.up(m);
+    const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    const [warn, warnings] = [console.warn, []];
+    console.warn = (text) => warnings.push(text);
+    const sent = (call, options) => {
+      outcome(c[call]("bob", "hi", options));
+      return w.last.take("send");
+    };
+    try {
+      const toUser = sent("send", { kind: "user", once: true });
+      equal([toUser.kind, toUser.once], [undefined, true]);
+      for (const kind of ["client", "service"]) equal(sent("request", { kind, traceparent }).traceparent, traceparent);
+      equal(warnings, []);
+      sent("send", { keep: true, once: true, ack: "client" });
+      sent("request", { keep: true, refs: [] });
+      equal(warnings.map((text) => /ignores (?:the unknown option ")?(\w+)/.exec(text)[1]).filter((name) => name !== "ack"), ["once", "keep", "refs"]);
+    } finally {
+      console.warn = warn;
+    }
+  },
+
   async "no number of empty answers from tokenSource ends a client"(m, w) {
     let calls = 0;
     const c = await w.up(m, { tokenSource: () => (calls++ === 0 ? "good" : [undefined, null, "", "\n"][calls % 4]) });

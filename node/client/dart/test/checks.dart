@@ -328,6 +328,9 @@ Future<void> requests() async {
   final asked = errorOf(client.request(to, 'pay', once: true));
   final frame = await node.next('send');
   expect((frame['once'], frame['request']), (true, true));
+  client.send(const Recipient.user('bob'), 'paid', once: true).ignore();
+  final toUser = await node.next('send');
+  expect((toUser['once'], toUser['kind']), (true, null));
   node.send({'type': 'kick', 'code': 111});
   expect((await asked).code, Code.unknown);
   await node.close();

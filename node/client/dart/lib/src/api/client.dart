@@ -161,8 +161,8 @@ final class Imroute {
 
   /// Sends a live message, which only those get who are online.
   ///
-  /// With [once], a message to a client never reaches a second session of it. The result is
-  /// [Uncertain] instead.
+  /// With [once], a message to a client or a user never reaches a second session of a device. The
+  /// result is [Uncertain] instead.
   Future<SendResult> send(
     Recipient to,
     String text, {
@@ -181,9 +181,11 @@ final class Imroute {
   }) => _send(to, Payload.bytes(Uint8List.fromList(bytes)), ack, once, timeout);
 
   Future<SendResult> _send(Recipient to, Payload payload, Ack ack, bool once, Duration? timeout) {
-    final tellsNode = once && to.kind == RecipientKind.client; // it refuses other kinds
+    // Nodes take once only without a kind. Such a message reaches a user's devices too.
+    final tellsNode = once && to.asPeer.kind == RecipientKind.user;
+    final address = tellsNode ? to.peerFields : to.fields;
     final call = Call(
-      {'type': 'send', ...to.fields, 'ack': ack.name, 'once': tellsNode, 'payload': payload},
+      {'type': 'send', ...address, 'ack': ack.name, 'once': tellsNode, 'payload': payload},
       timeout: timeout,
       onLoss: once || to.kind == RecipientKind.service ? OnLoss.giveUp : OnLoss.repeat,
     );

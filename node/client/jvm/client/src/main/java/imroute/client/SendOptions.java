@@ -1,6 +1,9 @@
 package imroute.client;
 
 import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.logging.Logger;
 
 /** How a message is sent. Options never change: each method returns new ones. */
 public final class SendOptions {
@@ -9,6 +12,8 @@ public final class SendOptions {
 
   /** A longer payload may have a time-out above the limit, for its upload. */
   private static final int SLOW_UPLOAD_BYTES = 64 << 10;
+
+  private static final Set<String> warned = ConcurrentHashMap.newKeySet();
 
   private final Frame fields;
   private final long timeoutMillis;
@@ -125,12 +130,20 @@ public final class SendOptions {
       throw new IllegalArgumentException(
           "timeoutMillis is " + timeoutMillis + ": at most " + Calls.MAX_NODE_TIMEOUT);
     }
-    Frame frame = (keep ? to.conversationFrame("send") : to.frame("send")).putAll(fields);
+    boolean once = fields.getBoolean("once");
+    if (keep) {
+      warnOfAck("a stored message, whose result says that it is stored");
+      if (once) {
+        warnOnce("once has no effect on a stored message, which comes again if its handler fails");
+      }
+    }
+    // Nodes take once only without a kind. Such a message reaches a user's devices too.
+    Frame frame = (keep || once ? to.conversationFrame("send") : to.frame("send")).putAll(fields);
     String ack = fields.has("ack") ? fields.getString("ack") : shared.ack.name();
     frame.put("ack", keep || ack.equalsIgnoreCase("none") ? "" : ack.toLowerCase(Locale.ROOT));
     Call call = new Call(payload.addTo(frame));
-    if (keep || to.getKind() != Recipient.Kind.CLIENT) {
-      frame.put("once", false); // nodes repeat only live messages to a client
+    if (keep || to.getKind() != Recipient.Kind.CLIENT && to.getKind() != Recipient.Kind.USER) {
+      frame.put("once", false); // nodes repeat no other live messages
     }
     return call.within(timeoutMillis == 0 ? shared.timeoutMillis : timeoutMillis);
   }
@@ -139,9 +152,22 @@ public final class SendOptions {
     if (fields.getBoolean("keep")) {
       throw new IllegalArgumentException("a request cannot be stored");
     }
+    warnOfAck("a request, which waits for its answer");
     Call call = ack(Ack.OWNER).call(to, payload, shared);
     call.frame.put("request", to.getKind() == Recipient.Kind.CLIENT);
     call.wantsAnswer = true;
     return call;
+  }
+
+  private void warnOfAck(String what) {
+    if (fields.has("ack") && !fields.getString("ack").equals("owner")) {
+      warnOnce("ack has no effect on " + what);
+    }
+  }
+
+  private static void warnOnce(String text) {
+    if (warned.add(text)) {
+      Logger.getLogger("imroute").warning(text);
+    }
   }
 }

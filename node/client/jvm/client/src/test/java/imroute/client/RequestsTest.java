@@ -70,7 +70,9 @@ final class RequestsTest {
     ann.send("bob", "plain");
     FakeNode.Peer first = node.accept();
     assertTrue(first.read("send").getBoolean("once"));
-    assertFalse(first.read("send").has("once")); // a node refuses it for this kind
+    Frame withoutKind = first.read("send");
+    assertTrue(withoutKind.getBoolean("once"));
+    assertEquals("", withoutKind.getString("kind")); // a node refuses once for the kind user
     first.cut();
     assertEquals(Code.UNKNOWN, Await.failure(request).getCode());
     assertEquals(Code.UNKNOWN, Await.failure(toUser).getCode());
