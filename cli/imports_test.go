@@ -11,7 +11,7 @@ import (
 // in its own row. Below node/internal, the first folder counts, so that all of routing is one entry.
 var layers = [][]string{
 	{"mesh/wire", "mesh", "raftfsm"},
-	{"node/datadir", "node/textfile", "node/dial", internal + "base"},
+	{"node/datadir", "node/textfile", "node/dial", "node/tracing", internal + "base"},
 	{"node/auth", "node/passwd", "node/admin", "node/webhook", "node/web"},
 	{internal + "telemetry", internal + "transport", "node/client"},
 	{internal + "access", internal + "routing", internal + "hooks", internal + "store"},

@@ -162,7 +162,7 @@ type FriendSource = presence.FriendSource
 
 // Spans says where the spans of messages with a trace context go. SpansFrom reads further settings from the environment.
 //
-//	URL     string      // of an OTLP receiver, with its path; empty: export nothing
+//	URL     string      // of an OTLP receiver, with its path; empty: the environment decides; Off: export nothing
 //	Headers http.Header // of each request
 //	Service string      // the name of the service in the spans
 type Spans = trace.Export

@@ -13,6 +13,7 @@ func TestLargestDataFitsTheHeader(t *testing.T) {
 	f := Frame{
 		Type: TypeEntry, From: name, To: name, Instance: most, Re: most, Seq: most, At: most, Time: most,
 		Revised: most, Edited: most, Stopped: 1, Data: strings.Repeat("1", MaxMessageData),
+		Trace: strings.Repeat("t", MaxTrace),
 	}
 	for range MaxReactionKeys {
 		f.Reactions = append(f.Reactions, Reaction{Key: name[:MaxReactionKey], Count: math.MaxUint32, Own: true})

@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
+	"imroute/node/tracing"
 )
 
 // Config configures a Client. Client is required, and one of Addrs and AssignFrom. A zero value
@@ -136,6 +137,9 @@ type Config struct {
 	// Logger gets the events of connections (Info, Debug) and errors of the peer (Warn). Default:
 	// discards.
 	Logger *slog.Logger
+
+	// Propagator takes the trace of a call from its context, and gives a handler the trace of its message.
+	Propagator tracing.Propagator
 
 	// Holder is set by package hold. Leave it nil.
 	Holder *handover.Link

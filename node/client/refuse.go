@@ -34,7 +34,7 @@ func (m Message) fail(err error, senderWaits bool) {
 	}
 	m.via.dispatched.refuse(m.turn)
 	if senderWaits {
-		m.via.reply(m.From, m.ID, nil, err)
+		m.via.reply(m.From, m.ID, m.Trace, nil, err)
 	}
 }
 

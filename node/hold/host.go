@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/tracing"
 )
 
 // Config is what a Program works with. It is not for users.
@@ -17,6 +18,8 @@ type Config struct {
 	Log      *slog.Logger
 	Host     Host
 	Registry Registry
+
+	Propagator tracing.Propagator
 }
 
 // Host is the node or the guest around a Program. It is not for users.

@@ -64,6 +64,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 	h.Client, err = client.Dial(ctx, client.Config{
 		Client: id, Addrs: []string{"this-node:1"}, Groups: handler.Groups, IfFree: how.ifFree, DisableReconnect: true,
 		OnMessage: h.onMessage, OnState: a.onState, DialContext: a.connect, Holder: &h.link, Logger: p.cfg.Log,
+		Propagator: p.cfg.Propagator,
 	})
 	if err != nil {
 		if cause := context.Cause(ctx); isFull(cause) || cause == errDrained {

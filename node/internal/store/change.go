@@ -23,7 +23,7 @@ const (
 	flagState    = 8 // only in replies
 	flagStreamed = 16
 	flagImported = 32
-	flagTerms    = 64 // in a row only for Relay
+	flagTerms    = 64 // in a row only for Relay and Trace
 
 	flagUninvited = 128
 )
@@ -33,7 +33,7 @@ var ErrDamaged = errors.New("the stored conversations are damaged")
 
 // Size returns how many bytes AppendChange appends, apart from a State and the small terms.
 func Size(c *Change) int {
-	n := changeHead + len(c.Tenant) + len(c.From) + len(c.To.Name) + len(c.Payload) + len(c.Data)
+	n := changeHead + len(c.Tenant) + len(c.From) + len(c.To.Name) + len(c.Payload) + len(c.Data) + len(c.Trace)
 	for _, r := range c.Refs {
 		n += 10 + len(r.To)
 	}

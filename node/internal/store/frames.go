@@ -19,7 +19,7 @@ func fillMessage(f *wire.Frame, c *Change) {
 	f.Type, f.From, f.Kind, f.To = wire.TypeDeliver, c.From, c.To.Kind, c.To.Name
 	f.Instance, f.ID, f.Time, f.Refs = c.Sender, c.ID, uint64(SentAt(c).UnixMilli()), c.Refs
 	f.Props, f.Payload = c.Content()
-	f.Data = c.Data
+	f.Data, f.Trace = c.Data, c.Trace
 	if c.Gone {
 		f.Code = wire.Gone
 	}

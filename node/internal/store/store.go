@@ -81,6 +81,9 @@ type Op struct {
 	// Relay is wire.Forward.Relay, and comes only with Uninvited.
 	Relay uint64
 
+	// Trace is the sender's trace context, which a message keeps until its author is deleted. It belongs to format 10.
+	Trace string
+
 	// SelfMade says that a Join is the user's own, see self_made.go. It belongs to format 9, and no change has it.
 	SelfMade bool
 

@@ -67,8 +67,8 @@ func (t *Tail) Rewrite(at At, payload []byte) {
 // Rename takes the name of a deleted user from a change.
 func (t *Tail) Rename(at At) {
 	if c := t.Find(at); c != nil {
-		t.size += len(Nobody) - len(c.From)
-		c.From = Nobody
+		t.size += len(Nobody) - len(c.From) - len(c.Trace)
+		c.From, c.Trace = Nobody, ""
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // terms are the fields of an Op that came with Format7 or later. They are in the log and travel between nodes, but
-// no row has any except Relay: a rule keeps in attributes what must last.
+// no row has any except Relay and Trace: a rule keeps in attributes what must last.
 type terms struct {
 	Data        string `cbor:"1,keyasint,omitempty"`
 	Author      uint64 `cbor:"2,keyasint,omitempty"`
@@ -23,13 +23,14 @@ type terms struct {
 
 	SelfMade bool   `cbor:"180,keyasint,omitempty"`
 	Relay    uint64 `cbor:"181,keyasint,omitempty"`
+	Trace    string `cbor:"190,keyasint,omitempty"`
 
 	Scheduling *Scheduling `cbor:"220,keyasint,omitempty"`
 }
 
 func termsOf(o *Op) terms {
 	return terms{
-		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay, Scheduling: o.Scheduling,
+		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay, Trace: o.Trace, Scheduling: o.Scheduling,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
 		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
 	}
@@ -39,7 +40,7 @@ func setTerms(o *Op, t terms) {
 	o.Stamp, o.IfVersion, o.SelfMade, o.Relay = t.Stamp, t.IfVersion, t.SelfMade, t.Relay
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
-	o.Scheduling = t.Scheduling
+	o.Trace, o.Scheduling = t.Trace, t.Scheduling
 }
 
 func hasTerms(o *Op) bool { return termsOf(o) != terms{} }

@@ -238,7 +238,7 @@ func (d *Txn[K]) next(n uint64) uint64 {
 
 // add makes o a change. Members who were away hear of it if at has a Seq.
 func (d *Txn[K]) add(o Op, at Place[K]) *Change {
-	setTerms(&o, terms{Data: o.Data, Relay: o.Relay})
+	setTerms(&o, terms{Data: o.Data, Relay: o.Relay, Trace: o.Trace})
 	d.Last = At(d.next(uint64(d.Last)))
 	if at.Seq != 0 {
 		d.Tops[at.Conversation] = Top{at.Seq, d.Last}

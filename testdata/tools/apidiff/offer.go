@@ -16,6 +16,7 @@ var imroute = offer{
 		"./node/hold":    nil,
 		"./node/local":   nil,
 		"./node/passwd":  nil,
+		"./node/tracing": nil,
 		"./node/webhook": nil,
 		"./node/member":  {"ErrDisk", "ErrRemoved", "ErrRestart", "ErrStartOver"},
 	},

@@ -25,7 +25,7 @@ func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id wire.Mess
 		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time %s is more than %d years from now",
 			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year))
 	default:
-		op := messageOf(m, id)
+		op := k.messageOf(m, id)
 		op.Kind, op.Scheduling = store.Schedule, &s
 		k.Do(op, timeout, answer)
 	}

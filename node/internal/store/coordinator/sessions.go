@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/writerconn"
+	"imroute/raftfsm"
 )
 
 // Session is a client's connection. *gateway.Session implements it.
@@ -56,7 +57,7 @@ type Clients interface {
 // only. Recipients see id, and the store recognises a repeated message by it.
 func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
 	counter := m.Counter
-	op := messageOf(m, id)
+	op := k.messageOf(m, id)
 	op.Refs = slices.Clone(refs)
 	if op.Streamed {
 		k.open(op, timeout, func(o wire.Outcome) { end.Ended(counter, o) })
@@ -86,10 +87,13 @@ func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.
 }
 
 // messageOf returns the op for a message, with a copy of its content.
-func messageOf(m *wire.Forward, id wire.MessageID) store.Op {
+func (k *Coordinator) messageOf(m *wire.Forward, id wire.MessageID) store.Op {
 	op := sendOf(m, id)
 	op.SetContent(m.Props, m.Payload)
 	op.Streamed, op.Uninvited, op.Relay = m.Open, m.Uninvited, m.Relay
+	if m.Trace != "" && k.cfg.Table.FeatureLevel() >= raftfsm.DurableFeatureLevel {
+		op.Trace = m.Trace
+	}
 	if t := m.Terms; t != nil {
 		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	}

@@ -55,6 +55,9 @@ func (s *story) send(kind store.Kind) store.Op {
 	}
 	o.From += pick(s, []string{"", "/phone"})
 	o.Sender, o.ID, o.Payload = pick(s, []uint64{1, 2, 1 << 63}), s.nextID(), s.text()
+	if o.ID%3 == 0 {
+		o.Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+	}
 	switch s.IntN(6) {
 	case 0:
 		return store.ImportOf(o, fmt.Sprint(o.ID), time.UnixMilli(1e12))

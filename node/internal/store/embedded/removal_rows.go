@@ -209,7 +209,7 @@ func (b *batch) rename(c *store.Change) {
 	if c == nil || b.gone[c.At] {
 		return
 	}
-	c.From = store.Nobody
+	c.From, c.Trace = store.Nobody, ""
 	b.set(key(rowChange, nil, uint64(c.At)), store.AppendRow(nil, c))
 	b.renamed = append(b.renamed, c.At)
 }

@@ -17,6 +17,7 @@ func TestAuthorColumn(t *testing.T) {
 		"bob/phone/withheld/props":              {From: "bob/phone", Withheld: true, HasProps: true},
 		"bob///imported":                        {From: "bob", Imported: true},
 		"bob////uninvited/ff":                   {From: "bob", Uninvited: true, Relay: 255},
+		"bob//////01-a/b/":                      {From: "bob", Trace: "01-a/b/"},
 		"bob////uninvited":                      {From: "bob", Uninvited: true},
 		"bob/phone/withheld/streamed/uninvited": {From: "bob/phone", Withheld: true, Streamed: true, Uninvited: true},
 	} {

@@ -18,6 +18,7 @@ import (
 // with store.Op.Streamed or store.Op.Imported. No message has two of these.
 //
 // With store.Op.Uninvited it has a fifth part: bob/phone///uninvited. A sixth has its Relay, in hexadecimal.
+// The seventh and last is the Trace.
 const (
 	withheldPart = "withheld"
 	propsPart    = "props"
@@ -29,7 +30,7 @@ const (
 
 // authorOf returns the column author of a change.
 func authorOf(c *store.Change) string {
-	if !c.Withheld && !c.HasProps && !c.Streamed && !c.Imported && !c.Uninvited {
+	if !c.Withheld && !c.HasProps && !c.Streamed && !c.Imported && !c.Uninvited && c.Trace == "" {
 		return c.From
 	}
 	var parts [6]string
@@ -51,6 +52,9 @@ func authorOf(c *store.Change) string {
 	if c.Relay != 0 {
 		parts[5] = strconv.FormatUint(c.Relay, 16)
 	}
+	if c.Trace != "" { // which may have slashes
+		return strings.Join(parts[:], "/") + "/" + c.Trace
+	}
 	return strings.TrimRight(strings.Join(parts[:], "/"), "/")
 }
 
@@ -60,8 +64,9 @@ func parseAuthor(author string, into *store.Op) {
 		into.From = author
 		return
 	}
-	var parts [6]string
-	copy(parts[:], strings.Split(author, "/"))
+	var parts [7]string
+	copy(parts[:], strings.SplitN(author, "/", len(parts)))
+	into.Trace = parts[6]
 	into.From = strings.TrimSuffix(parts[0]+"/"+parts[1], "/")
 	into.Withheld, into.Uninvited = parts[2] == withheldPart, parts[4] == uninvitedPart
 	into.HasProps, into.Streamed, into.Imported = parts[3] == propsPart, parts[3] == streamedPart, parts[3] == importedPart
