@@ -16,7 +16,7 @@ import (
 	"imroute/testdata/kit/wait"
 )
 
-const goServices = "go-services.md"
+const gatewayGuide = "../build/gateway.md"
 
 var buildGateway = sync.OnceValues(func() (string, error) {
 	dir, err := child.BuildDir()
@@ -88,14 +88,14 @@ func (l *lab) expectStoredCommand(at netip.Addr, through string) {
 func gatewayOnMachines(l *lab) {
 	l.hosts("a", "b", "c", "d")
 	l.fetchGateway()
-	l.run("laptop", l.guide(goServices, "On plain machines")+l.guide(goServices, "Add a machine"))
+	l.run("laptop", l.guide(gatewayGuide, "On plain machines")+l.guide(gatewayGuide, "Add a machine"))
 	l.run("a", "ln -s /run/lab/imctl /usr/local/bin")
-	l.await("a", l.guide(goServices, "Operate the nodes"), `\bok\b`, "may fail: 1")
+	l.await("a", l.guide(gatewayGuide, "Operate the nodes"), `\bok\b`, "may fail: 1")
 	l.storeCommand("d")
 	l.connectDevice("meter", address(4))
 	l.await("laptop", "curl -fs -d before a:8000/meter", "^before")
 
-	l.run("laptop", l.guide(goServices, "Deploy to the machines"))
+	l.run("laptop", l.guide(gatewayGuide, "Deploy to the machines"))
 	l.run("laptop", "curl -fs -d after c:8000/meter", "^after") // the guest has kept the device's only connection
 	l.expectStoredCommand(address(2), "d")
 	l.run("d", "systemctl stop gateway")
@@ -117,17 +117,17 @@ func gatewayInPods(l *lab) {
 		l.boot(fmt.Sprint("gateway-", i), 10+i)
 	}
 	l.fetchGateway()
-	l.run("laptop", l.guide(goServices, "On Kubernetes"))
+	l.run("laptop", l.guide(gatewayGuide, "On Kubernetes"))
 	l.await("laptop", "kubectl exec imroute-0 -- imctl cluster health", `\bok\b`, "may fail: 1")
 	l.storeCommand("gateway-0")
 
-	l.run("laptop", l.guide(goServices, "Deploy and scale the guests")+"kubectl rollout status deployment/gateway")
+	l.run("laptop", l.guide(gatewayGuide, "Deploy and scale the guests")+"kubectl rollout status deployment/gateway")
 	l.run("laptop", "kubectl scale deployment/gateway --replicas=3")
 	for i := range 3 {
 		l.connectDevice(fmt.Sprint("meter-", i), address(10+i))
 		l.await("laptop", fmt.Sprintf("curl -fs -d before gateway-0:8000/meter-%d", i), "^before")
 	}
-	l.run("laptop", l.guide(goServices, "Restart the nodes"))
+	l.run("laptop", l.guide(gatewayGuide, "Restart the nodes"))
 	for i := range 3 { // the guests have kept the devices' only connections
 		l.run("laptop", fmt.Sprintf("curl -fs -d after gateway-1:8000/meter-%d", i), "^after")
 		l.run(fmt.Sprint("imroute-", i), journal, "^exited with 0")
