@@ -8,8 +8,7 @@ import (
 func TestSpansFollowTheEnvironmentUnlessConfigured(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
 	for url, want := range map[string]string{"": "http://127.0.0.1:4318/v1/traces", Off: "", "http://127.0.0.1:1/own": "http://127.0.0.1:1/own"} {
-		cfg := DefaultConfig()
-		cfg.DataDir, cfg.Dev, cfg.Bootstrap = t.TempDir(), true, true
+		cfg := Config{Name: "n1", Data: t.TempDir(), Bootstrap: true}
 		cfg.Spans = Spans{URL: url, Service: "shop", Headers: http.Header{"Api-Key": {"secret"}}}
 		n, err := New(cfg, nil)
 		if err != nil {
