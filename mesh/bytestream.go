@@ -14,8 +14,7 @@ import (
 // OpenStream asks a member for a stream of bytes between two programs. The member's Config.Stream
 // decides about req, which has at most maxHello bytes. ctx counts for the opening only.
 //
-// The net.Conn also has CloseWrite, and Abort, which tells the peer that the end came too early.
-// Errors are those of Call.
+// The net.Conn also has the methods CloseWrite, Abort and Ended: see byteStream. Errors are those of Call.
 func (m *Mesh) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error) {
 	return m.openBytes(ctx, to, req, false)
 }
@@ -35,27 +34,50 @@ func (m *Mesh) openBytes(ctx context.Context, to wire.NodeID, req []byte, own bo
 	if own {
 		d = &p.ownBytes
 	}
-	_, st, err := p.openOnDemand(ctx, d, kindBytes)
+	if _, err := p.slots[kindData].get(ctx); err != nil { // without it, the peer would allow few streams: see configFor
+		return nil, m.callFailed(ctx, to, false, err)
+	}
+	l, st, err := p.openOnDemand(ctx, d, kindBytes)
 	if errors.Is(err, errNoStream) {
 		return nil, err
 	}
 	if err != nil {
 		return nil, m.callFailed(ctx, to, false, err)
 	}
-	if err := askStream(ctx, st, streamBytes, req); err != nil {
+	s := newByteStream(l.conn, st, l.credits, acceptanceSize, m.self, to)
+	if err := s.ask(ctx, req); err != nil {
 		if refused, ok := errors.AsType[*wire.Error](err); ok {
 			return nil, refused
 		}
 		return nil, m.callFailed(ctx, to, true, err)
 	}
-	return newStreamConn(st, m.self, to), nil
+	return s, nil
+}
+
+// acceptanceSize is the length of the answer that accepts a stream: a code and an empty block.
+const acceptanceSize = 2 + 4
+
+// ask is askStream for a stream between programs.
+func (s *byteStream) ask(ctx context.Context, req []byte) error {
+	if err := askStream(ctx, s.st, streamBytes, req); err != nil {
+		s.Abort()
+		return err
+	}
+	s.mu.Lock()
+	sized := s.sized
+	s.mu.Unlock()
+	if sized { // the stream has ended together with its answer
+		s.checkRead()
+	}
+	return nil
 }
 
 // streamWait is how long a new stream waits for one that has just ended to give its place back.
 const streamWait = 2 * time.Second
 
+// errNoStream means that a connection has as many streams as its acceptor's Config.MaxStreams allows.
 var errNoStream = wire.Errorf(wire.Overloaded,
-	"all streams of this connection are in use: a guest or a pair of nodes may have 1,000")
+	"all streams between these two processes are in use: close some, or raise --max-program-streams (Config.MaxProgramStreams) of the nodes")
 
 // openSoon opens a stream on a connection whose streams may stay open for long. Without a limit on
 // the wait, one stream too many would hang.
@@ -141,38 +163,25 @@ func askStream(ctx context.Context, st *quic.Stream, kind byte, req []byte) erro
 	return err
 }
 
-// answerBytes answers a request for a stream of bytes. The stream has a deadline for the request.
-func answerBytes(st *quic.Stream, conn *streamConn, take Take) {
+// answerBytes answers a request for a stream of bytes. The stream has a deadline for the request. If the request is
+// accepted, asConn wraps the stream, and gets the number of bytes that have been read from it.
+func answerBytes(st *quic.Stream, asConn func(head int) net.Conn, take Take) {
 	req, err := readBlock(st, maxHello)
 	if err != nil {
 		resetStream(st)
 		return
 	}
 	serve, err := take(req)
-	written := writeAnswer(st, nil, err)
-	switch {
-	case err == nil:
-		// If the answer was not written, serve notices at once, and ends what it has opened.
-		_ = st.SetDeadline(time.Time{})
-		serve(conn)
-	case written:
-		_ = st.Close()
-		st.CancelRead(0)
+	if err != nil {
+		if writeAnswer(st, nil, err) {
+			_ = st.Close()
+			st.CancelRead(0)
+		}
+		return
 	}
+	conn := asConn(1 + 4 + len(req))
+	writeAnswer(st, nil, nil) // if that fails, serve notices at once, and ends what it has opened
+	st.SetReliableBoundary()  // an abort must not overtake the answer, or the caller would offer the stream to the next holder
+	_ = st.SetDeadline(time.Time{})
+	serve(conn)
 }
-
-// Its users find these methods on a net.Conn. Package mesh cannot import their name, netconn.Stream.
-var _ interface {
-	CloseWrite() error
-	Abort()
-} = (*streamConn)(nil)
-
-// CloseWrite says that nothing more comes. The other direction stays open.
-func (c *streamConn) CloseWrite() error {
-	c.write.Lock()
-	defer c.write.Unlock()
-	return c.Stream.Close()
-}
-
-// Abort ends both directions at once. The peer's reads fail instead of returning io.EOF.
-func (c *streamConn) Abort() { resetStream(c.Stream) }

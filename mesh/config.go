@@ -16,6 +16,13 @@ import (
 // MaxLanes is the largest number of lanes between two nodes.
 const MaxLanes = 64
 
+// The default and the lowest value of Config.MaxStreams. Other connections get the same limit, and need MinStreams: see
+// Mesh.configFor.
+const (
+	DefaultStreams = 10_000
+	MinStreams     = 1000
+)
+
 // Directory knows where the members are. Its methods are called from several goroutines, and must not block.
 type Directory interface {
 	// Addr returns a member's mesh address ("host:port"), and whether the node is a member.
@@ -80,6 +87,9 @@ type Config struct {
 	// Lanes is the number of lanes to each peer, from 1 to MaxLanes. Zero means 4. If two nodes
 	// differ, the higher number counts.
 	Lanes int
+	// MaxStreams is the number of streams of bytes that each member and each guest may have open to this node. Zero means
+	// DefaultStreams, and the least is MinStreams.
+	MaxStreams int
 	// MaxPayload is the largest payload of a message in bytes. Zero means wire.MaxPayload.
 	MaxPayload int
 
@@ -126,6 +136,7 @@ var defaultLimits = limits{
 // complete sets defaults and checks the fields.
 func (c *Config) complete() error {
 	c.Lanes = cmp.Or(c.Lanes, 4)
+	c.MaxStreams = cmp.Or(c.MaxStreams, DefaultStreams)
 	c.Version = cmp.Or(c.Version, "dev")
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	switch {

@@ -23,6 +23,9 @@
 //	7 relay   block: uint64 node → uint16 code · block: text · packets  (raft and data connections)
 //	8 tunnel  empty block → uint16 code · block: text · packets         (likewise, opened by the relay)
 //
+// On a connection for streams between programs, each side also opens one unidirectional stream, for the grants of
+// credit.go.
+//
 // A block is a uint32 length and that many bytes, and a packet has a uint16 length. All integers are
 // big-endian. A join is a block in each direction, on a stream without kind byte.
 package mesh

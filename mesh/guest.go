@@ -24,14 +24,22 @@ import (
 // bytes and send signals.
 type Guest struct {
 	conn *quic.Conn
-	// bulk is a second connection, for the streams between programs. Unread streams can use up the
-	// flow control of a connection, and must not stop everything else.
-	bulk    atomic.Pointer[quic.Conn]
+	// bulk is a second connection, for the streams between programs. They may be so many that no other could open.
+	bulk    atomic.Pointer[guestConn]
 	answers GuestAnswers
 
 	socket  *socket        // only on the program's side, like streams
 	streams sync.WaitGroup // that the member opened
 }
+
+// guestConn is one of the two connections of a guest.
+type guestConn struct {
+	*quic.Conn
+	credits *credits // only for Guest.bulk, and may be nil
+}
+
+// guestStreams is the number of streams that a guest accepts. It does not limit, because the nodes do.
+const guestStreams = 1 << 30
 
 // Take decides about a request for a stream of bytes. After the answer, serve gets the stream.
 type Take func(req []byte) (serve func(net.Conn), err error)
@@ -86,9 +94,10 @@ func DialGuest(ctx context.Context, addr string, key []byte, listen PacketListen
 		}
 	}
 	g := &Guest{conn: both[0], socket: s}
-	g.bulk.Store(both[1])
+	bulk := &guestConn{both[1], newCredits(both[1])}
+	g.bulk.Store(bulk)
 	g.answers = answers(g)
-	for _, conn := range both {
+	for _, conn := range []*guestConn{{Conn: g.conn}, bulk} {
 		g.streams.Go(func() {
 			defer g.end(closeReplaced) // neither is of use without the other
 			g.serve(conn)
@@ -106,7 +115,7 @@ func dialGuest(ctx context.Context, s *socket, addr string, key []byte, number u
 	defer cancel()
 	conf := defaultLimits.quicConfig()
 	if bulk != 0 {
-		conf = forBytes(conf)
+		conf = forBytes(conf, guestStreams)
 	}
 	conn, err := s.Dial(ctx, to, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnGuest}, ServerName: "imroute",
@@ -160,14 +169,18 @@ func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
 	if err != nil {
 		return err
 	}
-	g := m.guest(number, conn, bulk)
+	admitted := &guestConn{Conn: conn}
+	if bulk {
+		admitted.credits = newCredits(conn)
+	}
+	g := m.guest(number, admitted, bulk)
 	if g == nil {
 		return errors.New("a guest opens one main connection, and after that one for streams: this connection is neither")
 	}
 	if !m.spawn(func() {
 		defer m.forgetGuest(number, g)
 		defer context.AfterFunc(m.ctx, g.Close)()
-		g.serve(conn)
+		g.serve(admitted)
 		if endedByStall(conn) {
 			m.log.Warn("a guest's connection made no progress and was closed", "addr", conn.RemoteAddr().String(), "hint", stallHint)
 		}
@@ -182,14 +195,14 @@ func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
 
 // guest records a connection of a guest. It returns nil if the guest already has one of this kind,
 // or if the connection for streams comes before the main one.
-func (m *Mesh) guest(number uint64, conn *quic.Conn, bulk bool) *Guest {
+func (m *Mesh) guest(number uint64, conn *guestConn, bulk bool) *Guest {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	g := m.guests[number]
 	switch {
 	case bulk && g != nil && g.bulk.CompareAndSwap(nil, conn):
 	case !bulk && g == nil:
-		g = &Guest{conn: conn}
+		g = &Guest{conn: conn.Conn}
 		g.answers = m.cfg.Guest(g)
 		m.guests[number] = g
 	default:
@@ -206,11 +219,14 @@ func (m *Mesh) forgetGuest(number uint64, g *Guest) {
 }
 
 // serve answers the other side until the connection ends, and waits for what it began.
-func (g *Guest) serve(conn *quic.Conn) {
+func (g *Guest) serve(conn *guestConn) {
 	var streams sync.WaitGroup
 	defer streams.Wait()
+	if conn.credits != nil {
+		streams.Go(conn.credits.run)
+	}
 	streams.Go(func() {
-		if awaitStall(conn, defaultLimits.stallWait) {
+		if awaitStall(conn.Conn, defaultLimits.stallWait) {
 			_ = conn.CloseWithError(closeStalled, stallReason)
 		}
 	})
@@ -235,7 +251,7 @@ func (g *Guest) serve(conn *quic.Conn) {
 				resetStream(st)
 				return
 			}
-			answerBytes(st, newStreamConn(st, 0, 0), g.answers.Take)
+			answerBytes(st, func(head int) net.Conn { return newByteStream(conn.Conn, st, conn.credits, head, 0, 0) }, g.answers.Take)
 		})
 	}
 }
@@ -243,21 +259,31 @@ func (g *Guest) serve(conn *quic.Conn) {
 // OpenStream asks the other side for a stream of bytes: see Mesh.OpenStream. bulk is for streams
 // whose reader may be slow.
 func (g *Guest) OpenStream(ctx context.Context, req []byte, bulk bool) (net.Conn, error) {
-	conn := g.conn
+	conn := &guestConn{Conn: g.conn}
 	if bulk {
 		conn = g.bulk.Load()
 	}
 	if conn == nil {
 		return nil, ErrClosed // not open yet
 	}
-	st, err := openSoon(ctx, conn)
-	if err == nil {
-		err = askStream(ctx, st, streamBytes, req)
-	}
+	st, err := openSoon(ctx, conn.Conn)
 	if err != nil {
 		return nil, closedBecause(err)
 	}
-	return newStreamConn(st, 0, 0), nil
+	s := newByteStream(conn.Conn, st, conn.credits, acceptanceSize, 0, 0)
+	if err := s.ask(ctx, req); err != nil {
+		return nil, closedBecause(err)
+	}
+	return s, nil
+}
+
+// OpenStreams counts the streams of both sides that were opened with bulk, and that Close would cut. It is 0 if the
+// other side runs 0.9.0.
+func (g *Guest) OpenStreams() int {
+	if bulk := g.bulk.Load(); bulk != nil && bulk.credits != nil {
+		return bulk.credits.count()
+	}
+	return 0
 }
 
 // Signal sends a few bytes that may get lost. No stream can hold them up.

@@ -15,6 +15,7 @@ import (
 // its slot.
 type link struct {
 	conn      *quic.Conn
+	credits   *credits // only for kindBytes, and may be nil
 	kind      connKind
 	process   uint64 // of the peer
 	lanes     int    // of the peer
@@ -27,7 +28,11 @@ type link struct {
 }
 
 func newLink(conn *quic.Conn, kind connKind, theirs *hello, arrived time.Time) *link {
-	return &link{conn: conn, kind: kind, process: theirs.Process, lanes: theirs.Lanes, arrived: arrived}
+	l := &link{conn: conn, kind: kind, process: theirs.Process, lanes: theirs.Lanes, arrived: arrived}
+	if kind == kindBytes {
+		l.credits = newCredits(conn)
+	}
+	return l
 }
 
 // serve accepts the peer's streams until the connection ends.
@@ -48,6 +53,9 @@ func (l *link) acceptStreams(p *peer) {
 	p.traffic.begin(l)
 	defer p.traffic.end(l)
 	p.m.spawn(func() { p.replaceWhenStalled(l) })
+	if l.credits != nil {
+		p.m.spawn(l.credits.run)
+	}
 	for {
 		st, err := l.conn.AcceptStream(l.conn.Context())
 		if err != nil || !p.m.spawn(func() { l.serveStream(p, st) }) {
@@ -89,6 +97,7 @@ func (l *link) serveStream(p *peer, st *quic.Stream) {
 		resetStream(st)
 		return
 	}
+	asTunnel := func(int) net.Conn { return newStreamConn(st, p.m.self, p.id) }
 	switch {
 	case kind[0] == streamCall:
 		l.active.Add(1)
@@ -98,13 +107,14 @@ func (l *link) serveStream(p *peer, st *quic.Stream) {
 		_ = st.SetReadDeadline(time.Time{})
 		p.m.layerOf(l.kind, kind[0]).deliver(newStreamConn(st, p.m.self, p.id))
 	case kind[0] == streamBytes && l.kind == kindBytes:
-		answerBytes(st, newStreamConn(st, p.m.self, p.id), func(req []byte) (func(net.Conn), error) { return p.m.cfg.Stream(p.id, req) })
+		asBytes := func(head int) net.Conn { return newByteStream(l.conn, st, l.credits, head, p.m.self, p.id) }
+		answerBytes(st, asBytes, func(req []byte) (func(net.Conn), error) { return p.m.cfg.Stream(p.id, req) })
 	case kind[0] == streamRelay && l.kind < kinds:
-		answerBytes(st, newStreamConn(st, p.m.self, p.id), func(req []byte) (func(net.Conn), error) {
+		answerBytes(st, asTunnel, func(req []byte) (func(net.Conn), error) {
 			return p.m.relayTunnel(l.kind, req)
 		})
 	case kind[0] == streamTunnel && l.kind < kinds:
-		answerBytes(st, newStreamConn(st, p.m.self, p.id), func([]byte) (func(net.Conn), error) {
+		answerBytes(st, asTunnel, func([]byte) (func(net.Conn), error) {
 			return func(stream net.Conn) { p.m.serveTunnel(stream, p.id) }, nil
 		})
 	case kind[0] == streamLane && l.kind == kindData && !l.dialled:

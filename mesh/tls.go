@@ -21,26 +21,31 @@ const firstPacketSize = 1200
 // windows at most, because the mesh reads nothing from them.
 func (l *limits) quicConfig() *quic.Config {
 	return &quic.Config{
-		InitialPacketSize:              firstPacketSize,
-		HandshakeIdleTimeout:           l.dialTimeout,
-		MaxIdleTimeout:                 l.idleTimeout,
-		KeepAlivePeriod:                keepAlive,
-		InitialStreamReceiveWindow:     512 << 10,
-		MaxStreamReceiveWindow:         6 << 20,
-		InitialConnectionReceiveWindow: 1 << 20,
-		MaxConnectionReceiveWindow:     48 << 20,
-		MaxIncomingStreams:             1024,
-		MaxIncomingUniStreams:          -1,
-		EnableDatagrams:                true, // for the signals of guests
+		InitialPacketSize:                firstPacketSize,
+		HandshakeIdleTimeout:             l.dialTimeout,
+		MaxIdleTimeout:                   l.idleTimeout,
+		KeepAlivePeriod:                  keepAlive,
+		InitialStreamReceiveWindow:       512 << 10,
+		MaxStreamReceiveWindow:           6 << 20,
+		InitialConnectionReceiveWindow:   1 << 20,
+		MaxConnectionReceiveWindow:       48 << 20,
+		MaxIncomingStreams:               1024,
+		MaxIncomingUniStreams:            1,    // for credits
+		EnableStreamResetPartialDelivery: true, // see answerBytes
+		EnableDatagrams:                  true, // for the signals of guests
 	}
 }
 
-// bytesWindow bounds the memory of all streams of bytes on a connection. There is room for 512 new
-// streams that nobody reads. With the usual window, two such streams would stop all others.
-const bytesWindow = 256 << 20
+// bytesWindow is so large that unread streams never use it up. Their credit bounds their memory: see credit.go.
+const bytesWindow = 1 << 40
 
-func forBytes(c *quic.Config) *quic.Config {
+// spareStreams are allowed beyond Config.MaxStreams, for the calls and watches of nodes and guests themselves.
+const spareStreams = 24
+
+// forBytes adapts settings to a connection on which the peer may open so many streams between programs.
+func forBytes(c *quic.Config, streams int) *quic.Config {
 	c.InitialConnectionReceiveWindow, c.MaxConnectionReceiveWindow = bytesWindow, bytesWindow
+	c.MaxIncomingStreams = max(c.MaxIncomingStreams, int64(streams)+spareStreams)
 	return c
 }
 
@@ -52,7 +57,7 @@ func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
 	for _, p := range *m.peers.Load() {
 		for _, s := range p.slots {
 			if l := s.current(); l != nil && l.conn.RemoteAddr().String() == addr {
-				return forBytes(c), nil
+				return forBytes(c, m.cfg.MaxStreams), nil
 			}
 		}
 	}
@@ -60,7 +65,7 @@ func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
 	defer m.mu.Unlock()
 	for _, g := range m.guests {
 		if g.conn.RemoteAddr().String() == addr {
-			return forBytes(c), nil
+			return forBytes(c, m.cfg.MaxStreams), nil
 		}
 	}
 	return c, nil

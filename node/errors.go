@@ -1,6 +1,9 @@
 package node
 
-import "imroute/node/client"
+import (
+	"imroute/node/client"
+	"imroute/node/hold"
+)
 
 // Errors of Hold, Send, Request and the other calls. Test for them with errors.Is. They are those of package client,
 // so they also match the errors of a guest.
@@ -26,6 +29,9 @@ var (
 	// ErrAlreadyOnline means that somebody else holds an id which was to be taken only if it is free.
 	ErrAlreadyOnline = client.ErrAlreadyOnline
 )
+
+// ErrCut is the error of a stream, or of an HTTP request to an id, that has ended before it was complete.
+var ErrCut = hold.ErrCut
 
 // Reasons why an id was lost. context.Cause of Held.Context and of Message.Context returns them, for errors.Is.
 var (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"net"
+	"net/http"
 
 	"imroute/node/client"
 	"imroute/node/hold"
@@ -71,10 +72,20 @@ func (n *Node) Request(ctx context.Context, to client.Address, payload []byte, o
 }
 
 // Dial opens a stream of bytes to the program that holds an id: see Handler.Stream. The stream has flow control,
-// deadlines and a CloseWrite method, and ends when the holder loses the id. ctx counts for the opening only.
+// deadlines, and the methods CloseWrite and Abort. Read returns io.EOF only after a regular end, and otherwise ErrCut,
+// as when the holder loses the id. ctx counts for the opening only.
 //
 // Dial fails with ErrOffline if nobody holds the id, and with ErrForbidden if its holder takes no streams.
 func (n *Node) Dial(ctx context.Context, id string) (net.Conn, error) { return n.program.Dial(ctx, id) }
+
+// Transport returns a transport for an http.Client or an httputil.ReverseProxy. It sends each request to Handler.HTTP
+// of the id in its URL.Host, wherever that is held, and starts an id of a kind. The whole host is the id, with any
+// characters and without a port. The scheme is ignored. Bodies and upgraded connections stream in both directions.
+//
+// A request that meets a move goes to the next holder. One that may have reached a handler is repeated only by the
+// rule of http.Transport: it must be idempotent, and have failed on a reused connection before its response began.
+// The errors are those of Dial, and ErrCut. All transports of an instance share their connections.
+func (n *Node) Transport() http.RoundTripper { return n.program.Transport() }
 
 // List yields the ids with a prefix that are online anywhere in the cluster, in no particular order. It covers the
 // programs and clients of the default tenant, without the ids of instances themselves, such as "node:NAME".

@@ -77,10 +77,15 @@ func (n programHost) Other(q hold.Opening) (func(net.Conn), error) {
 }
 
 func (n programHost) Start(ctx context.Context, id string) error {
-	if _, why := n.starter.Start(ctx, wire.ClientID{ID: id}, nil); why != nil {
+	client := wire.ClientID{ID: id}
+	switch _, why := n.starter.Start(ctx, client, nil); {
+	case why == nil:
+		return nil
+	case why.Code == wire.Offline && n.router.Expects(client): // streams wait for a successor as long as messages do
+		return wire.Errorf(wire.NotReady, "the id is changing hands")
+	default:
 		return why
 	}
-	return nil
 }
 
 // declareWait limits each step of Declared. A node that misses it learns of the kind with its table.

@@ -15,7 +15,7 @@ const ownFlags = `config no-context name data dev bootstrap* join join-wait toke
 	admin* advertise* proxy-host client-cert client-key client-tls-* mqtt mqtt-listener max-sessions resume-memory login-rate login-timeout drain-timeout store-max
 	store-log webhook-plain-http webhook-secret-file backup-to backup-s3-* restore-* log-* audit-log journal assign-policy
 	check-every disk-timeout lanes target-voters duplicate-login one-per-class epochs-above lease renew margin quiet heartbeat election
-	zone leave-on-stop remove-after auto-rebalance restrict-slots`
+	zone max-program-streams leave-on-stop remove-after auto-rebalance restrict-slots`
 
 // TestEachFlagIsComparedOrOwn makes the author of a new flag decide whether nodes should compare it.
 func TestEachFlagIsComparedOrOwn(t *testing.T) {

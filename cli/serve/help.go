@@ -23,7 +23,7 @@ var flagGroups = []help.Group{
 	{Title: "Logs", Names: "log-* audit-log"},
 	{Title: "Set by the founding node", Names: "target-voters remove-after auto-rebalance duplicate-login one-per-class epochs-above " +
 		"lease renew margin quiet heartbeat election"},
-	{Title: "Tuning", Names: "assign-policy disk-timeout drain-timeout"},
+	{Title: "Tuning", Names: "assign-policy disk-timeout drain-timeout max-program-streams"},
 }
 
 // hiddenFlags are for tests and rare tuning. No page of the manual needs them, and the help leaves them out.

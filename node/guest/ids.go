@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"net"
+	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -51,12 +52,17 @@ func (g *Guest) Request(ctx context.Context, to client.Address, payload []byte, 
 }
 
 // Dial opens a stream of bytes to the program that holds an id: see Handler.Stream. The stream has flow control,
-// deadlines and a CloseWrite method, and ends when the holder loses the id. ctx counts for the opening only.
+// deadlines, and the methods CloseWrite and Abort. Read returns io.EOF only after a regular end, and otherwise
+// hold.ErrCut, as when the holder loses the id. ctx counts for the opening only.
 //
 // Dial fails with client.ErrOffline if nobody holds the id, and with ErrForbidden if its holder takes no streams.
 func (g *Guest) Dial(ctx context.Context, id string) (net.Conn, error) {
 	return g.program.Dial(ctx, id)
 }
+
+// Transport returns a transport that sends each HTTP request to Handler.HTTP of the id in its URL.Host: see
+// node.Node.Transport.
+func (g *Guest) Transport() http.RoundTripper { return g.program.Transport() }
 
 // List yields the ids with a prefix that are online anywhere in the cluster, in no particular order. It covers the
 // programs and clients of the default tenant, without the ids of instances themselves, such as "node:NAME".

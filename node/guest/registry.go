@@ -20,7 +20,7 @@ func (r hostRegistry) Page(ctx context.Context, q registry.Query) (page registry
 	return page, err
 }
 
-// Follow ends with the visit to that host.
+// Follow ends when the guest begins to leave that host, which waits for the streams that it carries.
 func (r hostRegistry) Follow(ctx context.Context, prefix string, emit func(registry.Update) error) error {
 	host, err := r.g.await(ctx)
 	if err != nil {
@@ -31,7 +31,14 @@ func (r hostRegistry) Follow(ctx context.Context, prefix string, emit func(regis
 		return err
 	}
 	defer netconn.Abort(conn)
-	defer context.AfterFunc(ctx, func() { netconn.Abort(conn) })()
+	go func() {
+		select {
+		case <-ctx.Done():
+		case <-host.leaving:
+		case <-conn.(netconn.Stream).Ended().Done():
+		}
+		netconn.Abort(conn)
+	}()
 	stream := textfile.NewItemReader(conn, maxReply)
 	for updates := cbor.NewDecoder(stream); ; {
 		stream.Next()

@@ -14,7 +14,8 @@ import (
 const usualDrain = 16 * time.Second
 
 // Drain is for a guest that is about to call Shutdown with the same context. It withdraws the kinds, refuses new ids,
-// and gives up the present ones at the pace of a node's drain. It takes up to two thirds of the time that ctx has left.
+// and gives up the present ones at the pace of a node's drain. Open streams may finish meanwhile. It takes up to two thirds
+// of the time that ctx has left.
 func (p *Program) Drain(ctx context.Context) {
 	p.draining.Store(true)
 	p.stopAccepting()
@@ -23,11 +24,18 @@ func (p *Program) Drain(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
 		total = time.Until(deadline) / 3 * 2
 	}
-	ctx, cancel := context.WithTimeout(ctx, total)
+	whole, end := ctx, time.Now().Add(total)
+	left := func() time.Duration { return time.Until(end) - time.Second }
+	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	leaving := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) })
+	leaving := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) && !h.isStreaming() })
 	p.letGoOf(allowed, wire.Bye, func(h *Held) bool { return ondemand.IsInstance(h.ID()) })
 	ids := p.heldIf(func(h *Held) bool { return !h.sender && !h.isMoving() })
+	release := func(h *Held) {
+		h.letGoWithin(allowedBy(whole), handover.Move, wire.Draining)
+		leaving = append(leaving, h)
+	}
+	var streaming []*Held
 	next := clock.Now()
 	last := next + handover.TurnsTime(total)
 	for i, h := range ids {
@@ -37,9 +45,14 @@ func (p *Program) Drain(ctx context.Context) {
 		if !clock.Sleep(ctx, next-clock.Now()) {
 			return
 		}
-		h.letGo(handover.Move, wire.Draining)
-		leaving = append(leaving, h)
+		if h.waitsForStreams(left()) {
+			streaming = append(streaming, h)
+			continue
+		}
+		release(h)
 		next += handover.Pause(last-next, len(ids)-i)
 	}
+	handover.AfterStreams(ctx, streaming, left, (*Held).waitsForStreams, release)
 	awaitLost(ctx, leaving)
+	p.AwaitStreams(ctx)
 }

@@ -13,19 +13,21 @@ import (
 	"imroute/node/hold"
 )
 
-// A web server answers the streams that other instances open with Dial.
-func ExampleNewListener() {
-	var ids hold.IDs // a *node.Node or a *guest.Guest
+// An id serves HTTP, and any instance calls it.
+func ExampleInstance_transport() {
+	var instance hold.Instance // a *node.Node or a *guest.Guest
 
-	listener := hold.NewListener("shop")
-	held, err := ids.Hold(context.Background(), "shop", hold.Handler{Stream: listener.Serve})
+	shop := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, r.Host, "has", r.URL.Path) })
+	if _, err := instance.Hold(context.Background(), "shop", hold.Handler{HTTP: shop}); err != nil {
+		log.Fatal(err)
+	}
+	web := http.Client{Transport: instance.Transport()}
+	resp, err := web.Get("http://shop/shoes")
 	if err != nil {
 		log.Fatal(err)
 	}
-	context.AfterFunc(held.Context(), func() { listener.Close() })
-	log.Print(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "the shop, under epoch", held.Epoch())
-	})))
+	defer resp.Body.Close()
+	fmt.Println(resp.Status)
 }
 
 // A room opens at its first call, and saves its state when its instance closes.

@@ -136,6 +136,7 @@ func (h *Held) finish(m *move) {
 	h.mu.Unlock()
 	defer cancel()
 	h.await(early, func() bool { return m.sealed })
+	h.awaitRequests(early)
 	if !h.await(early, h.idleLocked) && !(h.returnAtCutoff(m) && h.advance(m, h.interruptLocked)) {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,9 +23,15 @@ type Handler struct {
 	// Message.Context ends with the id. A request is not begun once its caller has cancelled it, or after its
 	// time-out: see Message.Deadline. Message.Refuse reports a failure to the sender.
 	Message func(client.Message)
-	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
-	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
+	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when Stream returns. It is
+	// cut if the id is lost first, if Stream panics, or by its method Abort: the caller then gets ErrCut instead of
+	// io.EOF. ctx ends with the id. Nil refuses streams.
 	Stream func(ctx context.Context, c net.Conn)
+	// HTTP serves the requests that Instance.Transport sends to the id. As in any server, they run at the same time as each
+	// other and as Message. None begins after Held.Lost, and the context of each ends with the id. A request counts as an
+	// open stream, and an idle connection does not. A panic with http.ErrAbortHandler costs only its request. Nil
+	// refuses requests.
+	HTTP http.Handler
 	// Conn says that the id stands for a connection, such as a device's socket. It may be nil. Conn is closed
 	// when the id is lost for any reason, but not if Hold fails. Two things change for such an id:
 	//
@@ -125,7 +132,9 @@ type state struct {
 	handling     context.Context // see handlerContext; nil before its first use
 	stopHandlers context.CancelCauseFunc
 
-	streams     int
+	streams     map[*servedStream]struct{}
+	pausedUntil time.Time       // new streams wait until then: see waitsForStreams
+	slowMoveBy  time.Time       // see Program.StepDown; zero: no such move is due
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc
 
@@ -166,7 +175,7 @@ func (h *Held) Epoch() wire.Epoch { return h.epoch }
 // another process can take the id with Hold at once. HoldIfFree may still be refused for a moment. An error
 // means that a handler is still running or, with Finish, that work was left undone. The id is given up anyway.
 //
-// Called by Message, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
+// Called by Message, HTTP, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
 // rest follows when that function has returned. With Finish, it also returns at once to Stream.
 func (h *Held) Release() error { return h.ReleaseWith("") }
 

@@ -48,6 +48,9 @@ type Instance interface {
 	// stream to such an id starts it in one of the instances with the fewest, unless somebody holds it.
 	// ctx counts for the declaration only.
 	Declare(ctx context.Context, k Kind) error
+	// Transport returns a transport that sends each HTTP request to Handler.HTTP of the id in its URL.Host: see
+	// node.Node.Transport.
+	Transport() http.RoundTripper
 	// List yields the ids with a prefix that are online anywhere in the cluster: see node.Node.List.
 	List(ctx context.Context, prefix string) iter.Seq2[Holder, error]
 	// Watch reports those ids, and then each change, until ctx ends: see node.Node.Watch.

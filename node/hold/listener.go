@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Listener gives the streams to an id to a server, for example http.Server. Its Serve method is for
+// Listener gives the streams to an id to a server, for example one of gRPC. Its Serve method is for
 // Handler.Stream. The zero value is not ready: see NewListener.
 type Listener struct {
 	id      wire.ClientID

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -27,18 +28,35 @@ func (p *Program) ReleaseAll() {
 }
 
 // StepDown is for a node that is about to drain itself. The drain would cut short the ids whose Finish needs
-// longer than it allows, so they begin their moves here, with the time that ctx gives. wait returns when they
-// are lost, or ctx ends.
+// longer than it allows, so they begin their moves themselves, with the time that ctx gives: here, or once their streams
+// have ended. wait returns when they are lost, or ctx ends.
 func (p *Program) StepDown(ctx context.Context) (wait func()) {
 	p.noteStop()
 	allowed := allowedBy(ctx)
-	slow := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) })
-	soon, cancel := context.WithTimeout(ctx, closeWait)
-	defer cancel()
-	for _, h := range slow { // only the first seal counts, so the drain's must come later
-		h.await(soon, func() bool { return h.move == nil || h.move.sealed })
+	var beginning sync.WaitGroup
+	slow := p.heldIf(func(h *Held) bool { return h.isSlowToFinish(allowed) })
+	for _, h := range slow {
+		h.change(func() { h.slowMoveBy = time.Now().Add(allowed) })
+		if !h.isStreaming() {
+			beginning.Go(h.beginSlowMove)
+		}
 	}
+	beginning.Wait()
 	return func() { awaitLost(ctx, slow) }
+}
+
+// beginSlowMove begins the move that StepDown has planned, if any. Only the first seal counts, so it waits for that.
+func (h *Held) beginSlowMove() {
+	h.mu.Lock()
+	by := h.slowMoveBy
+	h.mu.Unlock()
+	if by.IsZero() {
+		return
+	}
+	h.letGoWithin(max(time.Until(by), minFinishTime), handover.Move, wire.Draining)
+	soon, cancel := context.WithTimeout(h.ctx, closeWait)
+	defer cancel()
+	h.await(soon, func() bool { return h.move == nil || h.move.sealed })
 }
 
 // isSlowToFinish reports whether Handler.Finish needs more time than a drain gives an id, and may have it.

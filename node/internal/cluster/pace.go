@@ -29,14 +29,16 @@ const (
 
 // pace is the state of that part of a drain.
 type pace struct {
-	ends atomic.Int64 // by clock.Now: when the last id should be asked to go
-	over atomic.Bool  // all ids have been asked
+	ends  atomic.Int64 // by clock.Now: when the last id should be asked to go
+	limit atomic.Int64 // likewise: when the last id and the last stream should be gone
+	over  atomic.Bool  // all ids have been asked
 }
 
 // SetDrainTime says how long from now the running or the next drain may take. The last id gets its grace within
 // that time, if there is enough of it.
 func (m *Member) SetDrainTime(d time.Duration) {
 	m.pace.ends.Store(int64(clock.Now() + handover.TurnsTime(d)))
+	m.pace.limit.Store(int64(clock.Now() + d - time.Second))
 }
 
 // beginDrain gives the drain of an operator its default time, unless the operator has just named another.
@@ -55,12 +57,20 @@ func (p *pace) reset() {
 // come last, because handlers and callers need them until then.
 func (m *Member) releaseIDs(ctx context.Context, ids []Client, wanted func() bool) {
 	next := clock.Now()
+	var streaming []Client
 	for i, s := range ids {
 		if pause := next - clock.Now(); pause >= minPause && m.hasSuccessor() && !clock.Sleep(ctx, pause) || !wanted() {
 			return
 		}
+		if m.Streams.WaitsForStreams(s.Client(), m.pace.left()) {
+			streaming = append(streaming, s)
+			continue
+		}
 		s.Goaway(wire.Draining, DrainGrace)
 		next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
+	}
+	if !m.finishStreams(ctx, streaming, wanted) {
+		return
 	}
 	m.pace.over.Store(true) // before the list is made, so that AskToGo misses no login
 	for _, s := range m.Clients.All() {

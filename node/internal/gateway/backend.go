@@ -116,8 +116,6 @@ type Services struct {
 type Program interface {
 	// Announce makes a client's kind known to the cluster until ctx ends.
 	Announce(context.Context, ondemand.Instance) error
-	// Streaming reports whether a drain should wait for the streams of an id.
-	Streaming(wire.ClientID) bool
 }
 
 // Moves follows the ids that leave their programs; *handler.Moves implements it.

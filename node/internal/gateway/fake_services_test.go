@@ -28,8 +28,6 @@ func (n *fakeNode) services() Services {
 
 type fakeProgram struct{ instances chan ondemand.Instance }
 
-func (fakeProgram) Streaming(wire.ClientID) bool { return false }
-
 func (p fakeProgram) Announce(ctx context.Context, in ondemand.Instance) error {
 	select {
 	case p.instances <- in:

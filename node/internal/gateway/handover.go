@@ -61,6 +61,9 @@ const lastFramesGrace = 250 * time.Millisecond
 // defaultFinishTimeout is for a holder that names no time to finish.
 const defaultFinishTimeout = 5 * time.Second
 
+// minFinishTime is the least that a holder gets when it is asked to go.
+const minFinishTime = time.Second
+
 // resumeDelay lets a taker that tries again at once find the holder with no more work than it had before.
 const resumeDelay = time.Second
 
@@ -163,22 +166,6 @@ func (h *move) Wanted(wait time.Duration) {
 func (h *move) sendStepLocked(f *wire.Frame) {
 	_ = h.s.writer.dlv.add(h.s.conn.Codec, f) // fails only for a type without a name
 	h.s.out.wakeLocked()
-}
-
-const (
-	streamsPoll   = 100 * time.Millisecond
-	minFinishTime = time.Second // what open streams leave of a drain's time
-)
-
-// sealAfterStreams seals the session when its streams have ended, or shortly before a deadline on the clock of
-// Gateway.now. It does not wait.
-func (h *move) sealAfterStreams(code wire.Code, deadline time.Duration) {
-	left := deadline - h.s.g.now()
-	if left > minFinishTime && h.s.g.services.Program.Streaming(h.s.client) {
-		time.AfterFunc(streamsPoll, func() { h.sealAfterStreams(code, deadline) })
-		return
-	}
-	h.seal(code, max(left, minFinishTime), true)
 }
 
 // seal refuses further messages, and tells the program after the last accepted one. The session ends with

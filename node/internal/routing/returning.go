@@ -91,6 +91,9 @@ func (r *Router) Expect(id wire.ClientID) {
 	})
 }
 
+// Expects reports whether messages to an id that is offline wait for its next holder now.
+func (r *Router) Expects(id wire.ClientID) bool { return r.returning.until(id) > clock.Now() }
+
 // until returns the time up to which an id is expected back, or 0.
 func (rs *returning) until(id wire.ClientID) (until time.Duration) {
 	rs.mu.RLock()

@@ -26,6 +26,7 @@ func tables() []table {
 		gatewayTable(),
 		programsTable(),
 		requestsTable(),
+		httpToIDTable(),
 		natsTable(),
 		storesTable(),
 		besideTable(),

@@ -1,7 +1,10 @@
 // Package netconn names the methods that some connections have beside those of net.Conn.
 package netconn
 
-import "net"
+import (
+	"context"
+	"net"
+)
 
 // Stream completes the net.Conn of a stream between holders. Packages mesh and hold make those.
 type Stream interface {
@@ -9,6 +12,9 @@ type Stream interface {
 	HalfCloser
 	// Abort ends both directions at once. The other side gets an error.
 	Abort()
+	// Ended returns a context that ends when nothing is under way any more: each side has read all that the other has
+	// written or has closed the stream, or the stream was cut.
+	Ended() context.Context
 }
 
 // Abort aborts a Stream.

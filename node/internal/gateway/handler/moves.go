@@ -27,7 +27,6 @@ const staleRoutes = 250 * time.Millisecond
 // Program is the node's own program, as hold.Program offers it.
 type Program interface {
 	Shutdown(context.Context)
-	Streaming(wire.ClientID) bool
 }
 
 // MovesConfig names the parts of the node. Every field is required.
@@ -184,9 +183,7 @@ func (m *Moves) Closing() bool { return m.closing.Load() }
 
 // Pending reports whether a drain still waits for a program.
 func (m *Moves) Pending() bool {
-	return m.Forwarding() > 0 || m.hasSession(func(s *gateway.Session) bool {
-		return s.HandsOver() && !m.cfg.Program.Streaming(s.Client()) || isGuest(s)
-	})
+	return m.Forwarding() > 0 || m.hasSession(func(s *gateway.Session) bool { return s.HandsOver() || isGuest(s) })
 }
 
 func (m *Moves) hasSession(matches func(*gateway.Session) bool) bool {

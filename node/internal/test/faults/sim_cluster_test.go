@@ -116,7 +116,7 @@ func (n *simNode) config() node.Config {
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
 		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1,
 		Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.host(n.i)),
-		Discover: n.s.discover,
+		Discover: n.s.discover, MaxProgramStreams: 1000, // a test uses them all
 		StoreLog: n.s.storeLog(), Webhook: n.webhook(), MQTT: node.Bind{Bind: n.s.c.Nodes[n.i].MQTT},
 	}
 }

@@ -2,7 +2,6 @@ package faults
 
 import (
 	"context"
-	"io"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -74,26 +73,6 @@ func TestGuestCloseAwaitsHandlers(t *testing.T) {
 		r.ok(err)
 		if g.Close(); !cleanedUp.Load() {
 			t.Error("Close returned before the handler")
-		}
-	})
-}
-
-func TestDrainLeavesTimeForStreams(t *testing.T) {
-	withPrograms(t, func(t *testing.T, r *programRig) {
-		room := r.hold(r.node(1), "room", hold.Handler{Stream: func(ctx context.Context, c net.Conn) {
-			time.Sleep(7 * time.Second)
-			_, _ = io.WriteString(c, "late")
-			<-ctx.Done()
-		}})
-		stream, err := r.node(0).Dial(r.ctx, "room")
-		r.ok(err)
-		defer stream.Close()
-		began := time.Now()
-		_, err = r.c.Nodes[0].admin.Drain(r.ctx, "n2", false)
-		r.ok(err)
-		got, _ := io.ReadAll(stream)
-		if <-room.Lost(); string(got) != "late" || time.Since(began) > 15*time.Second {
-			t.Errorf("read %q, and lost the id after %v", got, time.Since(began))
 		}
 	})
 }

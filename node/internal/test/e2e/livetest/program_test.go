@@ -262,7 +262,7 @@ func TestUnreadStreams(t *testing.T) {
 				t.Fatal(err)
 			}
 			stuck.Go(func() {
-				block := make([]byte, 64<<10)
+				block := make([]byte, 16<<10)
 				for err == nil {
 					_, err = s.Write(block)
 					written.Add(int64(len(block)))
@@ -270,7 +270,7 @@ func TestUnreadStreams(t *testing.T) {
 			})
 		}
 		c.Until("the streams to be full", func() error {
-			if n := written.Load(); n < 5*400_000 { // each takes 512 KiB
+			if n := written.Load(); n < 5*(16<<10) { // each takes 32 KiB
 				return fmt.Errorf("%d bytes were written", n)
 			}
 			return nil

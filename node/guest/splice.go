@@ -1,0 +1,56 @@
+package guest
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync"
+
+	"imroute/mesh/wire"
+	"imroute/node/hold"
+	"imroute/node/internal/base/netconn"
+)
+
+// spliced joins the caller's stream with there, the stream to the holder. If the holder cannot be
+// reached, the caller gets NotOwner and looks the id up again.
+func (v *GuestConn) spliced(there net.Conn, err error) (func(net.Conn), error) {
+	if err != nil {
+		return nil, wire.ErrorOf(err, wire.NotOwner)
+	}
+	return func(here net.Conn) {
+		v.host.Program().Track(here)
+		v.host.Program().Track(there)
+		splice(here.(netconn.Stream), there.(netconn.Stream))
+	}, nil
+}
+
+// splice joins two streams, so that each end sees what the other one does. It returns when either end has closed, even if
+// the other one never does.
+func splice(a, b netconn.Stream) {
+	var both sync.WaitGroup
+	both.Go(func() { forward(a, b) })
+	forward(b, a)
+	both.Wait()
+	_, _ = a.Close(), b.Close()
+}
+
+// forwardBuffer is small because a node may relay 10,000 streams for each guest, and most of them wait.
+const forwardBuffer = 8 << 10
+
+// forward copies one direction. It is the only writer of to.
+func forward(to, from netconn.Stream) {
+	_, err := io.CopyBuffer(to, from, make([]byte, forwardBuffer))
+	switch {
+	case err == nil:
+		_ = to.CloseWrite() // if to is cut, the other direction notices that
+		<-from.Ended().Done()
+		_ = to.Close()
+	case errors.Is(err, hold.ErrCut):
+		to.Abort()
+		from.Abort()
+	default:
+		// The reader has closed its stream, and the other direction closes from once it has forwarded the reader's last
+		// bytes. The writer might not read those before its write has returned.
+		_, _ = io.Copy(io.Discard, from)
+	}
+}

@@ -1,0 +1,138 @@
+package hold
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/netconn"
+)
+
+// This file lets streams finish before an id moves, and before the process stops. DESIGN.md has the reasons.
+
+const (
+	// shortStream is the age up to which a stream or a response is expected to end soon.
+	shortStream = time.Second
+	// pauseLease is how long one call of waitsForStreams keeps new streams waiting. It exceeds the time between two
+	// calls, so the pause ends by itself when a drain is cancelled.
+	pauseLease = 250 * time.Millisecond
+	// minFinishTime is what open streams leave of a drain's time to an id without Handler.Finish.
+	minFinishTime = time.Second
+)
+
+// WaitsForStreams is waitsForStreams for the node that drains.
+func (p *Program) WaitsForStreams(id wire.ClientID, left time.Duration) bool {
+	p.mu.Lock()
+	h := p.held[id]
+	p.mu.Unlock()
+	if h == nil {
+		return false
+	}
+	if h.waitsForStreams(left) {
+		return true
+	}
+	h.beginSlowMove()
+	return false
+}
+
+// waitsForStreams reports whether a drain that has so much time left should leave the id here for its open streams.
+// The drain asks at least every 100 ms, and moves the id at the first false.
+//
+// A busy id might never be without a stream. So while all its streams are young, new ones wait. Either the open ones
+// end and the id moves, or one becomes older than shortStream and new ones are admitted again.
+func (h *Held) waitsForStreams(left time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	needs := minFinishTime
+	if h.handler.Finish != nil {
+		needs = max(needs, h.handler.FinishTimeout)
+	}
+	if left <= needs || h.move != nil || h.ctx.Err() != nil {
+		return false
+	}
+	now := time.Now()
+	if !h.hasStreamLocked(func(s *servedStream) bool { return s.phase != phaseIdle && now.Sub(s.since) > shortStream }) {
+		h.pausedUntil = now.Add(pauseLease)
+	}
+	return h.streamingLocked()
+}
+
+// awaitRequests lets the HTTP requests of an id that moves finish, until ctx ends. A response that has begun may never
+// end, as with server-sent events, so it gets only shortStream after the last of the others has begun.
+func (h *Held) awaitRequests(ctx context.Context) {
+	running := func(s *servedStream) bool { return s.phase == phaseAdmitted || s.phase == phaseRequest }
+	unanswered := func(s *servedStream) bool { return running(s) && !s.answered.Load() }
+	for answered := false; !answered && ctx.Err() == nil; {
+		soon, cancel := context.WithTimeout(ctx, poll) // a write signals no change
+		answered = h.await(soon, func() bool { return !h.hasStreamLocked(unanswered) })
+		cancel()
+	}
+	ctx, cancel := context.WithTimeout(ctx, shortStream)
+	defer cancel()
+	h.await(ctx, func() bool { return !h.hasStreamLocked(running) })
+}
+
+// openStreams are the streams that the end of this process would cut.
+type openStreams struct {
+	mu  sync.Mutex
+	all map[context.Context]struct{} // the contexts of netconn.Stream.Ended
+}
+
+// Track notes a stream for AwaitStreams.
+func (p *Program) Track(stream net.Conn) {
+	o, ended := &p.open, stream.(netconn.Stream).Ended()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.all == nil {
+		o.all = map[context.Context]struct{}{}
+	}
+	o.all[ended] = struct{}{}
+	context.AfterFunc(ended, func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		delete(o.all, ended)
+	})
+}
+
+// AwaitStreams returns when the streams that are open now have ended, or when ctx has. It covers those that the program
+// has served, has opened, and relays for guests. A stream whose handler has returned counts until its caller has read it.
+func (p *Program) AwaitStreams(ctx context.Context) {
+	p.open.mu.Lock()
+	open := slices.Collect(maps.Keys(p.open.all))
+	p.open.mu.Unlock()
+	p.RetireConnections()
+	for _, ended := range open {
+		select {
+		case <-ended.Done():
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// RetireConnections closes the present HTTP connections from and to this program: idle ones at once, and the others
+// after their responses.
+func (p *Program) RetireConnections() {
+	p.pool.retire()
+	for _, h := range p.heldIf(func(*Held) bool { return true }) {
+		h.retireConnections()
+	}
+}
+
+func (h *Held) retireConnections() {
+	var idle []*servedStream
+	h.mu.Lock()
+	for s := range h.streams {
+		if s.last = true; s.phase == phaseIdle {
+			idle = append(idle, s)
+		}
+	}
+	h.mu.Unlock()
+	for _, s := range idle {
+		_ = s.Close()
+	}
+}

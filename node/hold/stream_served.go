@@ -1,0 +1,210 @@
+package hold
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/netconn"
+	"imroute/node/internal/base/work"
+)
+
+// servedStream is the holder's end of a stream, as a handler or an HTTP server sees it.
+//
+// Invariant: the caller sees a regular end only if the handler has chosen it while the id was held. A handler that
+// notices the loss of the id, or that panics, usually closes its stream too, so Close itself checks for both.
+type servedStream struct {
+	netconn.Stream // nil until serve
+	held           *Held
+	http           bool
+	ctx            context.Context // ends when the holder cuts its streams
+	answered       atomic.Bool     // some bytes were written; for HTTP, since the present request began
+	closed         chan struct{}
+
+	// Guarded by Held.mu.
+	phase streamPhase
+	since time.Time // when the stream or its present request began
+	last  bool      // an HTTP connection that closes instead of becoming idle
+}
+
+type streamPhase int
+
+const (
+	phaseStream   streamPhase = iota // for Handler.Stream, or taken over by an HTTP handler
+	phaseAdmitted                    // an HTTP connection whose first request is expected
+	phaseRequest                     // an HTTP connection from the start of a handler to the end of its response
+	phaseIdle                        // an HTTP connection in its caller's pool. It delays nothing
+)
+
+var errChangingHands = wire.Errorf(wire.NotOwner, "the id is changing hands")
+
+// admitStream counts a stream as open from now on, so that the id does not move or close as idle before it begins.
+func (h *Held) admitStream(q Opening) (serve func(net.Conn), err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.opening && h.stopped && h.move == nil:
+		return nil, wire.Errorf(wire.Unavailable, "the id could not be opened")
+	case h.opening || h.leavingLocked():
+		return nil, errChangingHands
+	case q.HTTP && h.handler.HTTP == nil:
+		return nil, wire.Errorf(wire.Forbidden, "the holder of this id serves no HTTP")
+	case !q.HTTP && h.handler.Stream == nil:
+		return nil, wire.Errorf(wire.Forbidden, "the holder of this id takes no streams")
+	}
+	if h.streaming == nil {
+		h.streaming, h.stopStreams = context.WithCancel(h.ctx)
+	}
+	s := &servedStream{held: h, http: q.HTTP, ctx: h.streaming, closed: make(chan struct{}), since: time.Now()}
+	handle := s.handleStream
+	if q.HTTP {
+		s.phase, handle = phaseAdmitted, s.serveHTTP
+	}
+	if h.streams == nil {
+		h.streams = map[*servedStream]struct{}{}
+	}
+	h.streams[s] = struct{}{}
+	return func(c net.Conn) { s.serve(c, handle) }, nil
+}
+
+// leavingLocked reports whether new streams and requests should wait for the next holder.
+func (h *Held) leavingLocked() bool { return h.move != nil || time.Now().Before(h.pausedUntil) }
+
+// streamingLocked reports whether the id has an open stream or a running HTTP request.
+func (h *Held) streamingLocked() bool {
+	return h.hasStreamLocked(func(s *servedStream) bool { return s.phase != phaseIdle })
+}
+
+func (h *Held) isStreaming() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.streamingLocked()
+}
+
+func (h *Held) hasStreamLocked(matches func(*servedStream) bool) bool {
+	for s := range h.streams {
+		if matches(s) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *servedStream) serve(c net.Conn, handle func()) {
+	h := s.held
+	s.Stream = c.(netconn.Stream)
+	defer h.change(func() {
+		if s.phase != phaseIdle {
+			h.active = time.Now()
+		}
+		if delete(h.streams, s); len(h.streams) == 0 {
+			h.streams = nil // a map never shrinks
+		}
+	})
+	defer s.Close()
+	defer context.AfterFunc(s.ctx, func() { _ = s.Close() })()
+	handle()
+}
+
+// handleStream calls Handler.Stream. Unlike in contain, runtime.Goexit costs only the stream.
+func (s *servedStream) handleStream() {
+	h, returned := s.held, false
+	defer func() {
+		if value := recover(); value != nil {
+			h.onPanic("Stream", value)
+		}
+		if !returned {
+			s.Abort()
+		}
+	}()
+	handle := func() {
+		h.handler.Stream(s.ctx, s)
+		returned = true
+	}
+	switch {
+	case !h.mayBegin():
+	case h.handler.Finish == nil: // a release does not wait for this handler
+		handle()
+	default:
+		h.asWorker(work.GoroutineID(), handle)
+	}
+}
+
+func (s *servedStream) Write(b []byte) (int, error) {
+	s.answered.Store(true)
+	return s.Stream.Write(b)
+}
+
+// CloseWrite says that nothing more comes. The other direction stays open.
+func (s *servedStream) CloseWrite() error {
+	if s.incomplete() {
+		s.Abort()
+		return ErrCut
+	}
+	return s.Stream.CloseWrite()
+}
+
+func (s *servedStream) Close() error {
+	if !s.markClosed() {
+		return nil
+	}
+	if s.incomplete() {
+		s.Stream.Abort()
+		return nil
+	}
+	return s.Stream.Close()
+}
+
+// Abort cuts the stream, unless it is closed.
+func (s *servedStream) Abort() {
+	if s.markClosed() {
+		s.Stream.Abort()
+	}
+}
+
+// markClosed reports whether the stream was open. No request begins afterwards.
+func (s *servedStream) markClosed() bool {
+	s.held.mu.Lock()
+	defer s.held.mu.Unlock()
+	if s.isClosed() {
+		return false
+	}
+	close(s.closed)
+	return true
+}
+
+func (s *servedStream) isClosed() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+// incomplete reports whether a regular end would mislead the caller now. For HTTP, a regular end without a response
+// tells the caller that its request has not begun, so that it can go to the next holder.
+func (s *servedStream) incomplete() bool {
+	s.held.mu.Lock()
+	phase := s.phase
+	s.held.mu.Unlock()
+	switch {
+	case phase == phaseAdmitted, phase == phaseIdle:
+		return false
+	case s.http && !s.answered.Load():
+		return true
+	}
+	return s.ctx.Err() != nil || work.Panicking()
+}
+
+// endStreams cuts the streams of a holder that has stopped, and waits for their handlers until ctx ends.
+func (h *Held) endStreams(ctx context.Context) {
+	h.change(func() {
+		if h.streaming != nil {
+			h.stopStreams()
+		}
+	})
+	h.await(ctx, func() bool { return len(h.streams) == 0 })
+}
