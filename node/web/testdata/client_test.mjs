@@ -258,6 +258,29 @@ const tests = {
     equal(chat.view, "|");
   },
 
+  async "a message is scheduled only at a node that knows due times"(m, w) {
+    const c = await w.up(m, {}, { revision: 6 });
+    const later = { schedule: { key: "close", due: new Date(1_700_000_060_000) } };
+    const first = outcome(c.send("room-7", "hi", later));
+    const sent = w.last.take("send");
+    equal([sent.keep, sent.schedule, sent.due], [true, "close", "1700000060000"]);
+    const removal = outcome(c.send("room-7", "", { unschedule: "close" }));
+    const { id, keep, unschedule } = w.last.take("send");
+    w.last.say({ type: "result", id, code: m.codes.stored, count: 1 });
+    const wrong = [{ schedule: { key: "k" } }, { schedule: { due: 1 } }, { unschedule: "" }, { ...later, keep: false }, { ...later, unschedule: "k" }];
+    const refusals = wrong.map((options) => outcome(c.send("room-7", "", options)));
+    await w.clock.settle();
+    equal([keep, unschedule, removal.value.count], [true, "close", 1]);
+    equal(refusals.map((o) => o.error?.reason), wrong.map(() => "bad_request"));
+
+    w.last.drop();
+    await w.clock.advance(200);
+    w.last.accept().welcome({ revision: 5 });
+    const second = outcome(c.send("room-7", "hi", later));
+    await w.clock.settle();
+    equal([first.error?.reason, second.error?.reason, w.last.take("send")], ["unknown", "refused", undefined]);
+  },
+
   async "an outbox is bounded, copies its input, and fails with its client"(m, w) {
     const chat = await Chat.open(m, w);
     const refusal = (...args) => {

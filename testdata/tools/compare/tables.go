@@ -30,6 +30,8 @@ func tables() []table {
 		natsTable(),
 		storesTable(),
 		besideTable(),
+		schedulesTable(),
+		idleSchedulesTable(),
 		etcdTable(),
 		mqttTable(),
 		clientsTable(),

@@ -3,6 +3,7 @@ import json
 import os
 import socket
 import threading
+from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
@@ -36,6 +37,19 @@ def test_token(client):
     assert "slots" not in claims
     token = client.token("app", server=True)
     assert json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["slots"]
+
+
+def test_schedule(client):
+    now = datetime.now(UTC)
+    client.schedule(SHOP, "removed", key="a", due=now + timedelta(hours=1))
+    assert [client.unschedule(SHOP, "a"), client.unschedule(SHOP, "a")] == [True, False]
+    with pytest.raises(ValueError, match="time zone"):
+        client.schedule(SHOP, "when?", key="a", due=now.replace(tzinfo=None))
+
+    client.schedule(SHOP, "replaced", key="b", due=now + timedelta(hours=1))
+    client.schedule(SHOP, "due", key="b", due=now)
+    assert next(client.changes(follow=True)).text == "due"
+    assert not client.unschedule(SHOP, "b")
 
 
 def test_life_of_a_message(client):

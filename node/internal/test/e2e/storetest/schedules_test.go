@@ -92,13 +92,13 @@ func TestScheduledMessages(t *testing.T) {
 
 		t.Log("a message outlives its sender and the writer")
 		due := time.Now().Add(3 * time.Second)
-		last := overHTTP(c, n2, admin.SendRequest{To: "bob", Payload: new("last"), Data: `[1]`, Schedule: "close", Due: due.Add(time.Millisecond)})
-		schedule(c, alice.Send, "bob", "due", client.Schedule("later", due))
 		schedule(c, alice.Send, "bob", "overdue", client.Schedule("past", due.Add(-time.Hour)), client.KeepOnce("order-1"))
 		if m := bob.Gets("alice:overdue"); !alice.HasKey(m, "order-1") {
 			t.Errorf("the message has lost its key: %v", m.ID)
 		}
 		schedule(c, alice.Send, "bob", "again", client.Schedule("past", due.Add(-time.Hour)), client.KeepOnce("order-1"))
+		schedule(c, alice.Send, "bob", "due", client.Schedule("later", due))
+		last := overHTTP(c, n2, admin.SendRequest{To: "bob", Payload: new("last"), Data: `[1]`, Schedule: "close", Due: due.Add(time.Millisecond)})
 		alice.HangUp()
 		c.Stop(writerOf(c))
 		if m := bob.Gets("alice:due"); time.Now().Before(due) || m.Time.Before(due) {
@@ -259,6 +259,33 @@ func TestLimitsOfAScheduledMessage(t *testing.T) {
 			m.Payload = new("")
 			_, err := c.API(n).Send(c.Ctx, m)
 			c.Must(testcluster.IsError(err, want))
+		}
+	})
+}
+
+func TestOverdueMessagesLeaveTheStoreTime(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		const count = 2000
+		n, due := c.Found("n1"), time.Now().Add(10*time.Second)
+		alice, results := c.Dial("alice", n), make(chan client.Result, count)
+		for i := range count {
+			_, err := alice.SendToAsync(client.ToClient("bob"), fmt.Append(nil, i), wire.AckOwner, time.Minute,
+				func(r client.Result) { results <- r }, client.Schedule(fmt.Sprint(i), due))
+			c.Must(err)
+		}
+		for range count {
+			c.Must((<-results).Err())
+		}
+		bob := c.Reads("bob", 0, n)
+		bob.Gets("alice:0")
+		between := alice.Stores(client.ToClient("carol"), "no need to wait")
+		var last client.Message
+		for i := 1; i < count; i++ {
+			last = bob.Gets(fmt.Sprint("alice:", i))
+		}
+		if behind := last.At - between.At; between.At > last.At || behind < count/2 {
+			t.Errorf("another message was stored at %d, and the backlog ended at %d", between.At, last.At)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -22,6 +23,8 @@ func TestRepeatInFullStore(t *testing.T) {
 	n := c.Found("n1", func(cfg *node.Config) { cfg.StoreMax = minStoreMax })
 	alice, bob, text := c.Dial("alice", n), client.ToClient("bob"), make([]byte, 1<<20)
 	first := alice.Stores(bob, "one", client.KeepOnce("order-1"))
+	later := client.Schedule("later", time.Now().Add(time.Hour))
+	schedule(c, alice.Send, "bob", "kept", later)
 	for code := wire.Stored; code != wire.Full; {
 		_, _ = rand.Read(text) // never fails
 		r, err := alice.SendTo(c.Ctx, bob, text, client.Keep(), client.WithTimeout(wire.MaxTimeout))
@@ -34,6 +37,9 @@ func TestRepeatInFullStore(t *testing.T) {
 	}
 	if hints := n.Parts().Host.Hints(); len(hints) != 1 || !strings.Contains(hints[0], "bytes of the store at node n1") {
 		t.Errorf("hints: %q", hints)
+	}
+	if r, _ := alice.SendTo(c.Ctx, bob, nil, later); r.Code != wire.Full || schedule(c, alice.Send, "bob", "", client.Unschedule("later")) != 1 {
+		t.Errorf("a schedule is %v, or the earlier one could not be removed", r.Code)
 	}
 	if again := alice.Stores(bob, "one", client.KeepOnce("order-1")); again.At != first.At {
 		t.Errorf("the repeat is stored at %d, and the message at %d", again.At, first.At)

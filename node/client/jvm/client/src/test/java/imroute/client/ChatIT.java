@@ -75,6 +75,20 @@ final class ChatIT {
   }
 
   @Test
+  void aScheduledMessageWaitsUntilItIsDue() throws Exception {
+    Imroute ann = connect("ann");
+    Imroute bob = connect("bob");
+    BlockingQueue<ThreadState> states = observe(bob.inbox().thread(user("ann")));
+    long due = System.currentTimeMillis() + 200;
+    SendOptions stored = SendOptions.stored();
+    Await.result(ann.send(user("bob"), "removed", stored.schedule("a", due + 3_600_000)));
+    assertEquals(1, Await.result(ann.send(user("bob"), "", stored.unschedule("a"))).getCount());
+    Await.result(ann.send(user("bob"), "due", stored.schedule("b", due)));
+    assertEquals("due", awaitRange(states, 1, 1).getMessages().get(0).getText());
+    assertTrue(System.currentTimeMillis() >= due);
+  }
+
+  @Test
   void aReopenedThreadBeginsEmptyWhileConnected() throws Exception {
     storeForBob(connect("ann"), 1, 2);
     Imroute bob = connect("bob");
