@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -11,8 +12,8 @@ import (
 
 // This file reads the rows of schedule.go.
 
-// ScheduleScan finds the scheduled messages that are due. Both stores are slow to skip entries that were deleted a
-// moment ago, so each look continues where the last one ended. The zero value begins with the earliest message.
+// ScheduleScan finds the scheduled messages that are due. Both stores are slow to skip deleted entries until they
+// have compacted them, so each look continues where the last one ended. The zero value begins with the earliest message.
 type ScheduleScan struct {
 	due, ended []byte // the keys at which the next look begins
 }
@@ -60,17 +61,28 @@ func (s *ScheduleScan) Look(ask Asking, now time.Time, horizon time.Duration) (w
 		if work.Messages, err = readSchedules(ask, names, func(s *schedule) bool { return s.Next <= now.UnixMilli() }); err != nil {
 			return work, err
 		}
-		s.due = Only(due[len(due)-1].Key).To
 	}
-	if work.More = len(due) == StepOps; !work.More && len(ended) > 0 { // due messages come first
+	s.due = continuation(s.due, due, keyWith(indexDue, later))
+	if work.More = len(due) == StepOps; work.More { // due messages come first
+		return work, nil
+	}
+	s.ended = continuation(s.ended, ended, keyWith(indexEnded, later))
+	if len(ended) > 0 {
 		forget := OpOfID(ForgetSchedules, wire.ClientID{ID: handover.StoredSender})
 		for _, n := range ended {
 			forget.Payload = append(forget.Payload, n.Key...)
 		}
 		work.Cleanup, work.More = []Op{forget}, len(ended) == StepOps
-		s.ended = Only(ended[len(ended)-1].Key).To
 	}
 	return work, nil
+}
+
+// continuation returns the key at which the next page begins, after a page of the keys between from and to.
+func continuation(from []byte, page []Attribute, to []byte) []byte {
+	if len(page) == StepOps {
+		return Only(page[len(page)-1].Key).To
+	}
+	return slices.MaxFunc([][]byte{from, to}, bytes.Compare) // the clock may have gone back
 }
 
 func timeAt(key []byte, offset int) time.Time {

@@ -190,5 +190,7 @@ func TestScheduleScanContinues(t *testing.T) {
 		want(0, false)
 		scan.Rewind(500)
 		want(1, false)
+		p.want("a message after the last one, and before the last look", "stored", p.op(store.Schedule, "late", 8000, ""))
+		want(0, false)
 	})
 }

@@ -52,9 +52,10 @@ func (k *Coordinator) Unschedule(end routing.Sender, m *wire.Forward, s store.Sc
 const (
 	// scheduleTick is the longest time between two looks for due messages.
 	scheduleTick = time.Second
-	// rescanEvery is how often a look begins at the earliest message. It then finds those that could not be sent, and those
-	// that a restore has brought.
-	rescanEvery = 5 * time.Second
+	// A scan begins again at the earliest message retryDueAfter it has left one behind. It also does every rescanEvery,
+	// because a write that has failed may still take effect later.
+	retryDueAfter = 5 * time.Second
+	rescanEvery   = 10 * time.Minute
 	// minSchedulePause lets messages that are due at nearly the same time share a batch.
 	minSchedulePause = 10 * time.Millisecond
 )
@@ -95,11 +96,12 @@ func (n *newSchedules) take() int64 {
 // took. So a backlog of any size needs little memory, and leaves the store at least half of its time for other ops.
 func (k *Coordinator) keepSendingDue() {
 	var scan store.ScheduleScan
+	var scanned writingPeriod
 	var rescanAt time.Duration
 	for k.ctx.Err() == nil {
 		began, c := clock.Now(), k.elected()
-		if c == nil || began >= rescanAt {
-			scan, rescanAt = store.ScheduleScan{}, began+rescanEvery
+		if period := k.writingPeriod(c); period != scanned || began >= rescanAt {
+			scan, scanned, rescanAt = store.ScheduleScan{}, period, began+rescanEvery
 		}
 		scan.Rewind(k.writer.schedules.take())
 		var found store.DueWork
@@ -107,12 +109,30 @@ func (k *Coordinator) keepSendingDue() {
 			// A failed look is an outage of the store, which others report.
 			found, _ = scan.Look(func(q store.Query) (store.Reply, error) { return c.Ask(k.ctx, q, c.Last()) }, now, 2*scheduleTick)
 		}
-		if err := k.sendDue(found); err != nil && k.ctx.Err() == nil {
+		switch someLeft, err := k.sendDue(found); {
+		case err != nil && k.ctx.Err() == nil:
 			k.log.Write(slog.LevelWarn, "schedules", "scheduled messages are due and could not be stored; trying again", "err", err)
 			found, rescanAt = store.DueWork{}, 0
+		case someLeft:
+			rescanAt = min(rescanAt, began+retryDueAfter)
 		}
 		k.awaitDue(found, clock.Now()-began)
 	}
+}
+
+// writingPeriod changes whenever the store may have got schedules of which newSchedules knows nothing: from another writer,
+// or from a restore.
+type writingPeriod struct {
+	term     uint64
+	timeline store.Timeline
+}
+
+// writingPeriod returns the zero value for a nil c.
+func (k *Coordinator) writingPeriod(c store.Storage) writingPeriod {
+	if c == nil {
+		return writingPeriod{}
+	}
+	return writingPeriod{k.writer.term.Load(), c.Timeline()}
 }
 
 // awaitDue returns when the next look should begin. took is the duration of the last one, with its ops.
@@ -137,9 +157,9 @@ func (k *Coordinator) awaitDue(last store.DueWork, took time.Duration) {
 	}
 }
 
-// sendDue stores the messages that their senders may still send, and removes the others. A message about which the policy
-// cannot decide at the moment stays for a later look.
-func (k *Coordinator) sendDue(found store.DueWork) error {
+// sendDue stores the messages that their senders may still send, and removes the others. someLeft says that the policy
+// or the store could not deal with a message at the moment.
+func (k *Coordinator) sendDue(found store.DueWork) (someLeft bool, _ error) {
 	var ops []store.Op
 	var refusals []*wire.Error // of each op
 	for _, op := range found.Messages {
@@ -155,10 +175,13 @@ func (k *Coordinator) sendDue(found store.DueWork) error {
 	}
 	answers, err := k.DoAll(k.ctx, defaultTimeout, append(ops, found.Cleanup...)...)
 	if err != nil {
-		return err
+		return true, err
 	}
+	someLeft = len(ops) < len(found.Messages)
 	for i := range ops {
-		switch op, a := &ops[i], answers[i]; {
+		op, a := &ops[i], answers[i]
+		someLeft = someLeft || a.Code.Class() != wire.Final
+		switch {
 		case a.Code == wire.Stored && k.mayReachShares(op):
 			k.clients.KeptToShares(op)
 		case a.Code == wire.OK:
@@ -169,5 +192,5 @@ func (k *Coordinator) sendDue(found store.DueWork) error {
 			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is postponed: %s", store.LimitOf(a)))
 		}
 	}
-	return nil
+	return someLeft, nil
 }

@@ -189,6 +189,26 @@ func TestSchedulesGoWithTheirUserOrRoom(t *testing.T) {
 	})
 }
 
+func TestDueMessageWaitsForALoweredQuota(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n, due := c.Found("n1"), time.Now().Add(5*time.Second)
+		api, bob := c.API(n), c.Reads("bob", 0, n)
+		schedule(c, n.Send, "bob", "kept", client.Schedule("k", due))
+		c.Must(api.SetStoreQuota(c.Ctx, "", 1))
+		if r, _ := n.Send(c.Ctx, "bob", nil, client.Schedule("other", due)); r.Code != wire.Full {
+			t.Errorf("a further message is %v", r.Code)
+		}
+		c.Until("the postponement", func() error {
+			if next := nextDue(c, n, "bob"); next.Sub(due) < time.Second {
+				return fmt.Errorf("the message is due at %v", next)
+			}
+			return nil
+		})
+		c.Must(api.RemoveStoreQuota(c.Ctx, ""))
+		bob.Gets(hold.StoredSender + ":kept")
+	})
+}
+
 func TestScheduleSurvivesARestore(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n, due := c.Found("n1"), time.Now().Add(20*time.Second)
