@@ -75,7 +75,8 @@ func (p *planner) leavesNothing() {
 	}
 	p.want("the cleanup", "ok", p.look(time.Now().Add(time.Hour)).Cleanup...)
 	r, err := p.ask(store.AttributesQuery{Ranges: []store.AttributeRange{
-		{Keys: store.Under([]byte("T"))}, {Keys: store.Under([]byte("P"))},
+		{Keys: store.Under([]byte("T"))},
+		{Keys: store.Under([]byte("P"))},
 		{Namespace: store.Namespace{User: "bob"}, Keys: store.Under([]byte("I"))},
 	}})
 	if left := slices.Concat(r.Attributes...); err != nil || len(left) > 0 {
