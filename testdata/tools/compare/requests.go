@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"imroute/node/client"
+	sdk "imroute/node/client"
 )
 
 // askedDevices is how many clients a back end chooses from.
@@ -52,7 +52,7 @@ func callDevices(path, result string) func(*rig) (operation, error) {
 func (r *rig) echoingClient(at node, id string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Config{Client: id, Addrs: []string{at.tcp}, OnMessage: func(m client.Message) {
+	c, err := sdk.Dial(ctx, sdk.Config{Client: id, Addrs: []string{at.tcp}, OnMessage: func(m sdk.Message) {
 		if _, isRequest := m.Deadline(); isRequest {
 			m.Reply(m.Payload)
 		}
