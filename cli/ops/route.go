@@ -35,8 +35,8 @@ is no such answer (exit code 4). --consistency local asks one node for what it k
 code is 3 if the client is not connected.
 
 Get also shows why the client's last session ended and what it was last refused, as long as a node
-remembers that, and how many stored messages its user has not read. For an MQTT client it shows
-the user name, protocol version, keep-alive, will, subscriptions and queue.`,
+remembers that, and how many stored messages its user has not read or it has set aside. For an MQTT
+client it shows the user name, protocol version, keep-alive, will, subscriptions and queue.`,
 		ValidArgsFunction: a.CompleteClients(1),
 	}, func(ctx context.Context, id wire.ClientID) error {
 		if consistency != admin.Linearizable && consistency != admin.Local {
@@ -109,6 +109,9 @@ func printRoute(a *kit.App, r admin.Route) {
 	}
 	if r.Waiting != nil {
 		a.Printf("%s\n", waitingText(r.Waiting))
+		if r.Waiting.SetAside > 0 {
+			a.Printf("stored messages set aside: %d (see \"imctl failed list\")\n", r.Waiting.SetAside)
+		}
 	}
 	if s := r.Scheduled; s != nil && s.Error != "" {
 		a.Printf("next scheduled message: unknown (%s)\n", s.Error)

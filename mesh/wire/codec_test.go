@@ -32,6 +32,7 @@ func sampleFrames() []Frame {
 		{Type: TypeLogin, Client: "alice", Instance: 99, Attempt: 1, Version: ProtocolVersion, Bundles: 1, AgeMS: 1 << 31},
 		{Type: TypePong, Sent: 1 << 50, LeaseMS: 3000},
 		{Type: TypeResume, Ticket: "q8", Received: 41, Gap: 1},
+		{Type: TypeStatus, To: "job-1", ID: 3, Instance: 77, End: 1},
 		{Type: TypeDeclare, To: "room-*", ID: 1, Limit: 5, Rebalance: 1},
 		{Type: TypeRenew, ID: 4, Token: "eyJ"},
 		{Type: TypeResult, ID: 4, Code: OK, TokenMS: 1 << 31},

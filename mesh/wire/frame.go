@@ -15,7 +15,7 @@ package wire
 //	Login:         C → S  login     S → C  waiting, any number of times, then welcome or kick
 //	Steady state:  C → S  send, ack, join, leave, watch, unwatch, renew, ping, bye
 //	               S → C  deliver, result, leave, presence, members, pong, goaway, kick
-//	Stored:        C → S  sync, fetch, list, mark, recall    S → C  head, entry, mark, recall, reset
+//	Stored:        C → S  sync, fetch, list, mark, recall, status    S → C  head, entry, mark, recall, reset
 //	Revisions:     both ways: edit, append, react, unreact, reactions, data    C → S  stop    S → C  restart
 //	Rooms:         C → S  roster      S → C  room, roster
 //	Preferences:   C → S  prefer, unread               S → C  prefer
@@ -112,6 +112,10 @@ const (
 
 	// Once in a session whose welcome has resume, after its joins. A node also sends it when it has dropped a message.
 	TypeResume Type = 49 // C → S  [ticket, received, count].  S → C  ticket, [gap]
+
+	// What has become of a direct message that this client has stored with the key in instance. With end, the node cancels
+	// the message. The result has claim, seq, [count, text]. Send this only after a welcome with revision 6.
+	TypeStatus Type = 51 // C → S  id, to, instance, [end]
 )
 
 // Revisions count the additions to the protocol. A welcome has the node's revision, and a sync has the one whose
@@ -121,6 +125,7 @@ const (
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
 	MinRevision    = 5 // the lowest that the SDK accepts
 	ReturnRevision = 6 // a holder may send TypeDeliver
+	WorkRevision   = 6 // TypeStatus, and a holder may ask before each stored message
 	NodeRevision   = 6 // that of this node
 )
 
@@ -293,7 +298,7 @@ type Frame struct {
 	Stopped     Flag   `cbor:"101,keyasint,omitempty"` // it was ended by a stop
 	Author      uint64 `cbor:"102,keyasint,omitempty"`
 	StoppableBy string `cbor:"103,keyasint,omitempty"`
-	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded
+	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded; of a status: see MessageWaiting
 
 	// Of a send with keep, from ScheduleRevision on.
 	Schedule   string `cbor:"220,keyasint,omitempty"` // the key under which the message waits until it is due

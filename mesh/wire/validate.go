@@ -129,6 +129,8 @@ var typeRules = [...]typeRule{
 	TypeStart:   {name: "start", traits: byBoth, required: needs{needTo}},
 
 	TypeResume: {name: "resume", traits: byBoth},
+
+	TypeStatus: {name: "status", traits: byClient | storedChange, required: needs{needTo, needInstance}},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the

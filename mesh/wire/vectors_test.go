@@ -207,6 +207,7 @@ func TestFrameVectors(t *testing.T) {
 		{"slots: it is renewed", Frame{Type: TypePong, Sent: 120500, LeaseMS: 3000}},
 		{"resume: ask", Frame{Type: TypeResume, Ticket: "q8", Received: 41}},
 		{"resume: a gap", Frame{Type: TypeResume, Ticket: "z3", Gap: 1}},
+		{"status: cancel a message", Frame{Type: TypeStatus, To: "job-1", ID: 3, Instance: 77, End: 1}},
 		{"resume: login", Frame{Type: TypeLogin, Client: "bob", Instance: 7, Attempt: 1, Version: 1, Resume: 1}},
 		{"slots: declare a kind", Frame{Type: TypeDeclare, To: "room-*", ID: 1, Limit: 10000, Rebalance: 1}},
 		{"slots: open an id of it", Frame{Type: TypeStart, To: "room-7"}},

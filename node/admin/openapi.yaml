@@ -729,6 +729,11 @@ components:
           format: int64
           minimum: 0
           type: integer
+        work_problems:
+          description: how many of the problems are about stored messages that fail, and not about the cluster itself
+          format: int64
+          minimum: 0
+          type: integer
         zone_may_fail:
           description: there are zones, and any one of them may fail
           type: boolean
@@ -1301,6 +1306,82 @@ components:
         - end
         - error
       type: string
+    FailedCount:
+      description: FailedCount says what a retry or a discard has done.
+      properties:
+        count:
+          format: int64
+          minimum: 0
+          type: integer
+        deleted:
+          description: messages that cannot be retried, because they have been recalled or deleted; they stay until they are discarded
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - count
+      type: object
+    FailedMessage:
+      description: FailedMessage is a stored message that an id has set aside after its last attempt.
+      properties:
+        at:
+          description: names the message among those of the id
+          pattern: ^[0-9]+$
+          type: string
+        attempts:
+          format: int64
+          minimum: 0
+          type: integer
+        client:
+          description: the id that has failed
+          type: string
+        conversation:
+          $ref: '#/components/schemas/MessageRef'
+          description: as the id sees it
+        error:
+          description: of the last attempt
+          type: string
+        time:
+          description: when it was set aside
+          format: date-time
+          type: string
+      required:
+        - at
+        - attempts
+        - client
+        - conversation
+        - error
+        - time
+      type: object
+    FailedMessages:
+      description: FailedMessages is a page of the messages that are set aside, sorted by id, and the oldest of an id first.
+      properties:
+        messages:
+          items:
+            $ref: '#/components/schemas/FailedMessage'
+          type: array
+        next:
+          description: 'the cursor of the next page; absent: this is the last one'
+          type: string
+      required:
+        - messages
+      type: object
+    FailedSelection:
+      additionalProperties: false
+      description: 'FailedSelection names messages that are set aside: those of one id, or of all ids with a prefix.'
+      properties:
+        at:
+          description: 'with client: only this message'
+          pattern: ^[0-9]+$
+          type: string
+        client:
+          type: string
+        prefix:
+          description: 'in place of client; empty: all ids'
+          type: string
+        tenant:
+          type: string
+      type: object
     FeedCursor:
       description: FeedCursor is a position of the feed that the cluster keeps under a name.
       properties:
@@ -1950,6 +2031,22 @@ components:
           minimum: 0
           type: integer
       type: object
+    KeyedMessage:
+      additionalProperties: false
+      description: KeyedMessage names a direct message that was stored over HTTP with a key. The fields are those of its SendRequest.
+      properties:
+        from:
+          type: string
+        key:
+          type: string
+        tenant:
+          type: string
+        to:
+          type: string
+      required:
+        - key
+        - to
+      type: object
     KickRequest:
       additionalProperties: false
       description: KickRequest has the text for a kicked client.
@@ -2222,6 +2319,27 @@ components:
         - kind
         - seq
         - with
+      type: object
+    MessageStatus:
+      description: MessageStatus says what has become of a stored message.
+      properties:
+        attempts:
+          description: that its id has begun, while it waits or has failed
+          format: int64
+          minimum: 0
+          type: integer
+        error:
+          description: of the last attempt, if that has failed
+          type: string
+        seq:
+          pattern: ^[0-9]+$
+          type: string
+        state:
+          description: waiting, done, failed or cancelled
+          type: string
+      required:
+        - seq
+        - state
       type: object
     Node:
       description: Node is a member of the cluster.
@@ -3522,7 +3640,7 @@ components:
             - slot
         waiting:
           $ref: '#/components/schemas/WaitingMessages'
-          description: in a linearizable answer, unless the client's user has read all stored messages
+          description: in a linearizable answer, unless the client's user has read all stored messages, and none is set aside
       required:
         - client
         - consistency
@@ -4770,6 +4888,11 @@ components:
         more:
           description: 'there may be more: at most 1,000 count in each of at most 5,000 conversations'
           type: boolean
+        set_aside:
+          description: messages that the id has set aside, which do not count as waiting; at most 1,000
+          format: int64
+          minimum: 0
+          type: integer
       required:
         - count
       type: object
@@ -5977,6 +6100,135 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Save a position of the feed under a name
       x-scope: history
+  /v1/failed-messages:
+    get:
+      operationId: listFailedMessages
+      parameters:
+        - in: query
+          name: client
+          schema:
+            type: string
+        - in: query
+          name: prefix
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FailedMessages'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of the stored messages that ids have set aside
+      x-scope: history
+  /v1/failed-messages/discard:
+    post:
+      operationId: discardFailedMessages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FailedSelection'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FailedCount'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Give up messages that are set aside
+      x-scope: history
+  /v1/failed-messages/retry:
+    post:
+      operationId: retryFailedMessages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FailedSelection'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FailedCount'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Give messages that are set aside to their ids again
+      x-scope: history
   /v1/filters:
     get:
       operationId: listFilters
@@ -6719,6 +6971,44 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Send a message to a client, a group, a user or many
       x-scope: send
+  /v1/messages/cancel:
+    post:
+      operationId: cancelMessage
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/KeyedMessage'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MessageStatus'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Recall a stored message with a key, unless its recipient has begun it; may be repeated
+      x-scope: send
   /v1/messages/many:
     post:
       operationId: sendToMany
@@ -6746,6 +7036,57 @@ paths:
         "429":
           $ref: '#/components/responses/Overloaded'
       summary: Send a message to several clients
+      x-scope: send
+  /v1/messages/status:
+    get:
+      operationId: getMessageStatus
+      parameters:
+        - in: query
+          name: to
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: key
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: from
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MessageStatus'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Whether a stored message with a key waits, is done, has failed or was cancelled
       x-scope: send
   /v1/mqtt/publish:
     post:

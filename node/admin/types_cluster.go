@@ -157,9 +157,11 @@ type ClusterStatus struct {
 	PossibleLevel uint32   `json:"possible_level"` // known to every node that is up; 0: unknown
 	HeldBackBy    []string `json:"held_back_by"`   // nodes that keep the possible level down
 	Settings      Settings `json:"settings"`
-	Health        string   `json:"health"`          // ok, degraded, electing or no_quorum
-	Problems      []string `json:"problems"`        // each with what to do
-	Hints         []string `json:"hints,omitempty"` // advice about settings; it does not degrade the health
+	Health        string   `json:"health"`   // ok, degraded, electing or no_quorum
+	Problems      []string `json:"problems"` // each with what to do
+	// how many of the problems are about stored messages that fail, and not about the cluster itself
+	WorkProblems uint32   `json:"work_problems,omitempty"`
+	Hints        []string `json:"hints,omitempty"` // advice about settings; it does not degrade the health
 
 	Zones       []Zone `json:"zones,omitempty"`         // by name; none without a quorum, or if no node has a zone
 	ZoneMayFail bool   `json:"zone_may_fail,omitempty"` // there are zones, and any one of them may fail

@@ -51,7 +51,7 @@ type Route struct {
 	Subscribed    uint32   `json:"subscribed,omitempty"` // the number of all of them
 	// in a linearizable answer, also while the client is away
 	Stored *StoredSession `json:"stored,omitzero"`
-	// in a linearizable answer, unless the client's user has read all stored messages
+	// in a linearizable answer, unless the client's user has read all stored messages, and none is set aside
 	Waiting *WaitingMessages `json:"waiting,omitzero"`
 	// in a linearizable answer, if a message is scheduled for the client's user
 	Scheduled *Scheduled `json:"scheduled,omitzero"`
@@ -77,8 +77,10 @@ type Scheduled struct {
 type WaitingMessages struct {
 	Count uint32 `json:"count"`
 	// there may be more: at most 1,000 count in each of at most 5,000 conversations
-	More  bool   `json:"more,omitempty"`
-	Error string `json:"error,omitempty"` // why they could not be counted
+	More bool `json:"more,omitempty"`
+	// messages that the id has set aside, which do not count as waiting; at most 1,000
+	SetAside uint32 `json:"set_aside,omitempty"`
+	Error    string `json:"error,omitempty"` // why they could not be counted
 }
 
 // Holder names a connection that carries slots.

@@ -36,6 +36,7 @@ func (c *Client) handleHeld(m *Message) (handled bool) {
 			return
 		}
 		value := recover()
+		c.dispatched.refuse(m.turn, "the handler panicked")
 		if m.deadline != 0 {
 			m.ReplyFault(&Fault{FaultInternal, "the handler failed"})
 		}

@@ -10,7 +10,7 @@ var errRefused = errors.New("the handler refused the message")
 // Refuse reports that the application could not handle the message, for example because a write to its device
 // has failed. A sender with wire.AckClient then gets wire.Refused with the text of err, and the caller of a request
 // gets a *Fault: err itself if it is one. Other senders already have their result. A refused message to many
-// counts as missed.
+// counts as missed. A stored message comes again if the id has hold.Sync.
 //
 // Call Refuse before the message is acknowledged, which happens when its handler returns: see Config.ManualAck.
 // A request can also be refused later. Refuse does not wait, and any goroutine may call it.
@@ -32,7 +32,7 @@ func (m Message) fail(err error, senderWaits bool) {
 	if m.via == nil {
 		return
 	}
-	m.via.dispatched.refuse(m.turn)
+	m.via.dispatched.refuse(m.turn, err.Error())
 	if senderWaits {
 		m.via.reply(m.From, m.ID, m.Trace, nil, err)
 	}
@@ -43,7 +43,10 @@ func (m *Message) refused() bool { return m.via.dispatched.isRefused(m.turn) }
 
 // lastDispatched remembers whether the latest message of OnMessage was refused. Handlers get copies of a Message, so
 // the mark cannot be kept there. The value is the message's turn, which is even, plus 1 after a refusal.
-type lastDispatched struct{ value atomic.Uint64 }
+type lastDispatched struct {
+	value atomic.Uint64
+	why   atomic.Pointer[string] // of the last refusal
+}
 
 // next returns the turn of the next message. It is never 0.
 func (d *lastDispatched) next() uint64 {
@@ -52,8 +55,9 @@ func (d *lastDispatched) next() uint64 {
 	return turn
 }
 
-func (d *lastDispatched) refuse(turn uint64) {
-	if turn != 0 {
+func (d *lastDispatched) refuse(turn uint64, why string) {
+	if turn != 0 && d.value.Load() == turn {
+		d.why.Store(&why)
 		d.value.CompareAndSwap(turn, turn+1)
 	}
 }

@@ -1,117 +1,96 @@
 package client
 
 import (
-	"sync"
+	"cmp"
+	"context"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
 )
 
-// unread gives the handler of a held id its stored messages, beginning at the read marks: see hold.Sync.
-//
-// Invariant: the messages that are marked as done are a prefix of those that the node has sent. A read mark covers all
-// earlier messages of its conversation, so after one message was left undone, no later one may begin.
+// unread gives the handler of a held id its stored messages: see hold.Sync. The node has the rules. The Client asks it
+// before each message, and reports the outcome.
 //
 // A nil *unread stands for a Client without such a sync.
 type unread struct {
-	maxAge time.Duration // 0: no limit
-	marks  marks
+	maxAge      time.Duration // 0: no limit
+	maxAttempts int           // see handover.Work
+	round       atomic.Pointer[round]
+	unflushed   atomic.Bool // the node may still be storing an outcome
 
-	mu     sync.Mutex
-	begun  bool // the node's reset has come; earlier stored messages come again after it
-	halted bool // a message was left undone
-	// waiting has an entry for each message of the sync that is in the inbox, in the same order.
-	waiting []waitingMessage
+	// Owned by the goroutine of the handlers. The node of the former session may not have stored the last outcomes, so
+	// those messages can come again. They are reported as done without the handler.
+	done, doneBefore doneRun
 }
 
-type waitingMessage struct {
-	with     Address
-	seq, at  uint64
-	recalled bool
+// doneRun stands for consecutive messages of a round that are all done.
+type doneRun struct {
+	round       *round
+	first, last uint64 // their positions; 0: there is none
 }
 
-// syncUnread implements handover.Session.Sync.
-func (c *Client) syncUnread(maxAge time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.unread.Store(&unread{maxAge: maxAge, marks: marks{c: c}})
-	if s := c.cur; s != nil { // otherwise the id is lost already
-		c.counter++
-		s.out.append(&wire.Frame{Type: wire.TypeSync, ID: c.counter, Handover: handover.Unread})
-		s.kickLocked()
+// record takes the outcome of the next message.
+func (d *doneRun) record(m *Message, done bool) {
+	if !done || d.round != m.round {
+		*d = doneRun{round: m.round}
+	}
+	if done {
+		d.first, d.last = cmp.Or(d.first, m.At), m.At
 	}
 }
 
-// resyncUnreadLocked continues the sync of an id that has changed its node.
-func (c *Client) resyncUnreadLocked(s *session) {
-	u := c.unread.Load()
+// round stands for the stored messages after one reset frame. Those that the handler has not got when it is over come
+// again in a later round, or go to the next holder.
+type round struct {
+	s      *session
+	number uint32
+	over   atomic.Bool
+}
+
+var errNoSync = wire.Errorf(wire.Refused, "Sync needs a node of 0.10.0 or later: upgrade the cluster before this program")
+
+// syncUnread implements handover.Session.Sync.
+func (c *Client) syncUnread(maxAge time.Duration, maxAttempts int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	u := &unread{maxAge: maxAge, maxAttempts: maxAttempts}
+	c.unread.Store(u)
+	if c.cur != nil { // otherwise the id is lost already
+		u.syncLocked(c.cur)
+	}
+}
+
+// syncLocked asks a session for the unread messages. An id has a further session after its guest has changed its node.
+func (u *unread) syncLocked(s *session) {
 	if u == nil {
 		return
 	}
-	c.counter++
-	s.out.append(&wire.Frame{Type: wire.TypeSync, ID: c.counter, Handover: handover.Unread})
-	if u.marks.open > 0 { // their results ended with the former session
-		u.marks.sendLocked()
+	u.begin(nil)
+	if !s.c.nodeSyncs.Load() {
+		s.cancel(&ending{code: errNoSync.Code, text: errNoSync.Text, final: true})
+		return
+	}
+	s.c.counter++
+	s.out.append(&wire.Frame{Type: wire.TypeSync, ID: s.c.counter, Handover: handover.Work, Limit: uint32(u.maxAttempts)})
+	s.kickLocked()
+}
+
+// begin ends the present round. next may be nil.
+func (u *unread) begin(next *round) {
+	if former := u.round.Swap(next); former != nil {
+		former.over.Store(true)
 	}
 }
 
-// begin follows the node's reset frame. It returns false if the sync has begun in an earlier session.
-func (u *unread) begin() (first bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	first, u.begun = !u.begun, true
-	return first
-}
-
-// admits reports whether a message that has arrived goes into the inbox.
+// admits reports whether a message that has arrived goes into the inbox, and notes its round.
 func (u *unread) admits(m *Message) bool {
 	if u == nil || m.At == 0 {
 		return true
 	}
-	user := m.via.id.User()
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if !u.begun || u.halted || m.Imported || userOf(m.From) == user {
-		return false
-	}
-	u.waiting = append(u.waiting, waitingMessage{m.conversation(user), m.Seq, m.At, m.Recalled})
-	return true
-}
-
-// recall keeps recalled messages that are in the inbox from the handler.
-func (u *unread) recall(gone *Mark) {
-	if u == nil {
-		return
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for i := range u.waiting {
-		w := &u.waiting[i]
-		w.recalled = w.recalled || gone.recalls(w.with, &Message{Seq: w.seq})
-	}
-}
-
-// take removes the entry of the inbox's next stored message. ok is false if the message must be left alone. That
-// includes one from before the sync, which has no entry.
-func (u *unread) take(m *Message) (w waitingMessage, ok bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if len(u.waiting) == 0 || u.waiting[0].at != m.At {
-		return w, false
-	}
-	w = u.waiting[0]
-	if u.waiting = u.waiting[1:]; len(u.waiting) == 0 {
-		u.waiting = nil // an idle id keeps no memory
-	}
-	return w, true
-}
-
-// halt leaves all further stored messages to the next holder.
-func (u *unread) halt() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.halted, u.waiting = true, nil
+	m.round = u.round.Load()
+	return m.round != nil && !m.round.over.Load()
 }
 
 // handleStored is handleHeld for a stored message.
@@ -119,24 +98,109 @@ func (c *Client) handleStored(m *Message) {
 	if c.unread.Load() == nil && !c.mayBegin() { // this waits for Kind.Open, which may bring a sync
 		return
 	}
-	u := c.unread.Load()
-	if u == nil {
+	u, r := c.unread.Load(), m.round
+	switch {
+	case u == nil:
 		c.handleHeld(m)
 		return
-	}
-	w, ok := u.take(m)
-	if !ok {
+	case r == nil || r.over.Load():
+		return
+	case c.cfg.Holder.Leaves() || !c.mayBegin():
+		r.over.Store(true)
 		return
 	}
-	obsolete := w.recalled || u.maxAge > 0 && m.Age() > u.maxAge
-	done := !c.cfg.Holder.Leaves() && (obsolete || c.handleHeld(m) && !m.refused())
-	if obsolete && done {
-		c.noteHandler(m, handover.Skipped)
+	if u.done.round != nil && u.done.round.s != r.s {
+		u.doneBefore, u.done = u.done, doneRun{}
 	}
-	if !done {
-		u.halt()
-	} else if !u.marks.add(w.with, w.seq) {
-		u.marks.wait(c.handlerContext())
+	u.unflushed.Store(true)
+	code, attempt := r.ask(c.handlerContext(), wire.Frame{Handover: handover.Begin, At: m.At, Count: r.number})
+	switch code {
+	case wire.OK:
+		m.Attempt = attempt
+		u.attempt(m)
+	case wire.Gone:
+		u.done.record(m, false)
+		c.noteHandler(m, handover.Skipped)
+	case wire.None: // the node may yet count this as an attempt
+		r.end(m, wire.Unavailable, "")
+		fallthrough
+	default:
+		r.over.Store(true)
+	}
+}
+
+// attempt calls the handler, and reports the outcome also after a runtime.Goexit.
+func (u *unread) attempt(m *Message) {
+	c, done := m.via, false
+	defer func() {
+		u.done.record(m, done && !m.refused())
+		switch {
+		case m.refused():
+			m.round.end(m, wire.Refused, wire.Printable(*c.dispatched.why.Load(), wire.MaxStatusText))
+		case done:
+			m.round.end(m, wire.None, "")
+		default:
+			m.round.end(m, wire.Unavailable, "")
+		}
+	}()
+	isRepeat := u.doneBefore.first <= m.At && m.At <= u.doneBefore.last
+	if done = isRepeat || u.maxAge > 0 && m.Age() > u.maxAge; done {
+		c.noteHandler(m, handover.Skipped)
+		return
+	}
+	done = c.handleHeld(m)
+}
+
+// ask sends a step and waits for its result. The code is None if the session or ctx has ended first.
+func (r *round) ask(ctx context.Context, step wire.Frame) (_ wire.Code, attempt int) {
+	type answer struct {
+		code    wire.Code
+		attempt int
+	}
+	c, answered := r.s.c, make(chan answer, 1)
+	step.Type = wire.TypePing
+	c.mu.Lock()
+	if c.cur != r.s || c.ended != nil {
+		c.mu.Unlock()
+		return wire.None, 0
+	}
+	c.controlLocked(r.s, step, func(result *wire.Frame) {
+		if result == nil {
+			answered <- answer{}
+		} else {
+			answered <- answer{result.Code, int(result.Count)}
+		}
+	})
+	c.mu.Unlock()
+	select {
+	case a := <-answered:
+		return a.code, a.attempt
+	case <-ctx.Done():
+	case <-c.closing:
+	}
+	return wire.None, 0
+}
+
+// end sends the step End.
+func (r *round) end(m *Message, code wire.Code, why string) {
+	c := r.s.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cur == r.s && c.ended == nil {
+		r.s.out.append(&wire.Frame{Type: wire.TypePing, Handover: handover.End, At: m.At, Code: code, Text: why})
+		r.s.kickLocked()
+	}
+}
+
+// flush returns when the store has the outcomes of the messages so far.
+func (u *unread) flush(ctx context.Context) {
+	if u == nil {
+		return
+	}
+	if r := u.round.Load(); r != nil && u.unflushed.Swap(false) {
+		if code, _ := r.ask(ctx, wire.Frame{Handover: handover.Flush}); code != wire.OK {
+			u.unflushed.Store(true)
+		}
 	}
 }
 

@@ -18,7 +18,7 @@ func (p *Program) Announce(ctx context.Context, in ondemand.Instance) error {
 	defer cancel()
 	serve := func(_ context.Context, c net.Conn) { ondemand.Serve(c, in.Answer) }
 	// Without a handover the id stays during a drain, until the client has declared the kind at another node.
-	instance, err := p.hold(soon, ondemand.NewInstanceID(in.Prefix), Handler{Stream: serve}, login{})
+	instance, err := p.hold(soon, ondemand.NewInstanceID(in.Prefix, in.Sync), Handler{Stream: serve}, login{})
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,10 @@ type Kind struct {
 	// again, unless one of two further instances can open it. Callers may see the error's text. ctx counts for
 	// the opening only, and ends after 30 s.
 	Open func(ctx context.Context, id *Held) (Handler, error)
+	// Sync makes a stored message open its id too, whenever nobody holds it: when the message arrives, after its
+	// instance has died, and after all instances were down. It is also the default for Handler.Sync. While such messages
+	// wait for instances that are near their Limit, ids with nothing to do are released whatever Idle says.
+	Sync *Sync
 	// Idle is the time without a message, a running handler or an open stream after which an id is released.
 	// Default 5 minutes; negative: never.
 	Idle time.Duration
@@ -115,6 +119,8 @@ func (p *Program) addKind(declared Kind) (*kind, error) {
 		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative Limit", declared.Pattern)
 	case declared.MaxOpening < 0:
 		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative MaxOpening", declared.Pattern)
+	case declared.Sync.validate() != nil:
+		return nil, declared.Sync.validate()
 	case p.kinds[prefix] != nil:
 		return nil, wire.Errorf(wire.Refused, "this instance has already declared %q", declared.Pattern)
 	}
@@ -133,7 +139,14 @@ func (k *kind) announce(ctx context.Context) (*Held, error) {
 	if k.program.isGuest() {
 		how.step = 0 // it stays during a drain, until the guest has announced the kind at another node
 	}
-	return k.program.hold(ctx, ondemand.NewInstanceID(k.prefix), Handler{Stream: k.serve}, how)
+	instance, err := k.program.hold(ctx, ondemand.NewInstanceID(k.prefix, k.Sync != nil), Handler{Stream: k.serve}, how)
+	if err == nil && k.Sync != nil {
+		if err = instance.link.CanSync(); err != nil {
+			instance.letGo(handover.Release, wire.Bye)
+			return nil, err
+		}
+	}
+	return instance, err
 }
 
 // stayAnnounced replaces that id whenever it is lost or the guest moves.
@@ -170,7 +183,9 @@ func (k *kind) serve(_ context.Context, c net.Conn) {
 	ondemand.Serve(c, func(q ondemand.Request) (reply ondemand.Reply) {
 		switch {
 		case q.Start != "":
-			reply = k.start(q.Start, q.Others)
+			reply = k.start(q)
+		case q.ReleaseIdle:
+			k.releaseIdle()
 		case q.Trial:
 			reply.Released = k.releaseOne()
 		case q.ShedTo > 0:

@@ -72,7 +72,10 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
-	h.beginSync(&handler)
+	if err := h.beginSync(&handler); err != nil {
+		h.link.Abort(wire.Bye)
+		return nil, fmt.Errorf("holding %q: %w", id, err)
+	}
 	h.epoch = h.State().Epoch
 	h.adoptConn()
 	p.track(h)

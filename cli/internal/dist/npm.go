@@ -40,6 +40,7 @@ var npmFiles = map[string]string{
 	"holder/slot.js":       "node/web/holder/slot.js",
 	"holder/turns.js":      "node/web/holder/turns.js",
 	"holder/uplinks.js":    "node/web/holder/uplinks.js",
+	"holder/work.js":       "node/web/holder/work.js",
 }
 
 // writeNPM writes the JavaScript SDK into the folder out, as "npm pack" would, and returns the

@@ -94,10 +94,10 @@ func (s *Service) followMembers(ctx context.Context) {
 	}
 }
 
-// allowsRebalance tells whether the cluster has no problem but dead nodes, which may stay members for long. If their
-// votes are missed, that is a further problem.
+// allowsRebalance tells whether the cluster has no problem but stored messages that fail, and dead nodes, which may
+// stay members for long. If the votes of those are missed, that is a further problem.
 func allowsRebalance(st admin.ClusterStatus) bool {
-	return st.Health == admin.HealthOK || st.Health == admin.HealthDegraded && len(st.Problems) == int(st.NodesDown)
+	return st.Health == admin.HealthOK || st.Health == admin.HealthDegraded && len(st.Problems) == int(st.NodesDown+st.WorkProblems)
 }
 
 func (s *Service) autoRebalance(ctx context.Context, b *balancer) {

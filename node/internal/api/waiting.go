@@ -14,10 +14,14 @@ func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.W
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the route matters more
 	defer cancel()
 	reply, err := s.Coordinator.Read(ctx, store.QuestionOf(store.SyncQuery{Tenant: c.Tenant, User: c.User(), Most: store.BadgeHeads}))
+	var setAside []store.IndexEntry
+	if err == nil {
+		setAside, err = store.ReadIndex(s.asking(ctx), store.SetAsideOf(c, 0), store.MaxPage)
+	}
 	if err != nil {
 		return &admin.WaitingMessages{Error: err.Error()}
 	}
-	waiting := admin.WaitingMessages{More: len(reply.Heads) == store.BadgeHeads}
+	waiting := admin.WaitingMessages{More: len(reply.Heads) == store.BadgeHeads, SetAside: uint32(len(setAside))}
 	for _, h := range reply.Heads {
 		waiting.Count += uint32(h.Unread)
 		waiting.More = waiting.More || h.Unread == store.MaxUnread

@@ -25,7 +25,8 @@ type move struct {
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 	unread  unreadPhase
-	deaf    bool // the holder has no handler for messages
+	worker  Worker // nil unless the holder asks before each stored message
+	deaf    bool   // the holder has no handler for messages
 
 	returned *returnedMessages // nil: there are none
 
@@ -313,6 +314,8 @@ func (h *move) handoverStep(f *wire.Frame) *wire.Error {
 		s.g.services.Moves.ReportStuck(s.client)
 	case handover.Began, handover.Returned, handover.Refused, handover.Panicked, handover.Skipped:
 		h.traceHandler(f)
+	case handover.Begin, handover.End, handover.Flush:
+		return h.workStep(f)
 	case handover.Resumed:
 		h.resume()
 	case handover.Finished:

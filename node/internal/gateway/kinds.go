@@ -26,6 +26,7 @@ const (
 type kind struct {
 	prefix   string
 	limit    int
+	sync     bool // stored messages open its ids
 	withdraw context.CancelFunc
 	starting int // starts that have no slot yet
 	ids      map[*slot]struct{}
@@ -94,6 +95,7 @@ func (c *carrier) addKind(prefix string, f *wire.Frame) *wire.Error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	k := &kind{prefix: prefix, limit: cmp.Or(int(f.Limit), ondemand.DefaultLimit), withdraw: cancel, ids: map[*slot]struct{}{}}
+	k.sync = f.Keep != 0
 	c.kinds[prefix] = k
 	id, rebalance := f.ID, f.Rebalance != 0
 	own.g.wg.Go(func() { c.announce(ctx, k, id, rebalance) }) // safe: the reader still counts
@@ -105,16 +107,22 @@ func (c *carrier) announce(ctx context.Context, k *kind, id uint64, rebalance bo
 	own := c.own
 	announced := false
 	err := own.g.services.Program.Announce(ctx, ondemand.Instance{
-		Prefix: k.prefix, Rebalance: rebalance,
+		Prefix: k.prefix, Rebalance: rebalance, Sync: k.sync,
 		Answer: func(q ondemand.Request) ondemand.Reply { return c.answer(k, q) },
 		Known: func() {
 			announced = true
-			own.Result(id, wire.OK, "", "")
+			accepted := wire.Outcome{Code: wire.OK}
+			if k.sync { // an older node would ignore keep
+				accepted.Count = 1
+			}
+			own.Answer(id, accepted)
 		},
 	})
 	withdrawn := ctx.Err() != nil
 	c.withdrawIf(func(other *kind) bool { return other == k })
 	switch {
+	case !announced && wire.ErrorOf(err, wire.Unavailable).Code == wire.Refused:
+		own.Result(id, wire.Refused, "", wire.ErrorOf(err, wire.Refused).Text)
 	case !announced:
 		own.Result(id, wire.Unavailable, "", "the kind could not be announced: "+err.Error())
 	case !withdrawn: // the holder declares it again on its next connection
@@ -162,7 +170,9 @@ func (c *carrier) endKindsLocked() {
 func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 	switch {
 	case q.Start != "":
-		reply = c.start(k, q.Start, q.Others)
+		reply = c.start(k, q)
+	case q.ReleaseIdle:
+		c.releaseIdle(k)
 	case q.Trial:
 		reply.Released = c.releaseOne(k)
 	case q.ShedTo > 0:
@@ -175,9 +185,10 @@ func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 }
 
 // start asks the holder to open an id, and waits for the outcome.
-func (c *carrier) start(k *kind, id string, others bool) ondemand.Reply {
-	st := &start{kind: k, others: others, reply: make(chan ondemand.Reply, 1)}
-	if refusal := c.beginStart(st, id); refusal != wire.None {
+func (c *carrier) start(k *kind, q ondemand.Request) ondemand.Reply {
+	id := q.Start
+	st := &start{kind: k, others: q.Others, reply: make(chan ondemand.Reply, 1)}
+	if refusal := c.beginStart(st, id, q.Limit(k.limit)); refusal != wire.None {
 		return ondemand.Reply{Code: refusal}
 	}
 	defer c.forgetStart(st, id)
@@ -203,7 +214,7 @@ func (c *carrier) start(k *kind, id string, others bool) ondemand.Reply {
 }
 
 // beginStart sends the start frame, or returns why not. Unless it refuses, forgetStart must follow.
-func (c *carrier) beginStart(st *start, id string) (refusal wire.Code) {
+func (c *carrier) beginStart(st *start, id string, limit int) (refusal wire.Code) {
 	own, k := c.own, st.kind
 	own.mu.Lock()
 	defer own.mu.Unlock()
@@ -212,7 +223,7 @@ func (c *carrier) beginStart(st *start, id string) (refusal wire.Code) {
 		return wire.NotReady
 	case c.starts[id] != nil:
 		return wire.AlreadyOnline
-	case k.starting+len(k.ids) >= k.limit:
+	case k.starting+len(k.ids) >= limit:
 		return wire.Overloaded
 	}
 	c.starts[id] = st

@@ -17,9 +17,9 @@ const (
 // OffersUnread reports whether the session may sync from its read marks.
 func (h *move) OffersUnread() bool { return h.s.role.program != nil && h.HandsOver() }
 
-// AboutUnread reports whether f is the sync or a read mark of a program's id that syncs from its read marks.
+// AboutUnread reports whether f is the sync or a read mark of a held id that syncs from its read marks.
 func (h *move) AboutUnread(f *wire.Frame) bool {
-	return f.Handover == handover.Unread && h.OffersUnread()
+	return f.Handover == handover.Unread && h.OffersUnread() || f.Type == wire.TypeSync && h.AsksForWork(f)
 }
 
 // beginCatchingUp follows a login with keep, and the sync of an id that was started on demand. That sync precedes

@@ -68,6 +68,13 @@ const (
 	DropIDRow Kind = 60
 
 	// Stored messages that wait for an id, or have failed.
+	Reserve  Kind = 65 // see attempts.go
+	Cancel   Kind = 66
+	SetAside Kind = 67 // see set_aside.go
+	Retry    Kind = 68
+	Discard  Kind = 69
+	Retried  Kind = 70
+	Wake     Kind = 71 // see waking.go
 
 	// Scheduled messages, see schedule.go.
 	Schedule        Kind = 75
@@ -222,6 +229,20 @@ var kinds = [256]Traits{
 	DropIDRow: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needDroppedIDRow, rule: txnRules.applyDropIDRow},
 
 	// Stored messages that wait for an id, or have failed.
+	Reserve: {Maker: Node, In: AnyConversation, Format: Format10, check: checkReserve, need: txnRules.needReserve, rule: txnRules.reserve},
+	Cancel: { // its change is a Recall
+		Maker: Author, In: AnyConversation, Format: Format10, check: checkCancel, need: txnRules.needCancel, rule: txnRules.cancel,
+	},
+	SetAside: { // its change is a Read
+		Maker: Node, In: AnyConversation, Blocks: EitherBlock, Format: Format10, need: txnRules.needSetAside, rule: txnRules.setAside,
+	},
+	Retry: { // its change reaches the nodes of the id's sessions, and no client
+		Maker: Operator, In: AnyConversation, Format: Format10,
+		need: txnRules.needSetAside, rule: txnRules.retry, write: Rows.AddMark, Audience: OwnDevices,
+	},
+	Discard: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needSetAside, rule: txnRules.discard},
+	Retried: {Maker: Node, In: AnyConversation, Format: Format10, need: txnRules.needSetAside, rule: txnRules.retried},
+	Wake:    {Maker: Node, In: AnyConversation, Format: Format10, check: checkWake, need: txnRules.needWake, rule: txnRules.wake},
 
 	// Scheduled messages. One that is due becomes a Send.
 	Schedule: {

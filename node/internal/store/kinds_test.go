@@ -33,7 +33,7 @@ func TestTableIsComplete(t *testing.T) {
 		if ConcernsIDRows(Kind(kind)) && k.need != nil && k.rule != nil && k.write == nil { // likewise, or a change of another kind
 			continue
 		}
-		if Kind(kind) == Reappend || Kind(kind) == Stall { // the one is no op, and no client hears of the other
+		if Kind(kind) == Reappend || Kind(kind) == Stall || Kind(kind) == Retry { // the first is no op, and no client hears of the others
 			continue
 		}
 		if isChange := k.In != NoConversation; slices.Contains(parts, !isChange) {

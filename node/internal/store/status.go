@@ -34,6 +34,8 @@ type Status struct {
 	Changing bool `cbor:"22,keyasint,omitempty"`
 	// The whole copy that the node is receiving.
 	Transfer Transfer `cbor:"30,keyasint,omitzero"`
+	// At the writer: how many messages are set aside.
+	SetAside int `cbor:"210,keyasint,omitempty"`
 }
 
 // Transfer is the progress of a whole copy on its way to a node, in bytes. It is zero without one.
@@ -56,6 +58,8 @@ type Copy struct {
 	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
 	// The node's release has Driver.Inspect and Driver.Dismiss.
 	Heals bool `cbor:"21,keyasint,omitempty"`
+	// At the writer: a text for each kind whose ids have stored messages, and fail to open.
+	Unopened []string `cbor:"210,keyasint,omitempty"`
 	// See Driver.Lost.
 	Lost bool `cbor:"9,keyasint,omitempty"`
 	// The writer's Driver.Versions, if the request was for that.

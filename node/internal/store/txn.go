@@ -99,6 +99,7 @@ func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with 
 // generic type. Each gets an op in the conversation Txn.conv.
 type txnRules interface {
 	scheduleRules
+	workRules
 
 	needSend(*Op)
 	needMessage(*Op)

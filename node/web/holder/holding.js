@@ -46,6 +46,8 @@ export class Holding {
   arriving;
   /** @type {Pick<KindStats, "failedStarts" | "failures" | "handled" | "handlerTime"> | undefined} of its kind */
   counts;
+  /** @type {import("./work.js").Work | undefined} if its kind has sync */
+  work;
   /** @type {Promise<void>} */
   ready;
 
@@ -199,6 +201,14 @@ export class Holding {
     this.#mailbox.add({ message: m, deadline, frame });
   }
 
+  /** @param {Frame} f a frame that its client gets unless the result is true */
+  tookWork(f) {
+    if (!this.work || !(f.type === "reset" || (f.type === "deliver" && f.at))) return false;
+    const call = f.type === "reset" ? this.work.beginRound(f) : this.work.callOf(f);
+    if (call && !this.error) this.#mailbox.add(call);
+    return true;
+  }
+
   /** @param {Frame} f the answer with which a caller cancels its request */
   cancelled(f) {
     this.#mailbox.cancel({ instance: f.re_instance, id: f.re });
@@ -248,12 +258,24 @@ export class Holding {
    * @param {Call} call
    * @returns {Promise<void> | undefined}
    */
-  handle({ message, deadline }) {
-    const result = /** @type {any} */ (this.#handlers.onMessage?.(message, { deadline }));
+  handle(call) {
+    const { message, deadline, round } = call;
+    const result = /** @type {any} */ (round ? this.#attempt(call, round) : this.#handlers.onMessage?.(message, { deadline, attempt: 0 }));
     if (typeof result?.then !== "function") return undefined;
     this.context.turns?.awaitMicrotasks();
     if (!this.#stuck) this.#checkStuckIn(STUCK_AFTER, -1);
     return result;
+  }
+
+  /** @type {(call: Call, round: import("./work.js").Round) => Promise<void> | undefined} a move leaves the backlog to the next holder */
+  #attempt(call, round) {
+    if (this.#leaving === "sealed" && !this.#mailbox.hasLive) round.over = true;
+    if (round.over) return undefined;
+    const mayBegin = async () => {
+      await this.context.turns?.next();
+      return this.owns() && this.#leaving !== "stopped" && this.#leaving !== "finished";
+    };
+    return this.work?.attempt(call, mayBegin, (attempt) => this.#handlers.onMessage?.(call.message, { deadline: Infinity, attempt }));
   }
 
   /** @type {import("./mailbox.js").Recipient["handled"]} */
@@ -333,7 +355,9 @@ export class Holding {
   /** @param {Handlers} handlers */
   opened(handlers) {
     this.#setHandlers(handlers);
+    if (this.work && !handlers.onMessage) throw new TypeError("open: a kind with sync needs onMessage, or its stored messages would count as done");
     this.#opening = false;
+    this.work?.start();
     this.#step(STEP.ready, { timeout_ms: this.#finishTimeout });
     this.#mailbox.run();
   }
@@ -399,6 +423,7 @@ export class Holding {
     this.#leaving = "sealed";
     if (this.#failure) {
       this.#returnWaiting();
+      if (this.work) await this.work.flush();
       return this.#close(this.#failure);
     }
     const time = Number(f.timeout_ms ?? 0);
@@ -417,6 +442,7 @@ export class Holding {
     this.#returnWaiting();
     const quiet = !cutShort && (await this.#until(() => !this.#opening && !this.#mailbox.running, deadline));
     const saved = quiet && (await this.#save(deadline));
+    if (this.work) await this.work.flush();
     await this.#until(() => this.held.pending === 0, deadline);
     if (this.error) return;
     this.#leaving = "finished";

@@ -84,9 +84,10 @@ export interface Handlers {
    * only this message, call `message.replyFault`.
    *
    * A request whose caller has cancelled it or timed out is not begun. `deadline` is the time-out by
-   * `performance.now()`, and `Infinity` for other messages.
+   * `performance.now()`, and `Infinity` for other messages. `attempt` counts from 1 for a stored message
+   * of a kind with `sync`, and is otherwise 0.
    */
-  onMessage?(message: Message, call: { deadline: number }): unknown;
+  onMessage?(message: Message, call: { deadline: number; attempt: number }): unknown;
   /**
    * Saves the state before an orderly move: a release, a takeover, a drain or `Holder.close`. By then
    * `onMessage` has handled all that was delivered, and the id can still send. It is not called after a
@@ -159,6 +160,12 @@ export interface KindOptions {
   maxOpening?: number;
   /** Makes the other instances release their ids beyond the average, so that their next calls start them here. */
   rebalance?: boolean;
+  /**
+   * Makes a stored message open its id, and gives `onMessage` those that have waited, in their order. If the handler
+   * throws or calls `replyFault`, the message comes again after a growing pause. After `maxAttempts`, by default 10,
+   * it is set aside for an operator.
+   */
+  sync?: boolean | { maxAttempts?: number };
 }
 
 /** A kind in this process. The counts begin with its declaration. */

@@ -4,9 +4,11 @@
 /** @import { KindOptions, KindStats } from "./index.js" */
 /** @import { Holding } from "./holding.js" */
 import { checkTime } from "./holding.js";
+import { Work } from "./work.js";
 
 const IDLE = 300_000;
 const LIMIT = 10_000;
+const MAX_ATTEMPTS = 10;
 const OPEN_TIMEOUT = 29_000; // the node waits for 30 s
 
 export class Kind {
@@ -16,6 +18,7 @@ export class Kind {
 
   #open;
   #idle;
+  #maxAttempts; // 0: stored messages do not open its ids
   #freeTurns; // further calls of open that may run
   /** @type {(() => void)[]} ids that wait for their turn to open */
   #waiting = [];
@@ -27,15 +30,18 @@ export class Kind {
    * @param {string} pattern
    * @param {KindOptions} options
    */
-  constructor(pattern, { open, idle = IDLE, limit = LIMIT, maxOpening = limit, rebalance = false }) {
+  constructor(pattern, { open, idle = IDLE, limit = LIMIT, maxOpening = limit, rebalance = false, sync = false }) {
     if (typeof pattern !== "string" || !/^[^*/]+\*$/.test(pattern)) throw new TypeError('pattern: want the beginning of an id and a star, as in "room-*"');
     if (typeof open !== "function") throw new TypeError("open: want a function that returns the handlers of an id");
     if (idle !== Infinity) checkTime("idle", idle, 2 ** 31 - 1);
     for (const [name, n] of Object.entries({ limit, maxOpening })) {
       if (!Number.isInteger(n) || n < 1 || n > 100_000) throw new RangeError(`${name} is ${n}: want 1 to 100000`);
     }
+    const { maxAttempts = MAX_ATTEMPTS } = typeof sync === "object" ? sync : {};
+    if (!Number.isInteger(maxAttempts) || maxAttempts < 1 || maxAttempts >= 2 ** 31) throw new RangeError(`maxAttempts is ${maxAttempts}: want 1 or more`);
+    this.#maxAttempts = sync ? maxAttempts : 0;
     this.prefix = pattern.slice(0, -1);
-    this.declaration = { type: "declare", to: pattern, limit, rebalance };
+    this.declaration = { type: "declare", to: pattern, limit, rebalance, ...(sync && { keep: true }) };
     this.#open = open;
     this.#idle = idle;
     this.#freeTurns = maxOpening;
@@ -56,6 +62,7 @@ export class Kind {
    * @param {Holding} holding
    */
   async start(holding) {
+    if (this.#maxAttempts) holding.work = new Work(holding.logins.core, this.#maxAttempts);
     try {
       await holding.ready;
     } catch {

@@ -40,6 +40,10 @@ export class Logins {
     return this.#core.sessions;
   }
 
+  get core() {
+    return this.#core;
+  }
+
   connect() {
     return this.#holding.ready;
   }

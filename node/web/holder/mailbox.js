@@ -9,7 +9,7 @@ const MAX_CANCELLED = 1024;
 
 /**
  * A message that waits. Its deadline is on the monotonic clock, and Infinity unless it is a request.
- * @typedef {{message: Message, deadline: number, frame?: import("./types.js").Frame}} Call
+ * @typedef {{message: Message, deadline: number, frame?: import("./types.js").Frame, round?: import("./work.js").Round}} Call
  */
 
 /**
@@ -54,6 +54,11 @@ export class Mailbox {
 
   get idle() {
     return !this.#running && this.#waiting.length === 0;
+  }
+
+  /** Whether a message waits that the store would not bring to the next holder. */
+  get hasLive() {
+    return this.#waiting.some(({ round }) => !round);
   }
 
   /** @param {Call} call */
@@ -134,7 +139,7 @@ export class Mailbox {
 const costOf = ({ message }) => message.text.length + COST;
 
 /** @param {Call} call */
-const isOwed = ({ message, deadline }) => deadline === Infinity && !message.wantsAck;
+const isOwed = ({ message, deadline, round }) => deadline === Infinity && !message.wantsAck && !round;
 
 /** @param {{instance: string, id: string}} message */
 const keyOf = ({ instance, id }) => `${instance} ${id}`;

@@ -228,7 +228,7 @@ export class Slot {
       this.#holding.arriving = f;
     }
     const maySettle = f.type !== "deliver" || f.re || this.#core.isHeard;
-    this.#core.sessions.receive(this, f.to_slots && f.open ? { ...f } : f); // a client keeps the frame of an open message
+    if (!this.#holding.tookWork(f)) this.#core.sessions.receive(this, f.to_slots && f.open ? { ...f } : f); // a client keeps the frame of an open message
     this.#holding.arriving = undefined;
     if (maySettle && !this.#core.isHeard) this.#awaitListener();
     if (f.type === "welcome") {

@@ -8,7 +8,7 @@ export const FRAME_TYPES = {
   presence: 17, sync: 18, head: 19, fetch: 20, entry: 21, mark: 22, recall: 23, members: 24,
   renew: 25, reset: 26, block: 27, unblock: 28, blocked: 29, list: 30, edit: 31, append: 32,
   react: 33, unreact: 34, reactions: 35, room: 36, roster: 37, prefer: 40, unread: 41, data: 42,
-  stop: 43, restart: 44, credit: 46, declare: 47, start: 48, resume: 49,
+  stop: 43, restart: 44, credit: 46, declare: 47, start: 48, resume: 49, status: 51,
 };
 
 /** @type {Record<string, number>} */

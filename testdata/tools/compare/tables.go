@@ -29,6 +29,7 @@ func tables() []table {
 		httpToIDTable(),
 		natsTable(),
 		storesTable(),
+		jobsTable(),
 		besideTable(),
 		schedulesTable(),
 		idleSchedulesTable(),

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -35,6 +36,10 @@ func run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, n.Close(ctx)) }()
 	if _, err := n.Hold(ctx, "room", node.Handler{Message: func(client.Message) {}}); err != nil {
 		return err
+	}
+	open := func(context.Context, *node.Held) (node.Handler, error) { return node.Handler{}, nil }
+	if err := n.Declare(ctx, node.Kind{Pattern: "job-*", Sync: &node.Sync{}, Open: open}); !errors.Is(err, client.ErrRefused) {
+		return fmt.Errorf("a kind with Sync must be refused without the store, but the result is: %w", err)
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(n.Addrs()); err != nil {
 		return err

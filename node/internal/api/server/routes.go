@@ -58,7 +58,7 @@ func table() []route {
 	all := slices.Concat(
 		nodeRoutes(), clusterRoutes(), keyRoutes(),
 		clientRoutes(), messagingRoutes(), groupRoutes(), mqttRoutes(),
-		historyRoutes(), storeRoutes(),
+		historyRoutes(), workRoutes(), storeRoutes(),
 	)
 	for i := range all {
 		all[i].parse()

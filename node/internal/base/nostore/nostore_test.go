@@ -36,6 +36,7 @@ func refusesToStore(t *testing.T, at wire.Addrs, data string) {
 	t.Helper()
 	carol := dial(t, at, "carol")
 	namesTag(t, "a stored message", keep(t, carol, "refused"))
+	namesTag(t, "a cancellation", carol.CancelMessage(patient(t), "room", "key"))
 	if r, err := carol.Send(patient(t), "room", []byte("live")); err != nil || r.Code != wire.Delivered {
 		t.Errorf("a live message: %v, %v", r.Code, err)
 	}

@@ -7,12 +7,19 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
+	"imroute/node/internal/routing/ondemand"
 )
 
 func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
 	if why := checkNotStoredSender(s); why != nil {
 		c.Registrations.Add(why.Code)
 		return 0, why
+	}
+	if ondemand.Syncs(s.Client()) {
+		if why := c.Coordinator.CanWake(); why != nil {
+			c.Registrations.Add(why.Code)
+			return 0, why
+		}
 	}
 	if f.HidesSender != 0 {
 		s.HideSenders()

@@ -3,6 +3,8 @@ package handler
 import (
 	"context"
 	"fmt"
+	"math"
+	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
@@ -10,6 +12,7 @@ import (
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/replay"
 	"imroute/node/internal/store"
+	"imroute/node/internal/store/coordinator"
 )
 
 func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
@@ -30,6 +33,10 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		c.changeMembership(s, a, f)
 		return
 	}
+	if f.Type == wire.TypeStatus {
+		c.messageStatus(s, a, f)
+		return
+	}
 	if f.Type == wire.TypeSync {
 		if s.AboutUnread(f) {
 			a.replay.UseLateSync(func() replay.Sync { return c.Coordinator.ExpectUnread(s, lastingGroups{a.member, c, s}) })
@@ -37,6 +44,9 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		a.replay.UseSync(c.Coordinator.ReaderOf(s, lastingGroups{a.member, c, s}))
 	}
 	switch unread := s.AboutUnread(f); {
+	case unread && s.AsksForWork(f):
+		s.UseWorker(c.Coordinator.Work(s, lastingGroups{a.member, c, s}, int(min(f.Limit, math.MaxInt32))))
+		return
 	case unread && f.Type == wire.TypeSync:
 		c.Coordinator.SyncUnread(s, lastingGroups{a.member, c, s})
 		return
@@ -52,6 +62,17 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		}
 	}
 	c.Coordinator.Handle(s, lastingGroups{a.member, c, s}, f)
+}
+
+// messageStatus answers a status frame. Its key names a message as that of a send does.
+func (c *Clients) messageStatus(s *gateway.Session, a *state, f *wire.Frame) {
+	if f.Kind == wire.ToGroup {
+		s.Ended(f.ID, wire.Outcome{Code: wire.BadRequest, Text: "status: only a message to one recipient has one"})
+		return
+	}
+	send := &wire.Frame{Keep: 1, Instance: f.Instance, ID: f.ID}
+	m := coordinator.SentMessage{From: senderOf(s, send), To: strings.Clone(f.To), ID: storedID(s, a.sender, send)}
+	c.Coordinator.AnswerStatus(s, f.ID, m, f.End != 0)
 }
 
 // lastingGroups lets a session into groups that its user joined for good, if it may still join

@@ -46,9 +46,13 @@ func startable(id string) bool {
 	return !strings.Contains(id, "/") && !slices.ContainsFunc(ProgramPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 }
 
-// NewInstanceID returns an id by which a program announces a kind.
-func NewInstanceID(prefix string) string {
-	return fmt.Sprintf("%s%s/%016x", kindUser, prefix, wire.NewID())
+// NewInstanceID returns an id by which a program announces a kind. With sync, stored messages open its ids.
+func NewInstanceID(prefix string, sync bool) string {
+	id := fmt.Sprintf("%s%s/%016x", kindUser, prefix, wire.NewID())
+	if sync {
+		id += syncMark
+	}
+	return id
 }
 
 // IsInstance reports whether an id has the form of NewInstanceID.
@@ -65,6 +69,9 @@ type Request struct {
 	ShedTo int    `cbor:"2,keyasint,omitempty"` // release the ids beyond this number
 	Others bool   `cbor:"3,keyasint,omitempty"` // with Start: after a failure, another instance is asked
 	Trial  bool   `cbor:"4,keyasint,omitempty"` // release one id, and name it
+
+	Wakes       bool `cbor:"210,keyasint,omitempty"` // with Start: only stored messages wait for the id, see Request.Limit
+	ReleaseIdle bool `cbor:"211,keyasint,omitempty"` // release the ids that Surplus names
 }
 
 // Reply is the instance's answer.
@@ -106,6 +113,7 @@ func NotOpened(why string) Reply {
 type Instance struct {
 	Prefix    string
 	Rebalance bool
+	Sync      bool
 	Answer    func(Request) Reply // may wait until the id is open
 	Known     func()              // is called when the nodes know the instance
 }

@@ -40,14 +40,16 @@ type Starter struct {
 	ctx   context.Context
 	tasks work.Group
 
-	mu     sync.Mutex
-	starts map[string]*start
-	loads  recent.Map[wire.Epoch, *load] // by the epoch of the instance's own id
-	failed recent.Map[string, failures]  // by id
+	mu       sync.Mutex
+	starts   map[string]*start
+	loads    recent.Map[wire.Epoch, *load]     // by the epoch of the instance's own id
+	failed   recent.Map[string, failures]      // by id
+	released recent.Map[string, time.Duration] // the last ReleaseIdle, by prefix
 }
 
 // start is shared by all who call an id at the same time.
 type start struct {
+	wakes bool // see Request.Wakes
 	done  chan struct{}
 	route raftfsm.Route
 	why   *wire.Error
@@ -56,7 +58,7 @@ type start struct {
 // New returns a Starter that works until ctx ends. The caller must also call Run.
 func New(ctx context.Context, cfg Config) *Starter {
 	s := &Starter{cfg: cfg, ctx: ctx, starts: map[string]*start{}}
-	s.loads.Limit, s.failed.Limit = 4*raftfsm.MaxDevices, maxStarts
+	s.loads.Limit, s.failed.Limit, s.released.Limit = 4*raftfsm.MaxDevices, maxStarts, maxStarts
 	return s
 }
 
@@ -82,7 +84,17 @@ func (s *Starter) Start(ctx context.Context, id wire.ClientID, stop <-chan struc
 	if !s.Declared(id) {
 		return raftfsm.Route{}, errNoKind
 	}
-	if st := s.join(id); st != nil {
+	st := s.join(id, false)
+	route, why := s.await(ctx, st, stop)
+	if (why == errFull || why == errNoKind) && st.wakes { // a caller's own start may use more instances and places
+		why = errAgain
+	}
+	return route, why
+}
+
+// await returns the outcome of a start, which may be nil.
+func (s *Starter) await(ctx context.Context, st *start, stop <-chan struct{}) (raftfsm.Route, *wire.Error) {
+	if st != nil {
 		select {
 		case <-st.done:
 			return st.route, st.why
@@ -117,13 +129,13 @@ func (s *Starter) kindsOf(id wire.ClientID) iter.Seq[[]raftfsm.Device] {
 }
 
 // join returns the running start of an id or a new one, and nil if there can be none now.
-func (s *Starter) join(id wire.ClientID) *start {
+func (s *Starter) join(id wire.ClientID, wakes bool) *start {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if st := s.starts[id.ID]; st != nil || len(s.starts) >= maxStarts {
 		return st
 	}
-	st := &start{done: make(chan struct{}), why: errAgain}
+	st := &start{wakes: wakes, done: make(chan struct{}), why: errAgain}
 	if !s.tasks.Go(func() { s.run(id, st) }) {
 		return nil
 	}
@@ -135,7 +147,10 @@ func (s *Starter) run(id wire.ClientID, st *start) {
 	ctx, cancel := context.WithTimeout(s.ctx, 2*OpenTimeout)
 	defer cancel()
 	for instances := range s.kindsOf(id) {
-		if st.route, st.why = s.place(ctx, id, instances); st.why != errNoKind {
+		if st.wakes {
+			instances = onlySyncing(instances)
+		}
+		if st.route, st.why = s.place(ctx, id, instances, st.wakes); st.why != errNoKind {
 			break
 		}
 	}
@@ -146,7 +161,7 @@ func (s *Starter) run(id wire.ClientID, st *start) {
 }
 
 // place offers an id to the instances of a kind, the emptiest first.
-func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Device) (raftfsm.Route, *wire.Error) {
+func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Device, wakes bool) (raftfsm.Route, *wire.Error) {
 	s.refresh(ctx, all)
 	failed := s.takeFailures(id.ID)
 	all = failed.untried(all)
@@ -156,7 +171,7 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 		at := all[i].Route
 		all = slices.Delete(all, i, i+1)
 		others := len(all) > 0 && len(failed.at) < maxFailures-1
-		reply := s.ask(ctx, at, Request{Start: id.ID, Others: others || busy})
+		reply := s.ask(ctx, at, Request{Start: id.ID, Others: others || busy, Wakes: wakes})
 		s.settleStart(l, reply)
 		switch reply.Code {
 		case wire.OK:

@@ -41,6 +41,7 @@ type Config struct {
 
 	Quorum   *quorum.Client
 	Router   *routing.Router
+	Starter  Starter
 	Lease    Lease
 	Removals *purge.Sweeper      // takes recalled and deleted texts out of the node's queues
 	Accounts *accounts.Directory // has the ACL file; nil: MQTT clients have no accounts
@@ -92,6 +93,7 @@ type Coordinator struct {
 	nextSender uint64 // owned by keepWriting, see retireSenders
 
 	readers readers
+	wakers  wakers
 }
 
 // New returns a Coordinator that ends with ctx. Attach must follow, and Start if the cluster stores messages.
@@ -141,6 +143,7 @@ func (k *Coordinator) Start() {
 		k.group.Go(k.keepPushing)
 		k.group.Go(k.keepEnding)
 		k.group.Go(k.keepSendingDue)
+		k.group.Go(k.keepWaking)
 		k.group.Go(func() { k.writer.server.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.writerConn.Run(all) })
 	})

@@ -40,5 +40,5 @@ func (k *Coordinator) HasGiven(s ownership.Holder, position uint64) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.behind || r.at >= store.At(position) || k.storeIsAway()
+	return !r.behind || r.at >= store.At(position) || r.work.letsLivePassLocked() || k.storeIsAway()
 }

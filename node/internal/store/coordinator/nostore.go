@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"slices"
+
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/store"
@@ -17,7 +19,7 @@ func (k *Coordinator) storeVoters() ([]wire.NodeID, error) {
 // refusedHere reports whether this node must refuse an op because it has no store. It forwards the
 // others, so that operators and the rules of private groups work at every node.
 func refusedHere(op *store.Op) bool {
-	forProgram := store.ConcernsIDRows(op.Kind) && store.TraitsOf(op.Kind).Maker != store.Operator
+	forProgram := store.ConcernsIDRows(op.Kind) && !slices.Contains([]store.Maker{store.Operator, store.Node}, store.TraitsOf(op.Kind).Maker)
 	return nostore.Built && (op.Kind == store.Send || op.Kind == store.Command || forProgram)
 }
 

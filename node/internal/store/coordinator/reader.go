@@ -100,6 +100,7 @@ type Reader struct {
 	ended      bool        // the session has; the Reader may still feed its replay list
 	visits     visits
 	visibility visibility
+	work       *Worker                 // nil unless the session's holder asks before each message
 	counted    map[wire.MessageID]bool // see recordCountedLocked
 
 	wantsRecounts bool                   // the last sync has asked for them
@@ -166,6 +167,7 @@ func (k *Coordinator) Closed(s Session) {
 		k.writerConn.Unwant(writerconn.ChangesOf(user))
 		r.mu.Lock()
 		r.ended, r.wantsRecounts, r.later, r.size = true, false, nil, 0
+		r.work.closedLocked()
 		r.visits.clear()
 		r.mu.Unlock()
 		if !r.synced.Load() {
@@ -234,6 +236,9 @@ func (r *Reader) offer(c *live) {
 	if removes(&c.Change) {
 		r.recordRemovalLocked(&c.Change)
 	}
+	if c.Kind == store.Retry && c.From == r.s.Client().ID {
+		r.work.retryLocked()
+	}
 	if c.Kind == store.Leave && c.At > r.at && r.behind {
 		// Leave now, or later messages of the group would be queued. A read in progress may include
 		// a later join, so another read must follow.
@@ -270,8 +275,9 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 	}
 	r.follow(&c.Change)
 	r.updateVisibilityLocked(&c.Change)
+	gets := r.getsLocked(&c.Change) && !forOtherDevice(r.s, &c.Change)
 	switch {
-	case !r.getsLocked(&c.Change), forOtherDevice(r.s, &c.Change):
+	case !gets:
 	case r.takesAsMessage(&c.Change):
 		code = r.s.QueueShared(c.plain())
 	case c.shared != nil:
@@ -281,6 +287,9 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 	}
 	if code == wire.None {
 		r.at = c.At
+		if gets {
+			r.work.sentLocked(&c.Change)
+		}
 		if r.wantsRecounts {
 			r.recordRecountLocked(&c.Change)
 		}
@@ -319,7 +328,7 @@ const retryAfter = 250 * time.Millisecond
 func (r *Reader) keepTrying(limit, syncs int) {
 	for {
 		err := r.try(limit, syncs)
-		if err == nil || errors.Is(err, errEnded) || !clock.Sleep(r.k.ctx, retryAfter) {
+		if err == nil || errors.Is(err, errEnded) || errors.Is(err, errHalted) || !clock.Sleep(r.k.ctx, retryAfter) {
 			return
 		}
 	}
@@ -424,6 +433,10 @@ func (r *Reader) catchUp(limit int) error {
 	}
 	for first := true; ; first = false {
 		r.mu.Lock()
+		if r.work.isHaltedLocked() {
+			r.mu.Unlock()
+			return errHalted
+		}
 		missed, since := r.missed, r.at
 		r.missed = false
 		caughtUp := !missed && r.passLaterLocked()

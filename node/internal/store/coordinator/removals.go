@@ -94,6 +94,9 @@ func (r *Reader) recordRemovalLocked(c *store.Change) {
 	if store.TraitsOf(c.Kind).Removes == store.FormerText && len(r.later)+len(r.watches) > 0 {
 		gone.edit, gone.text = c.At, slices.Clone(c.Payload)
 	}
+	if store.TraitsOf(c.Kind).Removes != store.FormerText {
+		r.work.removeLocked(func(j job) bool { return j.with == gone.with && (j.seq == gone.seq || gone.all && j.seq < gone.seq) })
+	}
 	for _, l := range r.later {
 		if gone.apply(&l.Change, user) {
 			l.shared, l.whole = nil, nil
@@ -139,6 +142,9 @@ func (r *Reader) tryStored(c *store.Change, since *removals, fetch uint64) (wire
 	user := r.s.Client().User()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if fetch == 0 && r.work.isHaltedLocked() {
+		return wire.None, errHalted
+	}
 	if since.overflow {
 		return wire.None, errOutdated
 	}
@@ -162,5 +168,9 @@ func (r *Reader) tryStored(c *store.Change, since *removals, fetch uint64) (wire
 	} else if removes(c) && len(r.watches) > 1 { // a fetch may have an older reply
 		r.recordRemovalLocked(c)
 	}
-	return r.s.Queue(f), nil
+	code := r.s.Queue(f)
+	if code == wire.None && fetch == 0 {
+		r.work.sentLocked(c)
+	}
+	return code, nil
 }

@@ -97,6 +97,8 @@ func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 func (r *Reader) getsLocked(c *store.Change) bool {
 	traits := store.TraitsOf(c.Kind)
 	switch {
+	case c.Kind == store.Retry: // it is for the node
+		return false
 	case r.takesAsMessage(c):
 		may, _ := r.visibility.covers(c)
 		return (may || r.visibility.covered(c)) && !c.Gone && c.Sender != r.sender

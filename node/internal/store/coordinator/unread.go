@@ -27,7 +27,9 @@ func (k *Coordinator) ExpectUnread(s Session, groups Groups) *Reader {
 	return k.expect(s, groups, true)
 }
 
-// SyncUnread gives a session a reset frame, the unread messages of its user, and from then on what is new. It keeps
+// SyncUnread serves the guests of 0.9.0, which mark messages themselves. Other holders use Work.
+//
+// It gives a session a reset frame, the unread messages of its user, and from then on what is new. It keeps
 // trying while the store is unavailable, and sends no result. SyncUnread does not block.
 //
 // It does not count as the session's one query: it lasts until the handler has worked through the backlog, and the
@@ -48,9 +50,7 @@ func (r *Reader) beginAtMarks() (syncs int, ok bool) {
 	defer func() { <-r.turn }()
 	r.begin(&wire.Frame{After: 1}) // without a limit, also if the store is still empty
 	for err := r.sendReset(0); !errors.Is(err, errEnded); {
-		var since store.At
-		if r.marks, since, err = r.readMarks(); err == nil {
-			r.reached(since, true)
+		if err = r.moveToMarks(); err == nil {
 			return r.syncs, true
 		}
 		if err = r.recordFailure(err); !clock.Sleep(r.k.ctx, retryAfter) {
@@ -58,6 +58,24 @@ func (r *Reader) beginAtMarks() (syncs int, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// moveToMarks puts the reader before the oldest unread message. The caller has the turn.
+func (r *Reader) moveToMarks() (err error) {
+	var since store.At
+	if r.marks, since, err = r.readMarks(); err == nil {
+		r.reached(since, true)
+	}
+	return err
+}
+
+// learnOfStore precedes a read that must not miss the cluster's first message, which may have founded the store a
+// moment ago.
+func (k *Coordinator) learnOfStore(ctx context.Context) error {
+	if k.driver.Exists() {
+		return nil
+	}
+	return k.cfg.Quorum.Refresh(ctx)
 }
 
 // readMarks says which messages a user had read at one moment.
@@ -83,10 +101,8 @@ func (r *Reader) readMarks() (*readMarks, store.At, error) {
 		return nil, 0, err
 	}
 	defer done()
-	if !k.driver.Exists() { // the first message may have founded the store a moment ago
-		if err := k.cfg.Quorum.Refresh(ctx); err != nil {
-			return nil, 0, err
-		}
+	if err := k.learnOfStore(ctx); err != nil {
+		return nil, 0, err
 	}
 	joins := r.selfMade.joinsSoFar()
 	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User(), SelfMade: k.rules().Protects()})

@@ -195,7 +195,11 @@ func (r *Reader) queueVisit(c *ownership.Multicast, gather *gathering) wire.Code
 	if c.Notice != nil {
 		return r.s.Queue(c.Notice)
 	}
-	return gather.queue(r.s, c.Frame)
+	code := gather.queue(r.s, c.Frame)
+	if code == wire.None {
+		r.work.sentVisitLocked(c)
+	}
+	return code
 }
 
 // passVisitsLocked queues the changes that wait, up to a position. After None, the caller may queue later ones.
@@ -232,6 +236,10 @@ func (r *Reader) passWaitingLocked() wire.Code {
 func (r *Reader) passVisits(upTo store.At) error {
 	for {
 		r.mu.Lock()
+		if r.work.isHaltedLocked() {
+			r.mu.Unlock()
+			return errHalted
+		}
 		code := r.passVisitsLocked(upTo)
 		r.mu.Unlock()
 		switch {

@@ -179,6 +179,24 @@ func (s *story) scheduled(kind store.Kind) store.Op {
 	return o
 }
 
+// job stores a direct message, and makes an op on it after those that must come first.
+func (s *story) job(kind store.Kind) store.Op {
+	id := wire.ClientID{Tenant: pick(s, tenants), ID: "job-1"}
+	m := store.Op{Kind: store.Send, Tenant: id.Tenant, From: pick(s, users), To: store.Address{Name: id.ID}, Sender: 3, ID: s.nextID()}
+	a := s.apply(m)
+	if kind == store.Cancel {
+		return store.Op{Kind: kind, Tenant: m.Tenant, From: m.From, To: m.To, Seq: a.Seq}
+	}
+	failed := store.SetAsideMessage{At: a.At, Attempts: 3, Error: "no", With: store.Address{Name: m.From}, Seq: a.Seq}
+	if kind != store.SetAside {
+		s.apply(failed.Op(store.SetAside, id))
+	}
+	if kind == store.Retried {
+		s.apply(failed.Op(store.Retry, id))
+	}
+	return failed.Op(kind, id)
+}
+
 func (*story) bare(kind store.Kind) store.Op { return store.Op{Kind: kind} }
 
 // makers must have every kind, and its op must take effect now and then.
@@ -229,11 +247,23 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.Unschedule:      (*story).scheduled,
 	store.DropSchedule:    (*story).scheduled,
 	store.ForgetSchedules: func(s *story, kind store.Kind) store.Op { return store.OpOfID(kind, s.user()) },
-	store.Expire:          func(s *story, _ store.Kind) store.Op { return store.Expiry{UpTo: s.recent()}.Op() },
-	store.Pushed:          func(s *story, _ store.Kind) store.Op { return store.PushMark{UpTo: s.recent()}.Op() },
-	store.Begin:           func(*story, store.Kind) store.Op { return store.Renewal{Begins: true}.Op() },
-	store.Prune:           func(s *story, _ store.Kind) store.Op { return store.Pruning{Leave: s.recent()}.Op() },
-	store.Renew:           func(s *story, _ store.Kind) store.Op { return store.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
+	store.Reserve: func(s *story, _ store.Kind) store.Op {
+		return store.ReserveOp(s.user(), store.Attempts{Holder: wire.Epoch(s.nextID()), Reserved: s.recent()}, 0, nil)
+	},
+	store.Wake: func(s *story, _ store.Kind) store.Op {
+		id := pick(s, users)
+		return pick(s, []store.Op{store.WakeList(id).Op(id, true), store.WakeList("job-").PositionOp(s.recent())})
+	},
+	store.Cancel:   (*story).job,
+	store.SetAside: (*story).job,
+	store.Retry:    (*story).job,
+	store.Discard:  (*story).job,
+	store.Retried:  (*story).job,
+	store.Expire:   func(s *story, _ store.Kind) store.Op { return store.Expiry{UpTo: s.recent()}.Op() },
+	store.Pushed:   func(s *story, _ store.Kind) store.Op { return store.PushMark{UpTo: s.recent()}.Op() },
+	store.Begin:    func(*story, store.Kind) store.Op { return store.Renewal{Begins: true}.Op() },
+	store.Prune:    func(s *story, _ store.Kind) store.Op { return store.Pruning{Leave: s.recent()}.Op() },
+	store.Renew:    func(s *story, _ store.Kind) store.Op { return store.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
 	store.Retire: func(s *story, _ store.Kind) store.Op {
 		m := s.inGroup(store.Send)
 		m.Sender, m.ID = 4, s.nextID()

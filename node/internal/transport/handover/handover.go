@@ -37,8 +37,8 @@ const (
 	// In a ping, every StuckEvery.
 	Stuck uint32 = 12 // a handler has been running for StuckAfter
 
-	// In a sync that begins at the read marks, and in the marks that follow. A node offers that to a Go program
-	// with keep in its welcome.
+	// In a sync that begins at the read marks, and in the marks that follow. Guests of 0.9.0 send it in place of Work, if
+	// the welcome has keep.
 	Unread uint32 = 13
 
 	// In a pong that overtakes messages, and only to a Go program.
@@ -54,7 +54,19 @@ const (
 	Refused  uint32 = 23
 	Panicked uint32 = 24
 	Skipped  uint32 = 25 // the handler was not called
+
+	// In a sync that begins at the read marks. Its limit is the most attempts at a message; with 0, one that fails waits
+	// for the next holder. Each round of messages follows a reset frame, whose count numbers it.
+	Work uint32 = 30
+
+	// In a ping after such a sync.
+	Begin uint32 = 31 // with id, at and the round in count; the result says whether that message may begin
+	End   uint32 = 32 // with at, and with code and text unless the message is done
+	Flush uint32 = 33 // with id; the result comes when the store has all outcomes
 )
+
+// DefaultAttempts is how often a stored message is tried, unless a holder names a number.
+const DefaultAttempts = 10
 
 // When and how often a holder reports Stuck.
 const (

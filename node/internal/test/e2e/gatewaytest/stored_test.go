@@ -160,7 +160,7 @@ func TestSyncWithoutStore(t *testing.T) {
 	})
 }
 
-func TestUndoneMessagesWaitForNextHolder(t *testing.T) {
+func TestConnectionLeavesUndoneMessagesToNextHolder(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		for id, fail := range map[string]func(node.Message){
 			"refuses": func(m node.Message) { m.Refuse(errors.New("broken pipe")) },
@@ -169,15 +169,18 @@ func TestUndoneMessagesWaitForNextHolder(t *testing.T) {
 		} {
 			log := &commandLog{site: s}
 			s.store(s.nodes[0], id, "1", "2", "3")
-			first := s.hold(s.nodes[0], id, log.handler(func(m node.Message) {
+			failing, next := log.handler(func(m node.Message) {
 				if string(m.Payload) == "2" {
 					fail(m)
 				}
-			}))
+			}), log.handler(nil)
+			failing.Conn, next.Conn = newHalfOpen(), newHalfOpen()
+			first := s.hold(s.nodes[0], id, failing)
 			log.wants("1", "2")
 			s.store(s.nodes[0], id, "4")
+			time.Sleep(3 * time.Second) // virtual: longer than the first pauses of an id without a connection
 			s.Must(first.Release())
-			s.hold(s.nodes[1], id, log.handler(nil))
+			s.hold(s.nodes[1], id, next)
 			s.ask(id, "last")
 			log.wants("1", "2", "2", "3", "4", "last")
 			if log.ids[1] != log.ids[2] {

@@ -25,6 +25,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/test/faults"
 	"imroute/node/internal/test/kit/testcluster"
@@ -91,6 +92,19 @@ func TestKindInGoAndJavaScript(t *testing.T) {
 	wait.Until(t, "the room's move to Go", func() bool { return languageOf(rooms["JavaScript"]) == "Go" })
 	s.story(t, "failsToOpen")
 	s.story(t, "containsFaults")
+}
+
+func TestKindWithSyncInJavaScript(t *testing.T) {
+	needsNode(t)
+	c := testcluster.Start(t, 1)
+	startScriptAt(t, "testdata/holder_cluster.mjs", c.Nodes[0].Addrs().ClientWS).story(t, "worksThroughStoredMessages")
+	page, err := c.API(c.Nodes[0]).FailedMessages(c.Ctx, admin.FailedSelection{}, "", 10)
+	if err != nil || len(page.Messages) != 1 || page.Messages[0].Error != "no such order" {
+		t.Errorf("these are set aside: %+v, %v", page, err)
+	}
+	if waiting := c.Route(c.Nodes[0], "job-1").Waiting; waiting.Count != 0 {
+		t.Errorf("the holder has left %+v", waiting)
+	}
 }
 
 // story runs one story of holder_cluster.mjs.

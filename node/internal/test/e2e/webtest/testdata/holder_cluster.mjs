@@ -88,6 +88,24 @@ const stories = {
     await holder.declare("room-*", { open: () => ({ onMessage: (m) => m.reply("JavaScript") }) });
   },
 
+  async worksThroughStoredMessages() {
+    const caller = await newCaller();
+    for (const text of ["first", "refused", "throws", "last"]) await caller.send("job-1", text, { keep: true });
+    /** @type {string[]} */
+    const begun = [];
+    /** @type {import("../../../../../web/holder/index.js").Handlers["onMessage"]} */
+    const onMessage = (m, { attempt }) => {
+      begun.push(`${m.text} ${attempt}`);
+      if (m.text === "refused") m.replyFault(faults.internal, "no such order");
+      if (m.text === "throws" && attempt === 1) throw new Error("a bug");
+    };
+    const jobs = new Holder({ addrs, fenced: true, log: quiet });
+    await jobs.declare("job-*", { sync: { maxAttempts: 2 }, open: () => ({ onMessage }) });
+    await until(() => assert.deepEqual(begun, ["first 1", "refused 1", "refused 2", "throws 1", "throws 2", "last 1"]));
+    assert.deepEqual(await jobs.close(), { unfinished: [] });
+    await caller.close();
+  },
+
   /** The Go instance can open every room, and has some already. */
   async failsToOpen() {
     const broken = new Holder({ addrs, fenced: true, log: quiet });

@@ -93,6 +93,7 @@ final class Call {
       case "renew":
       case "blocked":
       case "declare":
+      case "ping":
         return Kind.PLAIN;
       default:
         return Kind.CHANGE;

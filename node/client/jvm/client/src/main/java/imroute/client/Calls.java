@@ -60,6 +60,11 @@ final class Calls {
     }
   }
 
+  /** Returns an id for a frame that gets no result. */
+  long nextId() {
+    return ++lastId;
+  }
+
   boolean awaitsAnswer() {
     return requests > 0;
   }

@@ -77,6 +77,9 @@ public final class Held extends Endpoint {
     if (session.shared.resume && options.resume && !holder.fenced) { // a fenced id has one login
       session.resume = new Resume(session);
     }
+    if (kind != null && kind.maxAttempts > 0) {
+      session.work = new Work(session, kind.maxAttempts);
+    }
     if (options.sync) {
       session.sync().position = options.since;
       session.sync().limit = options.syncLimit;
@@ -133,8 +136,16 @@ public final class Held extends Endpoint {
 
   /** The id ends after its queue, so that the callers of waiting requests get their answers. */
   private void endBroken() {
-    session.receiver.afterQueued(
-        () -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed")));
+    Runnable end = () -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed"));
+    session.receiver.afterQueued(session.work == null ? end : () -> whenSettled(end));
+  }
+
+  /** Runs a task when the id's calls have their results, and the store has its outcomes. */
+  private void whenSettled(Runnable task) {
+    if (session.work != null) {
+      session.work.flush(options.finishMillis);
+    }
+    session.calls.whenIdle(task);
   }
 
   /** Reports a listener that does not return: to the application once, to the node each time. */
@@ -291,7 +302,12 @@ public final class Held extends Endpoint {
       } finally {
         Frame step = outcome;
         activeAt = Loop.now();
-        loop.post(() -> slot.write(step));
+        loop.post(() -> {
+          if (session.work != null && step.getInt("handover") == READY) {
+            session.work.start(slot);
+          }
+          slot.write(step);
+        });
       }
     });
     releaseIfIdle(of.idleMillis, of.idleMillis);
@@ -317,6 +333,9 @@ public final class Held extends Endpoint {
    */
   private void finish(Slots.Slot slot, long millis) {
     owedAtSeal = session.receiver.waiting.owedBegun();
+    if (session.work != null) {
+      session.work.sealed();
+    }
     if (broken) {
       endBroken();
       return;
@@ -327,7 +346,7 @@ public final class Held extends Endpoint {
         listener.onFinish();
       }
     });
-    session.receiver.afterQueued(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
+    session.receiver.afterQueued(() -> whenSettled(() -> slot.write(step(FINISHED))));
   }
 
   private void stopHandling() {
@@ -348,7 +367,7 @@ public final class Held extends Endpoint {
               boolean mayYield = owedAtSeal >= 0 && !closing && !savesState();
               if (mayYield && !session.receiver.waiting.hasBacklog(owedAtSeal)) {
                 stopHandling();
-                loop.post(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
+                loop.post(() -> whenSettled(() -> slot.write(step(FINISHED))));
               }
             });
   }

@@ -21,6 +21,10 @@ public final class IdKind {
   final Opener opener;
   final HoldOptions options;
   final long idleMillis;
+
+  /** 0 means that stored messages do not open its ids. */
+  final int maxAttempts;
+
   private final int limit;
   private final boolean rebalance;
 
@@ -30,13 +34,15 @@ public final class IdKind {
       HoldOptions options,
       long idleMillis,
       int limit,
-      boolean rebalance) {
+      boolean rebalance,
+      int maxAttempts) {
     this.pattern = pattern;
     this.opener = opener;
     this.options = options;
     this.idleMillis = idleMillis;
     this.limit = limit;
     this.rebalance = rebalance;
+    this.maxAttempts = maxAttempts;
   }
 
   /** Returns the kind of all ids that match a pattern such as {@code room-*}. */
@@ -45,29 +51,45 @@ public final class IdKind {
       throw new IllegalArgumentException("pattern " + pattern + ": want a prefix and one star");
     }
     HoldOptions options = HoldOptions.defaults().ifFree();
-    return new IdKind(pattern, Objects.requireNonNull(opener), options, 300_000, 0, false);
+    return new IdKind(pattern, Objects.requireNonNull(opener), options, 300_000, 0, false, 0);
   }
 
   /** Sets the time without a message after which an id is released. The default is 5 minutes. */
   public IdKind idleMillis(long millis) {
     long idle = Settings.positive("idleMillis", millis);
-    return new IdKind(pattern, opener, options, idle, limit, rebalance);
+    return new IdKind(pattern, opener, options, idle, limit, rebalance, maxAttempts);
   }
 
   /** Sets the time to finish, as {@link HoldOptions#finishMillis} does. */
   public IdKind finishMillis(long millis) {
-    return new IdKind(pattern, opener, options.finishMillis(millis), idleMillis, limit, rebalance);
+    HoldOptions longer = options.finishMillis(millis);
+    return new IdKind(pattern, opener, longer, idleMillis, limit, rebalance, maxAttempts);
   }
 
   /** Sets the most ids of this kind in this holder. The default is 10,000. */
   public IdKind limit(int ids) {
     Settings.positive("limit", ids);
-    return new IdKind(pattern, opener, options, idleMillis, ids, rebalance);
+    return new IdKind(pattern, opener, options, idleMillis, ids, rebalance, maxAttempts);
   }
 
   /** Has the other holders release their ids beyond the average when this one declares the kind. */
   public IdKind rebalance() {
-    return new IdKind(pattern, opener, options, idleMillis, limit, true);
+    return new IdKind(pattern, opener, options, idleMillis, limit, true, maxAttempts);
+  }
+
+  /**
+   * Makes a stored message open its id, and gives the listener those that have waited, in their
+   * order. If the listener throws or calls {@link Message#fail}, the message comes again after a
+   * growing pause. After 10 attempts, it is set aside for an operator.
+   */
+  public IdKind sync() {
+    return sync(10);
+  }
+
+  /** Is {@link #sync()} with another number of attempts. */
+  public IdKind sync(int maxAttempts) {
+    Settings.positive("maxAttempts", maxAttempts);
+    return new IdKind(pattern, opener, options, idleMillis, limit, rebalance, maxAttempts);
   }
 
   boolean matches(String id) {
@@ -78,6 +100,7 @@ public final class IdKind {
     return new Frame("declare")
         .put("to", pattern)
         .putInt("limit", limit)
+        .put("keep", maxAttempts > 0)
         .put("rebalance", rebalance && isFirst);
   }
 }

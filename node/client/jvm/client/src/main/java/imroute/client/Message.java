@@ -27,6 +27,12 @@ public final class Message {
 
   private volatile boolean refused;
 
+  /** Why the listener has refused it or has failed. */
+  volatile String failure = "";
+
+  /** See {@link #getAttempt}. Set before the listener gets the message. */
+  int attempt;
+
   // Owned by the loop.
   private Loop.@Nullable Timer answerDue;
   private boolean answered;
@@ -155,6 +161,14 @@ public final class Message {
     return seq;
   }
 
+  /**
+   * Returns how often an id of a kind with {@link IdKind#sync} has been given this stored message,
+   * from 1 on and across its holders. Otherwise it returns 0.
+   */
+  public int getAttempt() {
+    return attempt;
+  }
+
   /** Returns the position of a stored message among all changes, or 0 for a live one. */
   public long getAt() {
     return frame.getLong("at");
@@ -251,8 +265,11 @@ public final class Message {
    * {@link Ack#CLIENT} then gets {@code REFUSED} with the text.
    */
   public void fail(int fault, String text) {
+    failure = text;
     refused = true;
-    answer(Payload.of(text), Math.max(Faults.HANDLER_FAILED, fault));
+    if (attempt == 0) { // otherwise the sender does not wait, and the node learns of the failure
+      answer(Payload.of(text), Math.max(Faults.HANDLER_FAILED, fault));
+    }
   }
 
   boolean isRefused() {

@@ -267,6 +267,50 @@ final class Receiver {
     });
   }
 
+  /** Takes a stored message that may begin only if the node says so. */
+  void deliverWork(Channel from, Delivery delivery, Work work, Work.Round round) {
+    Message message = new Message(delivery.frame, delivery.payload, session);
+    Runnable settle = () -> settle(from, delivery, false);
+    retain(delivery);
+    queue.execute(() -> {
+      if (round.isOver || !admits(message)) {
+        round.isOver = true;
+        settle.run();
+        return;
+      }
+      CompletableFuture<Integer> attempt = work.ask(round, message.getAt());
+      queue.pauseUntil(
+          attempt,
+          () -> {
+            message.attempt = attempt.getNow(0);
+            attempt(message, work, round, settle);
+          });
+    });
+  }
+
+  private void attempt(Message message, Work work, Work.Round round, Runnable settle) {
+    if (message.attempt == 0) {
+      settle.run();
+    } else if (!admits(message)) {
+      work.notBegun(round, message.getAt());
+      settle.run();
+    } else {
+      handle(
+          message,
+          handled -> {
+            if (handled && !message.isRefused()) {
+              work.done(message.getAt());
+            } else {
+              work.failed(message.getAt(), message.failure);
+            }
+            if (!handled) {
+              failed(message);
+            }
+            settle.run();
+          });
+    }
+  }
+
   private void retain(Delivery delivery) {
     receivedBytes += delivery.weight;
     delivery.retain();
@@ -306,7 +350,7 @@ final class Receiver {
       if (current instanceof AsyncListener) {
         CompletionStage<?> stage = ((AsyncListener) current).onMessageAsync(message);
         if (!hasSucceeded(stage)) {
-          await(stage, then);
+          await(message, stage, then);
           return;
         }
       } else {
@@ -314,6 +358,7 @@ final class Receiver {
       }
       handled = true;
     } catch (Throwable e) {
+      message.failure = e.toString();
       shared.loop.report(e);
     }
     handlingSince = IDLE;
@@ -329,9 +374,12 @@ final class Receiver {
     return future.isDone() && !future.isCompletedExceptionally();
   }
 
-  private void await(CompletionStage<?> stage, Consumer<Boolean> then) {
+  private void await(Message message, CompletionStage<?> stage, Consumer<Boolean> then) {
     CompletableFuture<Boolean> outcome = new CompletableFuture<>();
     stage.whenComplete((value, error) -> {
+      if (error != null) {
+        message.failure = Outcome.unwrap(error).toString();
+      }
       if (outcome.complete(error == null) && error != null) {
         shared.loop.report(Outcome.unwrap(error));
       }

@@ -58,6 +58,7 @@ final class Session {
   private @Nullable Memberships memberships;
   private @Nullable Watches watches;
   private @Nullable Sync sync;
+  @Nullable Work work;
   private @Nullable List<MessageStream> streams;
 
   Session(Shared shared, String id, @Nullable TokenSource tokenSource, Listener listener) {
@@ -382,6 +383,8 @@ final class Session {
           calls.part(from, frame.getLong("id"), frame);
         } else if (frame.type().equals("leave") && !frame.getString("kind").equals("group")) {
           memberships().ended(frame);
+        } else if (frame.type().equals("reset") && work != null) {
+          work.beginRound(frame);
         } else if (sync != null) {
           sync.receive(frame);
         }
@@ -411,6 +414,8 @@ final class Session {
     } else if (frame.getString("kind").equals("service")) {
       memberships().request(frame);
       from.returnCredit();
+    } else if (delivery.isStored && work != null) {
+      work.deliver(from, delivery);
     } else if (delivery.isStored && sync != null) {
       sync.deliver(from, delivery);
     } else if (!hasListener && !delivery.isStored && frame.getString("ack").equals("client")) {

@@ -78,6 +78,11 @@ final class Waiting {
     return all;
   }
 
+  /** Runs in the loop. */
+  synchronized boolean isEmpty() {
+    return returnable == null && owedAdded == owedBegun;
+  }
+
   /** Returns how many owed messages have begun so far. */
   long owedBegun() {
     return owedBegun;

@@ -309,6 +309,37 @@ final class ManyIdsTest {
   }
 
   @Test
+  void aKindWithSyncAsksBeforeEachStoredMessage() throws Exception {
+    node.answersSync = false;
+    Listener listener = message -> message.fail(1, "attempt " + message.getAttempt());
+    try (Holder holder = builder().fenced().start()) {
+      holder.declare(IdKind.of("job-*", id -> listener).sync(3));
+      FakeNode.Peer peer = node.accept();
+      Frame declare = peer.read("declare");
+      assertTrue(declare.getBoolean("keep"));
+      peer.write(FakeNode.result(declare, Code.OK).putInt("count", 1));
+      peer.write("{'type':'start','to':'job-1'}");
+      Frame sync = peer.read("sync");
+      assertEquals(3, sync.getInt("limit"));
+      int slot = sync.getInt("slot");
+      peer.write(new Frame("reset").putInt("slot", slot).putInt("count", 1));
+      for (int at = 1; at <= 2; at++) {
+        Frame deliver = new Frame("deliver").putInt("slot", slot).put("from", "shop");
+        deliver.putLong("instance", 7).putLong("id", at).putLong("epoch", 99);
+        peer.write(deliver.put("to", "job-1").putLong("seq", at).putLong("at", at));
+      }
+      for (Code code : new Code[] {Code.GONE, Code.OK}) {
+        Frame begin = peer.read(frame -> frame.getInt("handover") == 31);
+        peer.write(FakeNode.result(begin, code).putInt("slot", slot).putInt("count", 2));
+      }
+      Frame end = peer.read(frame -> frame.getInt("handover") == 32);
+      assertEquals(2, end.getLong("at"));
+      assertEquals(Code.REFUSED, end.code());
+      assertEquals("attempt 2", end.getString("text"));
+    }
+  }
+
+  @Test
   void aLoginSaysWhetherItHidesTheSender() throws Exception {
     HoldOptions hides = HoldOptions.defaults().hidesSender().withoutResume();
     HoldOptions shows = HoldOptions.defaults().showsSender().hidesSender();

@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// FailedMessage is a stored message that an id has set aside after its last attempt.
+type FailedMessage struct {
+	Client       string     `json:"client"`       // the id that has failed
+	At           uint64     `json:"at,string"`    // names the message among those of the id
+	Conversation MessageRef `json:"conversation"` // as the id sees it
+	Attempts     uint32     `json:"attempts"`
+	Error        string     `json:"error"` // of the last attempt
+	Time         time.Time  `json:"time"`  // when it was set aside
+}
+
+// FailedMessages is a page of the messages that are set aside, sorted by id, and the oldest of an id first.
+type FailedMessages struct {
+	Messages []FailedMessage `json:"messages"`
+	Next     string          `json:"next,omitempty"` // the cursor of the next page; absent: this is the last one
+}
+
+// FailedSelection names messages that are set aside: those of one id, or of all ids with a prefix.
+type FailedSelection struct {
+	Tenant string  `json:"tenant,omitempty"`
+	Client string  `json:"client,omitempty"`
+	At     uint64  `json:"at,string,omitzero"` // with client: only this message
+	Prefix *string `json:"prefix,omitzero"`    // in place of client; empty: all ids
+}
+
+// FailedCount says what a retry or a discard has done.
+type FailedCount struct {
+	Count uint32 `json:"count"`
+	// messages that cannot be retried, because they have been recalled or deleted; they stay until they are discarded
+	Deleted uint32 `json:"deleted,omitempty"`
+}
+
+// FailedMessages lists a page of the messages that are set aside. With an empty selection, it lists those of all ids.
+func (c *Client) FailedMessages(ctx context.Context, of FailedSelection, cursor string, limit int) (FailedMessages, error) {
+	return get[FailedMessages](ctx, c, "/v1/failed-messages",
+		"tenant", of.Tenant, "client", of.Client, "prefix", of.Prefix, "cursor", cursor, "limit", limit)
+}
+
+// RetryFailed gives messages to their ids again, with a new count of attempts.
+func (c *Client) RetryFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
+	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/retry", in: of, long: true})
+}
+
+// DiscardFailed gives messages up. They stay in their conversations, and their senders still see them as failed.
+func (c *Client) DiscardFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
+	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/discard", in: of, long: true})
+}
+
+// KeyedMessage names a direct message that was stored over HTTP with a key. The fields are those of its SendRequest.
+type KeyedMessage struct {
+	Tenant string `json:"tenant,omitempty"`
+	From   string `json:"from,omitempty"`
+	To     string `json:"to"`
+	Key    string `json:"key"`
+}
+
+// MessageStatus says what has become of a stored message.
+type MessageStatus struct {
+	State    string `json:"state"` // waiting, done, failed or cancelled
+	Seq      uint64 `json:"seq,string"`
+	Attempts uint32 `json:"attempts,omitempty"` // that its id has begun, while it waits or has failed
+	Error    string `json:"error,omitempty"`    // of the last attempt, if that has failed
+}
+
+// MessageStatus tells what has become of a stored message.
+func (c *Client) MessageStatus(ctx context.Context, m KeyedMessage) (MessageStatus, error) {
+	return get[MessageStatus](ctx, c, "/v1/messages/status", "tenant", m.Tenant, "from", m.From, "to", m.To, "key", m.Key)
+}
+
+// CancelMessage recalls a stored message on the condition that its recipient has not begun it.
+func (c *Client) CancelMessage(ctx context.Context, m KeyedMessage) (MessageStatus, error) {
+	return post[MessageStatus](ctx, c, "/v1/messages/cancel", m)
+}

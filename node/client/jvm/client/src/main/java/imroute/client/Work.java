@@ -1,0 +1,133 @@
+package imroute.client;
+
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The stored messages of an id whose kind has {@link IdKind#sync}. The node has the rules: the id
+ * asks it before each message, and reports the outcome.
+ */
+final class Work {
+  // The steps, in the field handover.
+  private static final int WORK = 30;
+  private static final int BEGIN = 31;
+  private static final int END = 32;
+  private static final int FLUSH = 33;
+
+  /** Of an error, in code points. The node takes 1024 bytes. */
+  private static final int MAX_TEXT = 250;
+
+  private final Session session;
+  private final int maxAttempts;
+
+  // Owned by the loop.
+  private Round round = new Round(0);
+  private boolean unflushed;
+  private boolean isSealed;
+
+  /**
+   * The messages after one reset frame. Those that have not begun when it is over come again, or go
+   * to the next holder.
+   */
+  static final class Round {
+    final int number;
+    volatile boolean isOver;
+
+    Round(int number) {
+      this.number = number;
+      this.isOver = number == 0;
+    }
+  }
+
+  Work(Session session, int maxAttempts) {
+    this.session = session;
+    this.maxAttempts = maxAttempts;
+  }
+
+  /** Asks for the messages that have waited. It must precede the step that opens the id. */
+  void start(Channel channel) {
+    Frame sync = new Frame("sync").putLong("id", session.calls.nextId());
+    channel.write(sync.putInt("handover", WORK).putInt("limit", maxAttempts));
+  }
+
+  void beginRound(Frame reset) {
+    round.isOver = true;
+    round = new Round((int) reset.getInt("count"));
+  }
+
+  /** From now on, the next holder gets the messages that no live one waits for. */
+  void sealed() {
+    isSealed = true;
+  }
+
+  void deliver(Channel from, Delivery delivery) {
+    if (round.isOver) {
+      from.returnCredit();
+    } else {
+      session.receiver.deliverWork(from, delivery, this, round);
+    }
+  }
+
+  /** Returns a future for the number of the attempt, or for 0 if the message must be skipped. */
+  CompletableFuture<Integer> ask(Round of, long at) {
+    CompletableFuture<Integer> attempt = new CompletableFuture<>();
+    if (!session.shared.loop.post(() -> ask(of, at, attempt))) {
+      attempt.complete(0);
+    }
+    return attempt;
+  }
+
+  private void ask(Round of, long at, CompletableFuture<Integer> attempt) {
+    if (isSealed && session.receiver.waiting.isEmpty()) {
+      of.isOver = true;
+      attempt.complete(0);
+      return;
+    }
+    unflushed = true;
+    Call call = new Call(step(BEGIN).putLong("at", at).putInt("count", of.number)).oneAttempt();
+    call.onResult = result -> attempt.complete((int) result.getInt("count"));
+    call.onFailure =
+        why -> {
+          if (why.getCode() != Code.GONE) {
+            of.isOver = true;
+          }
+          attempt.complete(0);
+        };
+    session.calls.start(call);
+  }
+
+  void done(long at) {
+    write(step(END).putLong("at", at));
+  }
+
+  void failed(long at, String why) {
+    int length = Math.min(why.codePointCount(0, why.length()), MAX_TEXT);
+    Frame end = step(END).putLong("at", at).putInt("code", Code.REFUSED.getNumber());
+    write(end.put("text", why.substring(0, why.offsetByCodePoints(0, length))));
+  }
+
+  void notBegun(Round of, long at) {
+    of.isOver = true;
+    write(step(END).putLong("at", at).putInt("code", Code.UNAVAILABLE.getNumber()));
+  }
+
+  /** Keeps the session's calls busy until the store has the outcomes so far. */
+  void flush(long withinMillis) {
+    if (unflushed) {
+      unflushed = false;
+      session.calls.start(new Call(step(FLUSH)).within(withinMillis));
+    }
+  }
+
+  private void write(Frame end) {
+    session.shared.loop.post(() -> {
+      Channel channel = session.channel();
+      if (channel != null) {
+        channel.write(end);
+      }
+    });
+  }
+
+  private static Frame step(int number) {
+    return new Frame("ping").putInt("handover", number);
+  }
+}

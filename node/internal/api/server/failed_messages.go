@@ -1,0 +1,79 @@
+package server
+
+import (
+	"cmp"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/store/coordinator"
+)
+
+func listFailed(r *request) (admin.FailedMessages, error) {
+	of := admin.FailedSelection{Tenant: r.in, Client: r.q.Get("client")}
+	if r.q.Has("prefix") || of.Client == "" {
+		of.Prefix = new(r.q.Get("prefix"))
+	}
+	limit, err := r.limit()
+	if err := cmp.Or(err, checkFailedSelection(of, "parameter")); err != nil {
+		return admin.FailedMessages{}, err
+	}
+	return r.service.FailedMessages(r.ctx, of, r.q.Get("cursor"), limit)
+}
+
+// checkFailedSelection names what is wrong as a field or a parameter.
+func checkFailedSelection(of admin.FailedSelection, what string) error {
+	switch {
+	case (of.Prefix == nil) == (of.Client == ""):
+		return badRequest(`give either the %s "client" or "prefix"`, what).WithHint("an empty prefix stands for all ids")
+	case of.Prefix == nil:
+		_, err := clientID(what+` "client"`, of.Tenant, of.Client)
+		return err
+	case of.At != 0:
+		return badRequest(`%s "at" needs "client"`, what)
+	case len(*of.Prefix) > wire.MaxClientID:
+		return badRequest(`%s "prefix" has %d bytes: at most %d`, what, len(*of.Prefix), wire.MaxClientID)
+	}
+	return checkTenant(of.Tenant)
+}
+
+func resolveFailed(retry bool) handler {
+	return body(func(r *request, of *admin.FailedSelection) (admin.FailedCount, error) {
+		of.Tenant = r.in
+		if of.Prefix != nil {
+			r.note("prefix", *of.Prefix)
+		} else {
+			r.note("client", of.Client)
+		}
+		if err := checkFailedSelection(*of, "field"); err != nil {
+			return admin.FailedCount{}, err
+		}
+		return r.service.ResolveFailed(r.ctx, *of, retry)
+	})
+}
+
+func messageStatus(r *request) (admin.MessageStatus, error) {
+	return askAboutMessage(r, &admin.KeyedMessage{From: r.q.Get("from"), To: r.q.Get("to"), Key: r.q.Get("key")}, "parameter", false)
+}
+
+func cancelMessage(r *request, q *admin.KeyedMessage) (admin.MessageStatus, error) {
+	r.note("to", q.To)
+	return askAboutMessage(r, q, "field", true)
+}
+
+func askAboutMessage(r *request, q *admin.KeyedMessage, what string, cancel bool) (admin.MessageStatus, error) {
+	switch {
+	case q.To == "":
+		return admin.MessageStatus{}, badRequest(`%s "to" is missing`, what)
+	case q.Key == "":
+		return admin.MessageStatus{}, badRequest(`%s "key" is missing`, what).WithHint("only a message that was sent with a key can be found")
+	}
+	from, errFrom := clientID(what+` "from"`, r.in, cmp.Or(q.From, idempotency.DefaultFrom))
+	_, errTo := clientID(what+` "to"`, r.in, q.To)
+	envelope := idempotency.Envelope{Tenant: r.in, From: from.ID, To: q.To, Keep: true}
+	id, errID := messageID(&admin.SendRequest{Key: q.Key}, envelope)
+	if err := cmp.Or(errFrom, errTo, errID); err != nil {
+		return admin.MessageStatus{}, err
+	}
+	return r.service.MessageStatus(r.ctx, coordinator.SentMessage{From: from, To: q.To, ID: envelope.Seen(id)}, cancel)
+}
