@@ -10,6 +10,9 @@ fields.txt:
   node/internal/cluster/discover Summary cbor 161 Serving: "Announcements no longer have the fields"
   node/internal/cluster/discover Summary cbor 5 Empty: "Announcements no longer have the fields"
 go.txt:
+  "./node/hold: Instance.Done: added": "needs these methods and `Done`"
+  "./node/hold: Instance.Readiness: added": "needs these methods and `Done`"
+  "./node/hold: Instance.Stop: added": "needs these methods and `Done`"
   "./node/hold: Instance.Transport: added": "if a type of yours implements `hold.Instance`"
   "./node/member: ErrGivenUp: removed": "`member.ErrGivenUp`, which is removed"
   "./node/admin: (*Client).Upgrade: removed": "`admin.Client.Upgrade`"
