@@ -112,8 +112,9 @@ faults: ## cause each fault of node/internal/test/faults/FAULTS.md once; ONLY=TE
 	$(if $(BESIDE_LIST),$(OVERLOAD))
 	$(if $(BESIDE_LIST),$(COMBINATIONS),true) & $(FAULT_LIST); status=$$?; wait $$! && exit $$status
 
-sim: ## simulate faults, and then messages through moves, with random seeds, for six minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length of each
+sim: ## simulate faults, and then commits and messages through moves, with random seeds, for seven minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length of each
 	$(SEARCH) $(or $(ARGS),-for 5m) $(FAULTS) '^TestSimulation$$'
+	$(SEARCH) $(or $(ARGS),-for 1m) $(FAULTS) '^TestCommitsUnderFaults$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) ./node/internal/test/e2e/gatewaytest '^TestEveryMessageOnceAndInOrder$$'
 
 # With a fixed order, a run frees little memory: 500 events take more than the 6 GiB that a seed may have.

@@ -10,6 +10,7 @@ import (
 	"imroute/node/guest"
 	"imroute/node/hold"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 )
 
@@ -51,6 +52,10 @@ func (n programHost) TakeSlots(conn net.Conn, owner *guest.GuestConn, lost func(
 
 func (n programHost) Locate(ctx context.Context, id wire.ClientID) (quorum.Location, error) {
 	return n.quorum.Locate(ctx, id)
+}
+
+func (n programHost) State(ctx context.Context, call *handover.StateCall) (handover.StateResult, error) {
+	return n.keep.State(ctx, call)
 }
 
 func (n programHost) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error) {

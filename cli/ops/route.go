@@ -107,6 +107,11 @@ func printRoute(a *kit.App, r admin.Route) {
 			a.Printf("  subscribed to %s\n", name)
 		}
 	}
+	if s := r.State; s != nil && s.Error != "" {
+		a.Printf("state: unknown (%s)\n", s.Error)
+	} else if s != nil {
+		a.Printf("state: %s\n", kit.Plural(int(s.Bytes), "byte", "bytes"))
+	}
 	if r.Waiting != nil {
 		a.Printf("%s\n", waitingText(r.Waiting))
 		if r.Waiting.SetAside > 0 {

@@ -123,6 +123,7 @@ const (
 const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
+	KeyRevision    = 6 // a request may have a key; a Go program says so in its login
 	MinRevision    = 5 // the lowest that the SDK accepts
 	ReturnRevision = 6 // a holder may send TypeDeliver
 	WorkRevision   = 6 // TypeStatus, and a holder may ask before each stored message

@@ -242,7 +242,8 @@ func (f *Frame) fields() error {
 	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.terms(), f.preferences(), f.schedule()); err != nil {
 		return err
 	}
-	if f.Type != TypeEntry && (f.Re != 0 || f.ReInstance != 0 || f.Fault != 0) {
+	mayHaveKey := f.Request != 0 || f.Type == TypeDeliver && f.TimeoutMS != 0 // see Forward.RequestKey
+	if f.Type != TypeEntry && (f.Re != 0 || f.ReInstance != 0 && !mayHaveKey || f.Fault != 0) {
 		switch {
 		case !message:
 			return errors.New("re is not allowed here")

@@ -13,7 +13,8 @@ import (
 
 // Values of ExportLine.Type. Later releases may add some.
 const (
-	ExportTypeUser             = "user" // the first line
+	ExportTypeUser             = "user"  // the first line
+	ExportTypeState            = "state" // of one of the user's ids
 	ExportTypeBlock            = "block"
 	ExportTypeBan              = "ban"
 	ExportTypeGroupRule        = "group_rule"
@@ -49,7 +50,9 @@ type ExportLine struct {
 	Message      *StoredMessage `json:"message,omitempty"`
 	Ban          *Ban           `json:"ban,omitempty"`
 
-	Client string           `json:"client,omitempty"` // whose MQTT session it is
+	StateB64 *string `json:"state_b64,omitzero"` // what a Go program has saved for the client, in base64
+
+	Client string           `json:"client,omitempty"` // whose MQTT session or state it is
 	Filter string           `json:"filter,omitempty"` // of a subscription
 	QoS    uint32           `json:"qos,omitzero"`     // of a subscription
 	MQTT   *RetainedMessage `json:"mqtt,omitempty"`   // any MQTT message

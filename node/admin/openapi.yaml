@@ -1216,7 +1216,7 @@ components:
         ban:
           $ref: '#/components/schemas/Ban'
         client:
-          description: whose MQTT session it is
+          description: whose MQTT session or state it is
           type: string
         conversation:
           $ref: '#/components/schemas/Conversation'
@@ -1251,6 +1251,9 @@ components:
         reason:
           description: why the export has failed
           type: string
+        state_b64:
+          description: what a Go program has saved for the client, in base64
+          type: string
         tenant:
           type: string
         type:
@@ -1258,6 +1261,7 @@ components:
           type: string
           x-extensible-enum:
             - user
+            - state
             - block
             - ban
             - group_rule
@@ -1291,6 +1295,7 @@ components:
       description: What a line of an export is.
       enum:
         - user
+        - state
         - block
         - ban
         - group_rule
@@ -3608,6 +3613,9 @@ components:
           format: int64
           minimum: 0
           type: integer
+        state:
+          $ref: '#/components/schemas/SavedState'
+          description: in a linearizable answer, if a Go program has saved state for the id
         stored:
           $ref: '#/components/schemas/StoredSession'
           description: in a linearizable answer, also while the client is away
@@ -3850,6 +3858,19 @@ components:
         - index
         - name
         - node
+      type: object
+    SavedState:
+      description: SavedState describes the state of an id.
+      properties:
+        bytes:
+          format: int64
+          minimum: 0
+          type: integer
+        error:
+          description: why the store could not be asked
+          type: string
+      required:
+        - bytes
       type: object
     Scheduled:
       description: Scheduled describes the messages that are scheduled for a user.

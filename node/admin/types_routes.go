@@ -62,6 +62,9 @@ type Route struct {
 	// while the client is away: at most 20 subscriptions of its persistent session
 	StoredSubscriptions []string `json:"stored_subscriptions,omitempty"`
 
+	// in a linearizable answer, if a Go program has saved state for the id
+	State *SavedState `json:"state,omitzero"`
+
 	Holder Holder `json:"holder,omitzero"` // of a confirmed slot
 	Slot   uint32 `json:"slot,omitempty"`  // its number there
 	Slots  uint32 `json:"slots,omitempty"` // that the connection of a confirmed client carries
@@ -71,6 +74,12 @@ type Route struct {
 type Scheduled struct {
 	NextDue time.Time `json:"next_due,omitzero"` // when the first one is sent
 	Error   string    `json:"error,omitempty"`   // why the store could not be asked
+}
+
+// SavedState describes the state of an id.
+type SavedState struct {
+	Bytes uint32 `json:"bytes"`
+	Error string `json:"error,omitempty"` // why the store could not be asked
 }
 
 // WaitingMessages counts the stored messages that a user has not marked as read.

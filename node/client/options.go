@@ -34,11 +34,9 @@ func (c *Client) checkRequestOptions(o *sendOptions) error {
 	switch {
 	case o.scheduling != scheduling{}:
 		name = "Schedule or Unschedule"
-	case o.key != 0:
-		name = "KeepOnce"
 	case o.terms.Data != "":
 		name = "WithData"
-	case o.keep != 0:
+	case o.keep != 0 && o.key == 0:
 		name = "Keep"
 	case len(o.refs) > 0:
 		name = "PassOn"

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"sync/atomic"
+
+	"imroute/node/internal/transport/handover"
 )
 
 var errRefused = errors.New("the handler refused the message")
@@ -18,7 +20,7 @@ func (m Message) Refuse(err error) {
 	if err == nil {
 		err = errRefused
 	}
-	m.fail(err, m.c != nil || m.deadline != 0)
+	m.fail(err, m.c != nil && !errors.Is(err, handover.ErrInDoubt) || m.deadline != 0)
 }
 
 // ReplyFault answers a request with a failure, and refuses any other message: see Refuse.

@@ -135,7 +135,9 @@ func (h *Held) onMessage(m client.Message) {
 	began := clock.Now()
 	h.began.Store(int64(began))
 	defer h.endMessage(began)
-	h.handler.Message(m)
+	if !h.intercept(&m) {
+		h.handler.Message(m)
+	}
 }
 
 func (h *Held) endMessage(began time.Duration) {

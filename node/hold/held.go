@@ -120,6 +120,8 @@ type state struct {
 
 	handled atomic.Uint64 // calls of Handler.Message that have ended
 
+	loaded atomic.Pointer[loaded] // nil before the first load
+
 	mu      sync.Mutex
 	kind    *kind         // nil: it was not started on demand. Fixed once opening is false
 	handler Handler       // fixed once opening is false
@@ -141,6 +143,8 @@ type state struct {
 	move    *move // the orderly move; nil: none is under way
 	stopped bool  // no more handlers begin
 	overdue bool  // the move has left work undone
+
+	usesState bool // see withState
 
 	panicked bool // a handler has
 	saved    bool // Handler.Finish has returned in time

@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/transport/handover"
 	"imroute/node/tracing"
 )
 
@@ -35,6 +36,10 @@ type Host interface {
 	// LeaseMayReturn reports whether the logins can wait for a lease that has ended. If the lease returns, each of them
 	// that the cluster has given away must have ended before.
 	LeaseMayReturn() bool
+
+	// State loads or saves the state of an id. After a save, an error leaves the outcome open unless it is a *wire.Error
+	// with another code than Timeout and Unknown.
+	State(context.Context, *handover.StateCall) (handover.StateResult, error)
 
 	// Locate finds the holder of an id.
 	Locate(context.Context, wire.ClientID) (quorum.Location, error)

@@ -49,6 +49,7 @@ func (s *Service) Route(ctx context.Context, q RouteQuery) (admin.Route, error) 
 		out.Devices = s.devices(q.Client)
 	}
 	if linearizable {
+		out.State = s.savedState(ctx, q.Client)
 		out.Stored, out.Waiting = s.storedSession(ctx, q.Client), s.waitingMessages(ctx, q.Client)
 		out.Scheduled = s.scheduledFor(ctx, q.Client)
 	}

@@ -32,6 +32,7 @@ const coarseExpiry = 2 * time.Second
 //	NotOwner    the session closes, or m.Epoch is another one
 //	Overloaded  a queue is full
 //	Forbidden   the message is uninvited, and the client would not see its sender
+//	Refused     the message has a key, which the client would ignore
 //	Gone        the message is only for devices
 //	TooLarge    the payload is over the limit
 //	BadRequest  the sender, instance or counter is missing
@@ -48,6 +49,9 @@ func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership
 	}
 	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
 		return wire.Delivered
+	}
+	if m.RequestKey() != 0 && !s.move.takesKeys {
+		return wire.Refused
 	}
 	if mqttmsg.IsForDevices(m.Props) && !s.IsDevice() {
 		return wire.Gone

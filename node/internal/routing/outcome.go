@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -46,10 +47,13 @@ func allowed(s Sender, list []raftfsm.Device) []raftfsm.Device {
 	return slices.DeleteFunc(list, func(d raftfsm.Device) bool { return !limited.MaySendTo(d.Client.ID) })
 }
 
-// explained gives a text to the refusal of an uninvited message, for which the recipient's node sends only the code.
+// explained gives a text to the refusal of an uninvited message or a key, for which the recipient's node sends only the code.
 func explained(m *wire.Forward, o wire.Outcome) wire.Outcome {
 	if m.Uninvited && o.Code == wire.Forbidden {
 		o.Text = access.TextUninvited
+	}
+	if m.RequestKey() != 0 && o.Code == wire.Refused && o.Text == "" {
+		o.Text = handover.TextNoKeys
 	}
 	return o
 }

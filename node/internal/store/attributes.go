@@ -180,6 +180,12 @@ func (d *Txn[K]) fresh(at At) *Change {
 	return &d.Fresh[i]
 }
 
+// Replaces reports whether Written has an attribute with a key.
+func (d *Txn[K]) Replaces(namespace K, key []byte) bool {
+	n := d.namespaces[namespace][string(key)]
+	return n != nil && n.dirty
+}
+
 // Written returns the attributes that the store must write, in any order.
 func (d *Txn[K]) Written() iter.Seq[*HeldAttribute[K]] {
 	return func(yield func(*HeldAttribute[K]) bool) {

@@ -25,7 +25,7 @@ const (
 )
 
 // indexes has the first byte of each IDRow.Index.
-const indexes = "AFPTW"
+const indexes = "AFPRTW"
 
 // IDRow is the content of an id row.
 type IDRow struct {

@@ -34,15 +34,15 @@ func TestIndexFollowsIDRows(t *testing.T) {
 			t.Fatalf("the index has %q, %v; want %q", got, err, want)
 		}
 	}
-	d.putIDRow("ann/phone", []byte("t\x00a"), IDRow{Value: []byte("one"), Index: []byte("T2"), Party: "bob"})
-	d.putIDRow("ann", []byte("tb"), IDRow{Value: []byte("two"), Index: []byte("T3")})
-	wantIndex(`T2 acme ann/phone "t\x00a"`, `T3 acme ann "tb"`)
-	d.putIDRow("ann", []byte("tb"), IDRow{Value: []byte("three"), Index: []byte("T1")})
-	wantIndex(`T1 acme ann "tb"`, `T2 acme ann/phone "t\x00a"`)
+	d.putIDRow("ann/phone", []byte("z\x00a"), IDRow{Value: []byte("one"), Index: []byte("T2"), Party: "bob"})
+	d.putIDRow("ann", []byte("zb"), IDRow{Value: []byte("two"), Index: []byte("T3")})
+	wantIndex(`T2 acme ann/phone "z\x00a"`, `T3 acme ann "zb"`)
+	d.putIDRow("ann", []byte("zb"), IDRow{Value: []byte("three"), Index: []byte("T1")})
+	wantIndex(`T1 acme ann "zb"`, `T2 acme ann/phone "z\x00a"`)
 
 	ann := wire.ClientID{Tenant: "acme", ID: "ann"}
-	rows, err := ReadIDRows(ask, ann, Under([]byte("t")), 0)
-	if err != nil || len(rows) != 1 || !bytes.Equal(rows[0].Value, []byte("three")) || len(d.idRows("ann", []byte("t"))) != 1 {
+	rows, err := ReadIDRows(ask, ann, Under([]byte("z")), 0)
+	if err != nil || len(rows) != 1 || !bytes.Equal(rows[0].Value, []byte("three")) || len(d.idRows("ann", []byte("z"))) != 1 {
 		t.Fatalf("the id without a device has the rows %+v, %v", rows, err)
 	}
 	if own, _ := IDRowsOfUser(ask, ann, 0); len(own) != 2 {
@@ -52,5 +52,5 @@ func TestIndexFollowsIDRows(t *testing.T) {
 	for _, name := range asParty {
 		d.applyDropIDRow(new(name.DropOp()))
 	}
-	wantIndex(`T1 acme ann "tb"`)
+	wantIndex(`T1 acme ann "zb"`)
 }

@@ -65,7 +65,11 @@ const (
 	Prune Kind = 52 // see Pruning
 
 	// The rows of ids, see id_rows.go.
-	DropIDRow Kind = 60
+	DropIDRow    Kind = 60
+	LoadState    Kind = 61 // see id_state.go
+	SaveState    Kind = 62
+	ClearState   Kind = 63 // a SaveState that only deletes the value, so a full store takes it
+	ExpireIDRows Kind = 64 // see Expiries
 
 	// Stored messages that wait for an id, or have failed.
 	Reserve  Kind = 65 // see attempts.go
@@ -227,6 +231,13 @@ var kinds = [256]Traits{
 
 	// The rows of ids.
 	DropIDRow: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needDroppedIDRow, rule: txnRules.applyDropIDRow},
+	LoadState: {Maker: AnyUser, In: AnyConversation, Format: Format10, need: txnRules.needIDState, rule: txnRules.loadIDState},
+	SaveState: {
+		Maker: AnyUser, In: AnyConversation, Format: Format10, Space: NeedsSpace,
+		need: txnRules.needSaving, rule: txnRules.saveIDState,
+	},
+	ClearState:   {Maker: AnyUser, In: AnyConversation, Format: Format10, need: txnRules.needSaving, rule: txnRules.saveIDState},
+	ExpireIDRows: {Maker: Node, In: AnyConversation, Format: Format10, need: txnRules.needExpiring, rule: txnRules.expireIDRows},
 
 	// Stored messages that wait for an id, or have failed.
 	Reserve: {Maker: Node, In: AnyConversation, Format: Format10, check: checkReserve, need: txnRules.needReserve, rule: txnRules.reserve},

@@ -147,6 +147,8 @@ type txnRules interface {
 	deleteLastSeen(*Op) Answer
 	setCursor(*Op) Answer
 	applyDropIDRow(*Op) Answer
+
+	idStateRules
 }
 
 // maker is the key in Members of the user who makes an op.

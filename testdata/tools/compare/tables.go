@@ -25,6 +25,7 @@ func tables() []table {
 	return []table{
 		gatewayTable(),
 		programsTable(),
+		commitsTable(),
 		requestsTable(),
 		httpToIDTable(),
 		natsTable(),

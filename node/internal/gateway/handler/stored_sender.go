@@ -6,16 +6,35 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/hold"
 	"imroute/node/internal/gateway"
+	"imroute/raftfsm"
 )
 
 // senderOf returns the name under which a session sends a message. An instance of a program has an id of its own,
 // to which answers return. Its stored messages outlast it, so they come from the name that all instances share.
 func senderOf(s *gateway.Session, f *wire.Frame) wire.ClientID {
+	if f.Keep == 0 {
+		return s.Client()
+	}
+	return sharedName(s)
+}
+
+// sharedName returns the id of a session, or the name of all instances if it is that of a program.
+func sharedName(s *gateway.Session) wire.ClientID {
 	id := s.Client()
-	if _, program := s.Program(); program && f.Keep != 0 && isInstance(id.ID) {
+	if _, program := s.Program(); program && isInstance(id.ID) {
 		id.ID = hold.StoredSender
 	}
 	return id
+}
+
+// scopeKey makes the key of a request depend on its sender, so that nobody gets the reply to another's request. A node
+// of an earlier release would deliver the request to a recipient that ignores the key.
+func (c *Clients) scopeKey(s *gateway.Session, m *wire.Forward) *wire.Error {
+	if level := c.Table.FeatureLevel(); level < raftfsm.DurableFeatureLevel {
+		return wire.Errorf(wire.Refused, "a request with a key needs feature level %d, and the cluster has %d", raftfsm.DurableFeatureLevel, level)
+	}
+	m.ReInstance = wire.Sender(sharedName(s), m.ReInstance)
+	return nil
 }
 
 func isInstance(id string) bool {

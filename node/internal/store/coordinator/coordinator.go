@@ -140,6 +140,7 @@ func (k *Coordinator) Start() {
 		k.group.Go(k.runDriver)
 		k.group.Go(k.followElections)
 		k.group.Go(k.keepWriting)
+		k.group.Go(k.keepExpiring)
 		k.group.Go(k.keepPushing)
 		k.group.Go(k.keepEnding)
 		k.group.Go(k.keepSendingDue)

@@ -9,6 +9,7 @@ import (
 	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/mqttstate"
+	"imroute/node/internal/transport/handover"
 )
 
 var (
@@ -197,6 +198,30 @@ func (s *story) job(kind store.Kind) store.Op {
 	return failed.Op(kind, id)
 }
 
+// saving loads the state of an id, and returns a save of it.
+func (s *story) saving(kind store.Kind) store.Op {
+	id := s.user()
+	s.apply(store.LoadStateOp(id))
+	state, _ := store.ReadIDState(s.asking, id)
+	saving := store.Saving{Version: state.Version, Next: s.nextID()}
+	if kind == store.SaveState {
+		message := handover.MessageName{ID: wire.MessageID{Instance: 1, Counter: s.nextID()}, Key: uint64(s.IntN(2))}
+		saving.Value, saving.Reply, saving.Receipt = s.text(), s.text(), store.ReceiptOf(&message, time.Now())
+	}
+	return saving.Op(id)
+}
+
+func (s *story) expiring(store.Kind) store.Op {
+	s.apply(s.saving(store.ClearState))
+	ops, _ := new(store.Expiries).Look(s.asking, time.Now().AddDate(0, 0, 7))
+	if len(ops) == 0 {
+		return store.Op{}
+	}
+	return pick(s, ops)
+}
+
+func (s *story) asking(q store.Query) (store.Reply, error) { return s.source.ask(q), nil }
+
 func (*story) bare(kind store.Kind) store.Op { return store.Op{Kind: kind} }
 
 // makers must have every kind, and its op must take effect now and then.
@@ -240,6 +265,10 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.SetCursor: func(s *story, _ store.Kind) store.Op {
 		return store.CursorOp(s.user(), new(uint64(s.recent())))
 	},
+	store.LoadState:    func(s *story, _ store.Kind) store.Op { return store.LoadStateOp(s.user()) },
+	store.SaveState:    (*story).saving,
+	store.ClearState:   (*story).saving,
+	store.ExpireIDRows: (*story).expiring,
 	store.DropIDRow: func(s *story, _ store.Kind) store.Op {
 		return store.IDRowName{ID: s.user(), Key: []byte("s")}.DropOp()
 	},

@@ -32,6 +32,8 @@ type batch struct {
 	renamed []store.At         // changes whose author is Nobody now
 	deleted map[hash]store.Seq // see recordDeletion
 
+	attributes map[store.NamespaceRange[hash]][]store.Attribute // see eachAttribute
+
 	memberChanges []memberChange // see rosterCache
 
 	relinked []*store.Change // see trimChain

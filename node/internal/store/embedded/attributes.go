@@ -18,7 +18,10 @@ func attributeKey(namespace hash, k []byte) []byte {
 }
 
 // attributeReader reads ranges of attributes, all as they were when it was made.
-type attributeReader struct{ *pebble.Iterator }
+type attributeReader struct {
+	*pebble.Iterator
+	onlyKeys bool // leaves the values out
+}
 
 // readAttributes calls read with an attributeReader.
 func (s *State) readAttributes(read func(attributeReader) error) error {
@@ -26,7 +29,7 @@ func (s *State) readAttributes(read func(attributeReader) error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(read(attributeReader{it}), it.Close())
+	return errors.Join(read(attributeReader{Iterator: it}), it.Close())
 }
 
 // scan returns the first attributes of a range. most 0: all of them.
@@ -42,6 +45,9 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 		v, err := r.ValueAndErr()
 		if err != nil {
 			return nil, err
+		}
+		if r.onlyKeys {
+			v = v[:min(len(v), attributeNumbers)]
 		}
 		attribute, err := decodeAttribute(r.Key(), v)
 		if err != nil {
@@ -72,7 +78,7 @@ func (a answerer) Attributes(q store.AttributesQuery) (store.Reply, error) {
 		return r, nil
 	}
 	var err error
-	r.Attributes, err = a.s.attributesIn(q.Ranges)
+	r.Attributes, err = a.s.attributesOf(q)
 	if slices.ContainsFunc(r.Attributes, func(found []store.Attribute) bool { return len(found) > 0 }) {
 		a.s.publishing.Lock() // so that no later reply has a text from the tail that is older than these attributes
 		defer a.s.publishing.Unlock()
@@ -82,8 +88,13 @@ func (a answerer) Attributes(q store.AttributesQuery) (store.Reply, error) {
 
 // attributesIn returns the attributes of each range.
 func (s *State) attributesIn(ranges []store.AttributeRange) ([][]store.Attribute, error) {
-	found := make([][]store.Attribute, len(ranges))
+	return s.attributesOf(store.AttributesQuery{Ranges: ranges})
+}
+
+func (s *State) attributesOf(q store.AttributesQuery) ([][]store.Attribute, error) {
+	ranges, found := q.Ranges, make([][]store.Attribute, len(q.Ranges))
 	return found, s.readAttributes(func(attributes attributeReader) (err error) {
+		attributes.onlyKeys = q.OnlyKeys
 		for i := 0; i < len(ranges) && err == nil; i++ {
 			in := &ranges[i]
 			found[i], err = attributes.scan(store.KeyOfNamespace(in.Namespace, conversation, hashOfUser), in.Keys.From, in.Keys.To, in.Most)
@@ -92,14 +103,23 @@ func (s *State) attributesIn(ranges []store.AttributeRange) ([][]store.Attribute
 	})
 }
 
-// eachAttribute calls visit for the stored attributes in some ranges. Those in two ranges come twice.
-func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, visit func(store.NamespaceRange[hash], store.Attribute) error) error {
+// eachAttribute calls visit for the stored attributes in some ranges. Those in two ranges come twice. A batch reads each
+// range once, because it mostly replaces what it has read.
+func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKeys bool, visit func(store.NamespaceRange[hash], store.Attribute) error) error {
 	if len(ranges) == 0 || b.format < store.Format6 {
 		return nil
 	}
-	return b.s.readAttributes(func(attributes attributeReader) error {
+	if b.attributes == nil {
+		b.attributes = make(map[store.NamespaceRange[hash]][]store.Attribute, len(ranges))
+	}
+	return b.s.readAttributes(func(attributes attributeReader) (err error) {
+		attributes.onlyKeys = onlyKeys
 		for in := range ranges {
-			found, err := attributes.scan(in.Namespace, []byte(in.From), []byte(in.To), 0)
+			found, known := b.attributes[in]
+			if !known {
+				found, err = attributes.scan(in.Namespace, []byte(in.From), []byte(in.To), 0)
+				b.attributes[in] = found
+			}
 			for i := 0; i < len(found) && err == nil; i++ {
 				err = visit(in, found[i])
 			}
@@ -112,7 +132,7 @@ func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, visit 
 }
 
 func (b *batch) loadAttributes() error {
-	return b.eachAttribute(b.Wanted, func(in store.NamespaceRange[hash], n store.Attribute) error {
+	return b.eachAttribute(b.Wanted, false, func(in store.NamespaceRange[hash], n store.Attribute) error {
 		b.Found(in.Namespace, n)
 		return nil
 	})
@@ -121,13 +141,15 @@ func (b *batch) loadAttributes() error {
 // writeAttributes deletes and writes what the Txn says, and counts it.
 func (b *batch) writeAttributes() error {
 	deleted := map[string]bool{}
-	err := b.eachAttribute(b.Cleared, func(in store.NamespaceRange[hash], n store.Attribute) error {
+	err := b.eachAttribute(b.Cleared, true, func(in store.NamespaceRange[hash], n store.Attribute) error {
 		k := attributeKey(in.Namespace, n.Key)
 		if deleted[string(k)] {
 			return nil
 		}
 		deleted[string(k)] = true
-		b.delete(k)
+		if !b.Replaces(in.Namespace, n.Key) {
+			b.delete(k)
+		}
 		if n.At != 0 {
 			b.gone[n.At] = true
 			b.delete(key(rowChange, nil, uint64(n.At)))

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,57 +10,153 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/ports"
+	"imroute/testdata/kit/tier"
 )
 
-func TestExampleCounters(t *testing.T) {
-	source, err := os.ReadFile("../../../../docs/examples/counters/main.go")
+func readDocs(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../../../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if guide, err := os.ReadFile("../../../../docs/build/go-programs.md"); !strings.Contains(string(guide), string(source)) {
-		t.Errorf("the guide does not show the example as it is: %v", err)
+	return string(text)
+}
+
+func TestGuidesShowCounters(t *testing.T) {
+	source := readDocs(t, "examples/counters/main.go")
+	if !strings.Contains(readDocs(t, "build/go-programs.md"), source) {
+		t.Error("the guide does not show the example as it is")
 	}
-	db := pgrig.Start(t)
-	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(string(source), -1)...)
-	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
-	t.Setenv("DATABASE_URL", db.URL("imroute"))
-	instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i]} })
-	count := 0 // a request that has failed may have counted too
+	kind := regexp.MustCompile(`(?s)func openCounter.*?\nvar counters .*?\n`).FindString(source)
+	if kind == "" || !strings.Contains(readDocs(t, "build/durable-ids.md"), kind) {
+		t.Error("the page on durable ids does not show the kind as it is")
+	}
+}
+
+// incrementAt calls the instances in turn, as a load balancer would.
+func incrementAt(addrs []string, name string) increment {
+	var calls atomic.Int32
+	return func(ctx context.Context, key string) (int, error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the instance may be paused
+		defer cancel()
+		q, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addrs[int(calls.Add(1))%len(addrs)]+"/"+name, nil)
+		q.Header.Set("Idempotency-Key", key)
+		r, err := http.DefaultClient.Do(q)
+		if err != nil {
+			return 0, err
+		}
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		if err != nil || r.StatusCode != http.StatusOK {
+			return 0, fmt.Errorf("%s: %s (%v)", r.Status, body, err)
+		}
+		return strconv.Atoi(strings.TrimSpace(string(body)))
+	}
+}
+
+// awaitAllReady returns when any one instance may fail.
+func awaitAllReady(t *testing.T, addrs []string) {
+	t.Helper()
 	for _, addr := range addrs {
-		var got []byte
 		if err := awaitErr(startWait, func(context.Context) error {
-			r, err := http.Post("http://"+addr+"/visits", "", nil)
-			if err == nil {
-				defer r.Body.Close()
-				if got, err = io.ReadAll(r.Body); err == nil && r.StatusCode != http.StatusOK {
-					err = fmt.Errorf("%s: %s", r.Status, got)
-				}
+			r, err := http.Get("http://" + addr + "/readyz")
+			if err != nil {
+				return err
 			}
-			return err
+			defer r.Body.Close()
+			if r.StatusCode != http.StatusOK {
+				return errors.New(r.Status)
+			}
+			return nil
 		}); err != nil {
+			t.Fatalf("%s is not ready: %v", addr, err)
+		}
+	}
+}
+
+// Each instance is paused and killed in turn, so the store's writer is too. At last all are killed at once.
+func TestExampleCounters(t *testing.T) {
+	if !supported {
+		t.Skip("pausing a process needs Linux")
+	}
+	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
+	all := instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i]} })
+	var checker commits
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	names := []string{"a", "b", "c", "d", "e", "f"}
+	for _, name := range names {
+		callers.Go(func() { checker.withKeys(ctx, name, incrementAt(addrs, name)) })
+	}
+	awaitCounts := func(when string) {
+		t.Helper()
+		for _, name := range names {
+			enough := checker.progress(name) + len(addrs)
+			if err := awaitErr(startWait, func(context.Context) error {
+				if checker.progress(name) < enough {
+					return fmt.Errorf("%s does not count: %v", name, checker.violations())
+				}
+				return nil
+			}); err != nil {
+				t.Fatalf("%s: %v", when, err)
+			}
+		}
+	}
+	awaitCounts("at first")
+	restart := func(in *instance) { in.Process = start(t, in.Cmd.Path, in.Cmd.Args[1:]...) }
+	for i := range all {
+		in := &all[i]
+		awaitAllReady(t, addrs)
+		if err := pauseProcess(in.Cmd.Process); err != nil {
 			t.Fatal(err)
 		}
-		n, _ := strconv.Atoi(strings.TrimSpace(string(got)))
-		if n <= count || db.Value("select n::text from counters") != strconv.Itoa(n) {
-			t.Fatalf("the answer after %d is %q", count, got)
+		awaitCounts("during a pause")
+		if err := resumeProcess(in.Cmd.Process); err != nil {
+			t.Fatal(err)
 		}
-		count = n
+		awaitCounts("after a pause")
+		in.Kill()
+		awaitCounts("after a kill")
+		restart(in)
+		awaitLine(t, in.Process, "ready")
 	}
+	for i := range all {
+		all[i].Kill()
+	}
+	for i := range all {
+		restart(&all[i])
+	}
+	awaitCounts("after all were killed")
+	if wrong := checker.violations(); len(wrong) > 0 {
+		t.Error(wrong)
+	}
+}
 
-	increment := regexp.MustCompile("increment = `([^`]*)`").FindStringSubmatch(string(source))[1]
-	epoch := db.Value("select epoch::text from counters")
-	for _, write := range []struct{ what, epoch, message, want string }{
-		{"a former holder", epoch + " - 1", "'a'", strconv.Itoa(count)},
-		{"its successor", epoch, "'a'", strconv.Itoa(count + 1)},
-		{"a repeat", epoch, "'a'", strconv.Itoa(count + 1)},
+func TestRecipeForOwnDatabase(t *testing.T) {
+	tier.Long(t, "starts PostgreSQL")
+	guide, db := readDocs(t, "build/go-programs.md"), pgrig.Start(t)
+	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(guide, -1)...)
+	for _, step := range []struct{ what, statement, epoch, message, want string }{
+		{"the first holder", "claim", "1", "", "0"},
+		{"its successor", "claim", "2", "", "0"},
+		{"a late claim", "claim", "1", "", "0"},
+		{"a write of the former holder", "increment", "1", "'a'", "0"},
+		{"one of its successor", "increment", "2", "'a'", "1"},
+		{"a repeat", "increment", "2", "'a'", "1"},
 	} {
-		db.Exec(strings.NewReplacer("$1", "'counter-visits'", "$2", fmt.Sprint("(", write.epoch, ")"), "$3", write.message).Replace(increment))
-		if got := db.Value("select n::text from counters"); got != write.want {
-			t.Errorf("after %s the count is %s, want %s", write.what, got, write.want)
+		statement := regexp.MustCompile(step.statement + " += `([^`]*)`").FindStringSubmatch(guide)[1]
+		db.Exec(strings.NewReplacer("$1", "'counter-visits'", "$2", step.epoch, "$3", step.message).Replace(statement))
+		if got := db.Value("select n::text from counters"); got != step.want {
+			t.Errorf("after %s the count is %s, want %s", step.what, got, step.want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -49,6 +50,7 @@ type programs struct {
 	wrong []Violation
 
 	counters *increments // nil: there are no programs
+	commits  commits
 }
 
 // violations follows the end of the workload.
@@ -56,7 +58,7 @@ func (p *programs) violations(o LoadOptions) []Violation {
 	if p.counters == nil {
 		return nil
 	}
-	return append(p.counters.violations(!o.buggy), p.wrong...)
+	return slices.Concat(p.counters.violations(!o.buggy), p.commits.violations(), p.wrong)
 }
 
 // runPrograms starts n programs that end with the workload.
@@ -77,6 +79,9 @@ func (w *Workload) runPrograms(t testing.TB, n int) {
 		}
 		if err == nil {
 			err = w.runCounters(ctx, g, i)
+		}
+		if err == nil {
+			err = w.runCommits(ctx, g, i)
 		}
 		cancel()
 		if err != nil {
@@ -107,6 +112,16 @@ func (w *Workload) runCounters(ctx context.Context, g *guest.Guest, i int) error
 		w.wg.Go(func() { counters.increment(w.ctx, g, fmt.Sprint("p", i)) })
 	}
 	return err
+}
+
+// runCommits gives the i-th program a counter to call, and its part in holding them. ctx counts for the declaration only.
+func (w *Workload) runCommits(ctx context.Context, g *guest.Guest, i int) error {
+	id, check := fmt.Sprint("committed-", i), w.programs.commits.withoutKeys
+	if i%2 == 0 {
+		check = w.programs.commits.withKeys
+	}
+	w.wg.Go(func() { check(w.ctx, id, incrementBy(g, id)) })
+	return g.Declare(ctx, committingKind())
 }
 
 // holdOne takes an id, keeps it for a moment, and writes to another one.

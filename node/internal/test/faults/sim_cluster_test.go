@@ -41,6 +41,7 @@ type simulation struct {
 	discover node.Discover // a secret admits guests
 	// supervised nodes may end by themselves, because they are started again.
 	supervised bool
+	opened     func(*node.Node) // is called for each node that starts; may be nil
 
 	mu    sync.Mutex
 	story []string // faults and operations, with times
@@ -202,7 +203,9 @@ func (n *simNode) start(change func(*node.Config)) error {
 		n.s.net.Unplug(n.i)
 		return fmt.Errorf("starting %s: %w", n.label(), err)
 	}
-	n.watch(nd)
+	if n.watch(nd); n.s.opened != nil {
+		n.s.opened(nd)
+	}
 	return nil
 }
 

@@ -76,6 +76,10 @@ var elsewhere = map[string]string{
 	"a [scheduled message](../build/durable-ids.md#due-times)": "node/internal/test/e2e/storetest TestLimitsOfAScheduledMessage",
 	"scheduled messages that wait":                             "node/internal/store TestLimitsOfSchedules",
 
+	"bytes of an id's [state](../build/durable-ids.md#state), and of a committed reply": "node/internal/test/e2e/gatewaytest TestStateFollowsItsID",
+
+	"how long the key of a committed request is remembered": "node/internal/store/contracttest TestGroup",
+
 	"messages in a replay list": "node/internal/routing/replay TestListIsCompleteOrSaysSo",
 
 	"memory of a node's replay lists and of the replays that it is writing": "node/internal/test/e2e/replaytest TestOneTenantCannotUseAllMemory",

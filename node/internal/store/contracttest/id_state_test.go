@@ -1,0 +1,158 @@
+package contracttest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
+)
+
+// stateHolder writes the state of an id as its holder would.
+type stateHolder struct {
+	t       *testing.T
+	s       testStore
+	id      wire.ClientID
+	version uint64
+}
+
+func askingOf(t *testing.T, s testStore) store.Asking {
+	return func(q store.Query) (store.Reply, error) { return askStore(t, s, store.QuestionOf(q)), nil }
+}
+
+func loadState(t *testing.T, s testStore, id wire.ClientID) *stateHolder {
+	appendOps(t, s, store.LoadStateOp(id))
+	state, _ := store.ReadIDState(askingOf(t, s), id)
+	return &stateHolder{t, s, id, state.Version}
+}
+
+// op returns the next save, and assumes that it will succeed. receipt may be nil.
+func (h *stateHolder) op(value string, receipt *store.Receipt) store.Op {
+	saving := store.Saving{Version: h.version, Next: h.version + 1, Value: []byte(value), Receipt: receipt}
+	if receipt != nil {
+		saving.Reply = []byte("re " + value)
+	}
+	h.version++
+	return saving.Op(h.id)
+}
+
+func (h *stateHolder) saves(want wire.Code, value string, receipt *store.Receipt) {
+	h.t.Helper()
+	if got := appendOps(h.t, h.s, h.op(value, receipt))[0].Code; got != want {
+		h.t.Fatalf("saving %.20q: %v, want %v", value, got, want)
+	}
+	if want != wire.OK {
+		h.version--
+	}
+}
+
+func (h *stateHolder) has(want string) {
+	h.t.Helper()
+	state, _ := store.ReadIDState(askingOf(h.t, h.s), h.id)
+	size, _ := store.IDStateSize(askingOf(h.t, h.s), h.id)
+	if state == nil || string(state.Value) != want || size != len(want) {
+		h.t.Fatalf("the state is %+v of %d bytes, want %q", state, size, want)
+	}
+}
+
+func (h *stateHolder) replies(receipt *store.Receipt, want string) {
+	h.t.Helper()
+	if got, found, _ := store.ReadReceipt(askingOf(h.t, h.s), h.id, receipt); string(got) != want || found != (want != "") {
+		h.t.Fatalf("the reply is %q (found: %t), want %q", got, found, want)
+	}
+}
+
+func liveReceipt(counter, key uint64, at time.Time) *store.Receipt {
+	return store.ReceiptOf(&handover.MessageName{ID: wire.MessageID{Instance: 7, Counter: counter}, Key: key, Suspect: true}, at)
+}
+
+func bytesOfTenant(t *testing.T, s testStore, tenant string) int64 {
+	for _, u := range askStore(t, s, store.Question{Usage: true}).Usage {
+		if u.Tenant == tenant {
+			return u.Bytes
+		}
+	}
+	return 0
+}
+
+// expireAt deletes what has expired by some time.
+func expireAt(t *testing.T, s testStore, now time.Time) {
+	var expiries store.Expiries
+	for {
+		ops, _ := expiries.Look(askingOf(t, s), now)
+		if len(ops) == 0 {
+			return
+		}
+		appendOps(t, s, ops...)
+	}
+}
+
+func testIDState(t *testing.T, s testStore) {
+	id, now := wire.ClientID{Tenant: "states", ID: "car/modem"}, time.Now()
+	appendOps(t, s, store.Op{Kind: store.Upgrade})
+
+	t.Log("a load fences the former holder, also against a late repeat of its own load")
+	formerLoad := store.LoadStateOp(id)
+	appendOps(t, s, formerLoad)
+	state, _ := store.ReadIDState(askingOf(t, s), id)
+	former := &stateHolder{t, s, id, state.Version}
+	loadState(t, s, id)
+	former.saves(wire.Superseded, "stale", nil)
+	appendOps(t, s, formerLoad)
+	former.saves(wire.Superseded, "stale", nil)
+
+	t.Log("a repeated op changes nothing, and a repeated message neither")
+	h := loadState(t, s, id)
+	first, second := h.op("1", liveReceipt(1, 0, now)), h.op("2", liveReceipt(2, 99, now))
+	answers := appendOps(t, s, first, first, second, first)
+	if got := fmt.Sprint(answers[0].Code, answers[1].Code, answers[2].Code, answers[3].Code); got != "ok ok ok superseded" {
+		t.Fatalf("the answers are %s", got)
+	}
+	h.saves(wire.Gone, "again", liveReceipt(1, 0, now.Add(handover.RetryWindow)))
+	h.saves(wire.Gone, "again", liveReceipt(3, 99, now.Add(handover.KeyWindow)))
+	h.has("2")
+
+	t.Log("receipts outlast their window, and then go in steps")
+	var many []store.Op
+	for i := range uint64(200) {
+		many = append(many, h.op("2", liveReceipt(10+i, 0, now)))
+	}
+	appendOps(t, s, many...)
+	expireAt(t, s, now.Add(handover.RetryWindow))
+	h.replies(liveReceipt(1, 0, now), "re 1")
+	expireAt(t, s, now.Add(2*handover.RetryWindow+time.Second))
+	h.replies(liveReceipt(209, 0, now), "")
+	h.replies(liveReceipt(4, 99, now), "re 2")
+	h.has("2")
+
+	t.Log("a quota refuses growth, and never a deletion")
+	appendOps(t, s, store.QuotaSetting{Tenant: id.Tenant, Bytes: bytesOfTenant(t, s, id.Tenant) + 1}.Op())
+	h.saves(wire.OK, "22", nil)
+	h.saves(wire.Full, "222", nil)
+	h.saves(wire.Full, "22", liveReceipt(5, 0, now))
+	h = loadState(t, s, id)
+	h.has("22")
+	h.saves(wire.OK, "", nil)
+	expireAt(t, s, now.Add(2*handover.KeyWindow+time.Second))
+	if rows, _ := store.IDRowsOfUser(askingOf(t, s), wire.ClientID{Tenant: id.Tenant, ID: "car"}, 0); len(rows) > 0 || bytesOfTenant(t, s, id.Tenant) != 0 {
+		t.Fatalf("%v are left, with %d bytes", rows, bytesOfTenant(t, s, id.Tenant))
+	}
+	h.saves(wire.Superseded, "without a row", nil)
+
+	t.Log("the receipt of a stored message lasts as long as the message")
+	appendOps(t, s, store.QuotaSetting{Tenant: id.Tenant}.Op())
+	send := store.Op{Kind: store.Send, Tenant: id.Tenant, From: "shop", To: to("car"), Sender: 1 << 50, ID: 1}
+	sent := appendOps(t, s, send)[0]
+	stored := store.ReceiptOf(&handover.MessageName{Stored: wire.Ref{To: "shop", Seq: uint64(sent.Seq)}, At: uint64(sent.At)}, now)
+	h = loadState(t, s, id)
+	h.saves(wire.OK, "3", stored)
+	expireAt(t, s, now.AddDate(1, 0, 0))
+	h.saves(wire.Gone, "4", stored)
+	h.replies(stored, "re 3")
+	appendOps(t, s, store.Op{Kind: store.Forget, Tenant: id.Tenant, From: "shop", To: to("car"), Seq: sent.Seq})
+	h.replies(stored, "")
+	h.saves(wire.OK, "5", stored)
+	h.replies(stored, "")
+}

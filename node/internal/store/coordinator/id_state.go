@@ -1,0 +1,140 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/store"
+	"imroute/node/internal/store/writerconn"
+	"imroute/node/internal/transport/handover"
+)
+
+// stateTimeout is how long an op for the state of an id waits for a writer. It outlasts an election, because a write
+// with an unknown outcome costs the id.
+const stateTimeout = 10 * time.Second
+
+// State carries out the call of a Go program. After a save, wire.Timeout and the end of ctx leave the outcome open.
+func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (handover.StateResult, error) {
+	id := wire.ClientID{ID: call.ID}
+	switch {
+	case call.Step == handover.LoadState:
+		return k.loadState(ctx, id, call.Epoch)
+	case call.Step == handover.SaveState:
+		return k.saveState(ctx, id, call)
+	case call.Step == handover.FindReply && call.Message != nil:
+		reply, done, err := store.ReadReceipt(k.askingCurrent(ctx), id, store.ReceiptOf(call.Message, k.cfg.Clock.Now()))
+		return handover.StateResult{Value: reply, Done: done}, err
+	}
+	return handover.StateResult{}, wire.Errorf(wire.BadRequest, "this node does not know step %d of a call for state", call.Step)
+}
+
+func (k *Coordinator) askingCurrent(ctx context.Context) store.Asking {
+	return func(q store.Query) (store.Reply, error) { return k.read(ctx, q) }
+}
+
+// loadState reveals the new version only to a session that still has the route afterwards. A successor's load
+// comes later then, and makes that version void. So the fence needs neither a clock nor stored epochs, which another
+// cluster with the same database would not continue.
+func (k *Coordinator) loadState(ctx context.Context, id wire.ClientID, epoch wire.Epoch) (none handover.StateResult, _ error) {
+	if _, err := k.doForState(ctx, store.LoadStateOp(id)); err != nil {
+		return none, err
+	}
+	s, err := store.ReadIDState(k.askingCurrent(ctx), id)
+	if err != nil {
+		return none, err
+	}
+	if s == nil {
+		return none, wire.Errorf(wire.Unavailable, "the state was deleted or restored while it was being loaded: try again")
+	}
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	at, err := k.cfg.Quorum.Locate(ctx, id)
+	if err != nil {
+		return none, wire.Errorf(wire.Unavailable, "the cluster cannot confirm who holds the id: %v", err)
+	}
+	if !at.Found || at.Route.Epoch != epoch {
+		return none, wire.Errorf(wire.NotOwner, "this program does not hold the id any more")
+	}
+	return handover.StateResult{Value: s.Value, Version: s.Version, At: uint64(s.At), Recent: s.HasRecentReceipts(k.cfg.Clock.Now())}, nil
+}
+
+func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *handover.StateCall) (none handover.StateResult, _ error) {
+	switch most := min(k.cfg.Router.MaxPayload, writerconn.MaxPayload); {
+	case len(call.Value) > most:
+		return none, wire.Errorf(wire.TooLarge, "a state of %d bytes: the cluster takes %d at most", len(call.Value), most)
+	case len(call.Reply) > most:
+		return none, wire.Errorf(wire.TooLarge, "a reply of %d bytes: a commit takes %d at most", len(call.Reply), most)
+	}
+	saving := store.Saving{Version: call.Version, Next: call.Next, Value: call.Value, Reply: call.Reply}
+	if call.Message != nil {
+		saving.Receipt = store.ReceiptOf(call.Message, k.cfg.Clock.Now())
+	}
+	code, err := k.doForState(ctx, saving.Op(id))
+	switch code {
+	case wire.Superseded:
+		return none, wire.Errorf(code, "the state has changed since this holder loaded it: another holder has it, or it was deleted or restored")
+	case wire.Gone:
+		return handover.StateResult{Done: true}, nil
+	}
+	return none, err
+}
+
+// doForState returns an error unless the op is answered OK.
+func (k *Coordinator) doForState(ctx context.Context, op store.Op) (wire.Code, error) {
+	answers, err := k.doTogether(ctx, stateTimeout, []store.Op{op})
+	if err != nil {
+		return wire.None, err
+	}
+	switch a := answers[0]; a.Code {
+	case wire.OK:
+		return a.Code, nil
+	case wire.Full:
+		return a.Code, wire.Errorf(wire.Full, "%s", store.LimitOf(a))
+	default:
+		return a.Code, wire.Errorf(a.Code, "the store has not taken the state")
+	}
+}
+
+// expiryTick is the time between two looks for receipts that have expired.
+const expiryTick = 30 * time.Second
+
+// keepExpiring deletes the receipts and empty states that have expired, while this node is elected.
+func (k *Coordinator) keepExpiring() {
+	var expiries store.Expiries
+	var timeline store.Timeline
+	for clock.Sleep(k.ctx, expiryTick) {
+		c := k.elected()
+		if c == nil || c.Timeline() != timeline { // another writer, or a restore, may have brought earlier entries
+			expiries = store.Expiries{}
+		}
+		if c == nil {
+			continue
+		}
+		timeline = c.Timeline()
+		if err := k.expire(c, &expiries); err != nil && k.ctx.Err() == nil {
+			expiries = store.Expiries{}
+			k.log.Write(slog.LevelWarn, "receipts", "replies of old commits stay in the store; trying again", "err", err)
+		}
+	}
+}
+
+func (k *Coordinator) expire(c store.Storage, expiries *store.Expiries) error {
+	for k.elected() == c {
+		// A failed look is an outage of the store, which others report.
+		ops, _ := expiries.Look(func(q store.Query) (store.Reply, error) { return c.Ask(k.ctx, q, c.Last()) }, k.cfg.Clock.Now())
+		if len(ops) == 0 {
+			break
+		}
+		answers, err := k.DoAll(k.ctx, defaultTimeout, ops...)
+		if err != nil {
+			return err
+		}
+		if code := answers[0].Code; code != wire.OK { // the writer refuses all of them or none
+			return &wire.Error{Code: code}
+		}
+	}
+	return nil
+}

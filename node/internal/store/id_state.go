@@ -1,0 +1,198 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// The state of an id is one id row, whose version decides who may write it: a load gives it a new version, and a save
+// must name the present one. A commit is a save that also writes a receipt with the reply (receipts.go).
+//
+//	s → stateHead, and the value
+//
+// A row without a value only holds a version. It is listed in the index of expiries, so that it does not stay forever.
+// Its holder then loads again.
+var stateKey = []byte{'s'}
+
+// emptyStateLasts is how long a row without a value stays after its last write.
+const emptyStateLasts = time.Hour
+
+// stateHead is what a state has beside its value.
+type stateHead struct {
+	Version uint64
+	At      At // the latest stored message that was committed
+	// Periods has the last period with a receipt, for each class of live messages.
+	Periods [receiptClasses]uint64
+}
+
+const stateHeadBytes = 8 * (2 + receiptClasses)
+
+// IDState is the state of an id.
+type IDState struct {
+	stateHead
+	Value []byte
+}
+
+// idStateOf returns nil for nil.
+func idStateOf(row *IDRow) *IDState {
+	if row == nil {
+		return nil
+	}
+	number := func(i int) uint64 { return binary.BigEndian.Uint64(row.Value[8*i:]) }
+	head := stateHead{Version: number(0), At: At(number(1)), Periods: [...]uint64{number(2), number(3)}}
+	return &IDState{head, row.Value[stateHeadBytes:]}
+}
+
+func (s *IDState) encode() []byte {
+	b := make([]byte, 0, stateHeadBytes+len(s.Value))
+	for _, n := range [...]uint64{s.Version, uint64(s.At), s.Periods[byMessageID], s.Periods[byKey]} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return append(b, s.Value...)
+}
+
+// LoadStateOp returns the op that gives the state of an id a new version, so that no earlier holder can save any more.
+func LoadStateOp(id wire.ClientID) Op {
+	o := OpOfID(LoadState, id)
+	o.ID = wire.NewID()
+	return o
+}
+
+// Saving replaces the state of an id, if that has Version. Its answer is OK, also for a repeat. Otherwise nothing
+// has changed: Superseded says that the state has another version, and Gone that the receipt exists already.
+type Saving struct {
+	Version uint64   `cbor:"-"`
+	Next    uint64   `cbor:"-"` // the new version
+	Value   []byte   `cbor:"1,keyasint,omitempty"`
+	Receipt *Receipt `cbor:"2,keyasint,omitempty"`
+	Reply   []byte   `cbor:"3,keyasint,omitempty"`
+}
+
+// Op returns the op for the state of an id.
+func (s *Saving) Op(id wire.ClientID) Op {
+	o := OpOfID(SaveState, id)
+	if len(s.Value) == 0 && s.Receipt == nil {
+		o.Kind = ClearState
+	}
+	if s.Receipt != nil && s.Receipt.Seq != 0 {
+		o.To = s.Receipt.With
+	}
+	o.Sender, o.ID = s.Version, s.Next
+	o.Payload, _ = wire.Marshal(s) // every field has a form in CBOR
+	return o
+}
+
+func savingOf(o *Op) (s Saving) {
+	_ = wire.Unmarshal(o.Payload, &s) // Saving.Op has written it
+	s.Version, s.Next = o.Sender, o.ID
+	return s
+}
+
+// idStateRules is the part of txnRules for the state of ids.
+type idStateRules interface {
+	needIDState(*Op)
+	needSaving(*Op)
+	needExpiring(*Op)
+
+	loadIDState(*Op) Answer
+	saveIDState(*Op) Answer
+	expireIDRows(*Op) Answer
+}
+
+func (d *Txn[K]) needIDState(o *Op) { d.needIDRow(o.From, stateKey) }
+
+func (d *Txn[K]) needSaving(o *Op) {
+	d.needIDState(o)
+	if r := savingOf(o).Receipt; r != nil {
+		d.needReceipt(o.From, r)
+	}
+}
+
+// loadIDState checks no quota, because an id must be able to read its state and delete it. A repeat of the op gives
+// yet another version, so that it cannot revive one that a former holder knows.
+func (d *Txn[K]) loadIDState(o *Op) Answer {
+	s := idStateOf(d.idRow(o.From, stateKey))
+	if s == nil {
+		s = &IDState{}
+	}
+	s.Version += o.ID + uint64(d.Time.UnixMilli())
+	d.putIDState(o.From, s)
+	return Answer{Code: wire.OK}
+}
+
+func (d *Txn[K]) saveIDState(o *Op) Answer {
+	saving, s := savingOf(o), idStateOf(d.idRow(o.From, stateKey))
+	r := saving.Receipt
+	switch {
+	case s != nil && s.Version == saving.Next:
+		return Answer{Code: wire.OK}
+	case s == nil || s.Version != saving.Version:
+		return Answer{Code: wire.Superseded}
+	case r != nil && d.hasReceipt(o.From, r):
+		return Answer{Code: wire.Gone}
+	}
+	growth := len(saving.Value) - len(s.Value)
+	if r != nil {
+		growth += r.size(o.From, saving.Reply)
+	}
+	if growth > 0 && !d.take(o.Tenant, growth) {
+		return d.overQuota(o.Tenant)
+	}
+	s.Version, s.Value = saving.Next, saving.Value
+	if r != nil {
+		d.putReceipt(o.From, r, saving.Reply, &s.stateHead)
+	}
+	d.putIDState(o.From, s)
+	return Answer{Code: wire.OK}
+}
+
+func (d *Txn[K]) putIDState(id string, s *IDState) {
+	row := IDRow{Value: s.encode()}
+	if len(s.Value) == 0 {
+		row.Index = expiryIndex(d.Time.Add(emptyStateLasts))
+	}
+	d.putIDRow(id, stateKey, row)
+}
+
+// ReadIDState returns the state of an id, or nil if it has no row.
+func ReadIDState(ask Asking, id wire.ClientID) (*IDState, error) {
+	rows, err := ReadNamedIDRows(ask, IDRowName{id, stateKey})
+	if err != nil {
+		return nil, err
+	}
+	return idStateOf(rows[0]), nil
+}
+
+// IDStateSize returns the length of an id's value, without reading it.
+func IDStateSize(ask Asking, id wire.ClientID) (int, error) {
+	keys := Only(idRowKey(id.ID, stateKey))
+	found, err := askRanges(ask, AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{{Namespace: namespaceOfID(id), Keys: keys}}})
+	if err != nil || len(found[0]) == 0 {
+		return 0, err
+	}
+	return found[0][0].Size - idRowSize(stateKey, nil) - stateHeadBytes, nil
+}
+
+// EachIDState calls visit for each of a user's ids that has a value.
+func EachIDState(ask Asking, user wire.ClientID, visit func(id string, value []byte) error) error {
+	for keys := Under([]byte{attributeIDRows}); ; {
+		next := AttributeRange{Namespace: namespaceOfID(user), Keys: keys, Most: 1}
+		found, err := askRanges(ask, AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{next}})
+		if err != nil || len(found[0]) == 0 {
+			return err
+		}
+		device, _, _ := bytes.Cut(found[0][0].Key[1:], []byte{0})
+		id := wire.ClientID{Tenant: user.Tenant, ID: user.ID + string(device)}
+		s, err := ReadIDState(ask, id)
+		if err == nil && s != nil && len(s.Value) > 0 {
+			err = visit(id.ID, s.Value)
+		}
+		if err != nil {
+			return err
+		}
+		keys.From = Under(idRowKey(id.ID, nil)).To
+	}
+}

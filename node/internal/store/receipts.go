@@ -1,0 +1,256 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
+)
+
+// A receipt says that an id has committed a message, and has the reply. That of a stored message is an attribute of the
+// message, so it lasts as long as the message can come again. That of a live message is an id row:
+//
+//	m seq c id → the reply                    on the conversation's namespace
+//	r class period name → the reply           name is the message's id, or its key
+//	r class period → nothing                  listed in the index of expiries
+//
+// Time is divided into periods as long as the window of the class. The receipts of one period expire together when the
+// next period is over, so a commit writes no index entry unless it is the id's first one in its period.
+const (
+	attributeReceipt = 'c'
+	rowReceipt       = 'r'
+	indexOfExpiries  = 'R' // R time in milliseconds
+)
+
+// The classes of live messages.
+const (
+	byMessageID = iota
+	byKey
+	receiptClasses
+)
+
+var receiptWindows = [receiptClasses]time.Duration{byMessageID: handover.RetryWindow, byKey: handover.KeyWindow}
+
+func periodAt(class uint8, t time.Time) uint64 {
+	return uint64(t.UnixMilli() / receiptWindows[class].Milliseconds())
+}
+
+// Receipt names the receipt of a message.
+type Receipt struct {
+	Class  uint8  `cbor:"1,keyasint,omitempty"`
+	Period uint64 `cbor:"2,keyasint,omitempty"`
+	Name   []byte `cbor:"3,keyasint,omitempty"`
+	// Suspect says that an earlier commit is likely enough to look in the neighbouring periods too.
+	Suspect bool `cbor:"4,keyasint,omitempty"`
+
+	// A stored message has these instead.
+	With Address `cbor:"5,keyasint,omitzero"`
+	Seq  Seq     `cbor:"6,keyasint,omitempty"`
+	At   At      `cbor:"7,keyasint,omitempty"`
+}
+
+// ReceiptOf names the receipt that a message gets if it is committed now, by the cluster's time.
+func ReceiptOf(m *handover.MessageName, now time.Time) *Receipt {
+	if m.Stored.Seq != 0 {
+		return &Receipt{With: AddressOf(m.Stored.Kind, m.Stored.To), Seq: Seq(m.Stored.Seq), At: At(m.At)}
+	}
+	r := &Receipt{Class: byKey, Name: binary.BigEndian.AppendUint64(nil, m.Key), Suspect: m.Suspect}
+	if m.Key == 0 {
+		r.Class, r.Name = byMessageID, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, m.ID.Instance), m.ID.Counter)
+	}
+	r.Period = periodAt(r.Class, now)
+	return r
+}
+
+// HasRecentReceipts reports whether a message without a key may have been committed within its window.
+func (s *IDState) HasRecentReceipts(now time.Time) bool {
+	return s.Periods[byMessageID]+1 >= periodAt(byMessageID, now)
+}
+
+func (r *Receipt) periodKey(period uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{rowReceipt, r.Class}, period)
+}
+
+// keys returns the rows that may have the receipt of a live message, beginning with the one that a commit writes. The
+// next period counts because another node's clock may be a little ahead.
+func (r *Receipt) keys() [][]byte {
+	key := func(period uint64) []byte { return append(r.periodKey(period), r.Name...) }
+	if r.Suspect {
+		return [][]byte{key(r.Period), key(r.Period - 1), key(r.Period + 1)}
+	}
+	return [][]byte{key(r.Period)}
+}
+
+func (r *Receipt) attributeKey(id string) []byte {
+	return append(messageKey(r.Seq, attributeReceipt), id...)
+}
+
+// size is what a receipt counts for the quota.
+func (r *Receipt) size(id string, reply []byte) int {
+	if r.Seq != 0 {
+		return idRowSize(r.attributeKey(id), reply)
+	}
+	return idRowSize(r.keys()[0], reply)
+}
+
+func (d *Txn[K]) needReceipt(id string, r *Receipt) {
+	if r.Seq != 0 {
+		d.Named[Place[K]{d.conv, r.Seq}] = nil
+		d.needAttribute(d.conv, r.attributeKey(id))
+		return
+	}
+	for _, key := range r.keys() {
+		d.needIDRow(id, key)
+	}
+}
+
+func (d *Txn[K]) hasReceipt(id string, r *Receipt) bool {
+	if r.Seq != 0 {
+		return d.attribute(d.conv, r.attributeKey(id)) != nil
+	}
+	return slices.ContainsFunc(r.keys(), func(key []byte) bool { return d.idRow(id, key) != nil })
+}
+
+func (d *Txn[K]) putReceipt(id string, r *Receipt, reply []byte, head *stateHead) {
+	if r.Seq != 0 {
+		head.At = max(head.At, r.At)
+		if d.revisable(&Op{Seq: r.Seq}) != nil { // otherwise the message cannot come again, and nothing would delete this
+			d.putAttribute(d.conv, Attribute{Key: r.attributeKey(id), Value: reply, Size: r.size(id, reply)})
+		}
+		return
+	}
+	d.putIDRow(id, r.keys()[0], IDRow{Value: reply})
+	if head.Periods[r.Class] != r.Period { // the row may exist, but then it has the same index entry
+		head.Periods[r.Class] = r.Period
+		expires := time.UnixMilli(int64(r.Period+2) * receiptWindows[r.Class].Milliseconds())
+		d.putIDRow(id, r.periodKey(r.Period), IDRow{Index: expiryIndex(expires)})
+	}
+}
+
+// ReadReceipt returns the reply that an id has committed for a message.
+func ReadReceipt(ask Asking, id wire.ClientID, r *Receipt) (reply []byte, found bool, _ error) {
+	if r.Seq != 0 {
+		in := AttributeRange{Namespace: Namespace{id.Tenant, id.User(), r.With}, Keys: Only(r.attributeKey(id.ID))}
+		stored, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{in}})
+		if err != nil || len(stored[0]) == 0 {
+			return nil, false, err
+		}
+		return stored[0][0].Value, true, nil
+	}
+	var names []IDRowName
+	for _, key := range r.keys() {
+		names = append(names, IDRowName{id, key})
+	}
+	rows, err := ReadNamedIDRows(ask, names...)
+	for _, row := range rows {
+		if row != nil {
+			return row.Value, true, nil
+		}
+	}
+	return nil, false, err
+}
+
+// asksForReceipt reports whether a query reads the receipt of a stored message.
+func (q AttributesQuery) asksForReceipt() bool {
+	if len(q.Ranges) != 1 {
+		return false
+	}
+	key, letter := q.Ranges[0].Keys.From, len(messageKey(0))
+	return len(key) > letter && key[0] == attributeMessages && key[letter] == attributeReceipt
+}
+
+func expiryIndex(t time.Time) []byte {
+	return binary.BigEndian.AppendUint64([]byte{indexOfExpiries}, uint64(t.UnixMilli()))
+}
+
+// expiring is the payload of an ExpireIDRows.
+type expiring struct {
+	Key   []byte `cbor:"1,keyasint"`
+	Index []byte `cbor:"2,keyasint"` // the op changes nothing unless the row of Key still has this one
+	// Receipts are the attributes of the period's next receipts. With More, the row of Key stays for a further op.
+	Receipts Keys `cbor:"3,keyasint"`
+	More     bool `cbor:"4,keyasint,omitempty"`
+}
+
+func expiringOf(o *Op) (e expiring) {
+	_ = wire.Unmarshal(o.Payload, &e) // Expiries.Look has written it
+	return e
+}
+
+func (d *Txn[K]) needExpiring(o *Op) { d.needIDRow(o.From, expiringOf(o).Key) }
+
+func (d *Txn[K]) expireIDRows(o *Op) Answer {
+	e := expiringOf(o)
+	if row := d.idRow(o.From, e.Key); row == nil || !bytes.Equal(row.Index, e.Index) {
+		return Answer{Code: wire.OK}
+	}
+	if !e.More {
+		d.dropIDRow(o.From, e.Key)
+	}
+	d.dropAttributes(d.namespaceOfID(o.From), e.Receipts)
+	return Answer{Code: wire.OK}
+}
+
+// receiptsUnder returns the attributes of the rows whose keys continue the key of an expiring row.
+func receiptsUnder(id string, key []byte) Keys {
+	key = idRowKey(id, key)
+	return Keys{Only(key).To, Under(key).To}
+}
+
+// Limits of one look at the expiries.
+const (
+	expiriesAtOnce = 32
+	receiptsAtOnce = 64 // of each, so that other ops wait for about 2,000 rows
+)
+
+// Expiries finds the receipts and the empty states that have expired. The zero value is ready. The writer keeps one, so
+// that a look does not pass the rows that it has deleted.
+type Expiries struct {
+	from []byte            // no entry is below it
+	rest map[string][]byte // where the receipts of an entry continue, by its position
+}
+
+// Look returns ops that delete some of them. Look again once all of these have taken effect, until there are none.
+// After a failure, begin with a new Expiries.
+func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
+	keys := Keys{From: x.from, To: expiryIndex(now)}
+	if x.from == nil || bytes.Compare(keys.From, keys.To) > 0 { // the cluster's time has been set back
+		keys.From = []byte{indexOfExpiries}
+	}
+	entries, err := ReadIndex(ask, keys, expiriesAtOnce)
+	if err != nil {
+		return nil, err
+	}
+	if len(entries) == 0 {
+		x.from = keys.To
+		return nil, nil
+	}
+	x.from = entries[0].Position
+	q := AttributesQuery{OnlyKeys: true}
+	for _, entry := range entries {
+		in := AttributeRange{namespaceOfID(entry.ID), receiptsUnder(entry.ID.ID, entry.Key), receiptsAtOnce + 1}
+		if rest := x.rest[string(entry.Position)]; rest != nil {
+			in.Keys.From = rest
+		}
+		q.Ranges = append(q.Ranges, in)
+	}
+	receipts, err := askRanges(ask, q)
+	if err != nil {
+		return nil, err
+	}
+	ops := make([]Op, len(entries))
+	x.rest = map[string][]byte{}
+	for i, entry := range entries {
+		e := expiring{Key: entry.Key, Index: entry.Index, Receipts: q.Ranges[i].Keys, More: len(receipts[i]) > receiptsAtOnce}
+		if e.More {
+			e.Receipts.To = receipts[i][receiptsAtOnce].Key
+			x.rest[string(entry.Position)] = e.Receipts.To
+		}
+		ops[i] = OpOfID(ExpireIDRows, entry.ID)
+		ops[i].Payload, _ = wire.Marshal(e) // every field has a form in CBOR
+	}
+	return ops, nil
+}

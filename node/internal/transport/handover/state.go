@@ -1,0 +1,68 @@
+package handover
+
+import (
+	"errors"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// StateStep says what a StateCall asks for. The numbers travel between guests and nodes.
+type StateStep uint8
+
+const (
+	LoadState StateStep = 1 // give the state a new version, and return both
+	FindReply StateStep = 2 // return the reply that was committed for Message
+	SaveState StateStep = 3 // replace the state; with Message, also record that it is done
+)
+
+// StateCall is what a Go program asks its node about the state of an id. node/hold/DESIGN.md has the rules.
+type StateCall struct {
+	Step  StateStep  `cbor:"1,keyasint"`
+	ID    string     `cbor:"2,keyasint"`
+	Epoch wire.Epoch `cbor:"3,keyasint,omitempty"` // of the session that loads
+
+	// A save needs the state to have Version, and gives it the random version Next. So it may be repeated.
+	Version uint64 `cbor:"4,keyasint,omitempty"`
+	Next    uint64 `cbor:"5,keyasint,omitempty"`
+	Value   []byte `cbor:"6,keyasint,omitempty"`
+
+	Message *MessageName `cbor:"7,keyasint,omitempty"`
+	Reply   []byte       `cbor:"8,keyasint,omitempty"`
+}
+
+// MessageName identifies a message and all its retries.
+type MessageName struct {
+	ID  wire.MessageID `cbor:"1,keyasint"`
+	Key uint64         `cbor:"2,keyasint,omitempty"` // of a request; it replaces ID
+
+	// Stored names a stored message in the id's conversation, and replaces ID. Its Seq is 0 for a live message.
+	Stored wire.Ref `cbor:"3,keyasint,omitzero"`
+	At     uint64   `cbor:"4,keyasint,omitempty"`
+
+	// Suspect says that the message may have been committed before.
+	Suspect bool `cbor:"5,keyasint,omitempty"`
+}
+
+// StateResult answers a StateCall. A save with an outdated version fails with wire.Superseded.
+type StateResult struct {
+	Value []byte `cbor:"1,keyasint,omitempty"` // the state, or the reply if Done is set
+	Done  bool   `cbor:"2,keyasint,omitempty"` // the message was committed before
+
+	// A load also has these.
+	Version uint64 `cbor:"3,keyasint,omitempty"`
+	At      uint64 `cbor:"4,keyasint,omitempty"` // no later stored message has been committed
+	Recent  bool   `cbor:"5,keyasint,omitempty"` // a live message may have been committed within RetryWindow
+}
+
+// How long the store remembers a committed live message, at least.
+const (
+	RetryWindow = 2 * wire.MaxTimeout // by its id: the cluster's own retries end with the message's time-out
+	KeyWindow   = 24 * time.Hour      // by its key
+)
+
+// TextNoKeys explains why a request with a key is refused.
+const TextNoKeys = "a request with a key needs a recipient that commits its replies: an id of a Go program that has loaded its state"
+
+// ErrInDoubt marks a refusal of a message that may have taken effect. Its sender must not be told "refused".
+var ErrInDoubt = errors.New("it is not known whether the store has taken the write")
