@@ -75,7 +75,7 @@ func TestHTTPReachesIDs(t *testing.T) {
 				t.Errorf("%s: three requests in a row have used %d connections", r.name, count)
 			}
 		}
-		s.hold(s.nodes[1], "raw", node.Handler{Stream: echo})
+		s.hold(s.nodes[1], "raw", node.Handler{Stream: echoStream})
 		for id, want := range map[string]error{"nobody": node.ErrOffline, "raw": node.ErrForbidden, "": node.ErrBadRequest} {
 			if _, err := s.fetch(s.nodes[0], id, "/", nil); !errors.Is(err, want) {
 				t.Errorf("%q: %v, want %v", id, err, want)
@@ -102,7 +102,7 @@ func TestHTTPStreamsBothWays(t *testing.T) {
 				if c, err := websocket.Accept(w, r, nil); err == nil {
 					go func() { // it outlasts the handler
 						defer c.CloseNow()
-						echo(s.Ctx, websocket.NetConn(s.Ctx, c, websocket.MessageText))
+						echoStream(s.Ctx, websocket.NetConn(s.Ctx, c, websocket.MessageText))
 					}()
 				}
 			})

@@ -104,7 +104,7 @@ func TestHandlerSeesCutUpload(t *testing.T) {
 	})
 }
 
-func echo(_ context.Context, c net.Conn) { _, _ = io.Copy(c, c) }
+func echoStream(_ context.Context, c net.Conn) { _, _ = io.Copy(c, c) }
 
 func (s *site) expectEcho(from hold.IDs, id string) {
 	s.T.Helper()
@@ -139,7 +139,7 @@ func (s *site) expectIndependent(routes []route, unread int) {
 	for _, r := range routes {
 		var written atomic.Int64
 		s.hold(r.holder, "files-"+r.name, node.Handler{Stream: func(_ context.Context, c net.Conn) { writeForever(c, &written) }})
-		s.hold(r.holder, "echo-"+r.name, node.Handler{Stream: echo})
+		s.hold(r.holder, "echo-"+r.name, node.Handler{Stream: echoStream})
 		for range unread {
 			s.dial(r.caller, "files-"+r.name)
 		}
@@ -198,7 +198,7 @@ func TestDrainLetsStreamsFinish(t *testing.T) {
 		}
 		s.Must(n.Declare(s.Ctx, node.Kind{Pattern: "file-*", Open: func(context.Context, *node.Held) (node.Handler, error) { return download, nil }}))
 		var saved atomic.Bool
-		endless := s.hold(n, "endless", node.Handler{Stream: echo, Finish: func(context.Context) {
+		endless := s.hold(n, "endless", node.Handler{Stream: echoStream, Finish: func(context.Context) {
 			time.Sleep(3 * time.Second)
 			saved.Store(true)
 		}})
