@@ -3,6 +3,7 @@ package storetest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -131,6 +132,27 @@ func TestAlarmOfAnID(t *testing.T) {
 		}
 		if time.Sleep(10 * time.Second); len(rang) > 0 {
 			t.Errorf("it came %d more times", len(rang))
+		}
+	})
+}
+
+func TestScheduledMessageOpensItsID(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n, opened := c.Found("n1"), make(chan time.Time, 9)
+		open := func(context.Context, *node.Held) (node.Handler, error) {
+			return node.Handler{Message: func(node.Message) { opened <- time.Now() }}, nil
+		}
+		c.Must(n.Declare(c.Ctx, node.Kind{Pattern: "room-*", Sync: &node.Sync{}, Open: open}))
+		due := time.Now().Add(2 * time.Second)
+		schedule(c, n.Send, "room-7", "", client.Schedule("close", due))
+		c.Until("the handler", func() error {
+			if len(opened) == 0 {
+				return errors.New("it has no message")
+			}
+			return nil
+		})
+		if at := <-opened; at.Before(due) {
+			t.Errorf("a message for %v came at %v", due, at)
 		}
 	})
 }
