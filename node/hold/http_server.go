@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/node/internal/base/work"
+	"imroute/node/tracing"
 )
 
 // idHost is sent in place of a Host header that is the id, because most ids are no valid host names.
@@ -72,6 +73,9 @@ func (c *httpConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.Host == idHost {
 		r.Host = h.name
+	}
+	if traceparent := r.Header.Get(tracing.Header); traceparent != "" {
+		r = r.WithContext(h.program.cfg.Propagator.Extract(r.Context(), traceparent))
 	}
 	defer func() {
 		if value := recover(); value != nil {

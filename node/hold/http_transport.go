@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 
 	"golang.org/x/net/http/httpguts"
@@ -13,6 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
+	"imroute/node/tracing"
 )
 
 // Transport implements Instance.
@@ -34,6 +36,11 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	ctx, id := req.Context(), req.URL.Host
+	if traceparent := t.program.cfg.Propagator.Inject(ctx); traceparent != "" {
+		out.Header = make(http.Header, len(req.Header)+1) // req belongs to the caller
+		maps.Copy(out.Header, req.Header)
+		out.Header.Set(tracing.Header, traceparent)
+	}
 	// A pooled connection may have been closed a moment ago, so it is only for a request that can be sent again.
 	replayable := out.Body == nil || out.GetBody != nil
 	for mayReuse := replayable; ; {

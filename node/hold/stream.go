@@ -24,7 +24,8 @@ var ErrCut = mesh.ErrCut
 type Opening struct {
 	To    wire.ClientID `cbor:"1,keyasint"`
 	Epoch wire.Epoch    `cbor:"2,keyasint"`
-	HTTP  bool          `cbor:"-"` // the stream is for Handler.HTTP
+	Trace string        `cbor:"3,keyasint,omitempty"` // the caller's traceparent; over HTTP, each request has its own
+	HTTP  bool          `cbor:"-"`                    // the stream is for Handler.HTTP
 }
 
 // httpPrefix precedes an Opening for HTTP. No CBOR begins with it, so 0.9.0 refuses the stream. It would ignore a new
@@ -44,7 +45,7 @@ func (q Opening) Marshal() ([]byte, error) {
 const dialRetry = 20 * time.Millisecond
 
 func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
-	return p.dial(ctx, Opening{To: wire.ClientID{ID: id}})
+	return p.dial(ctx, Opening{To: wire.ClientID{ID: id}, Trace: p.cfg.Propagator.Inject(ctx)})
 }
 
 // dial completes q with the epoch of the holder.

@@ -20,6 +20,7 @@ type servedStream struct {
 	held           *Held
 	http           bool
 	ctx            context.Context // ends when the holder cuts its streams
+	trace          string          // see Opening
 	answered       atomic.Bool     // some bytes were written; for HTTP, since the present request began
 	closed         chan struct{}
 
@@ -57,7 +58,7 @@ func (h *Held) admitStream(q Opening) (serve func(net.Conn), err error) {
 	if h.streaming == nil {
 		h.streaming, h.stopStreams = context.WithCancel(h.ctx)
 	}
-	s := &servedStream{held: h, http: q.HTTP, ctx: h.streaming, closed: make(chan struct{}), since: time.Now()}
+	s := &servedStream{held: h, http: q.HTTP, ctx: h.streaming, trace: q.Trace, closed: make(chan struct{}), since: time.Now()}
 	handle := s.handleStream
 	if q.HTTP {
 		s.phase, handle = phaseAdmitted, s.serveHTTP
@@ -120,7 +121,7 @@ func (s *servedStream) handleStream() {
 		}
 	}()
 	handle := func() {
-		h.handler.Stream(s.ctx, s)
+		h.handler.Stream(h.program.cfg.Propagator.Extract(s.ctx, s.trace), s)
 		returned = true
 	}
 	switch {

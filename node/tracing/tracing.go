@@ -15,8 +15,8 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Header is the name of the HTTP header that has a trace context.
-const Header = "traceparent"
+// Header is the name of the HTTP header that has a trace context, in the form that net/http finds without an allocation.
+const Header = "Traceparent"
 
 // Propagator reads the trace of a context, and puts one into a context. It is safe for concurrent use.
 //
@@ -66,7 +66,7 @@ type carrier struct{ traceparent string }
 // carriers spare a call without a trace the allocation.
 var carriers = sync.Pool{New: func() any { return new(carrier) }}
 
-func (c *carrier) Keys() []string { return []string{Header} }
+func (c *carrier) Keys() []string { return []string{strings.ToLower(Header)} }
 
 func (c *carrier) Get(key string) string {
 	if strings.EqualFold(key, Header) {

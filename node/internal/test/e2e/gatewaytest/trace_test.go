@@ -2,6 +2,8 @@ package gatewaytest
 
 import (
 	"context"
+	"net"
+	"net/http"
 	"testing"
 	"time"
 
@@ -26,6 +28,12 @@ type traces chan string
 func (seen traces) message(m node.Message) {
 	seen <- tracingtest.Of(m.Context())
 	m.Reply(nil)
+}
+
+func (seen traces) stream(ctx context.Context, _ net.Conn) { seen <- tracingtest.Of(ctx) }
+
+func (seen traces) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+	seen <- tracingtest.Of(r.Context())
 }
 
 func (seen traces) expect(t *testing.T, what, want string) {
@@ -65,7 +73,7 @@ func TestTraceReachesTheHandler(t *testing.T) {
 				s.Must(err)
 			}
 			send(traced, client.Keep())
-			s.hold(holder, id, node.Handler{Sync: &node.Sync{}, Message: seen.message})
+			s.hold(holder, id, node.Handler{Sync: &node.Sync{}, Message: seen.message, Stream: seen.stream, HTTP: seen})
 			seen.expect(t, id+": a message that was stored earlier", tracingtest.Parent)
 			for ctx, want := range map[context.Context]string{traced: tracingtest.Parent, s.Ctx: ""} {
 				send(ctx)
@@ -76,6 +84,16 @@ func TestTraceReachesTheHandler(t *testing.T) {
 				if seen.expect(t, id+": a request", want); err != nil || reply.Trace != want {
 					t.Errorf("%s: the reply has the trace %q, want %q: %v", id, reply.Trace, want, err)
 				}
+				stream, err := s.nodes[0].Dial(ctx, id)
+				s.Must(err)
+				seen.expect(t, id+": a stream", want)
+				_ = stream.Close() // its handler has returned
+				get, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+id+"/", nil)
+				s.Must(err)
+				response, err := s.nodes[0].Transport().RoundTrip(get)
+				s.Must(err)
+				s.Must(response.Body.Close())
+				seen.expect(t, id+": HTTP to the id", want)
 				_, err = api.Request(ctx, admin.Request{To: id, Payload: new("")})
 				s.Must(err)
 				seen.expect(t, id+": a request over HTTP", want)
