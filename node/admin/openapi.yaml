@@ -3429,6 +3429,9 @@ components:
         from:
           description: the sender that the recipient sees, and must be allowed to send to; default api
           type: string
+        key:
+          description: Any text that names this request of the sender "from". An id that commits its replies carries it out once, and gives a retry within 24 hours the same reply. Any other recipient refuses it.
+          type: string
         kind:
           $ref: '#/components/schemas/RequestKind'
           description: 'The kind of "to": client (default) or service. A client id without a device reaches all devices of that user, and the first reply counts.'

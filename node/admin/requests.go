@@ -21,6 +21,9 @@ type Request struct {
 	Payload    *string `json:"payload,omitzero"`     // text; any other JSON value is sent as its text
 	PayloadB64 *string `json:"payload_b64,omitzero"` // bytes in standard base64, padded
 	TimeoutMS  uint32  `json:"timeout_ms,omitzero"`  // how long to wait for the reply; 0: 5000
+	// Any text that names this request of the sender "from". An id that commits its replies carries it out once, and
+	// gives a retry within 24 hours the same reply. Any other recipient refuses it.
+	Key string `json:"key,omitempty"`
 	// If a failure leaves open whether the client got the request, end with unknown, and do not give the request to
 	// the id's next holder. A request to a service is never repeated.
 	Once bool `json:"once,omitzero"`
@@ -59,7 +62,7 @@ func (r Reply) Bytes() ([]byte, error) {
 // a result and no error: see Reply.Bytes. If ctx ends first, the request is cancelled.
 //
 // Request tries another node only if the first has not taken the request. After an error with StatusUnreachable or
-// StatusTimeout, the request may have been handled.
+// StatusTimeout, the request may have been handled, so only one with a Key is safe to repeat.
 func (c *Client) Request(ctx context.Context, q Request) (Reply, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		wait := cmp.Or(time.Duration(q.TimeoutMS)*time.Millisecond, DefaultSendTimeout)

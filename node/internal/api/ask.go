@@ -16,9 +16,9 @@ import (
 )
 
 // Request sends a back end's request to a client or a service, and waits at most m.Timeout for the reply. With once,
-// it never reaches a second holder. It is cancelled when ctx ends. An outcome such as offline is a result, and an
-// error means that the request was never tried.
-func (s *Service) Request(ctx context.Context, m Message, once bool) (admin.Reply, error) {
+// it never reaches a second holder. key is that of its committed reply, or 0. The request is cancelled when ctx ends. An
+// outcome such as offline is a result, and an error means that the request was never tried.
+func (s *Service) Request(ctx context.Context, m Message, once bool, key uint64) (admin.Reply, error) {
 	if err := s.caughtUp(); err != nil {
 		return admin.Reply{}, err
 	}
@@ -34,6 +34,9 @@ func (s *Service) Request(ctx context.Context, m Message, once bool) (admin.Repl
 	}
 	if m.Kind == wire.ToClient {
 		f.Terms = wire.LiveTerms(true, once, true)
+	}
+	if key != 0 { // see wire.Forward.RequestKey
+		f.ReInstance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From}, key)
 	}
 	began := time.Now()
 	reply := replyOf(s.Router.Ask(ctx, &f, m.Timeout), m.Kind)

@@ -179,6 +179,7 @@ class AsyncClient:
         service: bool = False,
         timeout: float = 5,  # noqa: ASYNC109 (the recipient learns of it)
         once: bool = False,
+        key: str | None = None,
     ) -> bytes:
         """Sends a request to a client, a held id or a `service`, and returns the reply.
 
@@ -186,13 +187,15 @@ class AsyncClient:
         `once`, a failure never gives the request to the id's next holder. A handler's failure
         raises FaultError, and an absent recipient an Error with the reason "offline". After the
         reasons "timeout" and "unknown", the request may have been handled, so it is not repeated.
-        Cancelling the call cancels the request.
+        With a `key` you can repeat it safely, if the id commits its replies. Cancelling the call
+        cancels the request.
         """
         if not timeout > 0:
             raise ValueError(f"timeout is {timeout}: want a positive number of seconds")
         body = self._tenant | {"to": to, "timeout_ms": math.ceil(timeout * 1000)}
         body |= payload_fields(payload, MAX_LIVE)
         body |= given(**{"from": sender}, kind="service" if service else None, once=once or None)
+        body |= given(key=key)
         call = Call(
             "POST",
             "/v1/requests",

@@ -60,6 +60,8 @@ async def test_ask(aclient, client, tenant):
         assert (fault.reason, fault.fault, fault.message) == ("refused", 404, "no such part")
         with pytest.raises(imroute.UnavailableError, match="timeout"):
             await aclient.ask("pump", "silence", timeout=0.2)
+        with pytest.raises(imroute.Error, match="with a key"):
+            await aclient.ask("pump", "who", key="order-17", timeout=60)
         with pytest.raises(imroute.Error, match="offline"):
             await aclient.ask("pump", "who", service=True, timeout=60)
 

@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/quota"
+	"imroute/node/internal/transport/handover"
 )
 
 func sendRequest(r *request, q *admin.Request) (admin.Reply, error) {
@@ -24,7 +25,13 @@ func sendRequest(r *request, q *admin.Request) (admin.Reply, error) {
 	if err != nil {
 		return admin.Reply{}, err
 	}
-	reply, err := r.service.Request(r.Context(), m, q.Once) // that context ends when the caller hangs up
+	var key uint64
+	if q.Key != "" {
+		if key = keyNumber(q.Key); m.Kind == wire.ToService {
+			return admin.Reply{}, badRequest(`field "key" is not for a service: %s`, handover.TextNoKeys)
+		}
+	}
+	reply, err := r.service.Request(r.Context(), m, q.Once, key) // that context ends when the caller hangs up
 	if err != nil {
 		return reply, err
 	}

@@ -82,8 +82,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 // id of that request.
 func messageID(q *admin.SendRequest, e idempotency.Envelope) (wire.MessageID, error) {
 	if q.Key != "" {
-		sum := sha256.Sum256([]byte(q.Key)) // as in the SDKs
-		id := wire.MessageID{Instance: binary.BigEndian.Uint64(sum[:]) | 1, Counter: 1}
+		id := wire.MessageID{Instance: keyNumber(q.Key), Counter: 1}
 		if q.ID != "" && q.ID != e.Seen(id).String() {
 			return id, badRequest(`fields "key" and "id" are both given, and the id is not that of this key's message`).
 				WithHint(`leave out "id": the key alone makes a repeat the same message`)
@@ -101,6 +100,12 @@ func messageID(q *admin.SendRequest, e idempotency.Envelope) (wire.MessageID, er
 				"A stored message can have any text as its key instead")
 	}
 	return e.Original(id), nil
+}
+
+// keyNumber returns the number that stands for a key, as the SDKs compute it.
+func keyNumber(key string) uint64 {
+	sum := sha256.Sum256([]byte(key))
+	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
 // repeatsSeenID tells whether a request gave the id that recipients see, and is sent under another.

@@ -167,6 +167,29 @@ func TestHTTPRequestIsAnsweredAfterAReconnect(t *testing.T) {
 	})
 }
 
+func TestHTTPRequestWithAKeyCountsOnce(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		var counter committing
+		s.Must(s.nodes[1].Declare(s.Ctx, counter.kind()))
+		add := admin.Request{To: "counter-1", Payload: new(""), Key: "order-17", TimeoutMS: 30_000}
+		for _, n := range s.nodes {
+			s.expectReply(s.API(n), add, "1")
+		}
+		api := s.API(s.nodes[0])
+		add.From = "shop" // each sender has its own keys
+		s.expectReply(api, add, "2")
+
+		s.hold(s.nodes[1], "stateless", node.Handler{Message: echo})
+		add.To = "stateless"
+		if reply := s.askHTTP(api, add); reply.Code != wire.Refused || !strings.Contains(reply.Text, "with a key") {
+			t.Errorf("an id without state: %+v", reply)
+		}
+		add.Kind = "service"
+		_, err := api.Request(s.Ctx, add)
+		s.Must(testcluster.IsError(err, "not for a service"))
+	})
+}
+
 func TestHTTPRequestNeedsItsFeatureLevel(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Found("n1", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.AskFeatureLevel - 1 })
