@@ -2325,6 +2325,14 @@ components:
         - seq
         - with
       type: object
+    MessageState:
+      description: What has become of a stored message.
+      enum:
+        - waiting
+        - done
+        - failed
+        - cancelled
+      type: string
     MessageStatus:
       description: MessageStatus says what has become of a stored message.
       properties:
@@ -2340,8 +2348,13 @@ components:
           pattern: ^[0-9]+$
           type: string
         state:
-          description: waiting, done, failed or cancelled
+          description: waiting, done, failed or cancelled. A value of MessageState, or one that a later release adds.
           type: string
+          x-extensible-enum:
+            - waiting
+            - done
+            - failed
+            - cancelled
       required:
         - seq
         - state

@@ -5,10 +5,14 @@
 /** @import { Core } from "../sdk/core.js" */
 /** @import { Call } from "./mailbox.js" */
 /** @import { Frame } from "./types.js" */
-import { Message, codes } from "../imroute.js";
+import { Buffer } from "node:buffer";
+import * as sdk from "../imroute.js";
+
+/** The SDK's types hide the constructor of Message from applications. */
+const { Message, codes } = /** @type {typeof sdk & {Message: new (...args: unknown[]) => sdk.Message}} */ (sdk);
 
 const STEP = { work: 30, begin: 31, end: 32, flush: 33 };
-const MAX_TEXT = 250; // characters of an error; the node takes 1024 bytes
+const MAX_TEXT = 250; // characters of an error; the node takes 1024 bytes of valid UTF-8
 
 /**
  * The messages after one reset frame. Those that have not begun when it is over come again, or go to the next holder.
@@ -55,7 +59,7 @@ export class Work {
       if (fault) this.#refusal = String(payload.value);
       else this.#core.sender.reply(m, payload, fault);
     };
-    const message = new /** @type {any} */ (Message)(() => {}, reply, f, this.#core.user);
+    const message = new Message(() => {}, reply, f, this.#core.user);
     return { message, deadline: Infinity, round: this.#round };
   }
 
@@ -95,7 +99,7 @@ export class Work {
 
   /** @type {(at: string, code: number, text?: string) => void} */
   #end(at, code, text = "") {
-    const failure = code ? { code, text: [...text].slice(0, MAX_TEXT).join("").toWellFormed() } : {};
+    const failure = code ? { code, text: Buffer.from(text.slice(0, MAX_TEXT)).toString() } : {};
     if (this.#core.session()) this.#core.write({ type: "ping", handover: STEP.end, at, ...failure });
   }
 

@@ -43,6 +43,8 @@ func (c *Cluster) bySecret(t testing.TB) []string {
 // other all the time. An id must be lost for one program before another one has it, and no
 // handler may begin at a former holder. Other ids are started on demand.
 type programs struct {
+	jobs *jobs // nil: there are no programs
+
 	mu    sync.Mutex
 	held  map[string]*hold.Held // the latest holder of each id
 	begun map[string]wire.Epoch // the highest epoch under which a handler of each id has begun
@@ -55,6 +57,9 @@ type programs struct {
 
 // violations follows the end of the workload.
 func (p *programs) violations(o LoadOptions) []Violation {
+	if p.jobs != nil {
+		p.wrong = append(p.wrong, p.jobs.violations()...)
+	}
 	if p.counters == nil {
 		return nil
 	}
@@ -69,6 +74,9 @@ func (w *Workload) runPrograms(t testing.TB, n int) {
 	var join []string
 	for _, n := range w.c.Nodes {
 		join = append(join, n.mesh)
+	}
+	if n > 0 {
+		w.runJobs(t, join)
 	}
 	for i := range n {
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
