@@ -112,6 +112,7 @@ func TestFieldsBeforePayload(t *testing.T) {
 	want := Frame{Type: TypeSend, To: "bob", ID: 1, Keep: 1, Seq: fields.Seq, At: fields.At, Time: fields.Time, Refs: fields.Refs, Trace: fields.Trace, Replayed: 1, Payload: []byte("hi")}
 	want.Revised, want.Edited, want.Reactions = fields.Revised, fields.Edited, fields.Reactions
 	want.Open, want.Incomplete, want.Imported = 1, 1, 1
+	want.Schedule, want.Due, want.Unschedule = fields.Schedule, fields.Due, fields.Unschedule
 	want.Data, want.Author, want.StoppableBy, want.Exclusive, want.Stopped = fields.Data, fields.Author, fields.StoppableBy, 1, 1
 	if diff := cmp.Diff(want, f); diff != "" {
 		t.Error(diff)
