@@ -97,7 +97,7 @@ func (h *Handler) complete() error {
 type Held struct {
 	*client.Client
 	ctx   context.Context // ends when the id is lost
-	epoch wire.Epoch
+	epoch atomic.Uint64
 	*state
 }
 
@@ -173,7 +173,7 @@ func (h *Held) Context() context.Context { return h.ctx }
 //
 // Then a paused program that does not yet know of its loss can overwrite nothing. The number stays the same when a guest
 // changes its node, although Where and Message.Epoch then show a higher one.
-func (h *Held) Epoch() wire.Epoch { return h.epoch }
+func (h *Held) Epoch() wire.Epoch { return wire.Epoch(h.epoch.Load()) }
 
 // Release finishes the work of the id, as described at Handler.Finish, and gives the id up. When it returns,
 // another process can take the id with Hold at once. HoldIfFree may still be refused for a moment. An error

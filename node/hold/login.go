@@ -76,7 +76,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 		h.link.Abort(wire.Bye)
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
-	h.epoch = h.State().Epoch
+	h.epoch.Store(uint64(h.State().Epoch))
 	h.adoptConn()
 	p.track(h)
 	switch { // Shutdown or Move may have missed the id
@@ -160,7 +160,7 @@ func (a *attempt) onState(s client.State) {
 func (p *Program) track(h *Held) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if former := p.held[h.ID()]; former == nil || former.epoch < h.epoch {
+	if former := p.held[h.ID()]; former == nil || former.Epoch() < h.Epoch() {
 		p.held[h.ID()] = h
 	}
 	context.AfterFunc(h.ctx, func() {

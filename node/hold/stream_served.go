@@ -133,9 +133,18 @@ func (s *servedStream) handleStream() {
 	}
 }
 
+// Write refuses the rest of a response once the holder has cut its streams. A handler usually returns at that moment, and
+// the HTTP server would then end the response as if it were complete.
 func (s *servedStream) Write(b []byte) (int, error) {
-	s.answered.Store(true)
-	return s.Stream.Write(b)
+	if s.http && s.ctx.Err() != nil {
+		s.Abort()
+		return 0, ErrCut
+	}
+	n, err := s.Stream.Write(b)
+	if n > 0 {
+		s.answered.Store(true)
+	}
+	return n, err
 }
 
 // CloseWrite says that nothing more comes. The other direction stays open.

@@ -143,6 +143,9 @@ func TestHTTPFailures(t *testing.T) {
 					http.Error(w, "too large", http.StatusRequestEntityTooLarge)
 				case "/hang":
 					<-r.Context().Done()
+				case "/late": // its response cannot be written
+					_ = http.NewResponseController(w).SetWriteDeadline(time.Now())
+					time.Sleep(time.Second)
 				case "/abort":
 					panic(http.ErrAbortHandler)
 				case "/panic":
@@ -161,7 +164,7 @@ func TestHTTPFailures(t *testing.T) {
 				t.Errorf("%s: a time-out gives %v", r.name, err)
 			}
 
-			for _, path := range []string{"/abort", "/panic"} {
+			for _, path := range []string{"/late", "/abort", "/panic"} {
 				s.expectHTTP(r.caller, r.name, "/", nil, "") // the next request reuses this connection
 				calls.Store(0)
 				if _, err := s.fetch(r.caller, r.name, path, strings.NewReader("once")); !errors.Is(err, node.ErrCut) || calls.Load() != 1 {
@@ -169,6 +172,28 @@ func TestHTTPFailures(t *testing.T) {
 				}
 			}
 			<-held.Lost()
+		}
+	})
+}
+
+// The handler returns when the id is lost, and the server would then end the response regularly.
+func TestCutResponseNeverLooksComplete(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		for _, r := range s.routes() {
+			for i := range 10 { // the handler and the cut race
+				id := fmt.Sprint(r.name, i)
+				held := s.hold(r.holder, id, serving(func(w http.ResponseWriter, r *http.Request) {
+					_, _ = io.WriteString(w, "half")
+					_ = http.NewResponseController(w).Flush()
+					<-r.Context().Done()
+				}))
+				resp, err := s.callHTTP(r.caller, id, "/", nil)
+				s.Must(err, held.Release())
+				if got, err := io.ReadAll(resp.Body); err == nil {
+					t.Errorf("%s: %q looks like the whole response", id, got)
+				}
+				_ = resp.Body.Close()
+			}
 		}
 	})
 }

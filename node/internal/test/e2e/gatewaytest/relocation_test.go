@@ -204,7 +204,7 @@ func TestConnectionOutlastsTheCrashOfItsGuestsNode(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		g, staying, moving := s.guestAt(s.nodes[1]), newHalfOpen(), newHalfOpen()
 		stays, moves := s.hold(g, "stays", staying.handler()), s.hold(g, "moves", moving.handler())
-		room := s.hold(g, "room", node.Handler{})
+		room, epoch := s.hold(g, "room", node.Handler{}), stays.Epoch()
 		s.Kill(s.nodes[1])
 		next := s.takeWithin(10*time.Second, s.nodes[2], "moves")
 		if room.Context().Err() == nil {
@@ -219,6 +219,9 @@ func TestConnectionOutlastsTheCrashOfItsGuestsNode(t *testing.T) {
 		s.expectWritten("the former connection", moving)
 		if stays.Context().Err() != nil || staying.closes.Load() != 0 {
 			t.Errorf("the connection was closed: %v", context.Cause(stays.Context()))
+		}
+		if stays.Epoch() <= epoch { // another holder could have fenced it meanwhile
+			t.Errorf("the id has returned with epoch %d after %d", stays.Epoch(), epoch)
 		}
 		if !errors.Is(context.Cause(moves.Context()), node.ErrReplaced) || moving.closes.Load() != 1 {
 			t.Errorf("the former connection: %v", context.Cause(moves.Context()))
