@@ -36,7 +36,7 @@ const (
 	BadRequest  Code = 8  // a field is missing or malformed
 	OutOfOrder  Code = 9  // a later message of the sender has already arrived
 	Forbidden   Code = 10 // the token or the back end does not allow this
-	Accepted    Code = 11 // ack none over the HTTP API, or a holder's answer to a program: the node will send the message
+	Accepted    Code = 11 // ack none over the HTTP API: the node will send the message
 	NotOwner    Code = 12 // between nodes: this node does not own the recipient
 	RateLimited Code = 13 // over the limit of the client or its tenant: wait for retry_ms
 	Stored      Code = 14 // on the disks of a majority

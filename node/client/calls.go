@@ -41,12 +41,13 @@ func (c *Client) sendByCall(f *wire.Frame, timeout time.Duration, done func(Resu
 	return id, true
 }
 
-// TakeResult implements slotmux.Sender. It leaves all to the connection once a result may call the application.
+// TakeResult implements slotmux.Sender. It takes only the results of live messages, and none once a result may call the
+// application.
 func (s *session) TakeResult(counter uint64, code wire.Code, node string) bool {
 	c := s.c
 	c.mu.Lock()
 	p := c.inFlight.byID[counter]
-	if p == nil || p.keep || c.callsBack.Load() {
+	if p == nil || p.keep || code == wire.OK && !p.isAnswer || c.callsBack.Load() {
 		c.mu.Unlock()
 		return false
 	}

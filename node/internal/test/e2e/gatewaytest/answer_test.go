@@ -18,7 +18,7 @@ import (
 // answersAsReceipts counts the answers that have taken the place of a receipt, in the whole cluster.
 func (s *site) answersAsReceipts() (count uint64) {
 	for _, n := range s.nodes {
-		count += n.Parts().Router.Stats().Outcomes.Read()[wire.Accepted]
+		count += n.Parts().Router.Stats().Outcomes.Read()[wire.OK]
 	}
 	return count
 }
