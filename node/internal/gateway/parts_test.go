@@ -65,9 +65,9 @@ func assignedBy(fn *ast.FuncDecl) (targets []string) {
 	return targets
 }
 
-// A node holds 100,000 idle sessions.
+// A node holds 100,000 idle sessions. With its header, one must fit the allocator's size class of 1,408 bytes.
 func TestSizeOfASession(t *testing.T) {
-	if size := reflect.TypeFor[Session]().Size(); size > 1344 {
+	if size := reflect.TypeFor[Session]().Size(); size > 1400 {
 		t.Errorf("a session takes %d bytes", size)
 	}
 }

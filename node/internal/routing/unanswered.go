@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
+	"imroute/raftfsm"
 )
 
 // A program's id cannot answer once it is lost, because the handler that has the request ends with it.
@@ -46,11 +47,12 @@ type awaitedAnswer struct {
 
 type holderAt struct {
 	id       wire.ClientID
-	instance uint64 // of its sessions. A guest that changes its node keeps it, and still answers
+	epoch    wire.Epoch
+	instance uint64 // of its sessions, or 0 after a start on demand. A guest that changes its node keeps it, and still answers
 }
 
 // expectAnswer precedes each attempt to deliver a request, because its answer may overtake its outcome.
-func (r *Router) expectAnswer(f *inFlight, instance uint64, doubt bool) {
+func (r *Router) expectAnswer(f *inFlight, at *raftfsm.Route, doubt bool) {
 	if _, part := f.sender.(*device); part {
 		return
 	}
@@ -61,7 +63,7 @@ func (r *Router) expectAnswer(f *inFlight, instance uint64, doubt bool) {
 		return
 	}
 	u.by[wire.MessageID{Instance: f.m.Instance, Counter: f.m.Counter}] = awaitedAnswer{
-		ref: f.ref, from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, instance},
+		ref: f.ref, from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, at.Epoch, at.Session.Instance},
 		doubt: doubt, deadline: f.deadline,
 	}
 	u.n.Store(int64(len(u.by)))
@@ -143,7 +145,7 @@ func (r *Router) watchHolders() {
 func (r *Router) withoutHolder(waiting map[holderAt][]wire.MessageID) (lost []wire.MessageID) {
 	holds := func(h holderAt) bool {
 		route, found := r.Table.Lookup(h.id)
-		return found && route.Session.Instance == h.instance
+		return found && (route.Epoch == h.epoch || route.Session.Instance == h.instance)
 	}
 	refresh := sync.OnceValue(func() error {
 		ctx, cancel := context.WithTimeout(r.ctx, time.Second)
