@@ -63,13 +63,15 @@ func (s *byteStream) ask(ctx context.Context, req []byte) error {
 		s.Abort()
 		return err
 	}
-	s.mu.Lock()
-	sized := s.sized
-	s.mu.Unlock()
-	if sized { // the stream has ended together with its answer
-		s.checkRead()
-	}
+	s.onAccepted()
 	return nil
+}
+
+// acceptBytes is newByteStream for the side that has read the request.
+func acceptBytes(conn *quic.Conn, st *quic.Stream, c *credits, head int, local, remote wire.NodeID) *byteStream {
+	s := newByteStream(conn, st, c, head, local, remote)
+	s.onAccepted()
+	return s
 }
 
 // streamWait is how long a new stream waits for one that has just ended to give its place back.

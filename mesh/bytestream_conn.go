@@ -48,6 +48,7 @@ type byteStream struct {
 	writeDeadline time.Time
 	writeEnded    bool // the peer has read all that it will
 
+	accepted  bool  // the request or its answer has been read
 	read      int64 // offset
 	readLimit int64 // the latest grant
 	window    int64
@@ -127,11 +128,29 @@ func (s *byteStream) onSize(size int64) {
 	s.checkRead()
 }
 
+// onAccepted follows the last byte before offset 0.
+func (s *byteStream) onAccepted() {
+	s.mu.Lock()
+	s.accepted = true
+	s.mu.Unlock()
+	s.checkRead()
+}
+
 // checkRead ends the peer's direction if it has nothing left to read. So a stream gives its place back even if its
-// user never reads the end. The size must be known, or checkRead might wait.
+// user never reads the end. checkRead never waits for data.
 func (s *byteStream) checkRead() {
-	if _, err := s.st.Peek(make([]byte, 1)); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		_ = s.endRead(explain(err, ErrCut))
+	s.mu.Lock()
+	accepted, complete := s.accepted, s.sized && s.read == s.size
+	s.mu.Unlock()
+	stopped, ok := errors.AsType[*quic.StreamError](context.Cause(s.st.Context()))
+	switch {
+	case !accepted:
+	case complete: // with its regular end, or with a reset
+		if _, err := s.st.Peek(make([]byte, 1)); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			_ = s.endRead(explain(err, ErrCut))
+		}
+	case ok && stopped.Remote && stopped.ErrorCode != 0: // the peer has aborted
+		_ = s.endRead(ErrCut)
 	}
 }
 
@@ -222,6 +241,7 @@ func (s *byteStream) onWriteClosed() {
 	if !errors.Is(context.Cause(s.st.Context()), quic.ErrStreamClosed) {
 		s.st.CancelWrite(0) // quic-go keeps a stream that the peer has stopped until its user has noticed that
 		s.endWrite()
+		s.checkRead()
 	} else if s.credits == nil { // this peer does not report when it has read the rest
 		s.endWrite()
 	}

@@ -251,7 +251,7 @@ func (g *Guest) serve(conn *guestConn) {
 				resetStream(st)
 				return
 			}
-			answerBytes(st, func(head int) net.Conn { return newByteStream(conn.Conn, st, conn.credits, head, 0, 0) }, g.answers.Take)
+			answerBytes(st, func(head int) net.Conn { return acceptBytes(conn.Conn, st, conn.credits, head, 0, 0) }, g.answers.Take)
 		})
 	}
 }

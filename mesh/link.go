@@ -107,7 +107,7 @@ func (l *link) serveStream(p *peer, st *quic.Stream) {
 		_ = st.SetReadDeadline(time.Time{})
 		p.m.layerOf(l.kind, kind[0]).deliver(newStreamConn(st, p.m.self, p.id))
 	case kind[0] == streamBytes && l.kind == kindBytes:
-		asBytes := func(head int) net.Conn { return newByteStream(l.conn, st, l.credits, head, p.m.self, p.id) }
+		asBytes := func(head int) net.Conn { return acceptBytes(l.conn, st, l.credits, head, p.m.self, p.id) }
 		answerBytes(st, asBytes, func(req []byte) (func(net.Conn), error) { return p.m.cfg.Stream(p.id, req) })
 	case kind[0] == streamRelay && l.kind < kinds:
 		answerBytes(st, asTunnel, func(req []byte) (func(net.Conn), error) {
