@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -153,7 +154,10 @@ func (o *operation) checkParameters() {
 		name := p["name"].(string)
 		names = append(names, name)
 		if p["required"] == true {
-			o.refuses("", example, name)
+			_, query, _ := strings.Cut(o.rt.example, "?")
+			others, _ := url.ParseQuery(query)
+			others.Del(name)
+			o.refuses("?"+others.Encode(), example, name)
 		}
 		if o.d.at(p["schema"])["type"] != "string" {
 			o.refuses("?"+name+"=bad", example, name)
@@ -177,6 +181,9 @@ func (o *operation) checkFields() {
 		want := map[string]string{"string": "text", "boolean": "true or false", "integer": "a whole number", "array": "a list"}[kind]
 		if o.d.at(p)["pattern"] == "^[0-9]+$" { // too large for a JSON number
 			want = "a whole number in quotes"
+		}
+		if o.d.at(p)["format"] == "date-time" {
+			want = "a time"
 		}
 		o.refuses("", `{"`+name+`":{}}`, `field \"`+name, "want "+want)
 	}
