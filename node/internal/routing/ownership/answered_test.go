@@ -27,7 +27,6 @@ type tidyHolder struct {
 
 func (h *tidyHolder) Client() wire.ClientID   { return wire.ClientID{ID: "alice"} }
 func (h *tidyHolder) ID() wire.SessionID      { return h.id }
-func (h *tidyHolder) HandsOver() bool         { return false }
 func (h *tidyHolder) Fenced() <-chan struct{} { return h.fenced }
 
 func (h *tidyHolder) Deliver(*wire.Forward, Receipt, *Cork) wire.Code { return wire.NotOwner }

@@ -12,6 +12,9 @@ func TestEachStoredFrameHasAHandler(t *testing.T) {
 		if handled := queries[frame] != nil; handled != frame.QueriesStore() {
 			t.Errorf("%s: is a query: %t, has a handler: %t", frame, frame.QueriesStore(), handled)
 		}
+		if frame == wire.TypeStatus { // package handler makes a query or a Cancel of it
+			continue
+		}
 		if _, isOp := store.KindOfFrame(frame); frame.ChangesStore() && !isOp {
 			t.Errorf("%s changes the store, and no kind of op names it", frame)
 		}

@@ -3,11 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"imroute/node"
 	"imroute/node/client"
+
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // The instances start together, so they take turns.

@@ -10,6 +10,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"imroute/node"
+	"imroute/node/client"
 	"io"
 	"log"
 	"math/rand/v2"
@@ -21,9 +23,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"imroute/node"
-	"imroute/node/client"
 )
 
 const counters = 1000
