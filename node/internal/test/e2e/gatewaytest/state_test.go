@@ -29,11 +29,11 @@ type committing struct {
 }
 
 func (c *committing) kind() node.Kind {
-	return node.Kind{Pattern: "counter-*", Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+	return node.Kind{Pattern: "counter-*", Sync: c.sync, Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
 		c.opened.Add(1)
 		state, err := h.Load(ctx)
 		n, _ := strconv.Atoi(string(state))
-		return node.Handler{Sync: c.sync, Message: func(m node.Message) {
+		return node.Handler{Message: func(m node.Message) {
 			c.handled.Add(1)
 			n++
 			count := []byte(strconv.Itoa(n))
