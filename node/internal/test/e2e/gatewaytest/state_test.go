@@ -147,7 +147,9 @@ func TestStoredMessageIsCommittedOnce(t *testing.T) {
 				panic("after the commit")
 			}
 		}}
-		s.Must(s.nodes[1].Declare(s.Ctx, counter.kind()))
+		kind := counter.kind()
+		kind.Sync = counter.sync
+		s.Must(s.nodes[1].Declare(s.Ctx, kind))
 		s.store(s.nodes[0], "counter-1", "one", "panic", "three")
 		s.Until("the count", func() error { return isCount(int(counter.handled.Load()), 3) })
 		s.wantCount(s.nodes[0], "counter-1", "4")

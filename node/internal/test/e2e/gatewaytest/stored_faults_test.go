@@ -37,7 +37,11 @@ func TestSyncOutlastsOutageOfStore(t *testing.T) {
 	if waiting := s.Route(s.nodes[0], "tracker").Waiting; waiting == nil || waiting.Error == "" {
 		t.Errorf("the route counts %+v", waiting)
 	}
-	s.ask("busy", "live")
+	// No stored message begins before the store has recorded its attempt, and a later request must not pass it.
+	if _, err = s.nodes[0].Request(s.Ctx, client.ToClient("busy"), []byte("live"), client.WithTimeout(time.Second)); err == nil {
+		t.Error("a request has passed a stored message")
+	}
+	busyLog.wants("begun before")
 
 	database.Run()
 	s.ask("tracker", "request")
@@ -45,7 +49,7 @@ func TestSyncOutlastsOutageOfStore(t *testing.T) {
 	s.Must(busy.Release())
 	s.hold(s.nodes[1], "busy", busyLog.handler(nil))
 	s.ask("busy", "last")
-	busyLog.wants("begun before", "queued before", "live", "last")
+	busyLog.wants("begun before", "queued before", "last")
 }
 
 // A node that has last run in the future distrusts the machine's clock, and continues from that time.
