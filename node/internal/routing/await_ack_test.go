@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/raftfsm"
 	"imroute/testdata/kit/seed"
 )
 
@@ -143,7 +144,7 @@ func TestRequestInDoubtEndsAsUnknown(t *testing.T) {
 	}
 	f := request(2)
 	for doubt, want := range map[bool]uint32{false: wire.FaultDropped, true: wire.FaultLost} {
-		g.expectAnswer(f, 11, doubt)
+		g.expectAnswer(f, &raftfsm.Route{Epoch: 11}, doubt)
 		if got := g.unanswered.pass(&wire.Forward{Re: 2, ReInstance: f.m.Instance, Fault: wire.FaultDropped}); got.Fault != want {
 			t.Errorf("a dropped request with doubt %v ends with fault %d", doubt, got.Fault)
 		}

@@ -51,7 +51,7 @@ final class Work {
 
   void beginRound(Frame reset) {
     round.isOver = true;
-    round = new Round((int) reset.getInt("count"));
+    round = new Round(reset.getInt("count"));
   }
 
   /** From now on, the next holder gets the messages that no live one waits for. */
@@ -84,7 +84,7 @@ final class Work {
     }
     unflushed = true;
     Call call = new Call(step(BEGIN).putLong("at", at).putInt("count", of.number)).oneAttempt();
-    call.onResult = result -> attempt.complete((int) result.getInt("count"));
+    call.onResult = result -> attempt.complete(result.getInt("count"));
     call.onFailure =
         why -> {
           if (why.getCode() != Code.GONE) {
