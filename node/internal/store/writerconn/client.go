@@ -411,8 +411,10 @@ func (l *Client) read(in *bufio.Reader) error {
 // up, or the user has left, or a deletion hides that the op is a repeat.
 func (r *request) refusedBy(code wire.Code) bool {
 	switch code {
-	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest, wire.Superseded, store.Reopens:
+	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest, store.Reopens:
 		return false
+	case wire.Superseded: // a load after the first attempt hides whether that attempt has saved the state
+		return r.op.Kind == store.SaveState || r.op.Kind == store.ClearState
 	}
 	// The refusals of an author stay true: the message is gone, or another user's.
 	return store.TraitsOf(r.op.Kind).Maker != store.Author || code == wire.Full

@@ -63,6 +63,16 @@ func TestRefusalsAfterRepeat(t *testing.T) {
 	}
 }
 
+// TestSupersededSaveAfterRepeat: an earlier writer may have saved the state before the next holder loaded it.
+func TestSupersededSaveAfterRepeat(t *testing.T) {
+	for kind, want := range map[store.Kind]wire.Code{store.SaveState: wire.Timeout, store.ClearState: wire.Timeout, store.Reserve: wire.Superseded} {
+		first, repeat := answerTo(t, store.Op{Kind: kind}, 1, wire.Superseded), answerTo(t, store.Op{Kind: kind}, 2, wire.Superseded)
+		if first != wire.Superseded || repeat != want {
+			t.Errorf("kind %d: %v at first and %v after a repeat, want %v after a repeat", kind, first, repeat, want)
+		}
+	}
+}
+
 // TestFlushBeforeWaiting: messages that the node has gathered must not wait for the network.
 func TestFlushBeforeWaiting(t *testing.T) {
 	r := &idle{}
