@@ -98,16 +98,33 @@ func (w *Worker) save() {
 // store returns false, after a pause, if the batch must be repeated.
 func (w *Worker) store(ops []store.Op) ([]store.Answer, bool) {
 	k := w.r.k
-	answers, err := k.DoAll(k.ctx, defaultTimeout, ops...)
-	if slices.ContainsFunc(answers, func(a store.Answer) bool { return a.Code == wire.Unavailable }) {
-		err = errNoWriter
-	}
+	answers, err := storeOutcomes(ops, func(step []store.Op) ([]store.Answer, error) { return k.DoAll(k.ctx, defaultTimeout, step...) })
 	if err != nil && k.ctx.Err() == nil {
 		k.log.Write(slog.LevelWarn, "work", "an id waits for the store to record its stored messages; trying again",
 			"client", w.s.Client().String(), "err", err)
 		clock.Sleep(k.ctx, retryAfter)
 	}
 	return answers, err == nil
+}
+
+// storeOutcomes sends nothing after a SetAside until that has its answer. Each op can fail alone, and the store ignores a
+// SetAside that a later mark has passed. The failed message would then count as done.
+func storeOutcomes(ops []store.Op, do func([]store.Op) ([]store.Answer, error)) (all []store.Answer, _ error) {
+	for len(ops) > 0 {
+		n := len(ops)
+		if i := slices.IndexFunc(ops, func(op store.Op) bool { return op.Kind == store.SetAside }); i >= 0 {
+			n = i + 1
+		}
+		answers, err := do(ops[:n])
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(answers, func(a store.Answer) bool { return a.Code == wire.Unavailable }) {
+			return nil, errNoWriter
+		}
+		all, ops = append(all, answers...), ops[n:]
+	}
+	return all, nil
 }
 
 // reserveLocked returns the record that the store should have, or nil if it has a good enough one.
