@@ -1,8 +1,8 @@
 package client
 
 import (
-	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,25 +20,43 @@ type unread struct {
 	round       atomic.Pointer[round]
 	unflushed   atomic.Bool // the node may still be storing an outcome
 
-	// Owned by the goroutine of the handlers. The node of the former session may not have stored the last outcomes, so
-	// those messages can come again. They are reported as done without the handler.
-	done, doneBefore doneRun
+	done doneLog // owned by the goroutine of the handlers
 }
 
-// doneRun stands for consecutive messages of a round that are all done.
-type doneRun struct {
-	round       *round
-	first, last uint64 // their positions; 0: there is none
+// doneLog has the positions of the last messages that are done. The node of a former session may not have stored their
+// outcomes, so they can come again. They are then reported as done without the handler.
+//
+// A range of positions would not do, because it can include a message that was set aside and is retried later.
+type doneLog struct {
+	s       *session
+	present []uint64 // of that session
+	former  []uint64 // of earlier ones, as long as they may come again
 }
 
-// record takes the outcome of the next message.
-func (d *doneRun) record(m *Message, done bool) {
-	if !done || d.round != m.round {
-		*d = doneRun{round: m.round}
+// maxDoneLog exceeds the number of messages that a node lets begin before it has stored the earlier outcomes.
+const maxDoneLog = 128
+
+func latestDone(positions []uint64) []uint64 { return positions[max(0, len(positions)-maxDoneLog):] }
+
+// enter takes the session of the next message.
+func (d *doneLog) enter(s *session) {
+	if d.s != s {
+		*d = doneLog{s: s, former: latestDone(append(d.former, d.present...))}
 	}
-	if done {
-		d.first, d.last = cmp.Or(d.first, m.At), m.At
+}
+
+func (d *doneLog) add(at uint64) { d.present = latestDone(append(d.present, at)) }
+
+// takeRepeat reports whether a message was done in a former session, and forgets those that cannot come any more.
+func (d *doneLog) takeRepeat(at uint64) bool {
+	if i := slices.Index(d.former, at); i >= 0 {
+		d.former = slices.Delete(d.former, i, i+1)
+		return true
 	}
+	if len(d.former) > 0 && at > slices.Max(d.former) {
+		d.former = nil
+	}
+	return false
 }
 
 // round stands for the stored messages after one reset frame. Those that the handler has not got when it is over come
@@ -109,9 +127,7 @@ func (c *Client) handleStored(m *Message) {
 		r.over.Store(true)
 		return
 	}
-	if u.done.round != nil && u.done.round.s != r.s {
-		u.doneBefore, u.done = u.done, doneRun{}
-	}
+	u.done.enter(r.s)
 	u.unflushed.Store(true)
 	code, attempt := r.ask(c.handlerContext(), wire.Frame{Handover: handover.Begin, At: m.At, Count: r.number})
 	switch code {
@@ -119,7 +135,6 @@ func (c *Client) handleStored(m *Message) {
 		m.Attempt = attempt
 		u.attempt(m)
 	case wire.Gone:
-		u.done.record(m, false)
 		c.noteHandler(m, handover.Skipped)
 	case wire.None: // the node may yet count this as an attempt
 		r.end(m, wire.Unavailable, "")
@@ -133,18 +148,17 @@ func (c *Client) handleStored(m *Message) {
 func (u *unread) attempt(m *Message) {
 	c, done := m.via, false
 	defer func() {
-		u.done.record(m, done && !m.refused())
 		switch {
 		case m.refused():
 			m.round.end(m, wire.Refused, wire.Printable(*c.dispatched.why.Load(), wire.MaxStatusText))
 		case done:
+			u.done.add(m.At)
 			m.round.end(m, wire.None, "")
 		default:
 			m.round.end(m, wire.Unavailable, "")
 		}
 	}()
-	isRepeat := u.doneBefore.first <= m.At && m.At <= u.doneBefore.last
-	if done = isRepeat || u.maxAge > 0 && m.Age() > u.maxAge; done {
+	if done = u.done.takeRepeat(m.At) || u.maxAge > 0 && m.Age() > u.maxAge; done {
 		c.noteHandler(m, handover.Skipped)
 		return
 	}
