@@ -36,14 +36,12 @@ func (s *ScheduleScan) Rewind(due int64) {
 // Look returns up to StepOps messages that are due at now, and that no earlier look has returned. Its cost does not
 // depend on the number of messages that are due after now and horizon.
 func (s *ScheduleScan) Look(ask Asking, now time.Time, horizon time.Duration) (work DueWork, _ error) {
-	if s.due == nil {
-		s.due, s.ended = []byte(indexDue), []byte(indexEnded)
-	}
+	s.begin()
 	later := uint64(now.UnixMilli() + 1)
 	found, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{
 		{Keys: Keys{s.due, keyWith(indexDue, later)}, Most: StepOps},
 		{Keys: Keys{keyWith(indexDue, later), keyWith(indexDue, later+uint64(horizon.Milliseconds()))}, Most: 1},
-		{Keys: Keys{s.ended, keyWith(indexEnded, later)}, Most: StepOps},
+		s.endedBefore(later),
 	}})
 	if err != nil {
 		return work, err
@@ -66,15 +64,42 @@ func (s *ScheduleScan) Look(ask Asking, now time.Time, horizon time.Duration) (w
 	if work.More = len(due) == StepOps; work.More { // due messages come first
 		return work, nil
 	}
-	s.ended = continuation(s.ended, ended, keyWith(indexEnded, later))
-	if len(ended) > 0 {
-		forget := OpOfID(ForgetSchedules, wire.ClientID{ID: handover.StoredSender})
-		for _, n := range ended {
-			forget.Payload = append(forget.Payload, n.Key...)
-		}
-		work.Cleanup, work.More = []Op{forget}, len(ended) == StepOps
-	}
+	work.Cleanup, work.More = s.forget(ended, later), len(ended) == StepOps
 	return work, nil
+}
+
+// LookForEnded is Look for a full store. It returns only the Cleanup, and leaves the due messages to a later Look.
+func (s *ScheduleScan) LookForEnded(ask Asking, now time.Time) (DueWork, error) {
+	s.begin()
+	later := uint64(now.UnixMilli() + 1)
+	found, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{s.endedBefore(later)}})
+	if err != nil {
+		return DueWork{}, err
+	}
+	return DueWork{Cleanup: s.forget(found[0], later), More: len(found[0]) == StepOps}, nil
+}
+
+func (s *ScheduleScan) begin() {
+	if s.due == nil {
+		s.due, s.ended = []byte(indexDue), []byte(indexEnded)
+	}
+}
+
+func (s *ScheduleScan) endedBefore(later uint64) AttributeRange {
+	return AttributeRange{Keys: Keys{s.ended, keyWith(indexEnded, later)}, Most: StepOps}
+}
+
+// forget moves past a page of endedBefore, and returns the ops that delete its entries.
+func (s *ScheduleScan) forget(ended []Attribute, later uint64) []Op {
+	s.ended = continuation(s.ended, ended, keyWith(indexEnded, later))
+	if len(ended) == 0 {
+		return nil
+	}
+	op := OpOfID(ForgetSchedules, wire.ClientID{ID: handover.StoredSender})
+	for _, n := range ended {
+		op.Payload = append(op.Payload, n.Key...)
+	}
+	return []Op{op}
 }
 
 // continuation returns the key at which the next page begins, after a page of the keys between from and to.

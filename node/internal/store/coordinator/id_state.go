@@ -25,14 +25,10 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 	case call.Step == handover.SaveState:
 		return k.saveState(ctx, id, call)
 	case call.Step == handover.FindReply && call.Message != nil:
-		reply, done, err := store.ReadReceipt(k.askingCurrent(ctx), id, store.ReceiptOf(call.Message, k.cfg.Clock.Now()))
+		reply, done, err := store.ReadReceipt(k.asking(ctx), id, store.ReceiptOf(call.Message, k.cfg.Clock.Now()))
 		return handover.StateResult{Value: reply, Done: done}, err
 	}
 	return handover.StateResult{}, wire.Errorf(wire.BadRequest, "this node does not know step %d of a call for state", call.Step)
-}
-
-func (k *Coordinator) askingCurrent(ctx context.Context) store.Asking {
-	return func(q store.Query) (store.Reply, error) { return k.read(ctx, q) }
 }
 
 // loadState reveals the new version only to a session that still has the route afterwards. A successor's load
@@ -42,7 +38,7 @@ func (k *Coordinator) loadState(ctx context.Context, id wire.ClientID, epoch wir
 	if _, err := k.doForState(ctx, store.LoadStateOp(id)); err != nil {
 		return none, err
 	}
-	s, err := store.ReadIDState(k.askingCurrent(ctx), id)
+	s, err := store.ReadIDState(k.asking(ctx), id)
 	if err != nil {
 		return none, err
 	}
@@ -110,7 +106,7 @@ func (k *Coordinator) keepExpiring() {
 		if c == nil || c.Timeline() != timeline { // another writer, or a restore, may have brought earlier entries
 			expiries = store.Expiries{}
 		}
-		if c == nil {
+		if c == nil || !k.hasIDRows() {
 			continue
 		}
 		timeline = c.Timeline()
@@ -124,7 +120,7 @@ func (k *Coordinator) keepExpiring() {
 func (k *Coordinator) expire(c store.Storage, expiries *store.Expiries) error {
 	for k.elected() == c {
 		// A failed look is an outage of the store, which others report.
-		ops, _ := expiries.Look(func(q store.Query) (store.Reply, error) { return c.Ask(k.ctx, q, c.Last()) }, k.cfg.Clock.Now())
+		ops, _ := expiries.Look(askingWriter(k.ctx, c), k.cfg.Clock.Now())
 		if len(ops) == 0 {
 			break
 		}

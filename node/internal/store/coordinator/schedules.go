@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"log/slog"
 	"math"
 	"sync"
@@ -50,8 +51,10 @@ func (k *Coordinator) Unschedule(end routing.Sender, m *wire.Forward, s store.Sc
 }
 
 const (
-	// scheduleTick is the longest time between two looks for due messages.
+	// scheduleTick is the longest time between two checks of the clock and the term. They need no query.
 	scheduleTick = time.Second
+	// idleHorizon is the longest time between two looks at the store.
+	idleHorizon = time.Minute
 	// A scan begins again at the earliest message retryDueAfter it has left one behind. It also does every rescanEvery,
 	// because a write that has failed may still take effect later.
 	retryDueAfter = 5 * time.Second
@@ -90,24 +93,58 @@ func (n *newSchedules) take() int64 {
 	return due
 }
 
+// dueScan is a store.ScheduleScan that does not query the store while it knows that nothing is due.
+type dueScan struct {
+	scan       store.ScheduleScan
+	idle       bool  // the last look has found nothing
+	quietUntil int64 // no message is due before this time, in milliseconds
+}
+
+// expect takes the due time of a new message, in milliseconds.
+func (s *dueScan) expect(due int64) {
+	s.scan.Rewind(due)
+	s.quietUntil = min(s.quietUntil, due)
+}
+
+// look returns what is to be done at now. A full store takes no messages, but the cleanup gives it space. A failed look is
+// an outage of the store, which others report.
+func (s *dueScan) look(ask store.Asking, now time.Time, full bool) store.DueWork {
+	if now.UnixMilli() < s.quietUntil {
+		return store.DueWork{Next: time.UnixMilli(s.quietUntil)}
+	}
+	if full {
+		found, _ := s.scan.LookForEnded(ask, now)
+		return found
+	}
+	horizon := 2 * scheduleTick
+	if s.idle { // a long look may pass many deleted entries, so a busy scan avoids it
+		horizon = idleHorizon
+	}
+	found, err := s.scan.Look(ask, now, horizon)
+	s.idle, s.quietUntil = err == nil && !found.More && len(found.Messages)+len(found.Cleanup) == 0, 0
+	if s.idle {
+		s.quietUntil = cmp.Or(found.Next, now.Add(horizon)).UnixMilli()
+	}
+	return found
+}
+
 // keepSendingDue sends the scheduled messages when they are due, while this node is elected.
 //
 // Only one page of messages is on its way at a time. While more are due, the pause after a page is as long as the page
 // took. So a backlog of any size needs little memory, and leaves the store at least half of its time for other ops.
 func (k *Coordinator) keepSendingDue() {
-	var scan store.ScheduleScan
+	var scan dueScan
 	var scanned writingPeriod
 	var rescanAt time.Duration
 	for k.ctx.Err() == nil {
 		began, c := clock.Now(), k.elected()
 		if period := k.writingPeriod(c); period != scanned || began >= rescanAt {
-			scan, scanned, rescanAt = store.ScheduleScan{}, period, began+rescanEvery
+			scan, scanned, rescanAt = dueScan{}, period, began+rescanEvery
 		}
-		scan.Rewind(k.writer.schedules.take())
+		scan.expect(k.writer.schedules.take())
 		var found store.DueWork
-		if now := k.cfg.Clock.Passed(); c != nil && !now.IsZero() && !k.writer.server.Full() {
-			// A failed look is an outage of the store, which others report.
-			found, _ = scan.Look(func(q store.Query) (store.Reply, error) { return c.Ask(k.ctx, q, c.Last()) }, now, 2*scheduleTick)
+		if now := k.cfg.Clock.Passed(); c != nil && !now.IsZero() && k.hasIDRows() {
+			found = scan.look(askingWriter(k.ctx, c), now, k.writer.server.Full())
 		}
 		switch someLeft, err := k.sendDue(found); {
 		case err != nil && k.ctx.Err() == nil:
