@@ -47,25 +47,21 @@ func attemptsKey(id string) []byte {
 	return append([]byte{rowAttempts}, strings.TrimPrefix(id, UserOf(id))...)
 }
 
-// payloadOf encodes a value of this package, all of whose fields have a form in CBOR.
-func payloadOf(value any) []byte {
-	b, _ := wire.Marshal(value)
-	return b
-}
-
-// valueOf is the reverse of payloadOf. The stores check what they read, so the bytes are sound.
-func valueOf[T any](b []byte) (value T) {
-	_ = wire.Unmarshal(b, &value)
-	return value
-}
-
 // ReserveOp returns the op that stores an id's record. former is the Holder of the record that the session has read.
 //
 // The answer is Superseded if a later session has written the record. Otherwise bit i of its Seq says that messages[i]
 // has been recalled or deleted, and must not begin.
 func ReserveOp(id wire.ClientID, a Attempts, former wire.Epoch, messages []Ref) Op {
 	o := OpOfID(Reserve, id)
-	o.Payload, o.Sender, o.ID, o.Refs = payloadOf(a), uint64(a.Holder), uint64(former), messages
+	o.Payload, o.Sender, o.ID, o.Refs = encoded(a), uint64(a.Holder), uint64(former), messages
+	return o
+}
+
+// ForgetAttemptsOp returns the op that deletes an id's record, unless that has changed since the caller read it as a.
+// After that read, the caller must have found that the id has no unread message.
+func ForgetAttemptsOp(id wire.ClientID, a Attempts) Op {
+	o := OpOfID(ExpireIDRows, wire.ClientID{Tenant: id.Tenant, ID: id.User()})
+	o.Payload = encoded(expiring{Key: attemptsKey(id.ID), Value: encoded(a)})
 	return o
 }
 
@@ -92,7 +88,7 @@ func (d *Txn[K]) needReserve(o *Op) {
 func (d *Txn[K]) reserve(o *Op) Answer {
 	user, key := UserOf(o.From), attemptsKey(o.From)
 	if row := d.idRow(user, key); row != nil {
-		if holder := uint64(valueOf[Attempts](row.Value).Holder); holder > o.Sender && holder != o.ID {
+		if holder := uint64(decoded[Attempts](row.Value).Holder); holder > o.Sender && holder != o.ID {
 			return Answer{Code: wire.Superseded}
 		}
 	}
@@ -121,7 +117,7 @@ func (d *Txn[K]) cancel(o *Op) Answer {
 			return Answer{Code: wire.Refused}
 		}
 		for _, row := range d.idRows(o.To.Name, []byte{rowAttempts}) {
-			switch a := valueOf[Attempts](row.Value); {
+			switch a := decoded[Attempts](row.Value); {
 			case c.At <= a.Begun:
 				return Answer{Code: wire.Refused}
 			case c.At <= a.Reserved:
@@ -160,10 +156,10 @@ func ReadWork(ask Asking, id wire.ClientID) (w Work, _ error) {
 		return w, err
 	}
 	for _, row := range keyedIDRows(found[0]) {
-		w.Attempts = valueOf[Attempts](row.Value)
+		w.Attempts = *decoded[Attempts](row.Value)
 	}
 	for _, row := range keyedIDRows(found[1]) {
-		w.Retries = append(w.Retries, valueOf[SetAsideMessage](row.Value))
+		w.Retries = append(w.Retries, *decoded[SetAsideMessage](row.Value))
 	}
 	return w, nil
 }

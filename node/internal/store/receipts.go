@@ -173,10 +173,12 @@ type expiring struct {
 	// Receipts are the attributes of the period's next receipts. With More, the row of Key stays for a further op.
 	Receipts Keys `cbor:"3,keyasint"`
 	More     bool `cbor:"4,keyasint,omitempty"`
+	// Value is for a row without an index and without receipts. The op changes nothing unless the row still has this value.
+	Value []byte `cbor:"5,keyasint,omitempty"`
 }
 
 func expiringOf(o *Op) (e expiring) {
-	_ = wire.Unmarshal(o.Payload, &e) // Expiries.Look has written it
+	_ = wire.Unmarshal(o.Payload, &e) // this package has written it
 	return e
 }
 
@@ -184,13 +186,18 @@ func (d *Txn[K]) needExpiring(o *Op) { d.needIDRow(o.From, expiringOf(o).Key) }
 
 func (d *Txn[K]) expireIDRows(o *Op) Answer {
 	e := expiringOf(o)
-	if row := d.idRow(o.From, e.Key); row == nil || !bytes.Equal(row.Index, e.Index) {
-		return Answer{Code: wire.OK}
+	switch row := d.idRow(o.From, e.Key); {
+	case row == nil:
+	case e.Value != nil:
+		if bytes.Equal(row.Value, e.Value) {
+			d.dropIDRow(o.From, e.Key)
+		}
+	case bytes.Equal(row.Index, e.Index):
+		if !e.More {
+			d.dropIDRow(o.From, e.Key)
+		}
+		d.dropAttributes(d.namespaceOfID(o.From), e.Receipts)
 	}
-	if !e.More {
-		d.dropIDRow(o.From, e.Key)
-	}
-	d.dropAttributes(d.namespaceOfID(o.From), e.Receipts)
 	return Answer{Code: wire.OK}
 }
 

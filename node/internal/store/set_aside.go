@@ -49,7 +49,7 @@ type Verdict struct {
 //
 // Retry and Discard answer Superseded if the message is not set aside at present.
 func (m SetAsideMessage) Op(kind Kind, id wire.ClientID) Op {
-	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: m.With, Seq: m.Seq, ID: uint64(m.At), Payload: payloadOf(m.Failed)}
+	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: m.With, Seq: m.Seq, ID: uint64(m.At), Payload: encoded(m.Failed)}
 }
 
 func rowOfMessage(row byte, o *Op) []byte { return binary.BigEndian.AppendUint64([]byte{row}, o.ID) }
@@ -75,12 +75,12 @@ func (d *Txn[K]) setAside(o *Op) Answer {
 	if member != nil && member.Read >= o.Seq && d.idRow(o.From, retry) == nil {
 		return Answer{Code: wire.OK}
 	}
-	m := SetAsideMessage{Failed: valueOf[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli()}
+	m := SetAsideMessage{Failed: *decoded[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli()}
 	m.Until = 0
 	d.dropIDRow(o.From, retry)
-	d.putIDRow(o.From, rowOfMessage(rowSetAside, o), IDRow{Value: payloadOf(m), Index: []byte{indexOfSetAside}})
+	d.putIDRow(o.From, rowOfMessage(rowSetAside, o), IDRow{Value: encoded(m), Index: []byte{indexOfSetAside}})
 	if d.hasText(o) {
-		d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: payloadOf(Verdict{Failed: m.Failed})})
+		d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: encoded(Verdict{Failed: m.Failed})})
 	}
 	if member == nil { // the id only visits the group
 		return Answer{Code: wire.OK}
@@ -101,7 +101,7 @@ func (d *Txn[K]) retry(o *Op) Answer {
 	d.dropIDRow(o.From, key)
 	d.putIDRow(o.From, rowOfMessage(rowRetry, o), IDRow{Value: row.Value})
 	c := d.add(Op{Kind: Retry, Tenant: o.Tenant, From: o.From, To: o.To, Seq: o.Seq}, Place[K]{Conversation: d.conv})
-	d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: payloadOf(Verdict{Retrying: true}), At: c.At})
+	d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: encoded(Verdict{Retrying: true}), At: c.At})
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
@@ -156,7 +156,7 @@ func ListSetAside(ask Asking, keys Keys, most int) (messages []SetAsideMessage, 
 	rows, err := ReadNamedIDRows(ask, names...)
 	for i, row := range rows {
 		if row != nil { // otherwise it has been retried or discarded since the first read
-			m := valueOf[SetAsideMessage](row.Value)
+			m := *decoded[SetAsideMessage](row.Value)
 			m.ID = names[i].ID
 			messages = append(messages, m)
 		}
@@ -176,10 +176,10 @@ func ReadVerdict(ask Asking, o *Op) (verdict *Verdict, attempts []Attempts, _ er
 		return nil, nil, err
 	}
 	for _, n := range found[0] {
-		verdict = new(valueOf[Verdict](n.Value))
+		verdict = decoded[Verdict](n.Value)
 	}
 	for _, row := range keyedIDRows(found[1]) {
-		attempts = append(attempts, valueOf[Attempts](row.Value))
+		attempts = append(attempts, *decoded[Attempts](row.Value))
 	}
 	return verdict, attempts, nil
 }

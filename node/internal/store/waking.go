@@ -49,7 +49,7 @@ func (l WakeList) Position(ask Asking) (At, error) {
 	if err != nil || rows[0] == nil {
 		return 0, err
 	}
-	return valueOf[At](rows[0].Value), nil
+	return *decoded[At](rows[0].Value), nil
 }
 
 // Keys is the range of the list for ReadIndex.
@@ -69,7 +69,7 @@ func (d *Txn[K]) needWake(o *Op) { d.needIDRow(o.From, append([]byte{rowWaking},
 func (d *Txn[K]) wake(o *Op) Answer {
 	row := IDRow{Index: wakeIndex(o.Payload)}
 	if len(o.Payload) == 0 {
-		row = IDRow{Value: payloadOf(At(o.Seq))}
+		row = IDRow{Value: encoded(At(o.Seq))}
 	}
 	d.putIDRow(o.From, append([]byte{rowWaking}, o.Payload...), row)
 	return Answer{Code: wire.OK}

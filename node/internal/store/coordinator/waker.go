@@ -149,7 +149,7 @@ func (k *Coordinator) addWaker(c store.Storage, prefix string) *kindWaker {
 		_, found := k.cfg.Table.Lookup(wire.ClientID{ID: id})
 		return found
 	}
-	k.wakers.byKind[prefix] = newKindWaker(prefix, c, k.cfg.Starter, held, k.cfg.Clock.Now)
+	k.wakers.byKind[prefix] = newKindWaker(prefix, c, k.cfg.Starter, held, k.cfg.Table.Applied, k.cfg.Clock.Now)
 	return k.wakers.byKind[prefix]
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -49,6 +50,7 @@ type kindWaker struct {
 	store   store.Storage
 	starter Starter
 	held    func(id string) bool
+	applied func() uint64    // changes with the routing table
 	now     func() time.Time // of the cluster
 	changes chan struct{}    // capacity 1: the feed may have grown
 	woken   chan wakeResult  // capacity maxWaking
@@ -60,11 +62,16 @@ type kindWaker struct {
 	ids     map[string]*sleeper
 	asleep  int             // about how many of them nobody holds
 	unsaved map[string]bool // changes of the store's list; false: the id is removed
+	forget  []store.Op      // delete the attempts of the removed ids
 	fresh   []string        // the ids that are due because of a new message, which go first
 	due     []string        // the other ones
 
 	scan   store.Keys // the rest of the store's list, while it is being read
 	rescan bool       // the list has ids that are not in memory
+
+	// A look at the routes finds nothing new while the routing table is at reviewed, and before reviewAt.
+	reviewed uint64
+	reviewAt time.Duration
 
 	starting    int
 	failedInRow int
@@ -88,11 +95,13 @@ type wakeResult struct {
 	idle  bool          // nothing waits for the id
 	pause time.Duration // its next message waits for a retry
 	why   *wire.Error
+
+	attempts store.Attempts // as they were before the look for unread messages
 }
 
-func newKindWaker(prefix string, c store.Storage, starter Starter, held func(string) bool, now func() time.Time) *kindWaker {
+func newKindWaker(prefix string, c store.Storage, starter Starter, held func(string) bool, applied func() uint64, now func() time.Time) *kindWaker {
 	w := &kindWaker{
-		prefix: prefix, store: c, starter: starter, held: held, now: now, rescan: true,
+		prefix: prefix, store: c, starter: starter, held: held, applied: applied, now: now, rescan: true,
 		changes: make(chan struct{}, 1), woken: make(chan wakeResult, maxWaking), ids: map[string]*sleeper{}, unsaved: map[string]bool{},
 	}
 	w.members.Limit = 1000
@@ -222,6 +231,7 @@ func (w *kindWaker) list(id string) {
 
 func (w *kindWaker) add(id string) *sleeper {
 	w.asleep++
+	w.reviewAt = 0
 	w.ids[id] = new(sleeper)
 	return w.ids[id]
 }
@@ -233,7 +243,7 @@ func (w *kindWaker) save() error {
 		return nil
 	}
 	list := store.WakeList(w.prefix)
-	ops := make([]store.Op, 0, len(w.unsaved)+1)
+	ops := slices.Clip(w.forget) // first, because nobody looks at an id that has left the list
 	for _, id := range slices.Sorted(maps.Keys(w.unsaved)) {
 		ops = append(ops, list.Op(id, w.unsaved[id]))
 	}
@@ -242,7 +252,7 @@ func (w *kindWaker) save() error {
 			return err
 		}
 	}
-	w.unsaved, w.savedAt = map[string]bool{}, w.at
+	w.unsaved, w.forget, w.savedAt = map[string]bool{}, nil, w.at
 	return nil
 }
 
@@ -255,10 +265,13 @@ func (w *kindWaker) review(ctx context.Context) error {
 	if err := w.readList(ctx); err != nil {
 		return err
 	}
-	instance, now := w.starter.NewestInstance(w.prefix), clock.Now()
+	applied, instance, now := w.applied(), w.starter.NewestInstance(w.prefix), clock.Now()
 	deployed := instance > w.instance // the new instance may be able to open what the others could not
 	crowded := w.asleep >= maxAsleep && (w.rescan || w.scan.From != nil)
-	w.instance, w.asleep = instance, 0
+	if applied == w.reviewed && instance == w.instance && now < w.reviewAt && !crowded {
+		return nil
+	}
+	w.instance, w.asleep, w.reviewed, w.reviewAt = instance, 0, applied, math.MaxInt64
 	var failing []string
 	for id, s := range w.ids {
 		if w.held(id) {
@@ -273,7 +286,9 @@ func (w *kindWaker) review(ctx context.Context) error {
 			s.queued, w.due = true, append(w.due, id)
 		case crowded: // ids that must wait give way to those that are only in the store's list
 			delete(w.ids, id)
-			w.rescan = true
+			w.rescan, w.reviewAt = true, 0
+		default:
+			w.reviewAt = min(w.reviewAt, s.until)
 		}
 	}
 	w.report(failing)
@@ -345,10 +360,9 @@ func (w *kindWaker) startDue(ctx context.Context, starts *sync.WaitGroup) time.D
 // start opens an id if a message waits for it. It runs on a goroutine of its own.
 func (w *kindWaker) start(ctx context.Context, id string) wakeResult {
 	result := wakeResult{id: id}
-	var err error
-	switch result.idle, result.pause, err = w.inspect(ctx, id); {
+	switch err := w.inspect(ctx, &result); {
 	case err != nil:
-		result.idle, result.why = false, wire.Errorf(wire.NotReady, "%v", err)
+		result.why = wire.Errorf(wire.NotReady, "%v", err)
 	case !result.idle && result.pause <= 0 && !w.held(id):
 		result.why = w.starter.Wake(ctx, w.prefix, id)
 	}
@@ -358,28 +372,30 @@ func (w *kindWaker) start(ctx context.Context, id string) wakeResult {
 	return result
 }
 
-// inspect reports whether nothing waits for an id, and otherwise how long its next message must wait.
-func (w *kindWaker) inspect(ctx context.Context, id string) (idle bool, pause time.Duration, _ error) {
+// inspect finds out whether nothing waits for an id, and otherwise how long its next message must wait.
+func (w *kindWaker) inspect(ctx context.Context, result *wakeResult) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	reply, err := askingWriter(ctx, w.store)(store.SyncQuery{User: id})
-	if err != nil {
-		return false, 0, err
-	}
-	work, err := store.ReadWork(askingWriter(ctx, w.store), wire.ClientID{ID: id})
+	work, err := store.ReadWork(askingWriter(ctx, w.store), wire.ClientID{ID: result.id}) // first: see store.ForgetAttemptsOp
 	if err != nil || len(work.Retries) > 0 {
-		return false, 0, err
+		return err
+	}
+	reply, err := askingWriter(ctx, w.store)(store.SyncQuery{User: result.id})
+	if err != nil {
+		return err
 	}
 	for _, f := range work.Failures {
-		pause = max(pause, min(time.UnixMilli(f.Until).Sub(w.now()), retryPauses.Max))
+		result.pause = max(result.pause, min(time.UnixMilli(f.Until).Sub(w.now()), retryPauses.Max))
 	}
-	return !slices.ContainsFunc(reply.Heads, func(h store.Head) bool { return h.Unread > 0 }), pause, nil
+	result.idle = !slices.ContainsFunc(reply.Heads, func(h store.Head) bool { return h.Unread > 0 })
+	result.attempts = work.Attempts
+	return nil
 }
 
 // settle takes the outcome of a start. Unless the id leaves the list, the next review looks at it again.
 func (w *kindWaker) settle(result wakeResult) {
 	s, now := w.ids[result.id], clock.Now()
-	s.queued = false
+	s.queued, w.reviewAt = false, 0
 	w.starting--
 	switch why := result.why; {
 	case result.idle && s.changed:
@@ -388,6 +404,9 @@ func (w *kindWaker) settle(result wakeResult) {
 		w.full = false // the pause is for starts, and the next id may need none either
 		delete(w.ids, result.id)
 		w.unsaved[result.id] = false
+		if result.idle && result.attempts.Holder != 0 {
+			w.forget = append(w.forget, store.ForgetAttemptsOp(wire.ClientID{ID: result.id}, result.attempts))
+		}
 	case result.pause > 0:
 		s.until = now + result.pause
 	case why == nil:
