@@ -72,7 +72,8 @@ final class Layout {
           .add(46, "credit")
           .add(47, "declare")
           .add(48, "start")
-          .add(49, "resume");
+          .add(49, "resume")
+          .add(51, "status");
 
   static final Schema REF =
       new Schema().add(1, "kind", KIND).add(2, "to", TEXT).add(3, "seq", LONG);
