@@ -23,7 +23,7 @@ STATICCHECK := GOGC=300 GOMEMLIMIT=4GiB $(GO) run honnef.co/go/tools/cmd/staticc
 GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 FORMATTED = cli docs mesh node raftfsm testdata/kit testdata/tools testdata/openapi/go testdata/formats/*.go
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/kit/... ./testdata/tools/testall ./testdata/tools/pgo ./testdata/tools/ranking
+TEST_HELPERS = ./testdata/kit/... ./testdata/tools/testall ./testdata/tools/pgo ./testdata/tools/ranking ./testdata/tools/rounds
 
 lint-go: export GOFLAGS += $(QUICK_BUILD)
 lint-go: export CGO_ENABLED = 0

@@ -47,7 +47,7 @@ var suites = []suite{
 		name: "core",
 		plain: []string{
 			e2e + "limitstest", e2e + "doortest", e2e + "replaytest", "./node/internal/test/model", "./node/internal/test/kit/testcluster",
-			"./testdata/kit/...", "./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/tools/testall",
+			"./testdata/kit/...", "./testdata/tools/pgo", "./testdata/tools/ranking", "./testdata/tools/rounds", "./testdata/tools/testall",
 		},
 		race: []string{e2e + "accesstest", "./node/...", "./mesh/...", "./raftfsm/..."},
 	},
