@@ -22,7 +22,10 @@ import (
 
 func (s *site) expectLoss(h *node.Held, want error) {
 	s.T.Helper()
-	<-h.Lost()
+	select {
+	case <-h.Lost():
+	case <-s.Ctx.Done():
+	}
 	if why := context.Cause(h.Context()); !errors.Is(why, want) {
 		s.T.Errorf("%s: %v, want %v", h.ID(), why, want)
 	}
@@ -59,14 +62,14 @@ func TestCauseSaysWhyAnIDWasLost(t *testing.T) {
 		closing.Close()
 		s.expectLoss(h, node.ErrShuttingDown)
 
-		drained := []*node.Held{s.hold(s.nodes[1], "a", node.Handler{}), s.hold(s.guestAt(s.nodes[1]), "b", node.Handler{})}
+		drained := s.hold(s.nodes[1], "a", node.Handler{}) // a guest would take its ids to another node
 		_, err := s.Admin.Drain(s.Ctx, "n2", false)
 		s.Must(err)
 		cutOff := []*node.Held{s.hold(s.nodes[2], "c", node.Handler{}), s.hold(s.guestAt(s.nodes[2]), "d", node.Handler{})}
 		s.Net.Unplug(s.Host("n3"))
-		for i := range 2 {
-			s.expectLoss(drained[i], node.ErrDrained)
-			s.expectLoss(cutOff[i], node.ErrLeaseLost)
+		s.expectLoss(drained, node.ErrDrained)
+		for _, h := range cutOff {
+			s.expectLoss(h, node.ErrLeaseLost)
 		}
 		s.Net.Plug(s.Host("n3"))
 	})
