@@ -36,6 +36,7 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 				if err := r.queueStored(c, removed, 0); err != nil {
 					return passed, err
 				}
+				r.dropVisit(c.At)
 			}
 			if h := rejoined[c.At]; h != nil && r.queue(headFrame(h)) != wire.None {
 				return passed, errEnded

@@ -87,6 +87,11 @@ func (v *visits) insert(c *ownership.Multicast) {
 	}
 }
 
+func (v *visits) removeFirst() {
+	v.count, v.bytes = max(v.count-1, 0), max(v.bytes-len(v.waiting[0].Content().Payload), 0)
+	v.waiting[0], v.waiting = nil, v.waiting[1:]
+}
+
 // clear drops the changes in waiting.
 func (v *visits) clear() {
 	if v.waiting = nil; len(v.early) == 0 {
@@ -213,13 +218,22 @@ func (r *Reader) passVisitsLocked(upTo store.At) wire.Code {
 			}
 			v.passed = max(v.passed, positionOf(c))
 		}
-		v.count, v.bytes = max(v.count-1, 0), max(v.bytes-len(v.waiting[0].Content().Payload), 0)
-		v.waiting[0], v.waiting = nil, v.waiting[1:]
+		v.removeFirst()
 	}
 	if v.passed = max(v.passed, upTo); len(v.waiting) == 0 {
 		v.clear()
 	}
 	return wire.None
+}
+
+// dropVisit follows when the store's reply has brought the change at a position, after all earlier visits. That change
+// also waits here if the user was a member when it was made, and has left the group since.
+func (r *Reader) dropVisit(at store.At) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if v := &r.visits; len(v.waiting) > 0 && positionOf(v.waiting[0]) == at {
+		v.removeFirst()
+	}
 }
 
 // passWaitingLocked queues all changes that wait.
