@@ -33,6 +33,14 @@ type Context struct {
 	relay     uint64 // of the slot
 }
 
+// Lane returns the lane that the conversation has used, or nil. c may be nil.
+func (c *Context) Lane() *Session {
+	if c == nil {
+		return nil
+	}
+	return c.lane
+}
+
 // definition is the part of a sender's slot that every message needs. The common fields are stored
 // separately: this keeps the slots in use in the CPU cache.
 type definition struct {
