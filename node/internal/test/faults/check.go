@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -343,7 +344,7 @@ func checkDuplicates(e *Evidence) []string {
 	seen := map[written]string{}
 	for _, node := range slices.Sorted(maps.Keys(e.Journals)) {
 		for _, l := range e.Journals[node] {
-			if l.Event != journalWrite {
+			if l.Event != journalWrite || strings.HasPrefix(l.Client, jobPrefix) { // a job that fails comes again: see jobs
 				continue
 			}
 			for _, id := range l.IDs {

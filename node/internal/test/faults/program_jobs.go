@@ -19,6 +19,9 @@ import (
 	"imroute/node/internal/base/clock"
 )
 
+// jobPrefix begins the ids that get jobs.
+const jobPrefix = "queued-"
+
 // jobs checks that each stored job is done or set aside, unless it was cancelled before it began. Each id has one sender,
 // which numbers its jobs. Nothing but these jobs opens the ids.
 type jobs struct {
@@ -61,7 +64,7 @@ func (j *jobs) kind() hold.Kind {
 			time.Sleep(2 * jobPause)
 		}}, nil
 	}
-	return hold.Kind{Pattern: "queued-*", Sync: &hold.Sync{MaxAttempts: jobAttempts}, Open: open, Idle: 300 * time.Millisecond}
+	return hold.Kind{Pattern: jobPrefix + "*", Sync: &hold.Sync{MaxAttempts: jobAttempts}, Open: open, Idle: 300 * time.Millisecond}
 }
 
 func (j *jobs) attempt(id string, number, attempt int) error {
@@ -185,7 +188,7 @@ func (w *Workload) runJobs(t testing.TB, join []string) {
 		if cancel(); err != nil {
 			t.Fatal(err)
 		}
-		senders.Go(func() { checker.send(w.ctx, finishing, g, fmt.Sprint("queued-", i)) })
+		senders.Go(func() { checker.send(w.ctx, finishing, g, fmt.Sprint(jobPrefix, i)) })
 	}
 }
 

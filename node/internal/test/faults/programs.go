@@ -204,7 +204,7 @@ func programFaults() (all []Fault) {
 		one("SIGSTOP a follower, 3 × lease", (*Cluster).Follower, nil, fromEnd(paused(3)), nil),
 		one("SIGSTOP the leader, 3 × lease", (*Cluster).Leader, nil, fromEnd(paused(3)), nil),
 		one("stop a follower, start it again", (*Cluster).Follower, served, fromStart(stopAndStart), nil),
-		diskFull("a follower's disk is full", (*Cluster).Follower, served),
+		withOptions(diskFull("a follower's disk is full", (*Cluster).Follower, served), Options{DiskBytes: storeDisk}, needsDisks),
 		network("a follower cut off", 1.5, func(t testing.TB, c *Cluster) { c.Net.Isolate(c.Follower(t).Index) }),
 		network("the leader cut off", 1.5, func(t testing.TB, c *Cluster) { c.Net.Isolate(c.Leader(t).Index) }),
 		network("a follower cannot send", 1.5, func(t testing.TB, c *Cluster) { c.Net.Mute(c.Follower(t).Index) }),

@@ -37,7 +37,7 @@ func TestJobsUnderFaults(t *testing.T) {
 		ctx, stop := context.WithTimeout(finishing, length)
 		defer stop()
 		for i := range 4 {
-			senders.Go(func() { checker.send(ctx, finishing, sender, fmt.Sprint("queued-", i)) })
+			senders.Go(func() { checker.send(ctx, finishing, sender, fmt.Sprint(jobPrefix, i)) })
 		}
 		until := time.Now().Add(length)
 		senders.Go(func() { // to the cluster, a pause of the guests' machine looks like this
