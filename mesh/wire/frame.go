@@ -31,7 +31,7 @@ const (
 	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision, first]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
-	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent, schedule, due, unschedule] · payload
+	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent, schedule fields] · payload
 	// A holder that gives up its id sends back the messages that it has not begun: see node/hold/PROTOCOL.md.
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
 	TypeAck     Type = 6 // C → S  instance, id, [code]: of a deliver with ack client, or of one that wants a receipt

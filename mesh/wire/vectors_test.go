@@ -187,7 +187,9 @@ func TestFrameVectors(t *testing.T) {
 		{"preferences: mute a conversation", Frame{Type: TypePrefer, To: "alice", ID: 19, SetMuted: 1, Muted: 1}},
 		{"preferences: all devices get the state", Frame{Type: TypePrefer, To: "alice", At: 90250, Muted: 1, OwnData: "pinned"}},
 		{"preferences: ask for the unread total", Frame{Type: TypeUnread, ID: 20}},
-		{"schedules: a message that is due later", Frame{Type: TypeSend, To: "room-7", ID: 30, Keep: 1, Schedule: "close", Due: 1700000060000, Payload: []byte("hi")}},
+		{"schedules: a message that is due later", Frame{
+			Type: TypeSend, To: "room-7", ID: 30, Keep: 1, Schedule: "close", Due: 1700000060000, Payload: []byte("hi"),
+		}},
 		{"schedules: remove it", Frame{Type: TypeSend, To: "room-7", ID: 31, Keep: 1, Unschedule: "close"}},
 		{"authors: open an exclusive message", Frame{
 			Type: TypeSend, To: "alice", ID: 21, Instance: 901, Keep: 1, Open: 1, Exclusive: 1, Author: 7,

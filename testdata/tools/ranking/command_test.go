@@ -31,7 +31,8 @@ func TestCommandMeasuresRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$|^.Request. to a held id, Go guest$")
+	const chosen = "^(history|subscriptions), (Go|Go with TLS|HTTP|MQTT)$|^.Request. to a held id, Go guest$"
+	out := run("run", "-C", "../compare", ".", "-imctl", imctl, "-costs", "-only", chosen)
 	if !regexp.MustCompile(`(?m)^\| .Request. to a held id, Go guest \|.* \| 1,000 \|`).Match(out) {
 		t.Errorf("no row for guests in\n%s", out)
 	}

@@ -190,5 +190,6 @@ func (p *Parts) history(v *Values) {
 	Gauge(v, "imroute_history_bytes", "Size of this node's copy of the stored conversations.", st.Bytes)
 	Gauge(v, "imroute_history_fsync_p99_seconds", "99th percentile of the time that a durable write to the log of stored conversations took, since the start.", st.Fsync.Seconds())
 	Gauge(v, "imroute_history_waiting", "Messages of this node's clients that wait until they are stored.", st.Waiting)
-	Gauge(v, "imroute_history_set_aside", "Stored messages that have failed too often and wait for an operator, up to 10,000. Only the writer counts them.", st.SetAside)
+	Gauge(v, "imroute_history_set_aside",
+		"Stored messages that have failed too often and wait for an operator, up to 10,000. Only the writer counts them.", st.SetAside)
 }

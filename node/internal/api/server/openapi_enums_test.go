@@ -30,7 +30,11 @@ func enums(t *testing.T) []enum {
 		{"ExportType", "What a line of an export is", beside("export.go", "ExportTypeUser"), "ExportLine.type"},
 		{"Access", "Who may enter a group", beside("groups.go", "AccessOpen"), "GroupChange.access GroupDefault.access GroupDefaults.access GroupSettings.access"},
 		{"Ack", "The acknowledgement that a sender waits for", beside("types_clients.go", "AckNone"), "SendRequest.ack SendManyRequest.ack TraceStep.ack"},
-		{"MessageState", "What has become of a stored message", []string{wire.MessageWaiting, wire.MessageDone, wire.MessageFailed, wire.MessageCancelled}, "MessageStatus.state"},
+		{
+			"MessageState", "What has become of a stored message",
+			[]string{wire.MessageWaiting, wire.MessageDone, wire.MessageFailed, wire.MessageCancelled},
+			"MessageStatus.state",
+		},
 		{"AssignPolicy", "How a node is chosen for a client", strings.Fields("min-clients round-robin hash"), "Assignment.policy"},
 		{"AssignTransport", "What a client wants to connect with", strings.Fields("tcp ws mqtt"), "?transport Assignment.transport"},
 		{"ChangeType", "What happened in a stored conversation", beside("changes.go", "ChangeMessage"), "Change.type"},
