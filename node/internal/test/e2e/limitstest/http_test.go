@@ -40,13 +40,13 @@ var httpTrials = map[string]trial{
 	"bytes of a kick's reason":   request("POST /v1/routes/b/kick", `{"reason":%s}`, text),
 	"bytes of an API key's name": request("POST /v1/api-keys", `{"scopes":["send"],"name":%s}`, text),
 
-	"clients in one question for presence":           request("POST /v1/presence", `{"clients":%s}`, list),
+	"clients in one query for presence":              request("POST /v1/presence", `{"clients":%s}`, list),
 	"messages of a conversation in one sync or page": request("GET /v1/users/a/conversations/user/api?limit=%s", "", strconv.Itoa),
 
 	"pages of the feed, of conversations, of retained messages and of bans at a node": tryPages,
 
 	"patterns in a permission list":   tryPatterns,
-	"event streams at a node":         tryStreams,
+	"event feeds at a node":           tryStreams,
 	"clients that are traced at once": tryTraces,
 }
 

@@ -86,7 +86,7 @@ var elsewhere = map[string]string{
 
 	"time in which a client with `resume` must read its replay": "node/internal/test/e2e/replaytest TestStalledSlotGivesItsReplayUp",
 
-	"time for which a returning client's messages to many wait for its replay": "node/internal/test/e2e/replaytest TestHoldEndsWithAGap",
+	"time for which a returning client's broadcasts wait for its replay": "node/internal/test/e2e/replaytest TestHoldEndsWithAGap",
 	"time for which a node keeps the " +
 		"[replay list](guarantees.md#live-messages-to-many) of a client": "node/internal/test/e2e/replaytest TestEventsDuringTheAbsence",
 
@@ -113,7 +113,7 @@ var elsewhere = map[string]string{
 	"subscriptions of a connection":             "node/internal/test/e2e/mqttclustertest TestLimitOfSubscriptions",
 	"filters of a tenant at a node":             "node/internal/test/e2e/mqttclustertest TestFiltersCountAsGroups",
 
-	"shares whose clean members get a repeated message with QoS 2": "node/internal/routing TestLimitOfPins",
+	"shared subscriptions that deduplicate one message with QoS 2": "node/internal/routing TestLimitOfPins",
 
 	"bytes in the queue of a persistent session":               "node/internal/store/mqttstate TestFullQueueDropsOnlyItsOwnMessages",
 	"bytes of a message that is retained or queued":            "node/internal/test/e2e/limitstest TestLargestPayload",
@@ -135,9 +135,9 @@ var elsewhere = map[string]string{
 	"subscriptions of a user's persistent sessions":                              "node/internal/store/mqttstate TestLimitOfAUsersSubscriptions",
 	"groups, services and filters, each counted once for every node that has it": "raftfsm TestEachTenantHasAPart",
 
-	"publishes at a node that wait for the store":                            "node/internal/test/e2e/mqttclienttest TestBurstOfPublishersIsSlowedDown",
-	"packets over 16 KiB that a node is reading, or that wait for that room": "node/internal/mqtt TestLargePacketWithoutMemory",
-	"packet ids with QoS 2 that a persistent session has not released":       "node/internal/store/mqttstate TestSessionRemembersEveryPacketID",
+	"publishes at a node that wait for the store":                             "node/internal/test/e2e/mqttclienttest TestBurstOfPublishersIsSlowedDown",
+	"packets over 16 KiB that a node is reading, or that wait for that queue": "node/internal/mqtt TestLargePacketWithoutMemory",
+	"packet ids with QoS 2 that a persistent session has not released":        "node/internal/store/mqttstate TestSessionRemembersEveryPacketID",
 
 	"retained topics that the store searches for such subscriptions " +
 		"of one client id at one node": "node/internal/mqtt/persist TestCostlySubscriptionsArePaced",

@@ -24,7 +24,7 @@ func bearer(token string) string { return "Authorization: Bearer " + token + "\r
 
 // apiParts has the limits that the callers of the API share, by their row in the manual.
 var apiParts = map[string]taker{
-	"event streams at a node": func(ctx context.Context, t *testing.T, r *rig, token string, _ int) error {
+	"event feeds at a node": func(ctx context.Context, t *testing.T, r *rig, token string, _ int) error {
 		return r.hang(ctx, t, "GET /v1/trace?client=same", bearer(token), http.StatusOK) // one trace, but many streams
 	},
 	"clients that are traced at once": func(ctx context.Context, t *testing.T, r *rig, token string, i int) error {
