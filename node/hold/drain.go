@@ -35,7 +35,7 @@ func (p *Program) Drain(ctx context.Context) {
 		h.letGoWithin(allowedBy(whole), handover.Move, wire.Draining)
 		leaving = append(leaving, h)
 	}
-	var streaming []*Held
+	streaming := handover.Streaming[*Held]{Left: left, Waits: (*Held).waitsForStreams, Release: release}
 	next := clock.Now()
 	last := next + handover.TurnsTime(total)
 	for i, h := range ids {
@@ -45,14 +45,11 @@ func (p *Program) Drain(ctx context.Context) {
 		if !clock.Sleep(ctx, next-clock.Now()) {
 			return
 		}
-		if h.waitsForStreams(left()) {
-			streaming = append(streaming, h)
-			continue
+		if streaming.Turn(h) {
+			next += handover.Pause(last-next, len(ids)-i)
 		}
-		release(h)
-		next += handover.Pause(last-next, len(ids)-i)
 	}
-	handover.AfterStreams(ctx, streaming, left, (*Held).waitsForStreams, release)
+	streaming.Finish(ctx)
 	awaitLost(ctx, leaving)
 	p.AwaitStreams(ctx)
 }

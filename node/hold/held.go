@@ -135,7 +135,7 @@ type state struct {
 	stopHandlers context.CancelCauseFunc
 
 	streams     map[*servedStream]struct{}
-	pausedUntil time.Time       // new streams wait until then: see waitsForStreams
+	waiting     *waitingDrain   // nil: no drain has asked about the streams
 	slowMoveBy  time.Time       // see Program.StepDown; zero: no such move is due
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc

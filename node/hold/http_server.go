@@ -113,7 +113,10 @@ func (c *httpConn) onState(_ net.Conn, state http.ConnState) {
 		h.change(func() { s.phase = phaseStream })
 	case http.StateIdle:
 		var last bool
-		h.change(func() { s.phase, h.active, last = phaseIdle, time.Now(), s.last })
+		h.change(func() {
+			h.waiting.noteEnd(s)
+			s.phase, h.active, last = phaseIdle, time.Now(), s.last
+		})
 		if last {
 			_ = s.Close()
 		}

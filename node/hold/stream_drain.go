@@ -17,9 +17,9 @@ import (
 const (
 	// shortStream is the age up to which a stream or a response is expected to end soon.
 	shortStream = time.Second
-	// pauseLease is how long one call of waitsForStreams keeps new streams waiting. It exceeds the time between two
-	// calls, so the pause ends by itself when a drain is cancelled.
-	pauseLease = 250 * time.Millisecond
+	// drainLease is how long one call of waitsForStreams counts. It exceeds the time between two calls, so new streams
+	// are admitted again when a drain is cancelled.
+	drainLease = 500 * time.Millisecond
 	// minFinishTime is what open streams leave of a drain's time to an id without Handler.Finish.
 	minFinishTime = time.Second
 )
@@ -40,10 +40,7 @@ func (p *Program) WaitsForStreams(id wire.ClientID, left time.Duration) bool {
 }
 
 // waitsForStreams reports whether a drain that has so much time left should leave the id here for its open streams.
-// The drain asks at least every 100 ms, and moves the id at the first false.
-//
-// A busy id might never be without a stream. So while all its streams are young, new ones wait. Either the open ones
-// end and the id moves, or one becomes older than shortStream and new ones are admitted again.
+// The drain asks about every 100 ms, and moves the id at the first false.
 func (h *Held) waitsForStreams(left time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -55,10 +52,44 @@ func (h *Held) waitsForStreams(left time.Duration) bool {
 		return false
 	}
 	now := time.Now()
-	if !h.hasStreamLocked(func(s *servedStream) bool { return s.phase != phaseIdle && now.Sub(s.since) > shortStream }) {
-		h.pausedUntil = now.Add(pauseLease)
+	if !h.waiting.lastsAt(now) {
+		h.waiting = &waitingDrain{began: now, usual: shortStream}
 	}
+	h.waiting.asked, h.waiting.deadline = now, now.Add(left-needs)
 	return h.streamingLocked()
+}
+
+// waitingDrain is a drain that waits for the streams of one id. Held.mu guards it.
+type waitingDrain struct {
+	began, asked time.Time     // the first and the latest call of waitsForStreams
+	deadline     time.Time     // when the open streams are cut
+	usual        time.Duration // within which a stream of this id is expected to end
+}
+
+func (d *waitingDrain) lastsAt(now time.Time) bool { return d != nil && now.Sub(d.asked) < drainLease }
+
+// noteEnd learns from a stream or a response that has ended. One that was too long for this drain tells nothing about
+// those that the drain can save.
+func (d *waitingDrain) noteEnd(s *servedStream) {
+	if d == nil {
+		return
+	}
+	if took := time.Since(s.since); took < d.deadline.Sub(d.began) {
+		d.usual = max(d.usual, took*3/2)
+	}
+}
+
+// defersStreamsLocked reports whether a drain makes new streams wait for the next holder.
+//
+// A busy id might never be without a stream, so new ones wait while all open ones are expected to end. An older one may
+// never end, and must not make the id unavailable. New streams are then admitted for as long as they have time to finish.
+func (h *Held) defersStreamsLocked() bool {
+	d, now := h.waiting, time.Now()
+	if !d.lastsAt(now) {
+		return false
+	}
+	overdue := func(s *servedStream) bool { return s.phase != phaseIdle && now.Sub(s.since) > d.usual }
+	return d.deadline.Sub(now) < d.usual || !h.hasStreamLocked(overdue)
 }
 
 // awaitRequests lets the HTTP requests of an id that moves finish, until ctx ends. A response that has begun may never

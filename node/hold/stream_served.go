@@ -71,7 +71,7 @@ func (h *Held) admitStream(q Opening) (serve func(net.Conn), err error) {
 }
 
 // leavingLocked reports whether new streams and requests should wait for the next holder.
-func (h *Held) leavingLocked() bool { return h.move != nil || time.Now().Before(h.pausedUntil) }
+func (h *Held) leavingLocked() bool { return h.move != nil || h.defersStreamsLocked() }
 
 // streamingLocked reports whether the id has an open stream or a running HTTP request.
 func (h *Held) streamingLocked() bool {
@@ -99,6 +99,9 @@ func (s *servedStream) serve(c net.Conn, handle func()) {
 	defer h.change(func() {
 		if s.phase != phaseIdle {
 			h.active = time.Now()
+		}
+		if !s.http {
+			h.waiting.noteEnd(s)
 		}
 		if delete(h.streams, s); len(h.streams) == 0 {
 			h.streams = nil // a map never shrinks

@@ -24,9 +24,17 @@ type Streams interface {
 // left returns the time that the drain still has for streams.
 func (p *pace) left() time.Duration { return time.Duration(p.limit.Load()) - clock.Now() }
 
+func (m *Member) newStreaming() *handover.Streaming[Client] {
+	return &handover.Streaming[Client]{
+		Left:    m.pace.left,
+		Waits:   func(s Client, left time.Duration) bool { return m.Streams.WaitsForStreams(s.Client(), left) },
+		Release: func(s Client) { s.Goaway(wire.Draining, min(max(m.pace.left(), time.Second), DrainGrace)) },
+	}
+}
+
 // finishStreams asks each of the ids to go when its streams have ended, and then waits for the other streams. It returns
 // false if the drain has been cancelled.
-func (m *Member) finishStreams(ctx context.Context, ids []Client, wanted func() bool) bool {
+func (m *Member) finishStreams(ctx context.Context, ids *handover.Streaming[Client], wanted func() bool) bool {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	draining, stop := context.WithCancel(ctx)
@@ -41,9 +49,7 @@ func (m *Member) finishStreams(ctx context.Context, ids []Client, wanted func() 
 			}
 		}
 	})
-	waits := func(s Client, left time.Duration) bool { return m.Streams.WaitsForStreams(s.Client(), left) }
-	release := func(s Client) { s.Goaway(wire.Draining, min(max(m.pace.left(), time.Second), DrainGrace)) }
-	if handover.AfterStreams(draining, ids, m.pace.left, waits, release) {
+	if ids.Finish(draining) {
 		m.Streams.AwaitStreams(inTime)
 	}
 	return draining.Err() == nil

@@ -57,17 +57,14 @@ func (p *pace) reset() {
 // come last, because handlers and callers need them until then.
 func (m *Member) releaseIDs(ctx context.Context, ids []Client, wanted func() bool) {
 	next := clock.Now()
-	var streaming []Client
+	streaming := m.newStreaming()
 	for i, s := range ids {
 		if pause := next - clock.Now(); pause >= minPause && m.hasSuccessor() && !clock.Sleep(ctx, pause) || !wanted() {
 			return
 		}
-		if m.Streams.WaitsForStreams(s.Client(), m.pace.left()) {
-			streaming = append(streaming, s)
-			continue
+		if streaming.Turn(s) {
+			next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
 		}
-		s.Goaway(wire.Draining, DrainGrace)
-		next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
 	}
 	if !m.finishStreams(ctx, streaming, wanted) {
 		return

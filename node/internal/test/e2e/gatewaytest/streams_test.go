@@ -3,8 +3,10 @@ package gatewaytest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -225,6 +227,59 @@ func TestDrainLetsStreamsFinish(t *testing.T) {
 			t.Error("the endless stream has left no time for Finish")
 		}
 	})
+}
+
+// Callers download again and again, so the ids are never without a response. One id also has a stream that never ends.
+func TestDrainCutsNoDownloadOfABusyID(t *testing.T) {
+	for _, holder := range []string{"node", "guest"} {
+		t.Run(holder, func(t *testing.T) {
+			withSite(t, func(t *testing.T, s *site) {
+				var leaving hold.Instance = s.nodes[1]
+				if holder == "guest" {
+					leaving = s.guestAt(s.nodes[1])
+				}
+				s.drainBusyIDs(leaving)
+			})
+		})
+	}
+}
+
+func (s *site) drainBusyIDs(leaving hold.Instance) {
+	handler := serving(func(w http.ResponseWriter, _ *http.Request) { serveSlowly(w, w.(http.Flusher).Flush, 3) })
+	handler.Stream = echoStream
+	var held []*node.Held
+	var callers sync.WaitGroup
+	for id, count := range []int{1, 3, 3} {
+		h := s.hold(leaving, fmt.Sprint("files-", id), handler)
+		held = append(held, h)
+		for i := range count {
+			callers.Go(func() {
+				for time.Sleep(time.Duration(i) * time.Second); h.Context().Err() == nil; {
+					resp, err := s.callHTTP(s.nodes[0], h.ID().ID, "/", nil)
+					if err != nil { // the id has no next holder
+						continue
+					}
+					if got, err := io.ReadAll(resp.Body); len(got) != 3 || err != nil {
+						s.T.Errorf("%s: %d bytes, %v", h.ID(), len(got), err)
+					}
+				}
+			})
+		}
+	}
+	s.dial(s.nodes[0], "files-2")
+	time.Sleep(4500 * time.Millisecond)
+	if leaving == s.nodes[1] {
+		s.Remove(s.nodes[1])
+	}
+	callers.Go(func() {
+		if err := stopWithin(leaving, 30*time.Second); err != nil {
+			s.T.Error(err)
+		}
+	})
+	if lost := timesOfLoss(held); lost[0] > 3*time.Second || lost[1] > 6*time.Second || lost[2] < 17*time.Second {
+		s.T.Errorf("the ids are lost after %v", lost)
+	}
+	callers.Wait()
 }
 
 // The handler has long returned, but the end of the holder's process would still cut the stream. So would the end of
