@@ -1,5 +1,5 @@
 // @ts-check
-// Reads the parts of a stored message. docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
+// Reads the parts of a stored message. node/admin/python/DESIGN.md#the-format-of-parts describes the format.
 //
 // The payload has only the text. The other parts are records in the log `data.partsLog`, and each record names its
 // position in the text. The older entries of a long log are in continuations: empty messages after the answer, of

@@ -1,6 +1,6 @@
 """Stores the parts of an answer.
 
-docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
+node/admin/python/DESIGN.md#the-format-of-parts describes the format.
 
 The log's latest entries are in the answer's data. When that is full, they move to continuations:
 empty messages, which are imported so that they cause no push and are never unread.

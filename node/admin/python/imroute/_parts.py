@@ -1,6 +1,6 @@
 """Reads the parts of a stored message.
 
-docs/build/streams.md#reasoning-tools-sources-and-files describes the format.
+node/admin/python/DESIGN.md#the-format-of-parts describes the format.
 
 Parts have the form that the AI SDK gives them. Other clients choose their data, so whatever is
 malformed is skipped.
