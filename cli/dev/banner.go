@@ -28,6 +28,11 @@ func (d *dev) announce() {
 	}
 	b.WriteString("\n\n")
 	b.WriteString(t.String())
+	for _, n := range d.cluster.Nodes {
+		if n.drainedAtStart {
+			fmt.Fprintf(&b, "\n%[1]s is still draining, and takes no clients until:  %[2]s node drain %[1]s --cancel --addr %[3]s\n", n.Name, d.Program(), n.Admin)
+		}
+	}
 	b.WriteString("\nTry in other terminals:\n")
 	for _, c := range d.suggestions() {
 		fmt.Fprintf(&b, "  %s\n", c)

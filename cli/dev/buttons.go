@@ -74,10 +74,17 @@ func (d *dev) obey(ctx context.Context, q request) error {
 
 // add starts a further node.
 func (d *dev) add(ctx context.Context) (err error) {
-	i := len(d.cluster.Nodes)
-	if i >= maxNodes {
+	_, unused, err := scanNodes(d.cluster.Data)
+	if err != nil {
+		return err
+	}
+	unused = slices.DeleteFunc(unused, func(i int) bool { // a node may have failed before it had data
+		return slices.ContainsFunc(d.cluster.Nodes, func(n *Node) bool { return n.Name == nodeName(i) })
+	})
+	if len(unused) == 0 {
 		return fmt.Errorf("\"imctl dev\" runs at most %d nodes", maxNodes)
 	}
+	i := unused[0]
 	n := &Node{Name: nodeName(i)}
 	if n.Addrs, n.release, err = kit.HoldAddrs(preferredAddrs(d.portBase, i)); err != nil {
 		return err
@@ -85,7 +92,7 @@ func (d *dev) add(ctx context.Context) (err error) {
 	d.cluster.Nodes = append(d.cluster.Nodes, n)
 	if err = d.bringUp(ctx, n); n.child == nil {
 		n.release()
-		d.cluster.Nodes = d.cluster.Nodes[:i]
+		d.cluster.Nodes = d.cluster.Nodes[:len(d.cluster.Nodes)-1]
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -35,6 +36,7 @@ type options struct {
 const (
 	maxNodes     = 15
 	readyWait    = 60 * time.Second // for all nodes together
+	explainAfter = 10 * time.Second // then the log says why a node is not ready
 	stopWait     = 10 * time.Second // after that they are killed
 	poll         = 50 * time.Millisecond
 	restartPause = time.Second // pause before a dead node is started again
@@ -297,12 +299,13 @@ func (d *dev) makeToken(ctx context.Context) error {
 	return datadir.WriteFileAtomic(d.token, []byte(t.Token+"\n"), 0o600)
 }
 
-// waitReady waits until a node is ready. The node must also have said so itself, because until then
-// a node of another cluster may answer at its address.
+// waitReady waits until a node is ready, or is draining: a drain lasts over a restart, and only an operator ends it.
+// The node must also have reported its start itself, because until then a node of another cluster may answer at its
+// address.
 func (d *dev) waitReady(ctx context.Context, n *Node) error {
 	var last []string
 	var moveErr error
-	died := false
+	died, began, explained := false, time.Now(), false
 	err := await(ctx, time.Second, []*Node{n}, func(ctx context.Context, c *admin.Client) bool {
 		r, err := c.Ready(ctx)
 		if err == nil {
@@ -312,7 +315,18 @@ func (d *dev) waitReady(ctx context.Context, n *Node) error {
 		if moveErr = d.moveDisplaced(); died || moveErr != nil {
 			return true
 		}
-		return err == nil && r.Ready && n.child.ready.Load()
+		if len(last) > 0 && !explained && time.Since(began) > explainAfter {
+			d.logs.say("waiting for %s: %s", n.Name, strings.Join(last, "; "))
+			explained = true
+		}
+		if err != nil || !n.child.ready.Load() {
+			return false
+		}
+		if !r.Ready {
+			member, err := c.Node(ctx, n.Name)
+			n.drainedAtStart = err == nil && member.State == admin.StateDraining
+		}
+		return r.Ready || n.drainedAtStart
 	})
 	switch {
 	case moveErr != nil:

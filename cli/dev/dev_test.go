@@ -14,6 +14,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
+	"imroute/node/datadir"
 	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/wait"
 )
@@ -193,6 +194,28 @@ func TestDevData(t *testing.T) {
 	if code := <-few.code; code != kit.ExitError || !strings.Contains(few.errs.String(), "3 nodes have data in") {
 		t.Fatalf("%d %s", code, few.errs.String())
 	}
+}
+
+// TestDevAfterDrainAndLeave: a drained node counts as started, and a node that has left is skipped.
+func TestDevAfterDrainAndLeave(t *testing.T) {
+	data := t.TempDir()
+	d := startDev(t, ports.Base(t), "ok", "--data", data)
+	d.ready(t, data)
+	d.end(t)
+	if err := os.WriteFile(filepath.Join(data, "n2", string(datadir.Left)), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	d = startDev(t, ports.Base(t), "draining:n1", "--data", data, "--nodes", "3")
+	d.ready(t, data)
+	var names []string
+	for _, n := range d.cluster.Nodes {
+		names = append(names, n.Name)
+	}
+	if got := strings.Join(names, " "); got != "n1 n3 n4" || !strings.Contains(d.out.String(), "node drain n1 --cancel") {
+		t.Errorf("the nodes are %s:\n%s", got, d.out.String())
+	}
+	d.end(t)
 }
 
 // TestDevFails: if one node cannot start, "imctl dev" stops all nodes and gives the reason.

@@ -87,7 +87,12 @@ func fakeNode(mode string, args []string) error {
 	answer := func(path string, v any) {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(v) })
 	}
-	answer("GET /readyz", admin.Readiness{Ready: true})
+	if mode == "draining:"+*name {
+		answer("GET /readyz", admin.Readiness{Reasons: []string{"draining"}})
+		answer("GET /v1/nodes/"+*name, admin.Node{Name: *name, ID: 1, State: admin.StateDraining})
+	} else {
+		answer("GET /readyz", admin.Readiness{Ready: true})
+	}
 	answer("POST /v1/tokens", admin.JoinToken{ID: "t", Token: "secret-token"})
 	answer("GET /v1/cluster", admin.ClusterStatus{ClusterID: filepath.Base(filepath.Dir(*data)), Voters: 3, NodesUp: 3, Quorum: 2, MayFail: 1, Settings: admin.Settings{TargetVoters: 3}})
 	answer("GET /v1/folder", filepath.Base(*data)) // tells the nodes apart

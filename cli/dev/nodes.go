@@ -21,6 +21,8 @@ type Node struct {
 	release func() // gives up the ports that are held for the node
 	child   *child // nil before the start
 	moves   int    // how often it got other ports during the start
+
+	drainedAtStart bool
 }
 
 // ending reports the end of a node's process.

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"imroute/cli/kit"
 	"imroute/cli/serve"
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/textfile"
 )
 
@@ -32,26 +35,23 @@ func (o *options) planNodes(data string) ([]*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	old := 0
-	for ; ; old++ {
-		member, err := serve.IsMember(filepath.Join(data, nodeName(old)))
-		if err != nil {
-			return nil, kit.Fail("data", "check --data", "%w", err)
-		}
-		if !member {
-			break
-		}
+	members, unused, err := scanNodes(data)
+	if err != nil {
+		return nil, err
 	}
+	old := len(members)
 	count := o.nodes
 	switch {
 	case old > count && o.nodesGiven:
 		return nil, kit.Usage("start all of them, or let some leave first with \"imctl node leave\"", "--nodes %d, but %d nodes have data in %s", count, old, data)
 	case old > 0 && !o.nodesGiven:
 		count = old
+	case count > old+len(unused):
+		return nil, kit.Usage("remove the folders of nodes that have left", "--nodes %d, but %s has space for only %d", count, data, old+len(unused))
 	}
 	var nodes []*Node
-	for i := range count {
-		n := &Node{Name: nodeName(i), old: i < old}
+	for _, i := range slices.Concat(members, unused)[:count] {
+		n := &Node{Name: nodeName(i), old: len(nodes) < old}
 		want := preferredAddrs(o.portBase, i)
 		for _, f := range former.Nodes {
 			if n.old && f.Name == n.Name && f.Mesh != "" && f.ClientTCP != "" && f.ClientWS != "" && f.Admin != "" {
@@ -66,6 +66,26 @@ func (o *options) planNodes(data string) ([]*Node, error) {
 		nodes = append(nodes, n)
 	}
 	return nodes, nil
+}
+
+// scanNodes returns the numbers of the nodes that have a member's data, and the numbers that a new node may take.
+// A node that has left the cluster is in neither list: it cannot start again, and its folder stays.
+func scanNodes(data string) (members, unused []int, _ error) {
+	for i := range maxNodes {
+		dir := filepath.Join(data, nodeName(i))
+		if _, err := os.Stat(filepath.Join(dir, string(datadir.Left))); err == nil {
+			continue
+		}
+		switch member, err := serve.IsMember(dir); {
+		case err != nil:
+			return nil, nil, kit.Fail("data", "check --data", "%w", err)
+		case member:
+			members = append(members, i)
+		default:
+			unused = append(unused, i)
+		}
+	}
+	return members, unused, nil
 }
 
 // maxMoves bounds how often one node gets other ports during the start.
