@@ -324,6 +324,11 @@ components:
           items:
             type: string
           type: array
+        ended:
+          description: 'Only in the answer to a new ban: the ids whose sessions it has ended.'
+          items:
+            type: string
+          type: array
         ends:
           description: 'none: when it is lifted'
           type: string

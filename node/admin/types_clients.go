@@ -172,6 +172,8 @@ type Ban struct {
 	// Only in the answer to a new ban: sessions whose node did not close them in time. They end
 	// when the node reaches the cluster, at the latest with its lease.
 	Connected []string `json:"connected,omitempty"`
+	// Only in the answer to a new ban: the ids whose sessions it has ended.
+	Ended []string `json:"ended,omitempty"`
 }
 
 // PresenceRequest asks for several clients.

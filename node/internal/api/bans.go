@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -20,10 +21,13 @@ func (s *Service) Ban(ctx context.Context, client wire.ClientID, ttl time.Durati
 		b.EndsUnix = now.Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 		b.BeganUnix = now.Unix()
 	}
+	before := s.sessionsOf(client)
 	r, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: idempotency.Of(ctx).Stamp()})
 	if err != nil {
 		return admin.Ban{}, err
 	}
+	before = append(before, s.sessionsOf(client)...) // this node may have learned of a login only now
+	slices.Sort(before)
 	deadline := clock.Now() + answerWait
 	// The node that sends kept events must know. One that does not answer delays the call no
 	// longer than its sessions do.
@@ -39,9 +43,21 @@ func (s *Service) Ban(ctx context.Context, client wire.ClientID, ttl time.Durati
 			}
 		}
 		if out.Connected == nil || clock.Now() > deadline || !clock.Sleep(ctx, 10*time.Millisecond) {
+			left := s.sessionsOf(client)
+			out.Ended = slices.DeleteFunc(slices.Compact(before), func(id string) bool { return slices.Contains(left, id) })
 			return out, nil
 		}
 	}
+}
+
+// sessionsOf returns the connected ids that a ban of a user or a device covers.
+func (s *Service) sessionsOf(client wire.ClientID) (ids []string) {
+	for _, d := range s.Table.Devices(client, nil) {
+		if client.ID == client.User() || d.Client == client {
+			ids = append(ids, d.Client.ID)
+		}
+	}
+	return ids
 }
 
 func (s *Service) Unban(ctx context.Context, client wire.ClientID) error {

@@ -27,14 +27,14 @@ func TestBan(t *testing.T) {
 		}
 		phone, web, bobby := c.Dial("bob/phone", n1), c.Dial("bob/web", n2), c.Dial("bobby", n1)
 		b, err := n3.Parts().Ban(c.Ctx, bob, time.Hour, "spam")
-		if err != nil || b.Ends == nil || len(b.Connected) != 0 {
+		if err != nil || b.Ends == nil || len(b.Connected) != 0 || strings.Join(b.Ended, " ") != "bob/phone bob/web" {
 			t.Fatalf("%+v, %v", b, err)
 		}
 		phone.Sees("the ban", testcluster.ClosedWith(wire.Kicked))
 		web.Sees("the ban", testcluster.ClosedWith(wire.Kicked))
 		refused("bob", n3, "this client is banned until 20")
 		refused("bob/new", n1, ": spam")
-		if b, err = n1.Parts().Ban(c.Ctx, bob, time.Second, "spam"); err != nil || b.Ends == nil { // it replaces the first one
+		if b, err = n1.Parts().Ban(c.Ctx, bob, time.Second, "spam"); err != nil || b.Ends == nil || len(b.Ended) != 0 { // it replaces the first one
 			t.Fatalf("%+v, %v", b, err)
 		}
 		c.Until("the ban is over", func() error {
