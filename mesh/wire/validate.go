@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 )
@@ -239,7 +238,7 @@ func (f *Frame) fields() error {
 	case len(f.Groups) > 0 && (f.Type != TypeLogin || len(f.Addrs) > 0 || f.Text != ""):
 		return errors.New("groups is not allowed here")
 	}
-	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.terms(), f.preferences(), f.schedule()); err != nil {
+	if err := f.storedFields(); err != nil {
 		return err
 	}
 	mayHaveKey := f.Request != 0 || f.Type == TypeDeliver && f.TimeoutMS != 0 // see Forward.RequestKey
@@ -265,6 +264,27 @@ func (f *Frame) fields() error {
 		return err
 	}
 	return f.sizes()
+}
+
+// storedFields checks the fields that only stored messages and their conversations use. It runs for every frame, and
+// cmp.Or would cost as much as its checks.
+func (f *Frame) storedFields() error {
+	if err := f.refs(); err != nil {
+		return err
+	}
+	if err := f.revisions(); err != nil {
+		return err
+	}
+	if err := f.room(); err != nil {
+		return err
+	}
+	if err := f.terms(); err != nil {
+		return err
+	}
+	if err := f.preferences(); err != nil {
+		return err
+	}
+	return f.schedule()
 }
 
 // refs checks the messages that a message passes on.
