@@ -51,9 +51,9 @@ func TestLogKeys(t *testing.T) {
 	}
 	if got := strings.Join(slices.Sorted(maps.Keys(found)), " "); got != strings.Join(strings.Fields(logKeys), " ") {
 		t.Errorf("the keys of the log are now\n%s\nIs there a key for that already? "+
-			"If not, change the list, and tell operators in docs/operate/monitoring.md", got)
+			"If not, change the list, and tell operators in docs/operate/operate.md", got)
 	}
-	readme, err := os.ReadFile("../docs/operate/monitoring.md")
+	readme, err := os.ReadFile("../docs/operate/operate.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,12 +64,12 @@ func TestLogKeys(t *testing.T) {
 	for _, row := range keys {
 		for key := range strings.SplitSeq(row[1], "`, `") {
 			if !found[key] && !slices.Contains([]string{"time", "level", "msg", "times"}, key) {
-				t.Errorf("docs/operate/monitoring.md names the key %q, which no line has", key)
+				t.Errorf("docs/operate/operate.md names the key %q, which no line has", key)
 			}
 		}
 	}
 	if len(keys) < 5 {
-		t.Errorf("docs/operate/monitoring.md documents %d rows of keys", len(keys))
+		t.Errorf("docs/operate/operate.md documents %d rows of keys", len(keys))
 	}
 }
 

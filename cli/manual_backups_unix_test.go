@@ -136,9 +136,10 @@ func TestComeBackFromS3(t *testing.T) {
 		s.env = append(s.env, name+"="+value)
 	}
 	defer s.killAll()
-	guide := blocks(t, "operate/backups.md", "sh")
-	keygen, start, list := guide[0], strings.TrimSpace(guide[1]), guide[2]
-	comeBack, restore := strings.TrimSpace(guide[3]), guide[4]
+	setUp := blocks(t, "operate/recovery.md#Set up backups", "sh")
+	keygen, start := setUp[0], strings.TrimSpace(setUp[1])
+	steps := blocks(t, "operate/recovery.md#Come back after losing all nodes", "sh")
+	list, comeBack, restore := steps[0], strings.TrimSpace(steps[1]), steps[2]
 	const send, history = "imctl client send --as alice --to bob --keep ", "imctl history bob --with alice"
 
 	s.until(keygen+"\nimctl backup keygen wrong.key", "^age1")

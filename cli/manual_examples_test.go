@@ -57,11 +57,18 @@ func (c *devCluster) run(t *testing.T, script string) string {
 	return string(out)
 }
 
-// blocks returns the code blocks of a page in one language.
+// blocks returns the code blocks of a page in one language. A name of the form "page#Heading" selects
+// the section with that second-level heading.
 func blocks(t *testing.T, name, language string) (all []string) {
 	t.Helper()
+	page, section, _ := strings.Cut(name, "#")
+	text := readText(t, "../docs/"+page)
+	if section != "" {
+		_, text, _ = strings.Cut(text, "\n## "+section+"\n")
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
 	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```")
-	for _, m := range block.FindAllStringSubmatch(readText(t, "../docs/"+name), -1) {
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
 	if len(all) == 0 {
@@ -130,7 +137,7 @@ func (c *devCluster) shellExamples(t *testing.T) {
 	needPrograms(t, "curl")
 	for range 2 {
 		bob := c.connectBob(t)
-		for _, name := range []string{"build/backends.md", "operate/store.md"} {
+		for _, name := range []string{"build/backends.md", "operate/store.md#Delete old messages", "operate/store.md#Quotas"} {
 			for _, script := range blocks(t, name, "sh") {
 				c.run(t, script)
 			}

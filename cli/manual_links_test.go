@@ -179,13 +179,13 @@ func TestHintsNameRealHeadings(t *testing.T) {
 
 func TestMonitoringNamesRealMetrics(t *testing.T) {
 	facts := metricFacts(t, sourceFiles(t))
-	named := regexp.MustCompile("`(imroute_\\w+)`").FindAllStringSubmatch(readText(t, "../docs/operate/monitoring.md"), -1)
+	named := regexp.MustCompile("`(imroute_\\w+)`").FindAllStringSubmatch(readText(t, "../docs/operate/operate.md"), -1)
 	if len(named) == 0 {
-		t.Fatal("docs/operate/monitoring.md names no metric")
+		t.Fatal("docs/operate/operate.md names no metric")
 	}
 	for _, m := range named {
 		if !slices.ContainsFunc(facts, func(fact string) bool { return strings.HasPrefix(fact, m[1]+" ") }) {
-			t.Errorf("docs/operate/monitoring.md names the metric %s, which does not exist", m[1])
+			t.Errorf("docs/operate/operate.md names the metric %s, which does not exist", m[1])
 		}
 	}
 }

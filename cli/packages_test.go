@@ -29,15 +29,15 @@ func TestPackagesSayWhomTheyAreFor(t *testing.T) {
 	for dir, says := range closed {
 		switch {
 		case says && forUsers[dir]:
-			t.Errorf("%s says that it is not for users, but docs/build/go-programs.md lists it", dir)
+			t.Errorf("%s says that it is not for users, but docs/build/go-reference.md lists it", dir)
 		case !says && !forUsers[dir]:
-			t.Errorf("%s is public: move it under internal, or list it in docs/build/go-programs.md", dir)
+			t.Errorf("%s is public: move it under internal, or list it in docs/build/go-reference.md", dir)
 		}
 	}
 }
 
 func packagesForUsers(t *testing.T) map[string]bool {
-	page, err := os.ReadFile("../docs/build/go-programs.md")
+	page, err := os.ReadFile("../docs/build/go-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}

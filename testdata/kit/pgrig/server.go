@@ -237,7 +237,7 @@ func (s *Server) Value(sql string) string {
 	return string(results[0].Rows[0][0])
 }
 
-// AddPoorUser makes the user "poor", with only the rights that docs/operate/postgresql.md names.
+// AddPoorUser makes the user "poor", with only the rights that docs/operate/store.md names.
 func (s *Server) AddPoorUser() {
 	s.t.Helper()
 	s.Exec(`revoke all on database postgres from public;

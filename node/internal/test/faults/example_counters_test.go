@@ -29,14 +29,21 @@ func readDocs(t *testing.T, name string) string {
 	return string(text)
 }
 
-func TestGuidesShowCounters(t *testing.T) {
-	source := readDocs(t, "examples/counters/main.go")
-	if !strings.Contains(readDocs(t, "build/go-programs.md"), source) {
-		t.Error("the guide does not show the example as it is")
-	}
-	kind := regexp.MustCompile(`(?s)func openCounter.*?\nvar counters .*?\n`).FindString(source)
-	if kind == "" || !strings.Contains(readDocs(t, "build/durable-ids.md"), kind) {
-		t.Error("the page on durable ids does not show the kind as it is")
+// The first Go block below each of these headings is an excerpt of an example, apart from its indentation.
+func TestGuidesQuoteTheirExamples(t *testing.T) {
+	squeeze := func(code string) string { return strings.Join(strings.Fields(code), " ") }
+	for _, quote := range []struct{ page, heading, example string }{
+		{"build/go-programs.md", "Several instances", "counters"},
+		{"build/go-programs.md", "Stop an instance", "counters"},
+		{"build/durable-ids.md", "State", "counters"},
+		{"build/gateway.md", "The program", "gateway"},
+		{"operate/deploy.md", "Nodes or guests", "gateway"},
+	} {
+		block := regexp.MustCompile("(?s)\n## " + quote.heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(readDocs(t, quote.page))
+		source := readDocs(t, "examples/"+quote.example+"/main.go")
+		if block == nil || !strings.Contains(squeeze(source), squeeze(block[1])) {
+			t.Errorf("%q in %s does not show the example %s as it is", quote.heading, quote.page, quote.example)
+		}
 	}
 }
 
@@ -143,7 +150,7 @@ func TestExampleCounters(t *testing.T) {
 
 func TestRecipeForOwnDatabase(t *testing.T) {
 	tier.Long(t, "starts PostgreSQL")
-	guide, db := readDocs(t, "build/go-programs.md"), pgrig.Start(t)
+	guide, db := readDocs(t, "build/go-reference.md"), pgrig.Start(t)
 	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(guide, -1)...)
 	for _, step := range []struct{ what, statement, epoch, message, want string }{
 		{"the first holder", "claim", "1", "", "0"},

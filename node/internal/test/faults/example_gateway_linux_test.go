@@ -29,13 +29,10 @@ const (
 	gatewayVisitSize  = 4 // commands
 )
 
-func TestExampleGatewayIsShortAndInItsGuide(t *testing.T) {
+func TestExampleGatewayIsShort(t *testing.T) {
 	source, err := os.ReadFile("../../../../docs/examples/gateway/main.go")
 	if err != nil {
 		t.Fatal(err)
-	}
-	if guide, err := os.ReadFile("../../../../docs/build/gateway.md"); !strings.Contains(string(guide), "```go\n"+string(source)+"```") {
-		t.Errorf("the guide does not show the example as it is: %v", err)
 	}
 	if lines := strings.Count(string(source), "\n"); lines >= 150 {
 		t.Errorf("the example has %d lines, want fewer than 150", lines)

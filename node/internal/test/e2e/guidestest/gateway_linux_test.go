@@ -16,7 +16,7 @@ import (
 	"imroute/testdata/kit/wait"
 )
 
-const gatewayGuide = "../build/gateway.md"
+const gatewayGuide = "deploy.md"
 
 var buildGateway = sync.OnceValues(func() (string, error) {
 	dir, err := child.BuildDir()

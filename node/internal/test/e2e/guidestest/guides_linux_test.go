@@ -81,7 +81,7 @@ func deployAndRecover(l *lab) {
 	l.run("laptop", store+" --ca client.crt")
 	l.await("laptop", "imctl cluster health", `\bok\b`, "may fail: 1")
 	l.await("a", asOperator+read, "precious")
-	l.run("laptop", l.guide("backups.md", "By hand"))
+	l.run("laptop", l.guide("recovery.md", "Back up by hand"))
 
 	l.Log("two machines are replaced, and their nodes wait, also after a restart without the survivor")
 	const replace = "for h in b c; do ssh $h 'systemctl poweroff; rm -r /var/lib/imroute'; done\n"
@@ -115,16 +115,16 @@ func growMachines(l *lab) {
 	l.run("a", "systemctl start imroute")
 
 	// The steps share a shell's functions, but the secret is made once.
-	l.run("laptop", l.guide("sizing.md", "On machines")+"declare -f > functions")
+	l.run("laptop", l.guide("joining.md", "On machines")+"declare -f > functions")
 	step := func(commands string) { l.run("laptop", ". ./functions\n"+commands) }
 	const restartFirst = "on a systemctl restart"
-	newNodes, rest, _ := strings.Cut(l.guide("sizing.md", "From one node to three"), restartFirst)
+	newNodes, rest, _ := strings.Cut(l.guide("joining.md", "From one node to three"), restartFirst)
 	step(newNodes)
 	l.await("b", journal, "this node only joins.*nothing is heard from a:7904/udp")
 	step(restartFirst + rest)
-	step(l.guide("sizing.md", "From three nodes to five"))
+	step(l.guide("joining.md", "From three nodes to five"))
 	l.await("e", asOperator+read, "precious")
-	step(l.guide("sizing.md", "From five nodes to three"))
+	step(l.guide("joining.md", "From five nodes to three"))
 
 	l.Log("the unit gives up on a node that has left, and the cluster survives without its first node")
 	l.run("e", "systemctl start imroute")
@@ -141,7 +141,7 @@ func growPods(l *lab) {
 		l.names.Set(pod+".imroute-nodes.imroute.svc", address(i+1))
 	}
 	const inPod = "kubectl exec imroute-0 -- "
-	l.run("laptop", l.guide("sizing.md", "As a StatefulSet"))
+	l.run("laptop", l.guide("helm.md", "As a StatefulSet"))
 	l.await("laptop", inPod+"imctl cluster health", `\bok\b`)
 	l.run("laptop", inPod+store)
 
@@ -152,8 +152,8 @@ func growPods(l *lab) {
 	l.await("imroute-1", journal, "only joins.*no address is found for "+first)
 	l.names.Set(first, address(1))
 
-	l.run("laptop", l.guide("sizing.md", "Add pods"))
-	l.run("laptop", l.guide("sizing.md", "Remove pods"))
+	l.run("laptop", l.guide("helm.md", "Add pods"))
+	l.run("laptop", l.guide("helm.md", "Remove pods"))
 	l.await("laptop", inPod+"imctl cluster health", `\bok\b`, "may fail: 1")
 	l.await("laptop", inPod+read, "precious")
 }
@@ -161,7 +161,7 @@ func growPods(l *lab) {
 func proxies(l *lab) {
 	hosts := []string{"a", "b", "c"}
 	l.installPackage(hosts...)
-	flags := l.guide("deploy.md", "Proxies and load balancers")
+	flags := l.guide("security.md", "Proxies and load balancers")
 	for i, host := range hosts {
 		l.startWith(host, "--join 10.0.0.1,10.0.0.2,10.0.0.3 "+strings.ReplaceAll(flags, "10.0.0.1", address(i+1).String()))
 	}
@@ -179,7 +179,7 @@ func proxies(l *lab) {
 		l.boot(proxy.name, 10+i)
 		l.names.Set("example.com", address(10+i))
 		l.run("laptop", fmt.Sprintf("ssh %s mkdir /etc/imroute; scp ca.crt example.com.pem %[1]s:/etc/imroute", proxy.name))
-		l.run(proxy.name, "cat > recipe <<'END'\n"+l.guide("deploy.md", proxy.name)+"END\n"+proxy.start)
+		l.run(proxy.name, "cat > recipe <<'END'\n"+l.guide("security.md", proxy.name)+"END\n"+proxy.start)
 		l.await("laptop", "imctl context use chat --addr https://example.com/ops/ --ca site.crt --token-file token; "+read, "precious")
 		l.run("laptop", "curl -fsS --cacert site.crt -o sdk https://example.com/chat/v1/imroute.js")
 		l.run("laptop", store+" --addr wss://example.com/chat/v1/ws --ca site.crt")

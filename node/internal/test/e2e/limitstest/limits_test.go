@@ -88,7 +88,7 @@ var elsewhere = map[string]string{
 
 	"time for which a returning client's broadcasts wait for its replay": "node/internal/test/e2e/replaytest TestHoldEndsWithAGap",
 	"time for which a node keeps the " +
-		"[replay list](guarantees.md#live-messages-to-many) of a client": "node/internal/test/e2e/replaytest TestEventsDuringTheAbsence",
+		"[replay list](chat-delivery.md#live-broadcasts) of a client": "node/internal/test/e2e/replaytest TestEventsDuringTheAbsence",
 
 	"reactions of all users to one message, including removed ones": "node/internal/store TestMostReactions",
 

@@ -79,7 +79,7 @@ func (c *cluster) run(script string) (out string) {
 
 // commands returns the code below a heading of the guide.
 func (c *cluster) commands(heading string) string {
-	guide, err := os.ReadFile(repository + "docs/operate/postgresql.md")
+	guide, err := os.ReadFile(repository + "docs/operate/store.md")
 	c.check(err)
 	found := regexp.MustCompile("(?s)# " + regexp.QuoteMeta(heading) + "\n.*?```sh\n(.*?)```").FindSubmatch(guide)
 	if found == nil {

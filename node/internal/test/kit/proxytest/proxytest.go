@@ -1,4 +1,4 @@
-// Package proxytest runs nginx and HAProxy for tests, with the recipes of docs/operate/deploy.md.
+// Package proxytest runs nginx and HAProxy for tests, with the recipes of docs/operate/security.md.
 package proxytest
 
 import (
@@ -60,7 +60,7 @@ func Need(t testing.TB, name string) string {
 // Recipe returns the configuration that the manual in the folder docs prints for a proxy.
 func Recipe(t testing.TB, docs, name string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(docs, "operate", "deploy.md"))
+	page, err := os.ReadFile(filepath.Join(docs, "operate", "security.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
