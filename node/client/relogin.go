@@ -46,6 +46,12 @@ func (h heldSession) Pause(ctx context.Context) (resume func()) {
 	}
 }
 
+// mayRelogin reports whether this may be an id of a guest that changes its node. An id in its node's process never does,
+// and neither does the id in whose name a program sends.
+func (c *Client) mayRelogin() bool {
+	return c.cfg.Holder != nil && c.cfg.Holder.Login != 0 && !c.callsNode.Load()
+}
+
 // Relogin implements handover.Session.
 func (h heldSession) Relogin(ctx context.Context) error {
 	c, l := h.c, &h.c.loop
