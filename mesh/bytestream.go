@@ -132,11 +132,13 @@ func (p *peer) dialOnDemand(ctx context.Context, d *onDemand, kind connKind) (*l
 
 // dialLikeData dials a connection without slot, which takes the same way as the data connection.
 func (p *peer) dialLikeData(ctx context.Context, kind connKind) (*link, error) {
+	mine := p.m.hello(p.id, false)
+	mine.credit = p.usesCredit()
 	if relay := p.relay(); relay != 0 {
-		return p.m.dialThrough(ctx, kind, p.id, relay, p.m.hello(p.id, false))
+		return p.m.dialThrough(ctx, kind, p.id, relay, mine)
 	}
 	addr, _ := p.m.cfg.Directory.Addr(p.id) // a removed member refuses the connection
-	return p.m.dial(ctx, kind, p.id, addr, p.m.hello(p.id, false))
+	return p.m.dial(ctx, kind, p.id, addr, mine)
 }
 
 // serveOnDemand serves a connection without slot until it ends, at the latest with the peer.

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"bytes"
+	"net"
 	"testing"
 
 	"github.com/quic-go/quic-go"
@@ -27,6 +28,38 @@ func TestWindowsStayWithinTheirSum(t *testing.T) {
 	}
 	if c.spare != sharedWindow {
 		t.Errorf("%d bytes are spare after all streams have ended", c.spare)
+	}
+}
+
+type admitsGuests struct{ Membership }
+
+func (admitsGuests) GuestKey() []byte { return []byte("key") }
+
+// Without credit, only the connection's window bounds the memory of unread streams.
+func TestPeerWithoutCreditGetsABoundedWindow(t *testing.T) {
+	node := newCluster(t).start(1, configure(func(cfg *Config) {
+		cfg.Membership, cfg.MaxStreams = admitsGuests{cfg.Membership}, DefaultStreams
+		cfg.Guest = func(*Guest) GuestAnswers { return GuestAnswers{} }
+	}))
+	for number, credit := range []bool{false, true} {
+		s, err := dialSocket(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.close()
+		conf := defaultLimits.quicConfig()
+		if !credit { // as in 0.9.0
+			conf.MaxIncomingUniStreams, conf.EnableStreamResetPartialDelivery = -1, false
+		}
+		if _, err := dialGuest(testContext(t), s, node.Addr(), conf, []byte("key"), uint64(number), 0); err != nil {
+			t.Fatal(err)
+		}
+		from := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.conn.LocalAddr().(*net.UDPAddr).Port}
+		next, _ := node.configFor(&quic.ClientInfo{RemoteAddr: from})
+		want := map[bool]uint64{false: 256 << 20, true: bytesWindow}[credit]
+		if next.MaxConnectionReceiveWindow != want || (next.MaxIncomingStreams > DefaultStreams) != credit {
+			t.Errorf("credit %v: a window of %d for %d streams", credit, next.MaxConnectionReceiveWindow, next.MaxIncomingStreams)
+		}
 	}
 }
 

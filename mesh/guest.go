@@ -88,7 +88,11 @@ func DialGuest(ctx context.Context, addr string, key []byte, listen PacketListen
 	number := wire.NewID()
 	var both [2]*quic.Conn
 	for i := range both {
-		if both[i], err = dialGuest(ctx, s, addr, key, number, byte(i)); err != nil {
+		conf := defaultLimits.quicConfig()
+		if i > 0 {
+			conf = forBytes(conf, guestStreams, usesCredit(both[0]))
+		}
+		if both[i], err = dialGuest(ctx, s, addr, conf, key, number, byte(i)); err != nil {
 			s.close() // and the other connection
 			return nil, fmt.Errorf("node at %s: %w", addr, closedBecause(err))
 		}
@@ -106,17 +110,13 @@ func DialGuest(ctx context.Context, addr string, key []byte, listen PacketListen
 	return g, nil
 }
 
-func dialGuest(ctx context.Context, s *socket, addr string, key []byte, number uint64, bulk byte) (*quic.Conn, error) {
+func dialGuest(ctx context.Context, s *socket, addr string, conf *quic.Config, key []byte, number uint64, bulk byte) (*quic.Conn, error) {
 	to, err := resolve(ctx, addr, nil)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, defaultLimits.dialTimeout, errNoAnswer)
 	defer cancel()
-	conf := defaultLimits.quicConfig()
-	if bulk != 0 {
-		conf = forBytes(conf, guestStreams)
-	}
 	conn, err := s.Dial(ctx, to, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnGuest}, ServerName: "imroute",
 		InsecureSkipVerify: true, // the node proves that it knows the key
