@@ -158,7 +158,9 @@ func (s *Service) totals() totals {
 		t.failures += drops[why]
 	}
 	for i := range routed.Outcomes {
-		if code := wire.Code(i); code != wire.Delivered && code != wire.Offline && code != wire.Accepted {
+		switch wire.Code(i) {
+		case wire.Delivered, wire.Offline, wire.Accepted, wire.OK:
+		default:
 			t.failures += routed.Outcomes[i].Load()
 		}
 	}

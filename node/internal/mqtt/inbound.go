@@ -86,7 +86,7 @@ func (c *conn) newReceipt(kind packet.Type, id uint16, size int) *receipt {
 // Ended takes the outcome of a message.
 func (r *receipt) Ended(_ uint64, o wire.Outcome) {
 	switch o.Code {
-	case wire.Delivered, wire.Stored:
+	case wire.Delivered, wire.Stored, wire.OK: // OK is for an answer that nobody confirms
 		r.answer(packet.Success, "")
 	case wire.Offline:
 		r.answer(packet.NoMatchingSubscribers, "")

@@ -160,7 +160,7 @@ func (r *Router) answerAsk(s Sender, m *wire.Forward) bool {
 	case code != wire.None:
 		r.tell(s, m.Counter, wire.Outcome{Code: code})
 	case m.Ack != wire.AckNone:
-		r.tell(s, m.Counter, wire.Outcome{Code: wire.Delivered})
+		r.tell(s, m.Counter, wire.Outcome{Code: wire.OK}) // not Delivered, because nobody confirms it
 	}
 	return true
 }

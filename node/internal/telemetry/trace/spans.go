@@ -229,7 +229,7 @@ func span(steps []Step, nanos func(time.Duration) uint64) *tracepb.Span {
 }
 
 // good are the codes of steps that did not fail.
-var good = map[wire.Code]bool{wire.None: true, wire.Delivered: true, wire.Stored: true, wire.Accepted: true}
+var good = map[wire.Code]bool{wire.None: true, wire.Delivered: true, wire.Stored: true, wire.Accepted: true, wire.OK: true}
 
 // attributes takes names and values in turn, and leaves out empty values.
 func attributes(pairs ...string) (out []*commonpb.KeyValue) {

@@ -86,6 +86,27 @@ func TestHTTPRequestReachesEveryRecipient(t *testing.T) {
 	})
 }
 
+// Nobody confirms such an answer, so its result is not delivered. Neither is it a failure.
+func TestAnswerToAnHTTPRequestIsOK(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.dialAt(1, client.Config{Client: "bob", OnMessage: echo, OnRefused: func(r client.Result) { t.Error(r) }})
+		for _, n := range s.nodes[:2] {
+			s.expectReply(s.API(n), admin.Request{To: "bob", Payload: new("hi")}, "api:hi")
+		}
+		time.Sleep(30 * time.Second)
+		s.Must(isCount(int(s.nodes[1].Parts().Router.Stats().Outcomes.Read()[wire.OK]), 2))
+		recent, err := s.Admin.Recent(s.Ctx)
+		s.Must(err)
+		var messages, failures uint32
+		for _, step := range recent.Steps {
+			messages, failures = messages+step.Messages, failures+step.Failures
+		}
+		if messages == 0 || failures > 0 {
+			t.Errorf("the charts show %d messages and %d failures", messages, failures)
+		}
+	})
+}
+
 func TestHTTPRequestSaysWhyThereIsNoReply(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		api := s.API(s.nodes[0])
