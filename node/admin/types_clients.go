@@ -97,6 +97,8 @@ type SendResult struct {
 	At uint64 `json:"at,omitzero,string"`
 	// of an open message: won (the caller is its author), held (another author is writing) or ended
 	Stream string `json:"stream,omitempty"`
+	// names a field of the request that had no effect
+	Warning string `json:"warning,omitempty"`
 }
 
 // SendManyRequest is one message to several clients. Its fields are those of SendRequest.

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -161,6 +162,8 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (admin.ClientToken, er
 // sendGrace is how long a send may take beyond the message's own time-out.
 const sendGrace = 2 * time.Second
 
+const textAckOfStored = `field "ack" has no effect on a stored message: its result says that it is stored, and not that it was handled`
+
 func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 	r.note("from", q.From, "to", q.To)
 	if q.Kind != "" {
@@ -190,6 +193,10 @@ func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 		return admin.SendResult{}, err
 	}
 	r.note("outcome", res.Result)
+	if m.Keep && m.Ack != wire.AckOwner { // the API has always allowed that, so it is no refusal
+		res.Warning = textAckOfStored
+		r.s.summary.Write(slog.LevelWarn, "ack", "an option is ignored", "hint", textAckOfStored)
+	}
 	switch {
 	case q.Key != "":
 		res.ID = cmp.Or(res.SeenID, res.ID)
