@@ -1,0 +1,39 @@
+package node
+
+import (
+	"errors"
+	"net/http"
+
+	"imroute/mesh/wire"
+)
+
+// HTTPStatus returns the status with which a web server should report the error of a call such as Request, Send or Dial,
+// at a node or a guest. The status tells the web server's caller whether a retry is safe:
+//
+//	200  err is nil
+//	400  an argument is invalid, such as the id
+//	403  the call is not allowed
+//	404  nobody holds the id, so nothing was delivered
+//	413  the payload is too large, also for an http.MaxBytesReader
+//	503  the call was not begun, and may be retried
+//	502  any other failure: the call may have been carried out
+func HTTPStatus(err error) int {
+	_, bodyTooLarge := errors.AsType[*http.MaxBytesError](err)
+	switch {
+	case err == nil:
+		return http.StatusOK
+	case errors.Is(err, ErrTimeout), errors.Is(err, ErrUnknown): // whatever else it wraps
+		return http.StatusBadGateway
+	case errors.Is(err, ErrBadRequest):
+		return http.StatusBadRequest
+	case errors.Is(err, ErrForbidden):
+		return http.StatusForbidden
+	case errors.Is(err, ErrOffline):
+		return http.StatusNotFound
+	case errors.Is(err, ErrTooLarge), bodyTooLarge:
+		return http.StatusRequestEntityTooLarge
+	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrOverloaded), errors.Is(err, &wire.Error{Code: wire.RateLimited}):
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusBadGateway
+}
