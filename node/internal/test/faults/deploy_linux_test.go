@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -47,7 +48,7 @@ func TestDeploy(t *testing.T) {
 			awaitNode(n)
 		}
 		g.deploy(func() {
-			before := g.dropped()
+			began := time.Now()
 			for _, n := range nodes {
 				g.terminate(n.Process)
 				if err := imctl.Start(n); err != nil {
@@ -55,8 +56,8 @@ func TestDeploy(t *testing.T) {
 				}
 				awaitNode(n)
 			}
-			if dropped := g.dropped() - before; dropped > 0 {
-				t.Errorf("the restart of the nodes has closed %d connections of devices", dropped)
+			for _, c := range g.droppedSince(began) {
+				t.Errorf("the restart of the nodes has closed a connection at %v after %v, commanded %v instance %d; prev %v before, commanded %v instance %d", c.closed.Format(time.StampMilli), c.closed.Sub(c.opened), c.commanded, c.instance, c.opened.Sub(cmp.Or(c.previous, c).opened), cmp.Or(c.previous, c).commanded, cmp.Or(c.previous, c).instance)
 			}
 		})
 	})
@@ -80,9 +81,9 @@ func (g *gatewayRun) deploy(restartNodes func()) {
 		{"six to three instances", g.stopLastThree},
 		{"restart of the nodes", restartNodes},
 	} {
-		began, dropped := time.Now(), g.dropped()
+		began := time.Now()
 		step.do()
-		g.t.Logf("%s: %v, %d connections closed", step.name, time.Since(began).Round(time.Second/10), g.dropped()-dropped)
+		g.t.Logf("%s: %v, %d connections closed", step.name, time.Since(began).Round(time.Second/10), len(g.droppedSince(began)))
 		g.awaitMostDevices()
 		g.awaitAnswers()
 		want := downloads.whole.Load() + 2*downloaders
@@ -109,10 +110,14 @@ func (g *gatewayRun) stopLastThree() {
 	g.terminate(leaving...)
 }
 
-func (g *gatewayRun) dropped() (all int) {
+func (g *gatewayRun) droppedSince(began time.Time) (all []*gatewayConnection) {
 	for _, d := range g.devices {
 		d.mu.Lock()
-		all += d.dropped
+		for _, c := range d.dropped {
+			if c.closed.After(began) {
+				all = append(all, c)
+			}
+		}
 		d.mu.Unlock()
 	}
 	return all

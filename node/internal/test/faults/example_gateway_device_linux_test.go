@@ -34,7 +34,8 @@ type gatewayDevice struct {
 	random   *rand.Rand
 	away     bool
 	opened   int
-	dropped  int                  // connections that the gateway has closed although the device had no newer one
+	dropped  []*gatewayConnection // that the gateway has closed although the device had no newer one
+	latest   *gatewayConnection
 	failures int                  // connections in a row that were lost early
 	open     []*gatewayConnection // oldest first
 	history  gatewayHistory
@@ -45,7 +46,8 @@ type gatewayConnection struct {
 	*net.TCPConn
 	raw              syscall.RawConn
 	number, instance int
-	opened           time.Time
+	opened, closed   time.Time
+	previous         *gatewayConnection // of the device; may be nil
 	unread           []byte
 	commanded        bool
 	dead             bool // it stays open, and answers nothing
@@ -113,7 +115,8 @@ func (d *gatewayDevice) move(oldIsDead bool) {
 
 func (d *gatewayDevice) connectLocked() {
 	d.opened++
-	c := &gatewayConnection{number: d.opened, instance: balance(d.instances, d.random), opened: time.Now()}
+	c := &gatewayConnection{number: d.opened, instance: balance(d.instances, d.random), opened: time.Now(), previous: d.latest}
+	d.latest = c
 	conn, err := net.DialTimeout("tcp", d.instances[c.instance].devices, time.Second)
 	if err != nil {
 		d.redialLocked(c)
@@ -176,7 +179,8 @@ func (d *gatewayDevice) receive(c *gatewayConnection) (ended bool) {
 		_ = c.Close()
 		d.open = slices.DeleteFunc(d.open, func(other *gatewayConnection) bool { return other == c })
 		if !d.away && d.opened == c.number {
-			d.dropped++
+			c.closed = time.Now()
+			d.dropped = append(d.dropped, c)
 		}
 		d.redialLocked(c)
 	}
