@@ -51,7 +51,7 @@ func TestPeerWithoutCreditGetsABoundedWindow(t *testing.T) {
 		if !credit { // as in 0.9.0
 			conf.MaxIncomingUniStreams, conf.EnableStreamResetPartialDelivery = -1, false
 		}
-		if _, err := dialGuest(testContext(t), s, node.Addr(), conf, []byte("key"), uint64(number), 0); err != nil {
+		if _, err := dialGuest(testContext(t), s, node.Addr().String(), conf, []byte("key"), uint64(number), 0); err != nil {
 			t.Fatal(err)
 		}
 		from := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.conn.LocalAddr().(*net.UDPAddr).Port}

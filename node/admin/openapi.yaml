@@ -4141,6 +4141,9 @@ components:
         text:
           description: why the message was refused
           type: string
+        warning:
+          description: names a field of the request that had no effect
+          type: string
       required:
         - code
         - count
