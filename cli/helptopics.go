@@ -23,7 +23,7 @@ const exitCodesHelp = `Exit codes of imctl
 "node start --removed-exit-code" chooses the code of a node that is no longer a
 member. The units of "imctl deploy" use 6.
 
-Errors go to the error stream: "imctl: what happened", then often a line
+Errors go to standard error: "imctl: what happened", then often a line
 "hint: what to do next". With --output json, an error is one JSON object:
   {"error":{"code":"not_found","message":"…","hint":"…","exit":3}}`
 

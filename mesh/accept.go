@@ -96,7 +96,7 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 		if was := theirs.Standing.Lineage; was != 0 && was < mine.Standing.Lineage {
 			return refuse(ErrRecovered, "node %v was lost when the cluster was recovered", id)
 		}
-		return refuse(ErrNotMember, "node %v is not a member (removed, or node %v has not heard of it yet)", id, m.self)
+		return refuse(ErrNotMember, "node %v is not a member (removed, or node %v does not know of it yet)", id, m.self)
 	}
 	if len(theirs.Notice) > 0 {
 		m.takeNotice(ctx, id, newLink(conn, kind, theirs, time.Now()), theirs.Notice)

@@ -47,7 +47,7 @@ type Membership interface {
 	// process runs as the same node, or ErrRecovered. OnRejected may be called several times.
 	OnRejected(err error)
 	// Refused reports that a member does not count this node among the members. Either this node
-	// was removed, or that member has not heard of it yet. Refused is called at each attempt.
+	// was removed, or that member does not know of it yet. Refused is called at each attempt.
 	Refused(by wire.NodeID)
 
 	// AdmitJoiner decides about a new node. ctx ends with the new node's connection. The new node gets the

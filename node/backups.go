@@ -14,15 +14,15 @@ import (
 	"imroute/raftfsm"
 )
 
-// Backups makes the cluster back itself up. One of the nodes that have a place makes each backup.
+// Backups configures automatic backups of the cluster. Each backup is made by one of the nodes that have a Place.
 type Backups struct {
 	To    BackupPlace   // default: this node makes no backups
 	Every time.Duration // default 24 h; at least a minute
 	Keep  int           // how many of this cluster's backups the place keeps; default 7
 
-	KeepAll bool // no backup is deleted, whatever Keep says
-	// Recipients names the public keys to which the place encrypts backups. The node only compares it with that of
-	// other nodes, and advises encryption if it is empty.
+	KeepAll bool // no backup is deleted, regardless of Keep
+	// Recipients names the public keys to which the place encrypts backups. The node only compares this value with that
+	// of other nodes, and advises encryption if it is empty.
 	Recipients string
 }
 
@@ -45,7 +45,8 @@ type BackupPlace interface {
 // BackupForkMarker may be implemented by a BackupPlace. A copied or recovered data folder makes backups under the
 // id of its original, so a restore must not simply take the newest one.
 type BackupForkMarker interface {
-	// MarkFork comes before a Save if the place has backups with that id which may be another cluster's.
+	// MarkFork is called before Save if the place already has backups with this cluster's id that another cluster may
+	// have made.
 	MarkFork(ctx context.Context, cluster string) error
 }
 

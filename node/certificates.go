@@ -58,7 +58,7 @@ func (n *Node) certificateHints() (hints []string) {
 		remedy := "replace the file, and the node reads it by itself"
 		switch {
 		case source.Name == meshCertificate, source.Name == adminCertificate:
-			remedy = "the node's log says why it is not renewed. If it is the cluster's CA, run `imctl cluster rotate ca`"
+			remedy = "the node's log shows why it is not renewed. If it is the cluster's CA, run `imctl cluster rotate ca`"
 		case outbound[source.Name] != "":
 			remedy = "replace the file, and restart the node"
 		}

@@ -12,7 +12,7 @@ import (
 // These types of Config are defined in internal packages, which go doc does not show. So their comments list the
 // fields, and TestAliasesDocumentTheirFields keeps the lists complete.
 
-// Timings decide how soon a failure is noticed and how long a lease holds. The node that founds a cluster decides
+// Timings decide how soon a failure is noticed and how long a lease is valid. The node that bootstraps a cluster decides
 // them for all nodes. On a member, a value other than zero must be the cluster's own.
 //
 //	Heartbeat time.Duration // Raft's; default 500 ms
@@ -25,16 +25,16 @@ import (
 // Lease must be at least Renew + Margin + 3·Heartbeat + 2·Election + 250 ms, and at most Quiet.
 type Timings = cluster.Timings
 
-// Discover says how a node finds its cluster by a name and a secret. A member remembers both in its data folder. With
+// Discover specifies how a node finds its cluster by a name and a secret. A member remembers both in its data folder. With
 // Config.Join, Cluster and Secret are enough.
 //
 //	Cluster    string        // the cluster's name
 //	Secret     string        // shared by all nodes, at least 16 characters; see Start for loopback
 //	SecretFile string        // from which Secret was read, if any. Once it has another one, nodes can join with either
 //	Mode       string        // DiscoverLAN or DiscoverOff; empty: at Config.Join, or as the data folder says
-//	Expect     int           // found a cluster only when this many nodes are there; 0: all of Config.Join, or any on a LAN
-//	Founders   string        // who may found it: "any" (default), "listed" in Config.Join, or "none"
-//	Wait       time.Duration // how long to listen before founding; default 3 s
+//	Expect     int           // bootstrap a cluster only when this many nodes are there; 0: all of Config.Join, or any on a LAN
+//	Founders   string        // who may bootstrap it: "any" (default), "listed" in Config.Join, or "none"
+//	Wait       time.Duration // how long to listen before bootstrapping; default 3 s
 //	Interfaces []string      // for DiscoverLAN, by name; default: all
 //	Port       int           // for DiscoverLAN, UDP; default 7904
 //	Listen     func(…)       // for the tests of this module
@@ -84,9 +84,9 @@ type LimitSet = gateway.Limits
 // The functions run on many goroutines at once, also for one client. They return nil to allow, and a Refusal to
 // refuse. Any other error, a panic, or no return before ctx ends is a failure.
 //
-//	// It may replace m.Payload. A message that its sender repeats comes again with the same ID.
+//	// It may replace m.Payload. A message that its sender retries comes again with the same ID.
 //	BeforeMessage func(ctx context.Context, m *PendingMessage) error
-//	// It also decides on the groups that a client names when it logs in again, and once in each session on those
+//	// BeforeJoin also decides on the groups that a client names when it logs in again, and once in each session on those
 //	// that its user has joined with Keep. For a Filter it may return GrantMatching.
 //	BeforeJoin func(ctx context.Context, j PendingJoin) error
 //
@@ -160,7 +160,8 @@ type Refusal = hooks.Refusal
 // 1,000 ids count, in the client's own tenant. An error is logged, and the client gets unavailable.
 type FriendSource = presence.FriendSource
 
-// Spans says where the spans of messages with a trace context go. SpansFrom reads further settings from the environment.
+// Spans specifies where the spans of messages with a trace context go. SpansFrom reads further settings from the
+// environment.
 //
 //	URL     string      // of an OTLP receiver, with its path; empty: the environment decides; Off: export nothing
 //	Headers http.Header // of each request

@@ -1,4 +1,4 @@
-// Package node embeds imroute in a Go program, so that exactly one of its instances has each device, room, agent or
+// Package node embeds imroute in a Go program, so that exactly one instance of the program holds each device, room, agent or
 // document, and every instance can reach it.
 //
 // Call [Start] in every instance. Take an id with [Node.Hold], and call it from anywhere with [Node.Send] or
@@ -12,7 +12,7 @@
 //	if errors.Is(err, node.ErrOffline) { … }
 //
 // With [Node.Declare], an id opens on demand when it is first called. [Node.Dial] opens a stream to its holder.
-// [Node.Where], [Node.List] and [Node.Watch] tell which ids are online, and at which instance.
+// [Node.Where], [Node.List] and [Node.Watch] report which ids are online, and at which instance.
 //
 // Call [Node.Stop] at SIGTERM, or when [Node.Done] is closed: the instance's ids finish their work and move to the
 // others. [Node.Readiness] tells a load balancer or a rolling deploy whether the instance is ready.

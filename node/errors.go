@@ -26,7 +26,7 @@ var (
 	ErrForbidden = client.ErrForbidden
 	// ErrRefused means that the call was turned down, as by the recipient's Message.Refuse. The text gives the reason.
 	ErrRefused = client.ErrRefused
-	// ErrAlreadyOnline means that somebody else holds an id which was to be taken only if it is free.
+	// ErrAlreadyOnline means that another client or program holds an id that was to be taken only if it is free.
 	ErrAlreadyOnline = client.ErrAlreadyOnline
 )
 

@@ -27,7 +27,7 @@ type simulatedDisk struct {
 func (d simulatedDisk) Free() (uint64, error) { return d.free() }
 
 // CheckMachine returns what this machine lacks for a node with that many clients and its data in
-// folder. An empty text means that nothing is wrong. Each other text says what to do.
+// folder. An empty text means that nothing is wrong. Any other text explains what to do.
 func CheckMachine(clients int, folder string) (files, buffers, disk string, err error) {
 	_, files = guard.FitClients(clients)
 	if buffers, err = mesh.CheckBuffers(); err != nil {

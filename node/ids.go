@@ -26,7 +26,7 @@ type (
 	Sync = hold.Sync
 	// Holder is an id that is online, with its ID, Instance and Description: see Node.List.
 	Holder = hold.Holder
-	// Event says that an ID is Online at an Instance, or no longer: see Node.Watch.
+	// Event means that an ID is Online at an Instance, or no longer: see Node.Watch.
 	Event = hold.Event
 )
 
@@ -35,7 +35,7 @@ var _ hold.Instance = (*Node)(nil)
 // Hold makes this instance the only holder of an id. h gets its messages until the id is released or lost. A former
 // holder, in a program or on a client's connection, loses the id first: see Handler.Finish.
 //
-// Hold waits for a lease and a quorum until ctx ends. ctx counts for that only. An instance that is drained, or is
+// Hold waits for a lease and a quorum until ctx ends. ctx applies to that wait only. An instance that is drained, or is
 // stepping down, fails at once with ErrDrained.
 func (n *Node) Hold(ctx context.Context, id string, h Handler) (*Held, error) {
 	return n.program.Hold(ctx, id, h)
@@ -52,8 +52,8 @@ func (n *Node) HoldWhenFree(ctx context.Context, id string, h Handler) (*Held, e
 }
 
 // Declare offers to open ids of a kind, until the instance closes. From then on a message, a request or a stream to
-// such an id starts it in one of the instances with the fewest, unless somebody holds it. ctx counts for the
-// declaration only.
+// such an id starts the id, unless it already has a holder. The cluster chooses one of the instances with the fewest
+// ids. ctx applies to the declaration only.
 func (n *Node) Declare(ctx context.Context, k Kind) error { return n.program.Declare(ctx, k) }
 
 // Send sends a message to an id, wherever it is held, and waits for the outcome. It copies the payload. Package client
@@ -73,18 +73,19 @@ func (n *Node) Request(ctx context.Context, to client.Address, payload []byte, o
 
 // Dial opens a stream of bytes to the program that holds an id: see Handler.Stream. The stream has flow control,
 // deadlines, and the methods CloseWrite and Abort. Read returns io.EOF only after a regular end, and otherwise ErrCut,
-// as when the holder loses the id. ctx counts for the opening only.
+// as when the holder loses the id. ctx applies to the opening only.
 //
-// Dial fails with ErrOffline if nobody holds the id, and with ErrForbidden if its holder takes no streams.
+// Dial fails with ErrOffline if nobody holds the id, and with ErrForbidden if its holder accepts no streams.
 func (n *Node) Dial(ctx context.Context, id string) (net.Conn, error) { return n.program.Dial(ctx, id) }
 
 // Transport returns a transport for an http.Client or an httputil.ReverseProxy. It sends each request to Handler.HTTP
 // of the id in its URL.Host, wherever that is held, and starts an id of a kind. The whole host is the id, with any
 // characters and without a port. The scheme is ignored. Bodies and upgraded connections stream in both directions.
 //
-// A request that meets a move goes to the next holder. One that may have reached a handler is repeated only by the
-// rule of http.Transport: it must be idempotent, and have failed on a reused connection before its response began.
-// The errors are those of Dial, and ErrCut. All transports of an instance share their connections.
+// If the id moves while a request is on its way, the request goes to the new holder. A request that may have reached a
+// handler is retried only by the rule of http.Transport: it must be idempotent, and have failed on a reused connection
+// before its response began. The errors are those of Dial, and ErrCut. All transports of an instance share their
+// connections.
 func (n *Node) Transport() http.RoundTripper { return n.program.Transport() }
 
 // List yields the ids with a prefix that are online anywhere in the cluster, in no particular order. It covers the

@@ -74,11 +74,11 @@ func (n programHost) Other(q hold.Opening) (func(net.Conn), error) {
 				return owner.(*guest.GuestConn).Open(q)
 			}
 			if !program { // otherwise the program is just getting or losing the id
-				return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients take no streams")
+				return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients accept no streams")
 			}
 		}
 	}
-	return nil, wire.Errorf(wire.NotOwner, "the id is held by somebody else")
+	return nil, wire.Errorf(wire.NotOwner, "the id has another holder")
 }
 
 func (n programHost) Start(ctx context.Context, id string) error {

@@ -13,7 +13,7 @@ import (
 // mostCloseTime is the most that Stop keeps back for Close from a long Config.DrainTimeout.
 const mostCloseTime = 15 * time.Second
 
-// Stop ends this instance in good order. It is the one call that a program needs at SIGTERM, or after Done. Readiness
+// Stop shuts this instance down gracefully. It is the one call that a program needs at SIGTERM, or after Done. Readiness
 // fails from then on, and new ids are refused with ErrDrained. The ids finish their work and leave at a steady pace, the
 // node hands its leadership over, and then it closes. With Config.LeaveOnStop, it also leaves its cluster.
 //

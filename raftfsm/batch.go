@@ -4,6 +4,10 @@ import (
 	"imroute/mesh/wire"
 )
 
+// A node does not propose each login and each change of a membership separately, but collects these ops in batches.
+// This file applies one batch to the table. If the node retries a batch because the answer was lost, the table returns
+// the same answer again.
+
 func (t *Table) batch(l locks, index uint64, c *Command) (Result, []Event) {
 	m, r := t.member(c.Node)
 	switch {

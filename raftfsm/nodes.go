@@ -8,6 +8,10 @@ import (
 	"imroute/mesh/wire"
 )
 
+// This file applies the commands that change the members of the cluster, such as a join, a new incarnation, a drain or
+// a removal. Routes belong to an incarnation of a node, so when an incarnation ends, all of its routes become void at
+// once.
+
 // byKey returns the values of m by rising key. Commands that change several members do so in this
 // order, so that all tables stay the same. The slice is never nil, because a table's hash tells nil
 // from empty.

@@ -7,7 +7,7 @@ import (
 )
 
 // RestoredGeneration is how many generations a restore skips: more than the lost cluster can have
-// begun after its backup.
+// started after its backup.
 const RestoredGeneration = 100
 
 // epochsPerMS is more registrations than a cluster makes on average. The counter of an epoch then

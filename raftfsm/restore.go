@@ -111,7 +111,7 @@ func (sr *snapshotReader) read(cluster uint64) error {
 			return sr.readTrailer(payload)
 		}
 		if kind < last || kind == chunkHeader {
-			return damaged("chunk of kind %d behind one of kind %d", kind, last)
+			return damaged("chunk of kind %d after one of kind %d", kind, last)
 		}
 		if err := sr.readChunk(kind, payload); err != nil {
 			return err
@@ -220,7 +220,7 @@ func (sr *snapshotReader) readRoutes(b []byte) error {
 	highest := wire.MakeEpoch(t.Generation, t.Epochs)
 	for len(b) > 0 {
 		if len(b) < packedRow {
-			return damaged("chunk %d: %d bytes behind the last route", sr.chunks, len(b))
+			return damaged("chunk %d: %d bytes after the last route", sr.chunks, len(b))
 		}
 		node, tenant, id := le.Uint32(b), int(b[4]), int(b[5])
 		size := packedRow + tenant + id

@@ -46,8 +46,8 @@ type OpResult struct {
 // Result is the answer to a command. It goes back to the node that proposed it.
 //
 // Code is OK, or one of these: BadIncarnation (that incarnation has ended or never began),
-// NotMember (there is no such node), Refused (repeating does not help; Text says why), BadRequest
-// (the command is malformed). Index is the entry that took effect. For a repeated batch that is the
+// NotMember (there is no such node), Refused (retrying does not help; Text says why), BadRequest
+// (the command is malformed). Index is the entry that took effect. For a duplicate batch that is the
 // first one.
 type Result struct {
 	Code        wire.Code        `cbor:"1,keyasint"`

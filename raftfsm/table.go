@@ -6,8 +6,8 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Table is the state machine: what all members agree on. It has no lock, clock or I/O. To share a
-// table between goroutines, use FSM. Make one with NewTable.
+// Table is the Raft state machine: the state on which all members agree. It has no lock, clock or I/O. To share a Table
+// between goroutines, use FSM. Create one with NewTable.
 type Table struct {
 	meta
 	nodes   map[wire.NodeID]*member

@@ -11,7 +11,7 @@ import (
 )
 
 // MaxHoldings bounds the pairs of a topic and a live incarnation that holds it, and so their
-// memory. A topic with members on three nodes counts three times. A Join without room is answered
+// memory. A topic with members on three nodes counts three times. A Join beyond the limit is answered
 // OpOverloaded: see hasRoomForTopic.
 const MaxHoldings = 4_000_000
 

@@ -40,7 +40,7 @@ func (sr *snapshotReader) readTopics(b []byte) error {
 	t := sr.t
 	for len(b) > 0 {
 		if len(b) < packedTopic {
-			return damaged("chunk %d: %d bytes behind the last topic", sr.chunks, len(b))
+			return damaged("chunk %d: %d bytes after the last topic", sr.chunks, len(b))
 		}
 		kind, tenant, name, holders := wire.TopicKind(b[0]), int(b[1]), int(b[2]), int(b[3])
 		size := packedTopic + tenant + name + 4*holders

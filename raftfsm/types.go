@@ -13,7 +13,7 @@ type NodeState uint8
 const (
 	Down     NodeState = 0 // it never came up, or its incarnation has ended: it owns nothing
 	Up       NodeState = 1
-	Draining NodeState = 2 // up, and moving its clients away for good
+	Draining NodeState = 2 // up, and moving its clients away permanently
 )
 
 var stateNames = []string{Down: "down", Up: "up", Draining: "draining"}
@@ -42,7 +42,7 @@ type Node struct {
 	Stopping bool `cbor:"13,keyasint,omitempty"`
 	// SignedUntil is a time, in seconds since 1970, by which all login tokens of the node have expired. 0: it has signed none.
 	SignedUntil int64 `cbor:"170,keyasint,omitempty"`
-	// Spare says that the node keeps a copy of the store even while it has no vote. It lasts as long as the membership.
+	// Spare says that the node keeps a replica of the store even while it has no vote. It lasts as long as the membership.
 	Spare bool `cbor:"150,keyasint,omitempty"`
 }
 
@@ -97,7 +97,7 @@ type Settings struct {
 	// class stay online until the next login in that class. It needs feature level 2.
 	OnePerClass bool   `cbor:"3,keyasint,omitempty"`
 	Voters      uint32 `cbor:"2,keyasint,omitempty"` // how many voters the leader aims at: 1, 3, 5 or 7
-	// History names the nodes that founded the store for conversations; none: nothing was ever
+	// History names the nodes that bootstrapped the store for conversations; none: nothing was ever
 	// stored. It is set once and never changes.
 	History []wire.NodeID `cbor:"4,keyasint,omitempty"`
 	// LoginKeys verify the login tokens of the cluster from which this one was restored. Rotating
@@ -105,7 +105,7 @@ type Settings struct {
 	LoginKeys []wire.Key `cbor:"5,keyasint,omitempty"`
 	// Database says that the conversations are in a database. It excludes History, and never changes.
 	Database bool `cbor:"6,keyasint,omitempty"`
-	// Inherited is zero unless the cluster, or the one that it was restored from, was founded below
+	// Inherited is zero unless the cluster, or the one that it was restored from, was bootstrapped below
 	// TrustFeatureLevel.
 	Inherited Inherited `cbor:"7,keyasint,omitzero"`
 	// RemoveAfter is how long a node may be down before the leader removes it. 0: for ever.
@@ -144,7 +144,7 @@ func (c SettingsChange) check() error {
 		return fmt.Errorf("settings: duplicate policy %d is not known", *c.Duplicate)
 	}
 	if len(c.History) > MaxNodes {
-		return fmt.Errorf("settings: %d nodes found the store: at most %d", len(c.History), MaxNodes)
+		return fmt.Errorf("settings: %d nodes bootstrap the store: at most %d", len(c.History), MaxNodes)
 	}
 	if len(c.LoginKeys) > MaxNodes {
 		return fmt.Errorf("settings: %d login keys: at most %d", len(c.LoginKeys), MaxNodes)

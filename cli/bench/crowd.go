@@ -31,7 +31,7 @@ After --duration, one node is killed while the clients keep talking. Crowd measu
 node's clients return, and then checks that every acknowledged message arrived or can be read back.
 
 Unless --nodes and --generators are given, it starts as many processes as the limit of open files
-requires, with room for the dead node's clients. Memory, CPU and disk are only known on Linux.`,
+requires, with capacity for the dead node's clients. Memory, CPU and disk are only known on Linux.`,
 		Example: "  imctl bench crowd --clients 100000 --duration 30s",
 		Args:    kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

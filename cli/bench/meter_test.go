@@ -126,7 +126,7 @@ func TestBooks(t *testing.T) {
 				return [][]byte{b, held}
 			}
 			return [][]byte{b}
-		}, counts{disordered: 1}, "behind a later one"},
+		}, counts{disordered: 1}, "after a later one"},
 		{"cut short", 2, func(n int, b []byte) [][]byte {
 			if n == 50 {
 				return [][]byte{b[:30]}

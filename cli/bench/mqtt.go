@@ -66,7 +66,7 @@ the run.`,
 	o.profilesFlag(c)
 	f := c.Flags()
 	flagkind.Text(f, &o.pattern, "pattern", patternPairs, "who sends to whom: pairs, fan-out, shared or idle")
-	f.IntVar(&o.clients, "clients", 1000, "number of pairs, subscribers, publishers or connections, as the pattern says")
+	f.IntVar(&o.clients, "clients", 1000, "number of pairs, subscribers, publishers or connections, depending on the pattern")
 	f.IntVar(&o.workers, "workers", 5, "members of the shared subscription")
 	f.IntVar(&o.filters, "filters", 0, "further wildcard filters, which match no message")
 	f.IntVar(&o.qos, "qos", 0, "QoS of publishes and subscriptions: 0, 1 or 2")

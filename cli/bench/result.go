@@ -97,7 +97,7 @@ func (r *Result) count(n int64, one, many, why string) {
 func (r *Result) books(why string) {
 	r.count(r.Lost, "message was lost", "messages were lost", why)
 	r.count(r.Duplicated, "message arrived twice", "messages arrived twice", "")
-	r.count(r.Disordered, "message arrived behind a later one of its sender", "messages arrived behind later ones of their senders", "")
+	r.count(r.Disordered, "message arrived after a later one of its sender", "messages arrived after later ones of their senders", "")
 	r.count(r.Damaged, "message arrived damaged", "messages arrived damaged", "")
 }
 

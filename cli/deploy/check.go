@@ -96,7 +96,7 @@ func (v *values) checkSystemd() error {
 			return err
 		}
 		if slices.ContainsFunc(v.Hosts[:i], func(other string) bool { return strings.EqualFold(other, host) }) {
-			return kit.Usage("the number of hosts decides how many nodes found the cluster", "--hosts has %q twice", host)
+			return kit.Usage("the number of hosts decides how many nodes bootstrap the cluster", "--hosts has %q twice", host)
 		}
 	}
 	return checkCluster(v.Name)

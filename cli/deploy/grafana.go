@@ -32,7 +32,7 @@ type panel struct {
 var panels = []panel{
 	{"Nodes", "1: Prometheus reaches the node.", "none", `up{job="imroute"}`, "{{instance}}"},
 	{"Clients", "Open sessions. After a node fails, its clients appear on the others.", "none", `imroute_sessions`, "{{instance}}"},
-	{"Lease", "Time until a node must stop to deliver. It stays above 0 while the cluster has a quorum.", "s", `imroute_lease_left_seconds`, "{{instance}}"},
+	{"Lease", "Time until a node must stop delivering. It stays above 0 while the cluster has a quorum.", "s", `imroute_lease_left_seconds`, "{{instance}}"},
 
 	{
 		"Leader", "1: the node leads. Frequent changes point to a slow disk or network.",
@@ -48,11 +48,11 @@ var panels = []panel{
 	},
 
 	{
-		"Messages by result", "Messages a second of clients and of the HTTP API.",
+		"Messages by result", "Messages per second of clients and of the HTTP API.",
 		"ops", perCluster("sum", "rate(imroute_sends_total[$__rate_interval])", "result"), "{{result}} {{raft_cluster}}",
 	},
 	{
-		"Time to the outcome, median", "From a message to one client until its sender hears the outcome.",
+		"Time to the outcome, median", "Time from sending a message to one client until its sender receives the outcome.",
 		"s", "histogram_quantile(0.5, " + perCluster("sum", "rate(imroute_delivery_seconds_bucket[$__rate_interval])", "result", "le") + ")",
 		"{{result}} {{raft_cluster}}",
 	},
@@ -63,7 +63,7 @@ var panels = []panel{
 	},
 
 	{
-		"Logins by result", "Logins a second.",
+		"Logins by result", "Logins per second.",
 		"ops", perCluster("sum", "rate(imroute_logins_total[$__rate_interval])", "result"), "{{result}} {{raft_cluster}}",
 	},
 	{
@@ -75,7 +75,7 @@ var panels = []panel{
 		"ops", perCluster("sum", "rate(imroute_drops_total[$__rate_interval])", "reason"), "{{reason}} {{raft_cluster}}",
 	},
 
-	{"Traffic between nodes", "Bytes a second that each node sends.", "Bps", `sum without (peer) (rate(imroute_mesh_sent_bytes_total[$__rate_interval]))`, "{{instance}}"},
+	{"Traffic between nodes", "Bytes per second that each node sends.", "Bps", `sum without (peer) (rate(imroute_mesh_sent_bytes_total[$__rate_interval]))`, "{{instance}}"},
 	{"Waiting between nodes", "Bytes that a node has not confirmed. A line that stays up means a broken connection.", "bytes", `imroute_lane_queue_bytes`, "{{instance}} to {{peer}}"},
 	{"Writes to disk, slowest 1%", "Logins wait for these writes on a majority of the voters.", "s", `histogram_quantile(0.99, rate(imroute_fsync_seconds_bucket[$__rate_interval]))`, "{{instance}}"},
 
@@ -83,7 +83,7 @@ var panels = []panel{
 	{"Memory", "Resident memory.", "bytes", `process_resident_memory_bytes{job="imroute"}`, "{{instance}}"},
 	{"Free disk space", "On the disk of the data folder.", "bytes", `imroute_free_disk_bytes`, "{{instance}}"},
 
-	{"Stored conversations", "Size of each copy.", "bytes", `imroute_history_bytes`, "{{instance}}"},
+	{"Stored conversations", "Size of each replica.", "bytes", `imroute_history_bytes`, "{{instance}}"},
 	{"Events that wait for the back end", "A line that rises means that the webhook fails.", "none", `imroute_webhook_queue`, "{{instance}}"},
 	{"Problems", "Number of problems that a node reports. \"imctl cluster health\" names them.", "none", `imroute_problems`, "{{instance}}"},
 

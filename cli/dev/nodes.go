@@ -68,7 +68,7 @@ func (d *dev) stop() error {
 		case <-force:
 			force = nil
 		case <-late:
-			d.logs.say("some nodes did not end within %s: killing them", stopWait)
+			d.logs.say("some nodes did not exit within %s: killing them", stopWait)
 		}
 		d.killAll()
 	}

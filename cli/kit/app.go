@@ -69,14 +69,14 @@ func (a *App) Confirm(ctx context.Context, question string) error {
 		return nil
 	}
 	if !a.IO.InTTY {
-		return Fail("confirmation", "add --yes to go on without a question", "this needs a confirmation, and the input is no terminal: %s", question)
+		return Fail("confirmation", "add --yes to continue without confirmation", "this needs a confirmation, and the input is no terminal: %s", question)
 	}
 	if _, err := fmt.Fprintf(a.IO.Err, "%s [y/N] ", Printable(question)); err != nil {
 		return a.Written(err)
 	}
 	line, err := WithContext(ctx, func() (string, error) { return bufio.NewReader(a.IO.In).ReadString('\n') })
 	if err != nil && line == "" {
-		return Fail("confirmation", "add --yes to go on without a question", "no answer, so nothing was done")
+		return Fail("confirmation", "add --yes to continue without confirmation", "no answer, so nothing was done")
 	}
 	switch strings.ToLower(strings.TrimSpace(line)) {
 	case "y", "yes":

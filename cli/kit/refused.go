@@ -113,11 +113,11 @@ func (o *LoginOptions) loginError(ctx context.Context, cfg client.Config, err er
 	where := "cannot log in as " + o.As + " at " + strings.Join(cfg.Addrs, ", ") + ": "
 	switch {
 	case said != nil && said.Code == wire.Busy:
-		f := CodeError(said.Code, said.Text, "\""+o.Program()+" cluster health\" says what is wrong. Try again in a moment")
+		f := CodeError(said.Code, said.Text, "\""+o.Program()+" cluster health\" shows what is wrong. Try again in a moment")
 		f.Text = where + f.Text
 		return f
 	case said != nil && said.Code == wire.Draining:
-		return CodeError(wire.Unavailable, where+said.Text, "\""+o.Program()+" cluster health\" says why this node takes no clients")
+		return CodeError(wire.Unavailable, where+said.Text, "\""+o.Program()+" cluster health\" shows why this node takes no clients")
 	case said != nil:
 		f := CodeError(wire.Unavailable, where+said.Error(), o.noLoginHint())
 		f.Cause = said

@@ -34,7 +34,7 @@ func NewRoot(a *App) *cobra.Command {
 	f.StringVarP(&a.output, "output", "o", outputTable, "output format: table or json")
 	flagkind.Declare(f, "output", flagkind.IsText)
 	f.DurationVar(&a.Timeout, "timeout", defaultTimeout, "time limit of the command")
-	f.BoolVarP(&a.Yes, "yes", "y", false, "answer yes to every question")
+	f.BoolVarP(&a.Yes, "yes", "y", false, "answer yes to every confirmation prompt")
 	flagkind.Secret(f, &a.token, "token", "token for the admin API")
 	flagkind.File(f, &a.tokenFile, "token-file", "file that holds the token for the admin API")
 	flagkind.File(f, &a.CA, "ca", "file with the certificate authority of the admin API or of the client ports (PEM)")

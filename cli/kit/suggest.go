@@ -18,7 +18,7 @@ var recipes = []struct {
 }{
 	{
 		[]string{"init", "cluster init", "cluster create", "cluster new", "cluster bootstrap", "cluster start", "node init"},
-		`the first node founds a cluster: "imctl node start --name n1 --data DIR --bootstrap". "imctl dev" runs three nodes on this machine`,
+		`the first node bootstraps a cluster: "imctl node start --name n1 --data DIR --bootstrap". "imctl dev" runs three nodes on this machine`,
 	},
 	{
 		[]string{"cluster join", "cluster add", "node join", "node add", "node create"},

@@ -35,9 +35,9 @@ type backupOptions struct {
 func newBackupCmd(a *kit.App) *cobra.Command {
 	o := &backupOptions{App: a}
 	c := &cobra.Command{
-		Use: "backup FILE", Short: "Write all that outlives the nodes to a file", Args: kit.Args(1, "FILE"),
-		Long: `Backup writes the settings, the API keys, the bans, the blocks, the lasting members of groups
-and the stored conversations as they are at this moment, while the cluster goes on. An existing
+		Use: "backup FILE", Short: "Write a backup of the cluster to a file", Args: kit.Args(1, "FILE"),
+		Long: `Backup writes the settings, the API keys, the bans, the blocks, the persistent members of groups
+and the stored conversations as they are at this moment, while the cluster keeps running. An existing
 FILE is replaced once the new backup is complete and on the disk.
 
 FILE may also be s3://BUCKET/KEY, or - for the standard output. For regular backups, see

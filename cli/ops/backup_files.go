@@ -64,8 +64,8 @@ func newBackupCheckCmd(a *kit.App) *cobra.Command {
 	source := &backupSource{App: a}
 	c := &cobra.Command{
 		Use: "check FILE", Short: "Verify and describe a backup", Args: kit.Args(1, "FILE"),
-		Long: `Check reads a whole backup, verifies its checksums, and says what it has. FILE may also be
-s3://BUCKET/KEY, or - for the standard input. The exit code is 1 unless the backup is whole.`,
+		Long: `Check reads a whole backup, verifies its checksums, and lists its contents. FILE may also be
+s3://BUCKET/KEY, or - for the standard input. The exit code is 1 unless the backup is complete.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer source.close()
 			if err := source.open(cmd.Context(), args[0]); err != nil {
@@ -80,7 +80,7 @@ s3://BUCKET/KEY, or - for the standard input. The exit code is 1 unless the back
 				return kit.Fail("backup", "", "%w", err)
 			}
 			return a.Answer(d, func() {
-				a.Print("the backup is whole\n" + describeBackup(d))
+				a.Print("the backup is complete\n" + describeBackup(d))
 				if d.LacksMessages {
 					a.Note("warning: %s", d.Lack())
 				}

@@ -92,7 +92,7 @@ func (s *backupSource) plain(ctx context.Context) (_ io.ReaderAt, size int64, er
 	file, isFile := s.content.(*os.File)
 	if size = s.size; !isFile || size < 0 {
 		if file, size, err = s.download(ctx); err != nil {
-			return nil, 0, kit.Fail("file", "nothing was changed. The backup needs room in the folder that TMPDIR names",
+			return nil, 0, kit.Fail("file", "nothing was changed. The backup needs free space in the folder that TMPDIR names",
 				"cannot fetch the backup: %w", err)
 		}
 	}

@@ -23,11 +23,11 @@ func newClusterGiveUpCmd(a *kit.App) *cobra.Command {
 	o := &giveUpOptions{App: a}
 	c := &cobra.Command{
 		Use: "give-up", Short: "Give this cluster up for another one with its name and secret", Args: kit.Args(0),
-		Long: `If two clusters with one name and secret meet, and each has data that the other lacks, both keep
-serving, and "cluster health" says what each has. Run give-up at a node of the one that you do not
-keep. Its nodes set their data aside and join the other cluster, and its clients follow. The data
-is not merged, so the command needs --backup or --no-backup. The cluster stores nothing from the
-start of the backup on. If the command is killed meanwhile, run it again, or with --cancel.
+		Long: `A network split can leave two clusters with the same name and secret. If they meet and each has
+data that the other lacks, both keep serving, and "cluster health" shows the data of each. Run give-up at a node
+of the cluster that you want to discard. Its nodes set their data aside and join the other cluster, and its
+clients follow. The data is not merged, so the command needs --backup or --no-backup. The cluster stores nothing
+from the start of the backup on. If the command is killed meanwhile, run it again, or with --cancel.
 
 Release 0.9.0 stopped one of the two clusters. Give that one up in the same way. To keep it instead,
 run give-up --cancel there, and then give up the other.`,
@@ -36,7 +36,7 @@ run give-up --cancel there, and then give up the other.`,
 	}
 	flagkind.File(c.Flags(), &o.backup, "backup", "first write a backup of this cluster to this file, as \"cluster backup\" does")
 	c.Flags().BoolVar(&o.noBackup, "no-backup", false, "make no backup")
-	c.Flags().BoolVar(&o.cancel, "cancel", false, "let a cluster that has stopped serving or storing go on")
+	c.Flags().BoolVar(&o.cancel, "cancel", false, "resume a cluster that has stopped serving or storing")
 	return c
 }
 

@@ -14,7 +14,7 @@ func newClusterUnprotectCmd(a *kit.App) *cobra.Command {
 		Use: "unprotect NAME", Short: "Remove a protection that the cluster has recorded", Args: kit.Args(1, "NAME"),
 		Long: `The cluster records a protective flag, such as login-webhook, once all nodes have it. A node that
 lacks a recorded flag admits no client. To run without the flag, unprotect it first, and then
-restart the nodes one by one. It is recorded again if a node starts while all nodes still have it.
+restart the nodes one by one. The flag is recorded again if a node starts while all nodes still have it.
 
 The cluster also records each kind that a server declares, such as kind:room-*, and the name of
 each holder, such as holder:shop. Only servers may have these ids. Unprotect one that you no

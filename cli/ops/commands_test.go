@@ -168,9 +168,9 @@ func TestStaleRoutes(t *testing.T) {
 	a["GET /v1/routes"], a["GET /v1/routes/stats"] = page, stats
 	api := clitest.NewAPI(t, a)
 	for args, want := range map[string][2]string{ // value: expected output and notes
-		"route list":                {"bob ", "not current: n1 has no lease and heard a leader 7.3s ago"},
+		"route list":                {"bob ", "not current: n1 has no lease and last had contact with a leader 7.3s ago"},
 		"route list --output json":  {`"stale": true`, "not current: n1 has no lease"},
-		"route stats":               {"not current:  n1 has no lease and has heard no leader since it started", ""},
+		"route stats":               {"not current:  n1 has no lease and has had no contact with a leader since it started", ""},
 		"route stats --output json": {`"leader_heard_ms": -1`, ""},
 	} {
 		code, out, errs := newWorld(t).Run(append(strings.Fields(args), "--addr", api.Addr())...)
@@ -308,7 +308,7 @@ func TestExitCodes(t *testing.T) {
 		{"store keep --age soon", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --age 300y", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --count 0", kit.ExitError, "", "use --forever to keep everything"},
-		{"store keep --group lobby", kit.ExitError, "", "say how long"},
+		{"store keep --group lobby", kit.ExitError, "", "specify how long"},
 		{"store keep --group= --count 1 --yes", kit.ExitError, "", "--group is empty"},
 		{"store keep --tenant= --forever", kit.ExitError, "", "--tenant is empty"},
 		{"store keep --forever --unset", kit.ExitError, "", "use only one of"},
@@ -317,7 +317,7 @@ func TestExitCodes(t *testing.T) {
 		{"cluster backup no/such/folder/file", kit.ExitError, "", "name a file in a folder that exists"},
 		{"cluster restore no-such-file", kit.ExitError, "", "cannot read the backup"},
 		{"cluster restore testdata", kit.ExitError, "", "testdata is a folder"},
-		{"cluster restore commands_test.go --replace", kit.ExitError, "", "had 412 changes, will be lost for good"},
+		{"cluster restore commands_test.go --replace", kit.ExitError, "", "had 412 changes, will be permanently lost"},
 		{"historie bob", kit.ExitError, "", `did you mean "imctl history"?`},
 		{"group send board hi --keep --ack none", kit.ExitError, "", "--ack and --keep cannot be used together"},
 		{"history bob --with alice --before 3 --after 1", kit.ExitError, "", "--after and --before cannot be used together"},
@@ -329,7 +329,7 @@ func TestExitCodes(t *testing.T) {
 		{"node remove gone", kit.ExitNotFound, "", "a former node, add --yes"},
 		{"node remove gone --yes", kit.ExitOK, "login tokens are now revoked", ""},
 		{"node remove node-two", kit.ExitError, "", "the input is no terminal"},
-		{"node demote n1", kit.ExitError, "", "add --yes to go on"},
+		{"node demote n1", kit.ExitError, "", "add --yes to continue"},
 		{"version", kit.ExitOK, "imctl v0.10.0-dev (", ""},
 		{"version --server", kit.ExitOK, "node n1: v1", ""},
 		{"__complete node show ", kit.ExitOK, "n1\tleader, up", ""},
@@ -423,7 +423,7 @@ func TestConfirm(t *testing.T) {
 		w.In, w.InTTY = in, true
 		before := len(api.Requests())
 		code, _, errs := w.Run("node", "remove", "node-two", "--addr", api.Addr())
-		if code != want || !strings.Contains(errs, "remove node-two (00000000000000a2) for good? [y/N]") {
+		if code != want || !strings.Contains(errs, "remove node-two (00000000000000a2) permanently? [y/N]") {
 			t.Errorf("%q: exit code %d, want %d: %s", in, code, want, errs)
 		}
 		if deleted := strings.Contains(strings.Join(api.Requests()[before:], "\n"), "DELETE"); deleted != (want == kit.ExitOK) {

@@ -55,14 +55,14 @@ func (d *doctor) sayUnless(check, bad, good string) {
 func newDoctorCmd(a *kit.App) *cobra.Command {
 	data, clients := "", 0
 	c := &cobra.Command{
-		Use: "doctor [HOST[:PORT]...]", SuggestFor: []string{"check", "diagnose", "preflight"}, Short: "Check this machine and the cluster, and say what to do",
+		Use: "doctor [HOST[:PORT]...]", SuggestFor: []string{"check", "diagnose", "preflight"}, Short: "Check this machine and the cluster, and suggest fixes",
 		Long: `Before the first start, doctor checks whether this machine is fit for a node: open files, UDP
 buffers, disk and ports. HOST:PORT are mesh addresses of other nodes that it should reach. Run it on
 each machine to check both directions. If a node on this machine waits for its cluster, doctor
-reports whom it does not hear. A node with --no-context is found by --data.
+lists the nodes that do not answer it. A node with --no-context is found by --data.
 
 With a running cluster, it also checks the health, versions, clocks, disks and connections of all
-nodes, what their ports show to this machine, and when certificates end. It names nodes whose flags
+nodes, what their ports show to this machine, and when certificates expire. It names nodes whose flags
 differ from the others'. Outside development mode, it advises on protective settings that are off.
 
 The exit code is 0 if nothing is worse than a warning, and 2 if there is a problem.`,
@@ -82,7 +82,7 @@ The exit code is 0 if nothing is worse than a warning, and 2 if there is a probl
 		},
 	}
 	flagkind.Folder(c.Flags(), &data, "data", ".", "folder for the data of the node")
-	c.Flags().IntVar(&clients, "clients", 10_000, "how many clients a node should have room for")
+	c.Flags().IntVar(&clients, "clients", 10_000, "how many clients a node should have capacity for")
 	return c
 }
 

@@ -121,7 +121,7 @@ func (d *doctor) nodes(nodes []admin.NodeDetail) {
 		}
 		clocks = append(clocks, n)
 		if len(n.Detail.PeersUp) == 0 && len(n.Detail.PeersDown) > 0 {
-			d.say("links", problem, "%s hears no other node. If the others run, do not restart them: "+
+			d.say("links", problem, "%s receives nothing from the other nodes. If the others run, do not restart them: "+
 				"open UDP to and from %s in the firewall, and check that machine's network", n.Name, n.Mesh)
 		}
 		for _, down := range n.Detail.PeersDown {
@@ -175,13 +175,13 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 		}
 		switch {
 		case cert != nil && time.Until(cert.NotAfter) < 0:
-			d.sayOf(names[i], "certificates", problem, "ended on "+ends+". "+replace)
+			d.sayOf(names[i], "certificates", problem, "expired on "+ends+". "+replace)
 		case cert != nil && len(cert.DNSNames)+len(cert.IPAddresses) == 0:
 			d.sayOf(names[i], "certificates", warning, "has no name of a host (subject alternative name), so most clients refuse it. "+replace)
 		case cert != nil && cert.VerifyHostname(host) != nil:
 			d.sayOf(names[i], "certificates", warning, "is not made for "+host+", so clients refuse that address. "+replace)
 		case cert != nil && time.Until(cert.NotAfter) < endsSoon:
-			d.sayOf(names[i], "certificates", warning, "ends on "+ends+". "+replace)
+			d.sayOf(names[i], "certificates", warning, "expires on "+ends+". "+replace)
 		case cert != nil || addrs[i] == "" || auth.Loopback(addrs[i]): // without an address there is no such port
 		case errs[i] != nil:
 			d.sayOf(names[i], "ports", warning, "cannot be reached from this machine. If clients or operators should reach them, open them in the firewall, "+

@@ -65,7 +65,7 @@ func TestDoctor(t *testing.T) {
 	set(admin.ClusterStatus{Health: admin.HealthDegraded, Voters: 1, Problems: []string{"node n3 is down: start it again"}}, "v1", 0, "n1", "n3")
 	run(kit.ExitDegraded, `health +problem +node n3 is down: start it again`, `voters +warn .*add two nodes`, `links +problem +n2 has no connection to n1: open UDP port`)
 	set(admin.ClusterStatus{Health: admin.HealthNoQuorum, Voters: 3, Problems: []string{"no quorum"}}, "v1", 0, "n3")
-	run(kit.ExitDegraded, `health +problem +no quorum`, `links +problem +n2 hears no other node.*UDP.*:7910`)
+	run(kit.ExitDegraded, `health +problem +no quorum`, `links +problem +n2 receives nothing from the other nodes.*UDP.*:7910`)
 
 	other := httptest.NewTLSServer(nil) // its certificate is for example.com and 127.0.0.1
 	defer other.Close()
@@ -76,7 +76,7 @@ func TestDoctor(t *testing.T) {
 	set(well, "v1", 0)
 	run(kit.ExitOK, `certificates +warn +has no name of a host`)
 
-	for left, want := range map[time.Duration]string{-time.Hour: `problem +ended on`, 48 * time.Hour: `warn +ends on`} {
+	for left, want := range map[time.Duration]string{-time.Hour: `problem +expired on`, 48 * time.Hour: `warn +expires on`} {
 		ws = endsIn(t, left)
 		set(well, "v1", 0)
 		run(map[bool]int{true: kit.ExitDegraded}[left < 0], `certificates +`+want+`.*n2's WebSocket port`)

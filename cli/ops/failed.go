@@ -15,9 +15,9 @@ import (
 
 func newFailedCmd(a *kit.App) *cobra.Command {
 	retry := newFailedResolveCmd(a, (*admin.Client).RetryFailed, "retried", &cobra.Command{
-		Use: "retry ID|PATTERN", Short: "Give messages that are set aside to their ids again",
-		Long: `Retry gives each message to its id again, ahead of those that wait and with a new count of
-attempts. An id of a kind is opened for that.`,
+		Use: "retry ID|PATTERN", Short: "Deliver messages that were set aside again",
+		Long: `Retry delivers each message to its id again, ahead of the messages that are waiting, and resets
+its count of attempts. If the id belongs to a kind, the id is started first.`,
 		Example: "  imctl failed retry order-17 --at 4711\n  imctl failed retry 'order-*'",
 	})
 	discard := newFailedResolveCmd(a, (*admin.Client).DiscardFailed, "discarded", &cobra.Command{
@@ -43,9 +43,9 @@ func newFailedListCmd(a *kit.App) *cobra.Command {
 	var cursor string
 	c := &cobra.Command{
 		Use: "list [ID|PATTERN]", Short: "List the messages that ids have set aside", Args: cobra.MaximumNArgs(1),
-		Long: `An id with Sync tries a stored message several times, and then sets it aside. List shows these
-messages of all ids, of one id, or of those that match a pattern such as 'order-*'. The text of each
-is message SEQ in the id's conversation with FROM: see "imctl history".`,
+		Long: `If an id with Sync fails to handle a stored message several times, the cluster sets that message
+aside. List shows these messages of all ids, of one id, or of those that match a pattern such as 'order-*'. The
+text of each is message SEQ in the id's conversation with FROM: see "imctl history".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				selectFailed(&of, args[0])

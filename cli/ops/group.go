@@ -149,12 +149,12 @@ func newGroupMembersCmd(a *kit.App) *cobra.Command {
 		}
 		a.Print(t.String())
 		if len(selfMade) > 0 {
-			a.Printf("joined by themselves, and count only while they have a grant: %s\n", strings.Join(selfMade, ", "))
+			a.Printf("joined by themselves, and are members only while they have a grant: %s\n", strings.Join(selfMade, ", "))
 		}
 		printMissing(a, all.Errors)
 		a.Printf("%d members\n", all.Count)
 		if all.Count == 0 && !lasting {
-			a.Printf("only connected clients count here; --lasting lists the lasting members\n")
+			a.Printf("only connected clients count here; --lasting lists the persistent members\n")
 		}
 	})
 	c.Flags().BoolVar(&lasting, "lasting", false, "list the users who are members until they leave, online or not")
@@ -206,19 +206,19 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 func newGroupCloseCmd(a *kit.App) *cobra.Command {
 	var tenant, reason string
 	c := &cobra.Command{
-		Use: "close GROUP", Short: "Remove all but the lasting members from a group, and tell them", Args: kit.Args(1, "GROUP"),
-		Long: `Users who joined the group for good stay members. Their devices that read stored messages stay in
-the group, too. "group members --lasting" lists these users, and "group remove" removes one.`,
+		Use: "close GROUP", Short: "Remove all but the persistent members from a group, and notify them", Args: kit.Args(1, "GROUP"),
+		Long: `Persistent members stay in the group. Their devices that read stored messages stay, too.
+"group members --lasting" lists these users, and "group remove" removes one.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.GroupClosed, error) {
 				return c.CloseGroup(ctx, tenant, args[0], reason)
 			}, func(r admin.GroupClosed) {
 				printMissing(a, r.Errors)
-				a.Printf("%s is closed: %d members were removed; lasting members stay\n", args[0], r.Count)
+				a.Printf("%s is closed: %d members were removed; persistent members stay\n", args[0], r.Count)
 			})
 		},
 	}
 	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the group")
-	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the members")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason that the members receive")
 	return c
 }

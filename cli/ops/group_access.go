@@ -97,7 +97,7 @@ as a level is refused.
 
 With --announcements, only back ends and the users of "group add-writer" may send.
 
-With --history all, the present and later members also read what was said before they joined.`,
+With --history all, the present and later members also read messages sent before they joined.`,
 		Example: `  imctl group set board --access members
   imctl group set news --announcements
   imctl group set ticket --history all --data '{"title":"Billing"}'
@@ -111,7 +111,7 @@ With --history all, the present and later members also read what was said before
 					return err
 				}
 			} else if change == (admin.GroupChange{Tenant: change.Tenant}) {
-				return kit.Usage("", "say what changes: with --access, --announcements, --history or --data")
+				return kit.Usage("", "specify what changes: with --access, --announcements, --history or --data")
 			}
 			if err := checkRoom(cmd, &change); err != nil {
 				return err
@@ -123,7 +123,7 @@ With --history all, the present and later members also read what was said before
 	}
 	flagkind.Text(c.Flags(), &change.Tenant, "tenant", "", "tenant of the group")
 	flagkind.Text(c.Flags(), &change.Access, "access", "", "who has access: members, open (every client) or default (see \"group default\")")
-	flagkind.Text(c.Flags(), &change.History, "history", "", "what members can read: all, or joined (what is said after they join)")
+	flagkind.Text(c.Flags(), &change.History, "history", "", "what members can read: all, or joined (messages sent after they join)")
 	flagkind.Text(c.Flags(), (*string)(&change.Data), "data", "", "the application's JSON, such as a title; null removes it")
 	c.Flags().BoolVar(&announcements, "announcements", false, "only writers and back ends may send")
 	kit.OneOf(c, "access", "members", "open", "default")
@@ -138,7 +138,7 @@ func newGroupDefaultCmd(a *kit.App) *cobra.Command {
 		ValidArgs: []string{"members", "open", "default"},
 		Long: `Without a default, a group admits its members and clients with a grant. With "members" it admits
 only members, and with "open" every client. Without --tenant, the default is for the whole cluster.
-A tenant's own default comes before it, and "default" removes one.`,
+A tenant's own default overrides the cluster's, and "default" removes one.`,
 		Example: `  imctl group default
   imctl group default members
   imctl group default open --tenant demo`,
@@ -148,7 +148,7 @@ A tenant's own default comes before it, and "default" removes one.`,
 				tenant = admin.EveryTenant
 			}
 			if len(args) == 0 && named {
-				return kit.Usage("", "say what the tenant's default is: members, open or default")
+				return kit.Usage("", "specify what the tenant's default is: members, open or default")
 			}
 			if len(args) > 0 {
 				if err := checkAccess(args[0]); err != nil {

@@ -45,7 +45,7 @@ A message is stored if its sender asks for that: "client send --keep".`,
 	o.conversationFlags(c)
 	c.Flags().Uint64Var(&o.q.Before, "before", 0, "only messages with lower numbers")
 	c.Flags().Uint64Var(&o.q.After, "after", 0, "the first messages with higher numbers; 0 is the beginning")
-	c.Flags().Uint64Var(&o.q.RefsOf, "passed-on", 0, "the messages that the message with this number passes on")
+	c.Flags().Uint64Var(&o.q.RefsOf, "passed-on", 0, "the messages that the message with this number forwards")
 	c.MarkFlagsMutuallyExclusive("before", "after", "passed-on")
 	c.Flags().IntVar(&o.q.Limit, "limit", admin.DefaultPage, "most messages to show")
 	flagkind.Text(c.PersistentFlags(), &o.of.Tenant, "tenant", "", "tenant of the user")
@@ -66,7 +66,7 @@ func newConversationCmd(a *kit.App) *cobra.Command {
 
 func (o *historyOptions) conversationFlags(c *cobra.Command) {
 	flagkind.Text(c.Flags(), &o.of.With, "with", "", "the conversation with this other user")
-	flagkind.Text(c.Flags(), &o.group, "group", "", "what was said in this group since the user joined it for good")
+	flagkind.Text(c.Flags(), &o.group, "group", "", "the messages of this group since the user became a persistent member")
 }
 
 // conversation completes o.of from the flags.
@@ -131,7 +131,7 @@ func (o *historyOptions) run(ctx context.Context) error {
 		for _, m := range p.Messages {
 			o.Printf("%d  %s  %s: %s\n", m.Seq, m.Time.UTC().Format(time.RFC3339), m.From, messageText(&m)+stateText(&m))
 			if len(m.Refs) > 0 && o.q.RefsOf == 0 {
-				o.Printf("   passes on other messages: --passed-on %d shows them\n", m.Seq)
+				o.Printf("   forwards other messages: --passed-on %d shows them\n", m.Seq)
 			}
 		}
 	})
@@ -172,10 +172,10 @@ func (o *historyOptions) list(ctx context.Context) error {
 func newHistoryForgetCmd(a *kit.App, tenant *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "forget USER", SuggestFor: []string{"delete", "erase"}, Short: "Delete what is stored of a user",
-		Long: `Forget deletes all messages of the user's direct conversations, for both sides. It recalls what the
-user said in groups, and ends the user's lasting memberships, blocks and stored MQTT sessions. The
-user's name goes from lists, read marks and recalled messages. Devices that use sync are told, also
-if they come back much later. If the command runs out of time, repeat it: it goes on where it stopped.
+		Long: `Forget deletes all messages of the user's direct conversations, for both sides. It recalls the
+user's messages in groups, and ends the user's persistent memberships, blocks and stored MQTT sessions. The
+user's name is removed from lists, read marks and recalled messages. Devices that use sync are notified, also if
+they come back much later. If the command runs out of time, run it again: it continues where it stopped.
 
 It also deletes the user's MQTT messages, both retained ones and those in other sessions' queues. The
 result does not count them. They are never delivered, but "mqtt sessions" counts their places in a
@@ -199,18 +199,18 @@ queue until that session connects or ends.`,
 func newGroupMemberCmd(a *kit.App, add bool) *cobra.Command {
 	var tenant string
 	c := &cobra.Command{
-		Use: "remove GROUP USER", Aliases: []string{"rm"}, Short: "End a lasting membership",
-		Long: `Remove ends the membership of a user on all devices, whoever began it. It says so if the user was
-no member, which is not an error.`,
+		Use: "remove GROUP USER", Aliases: []string{"rm"}, Short: "End a persistent membership",
+		Long: `Remove ends the membership of a user on all devices, whoever created it. The command reports if
+the user was no member, which is not an error.`,
 	}
 	change, done := (*admin.Client).RemoveMember, "%s is no longer a member of %s\n"
 	if add {
 		c = &cobra.Command{
-			Use: "add GROUP USER", SuggestFor: []string{"invite"}, Short: "Make a user a lasting member of a group",
-			Long: `Add makes a user a member until "group remove", whether the user is online or not. Lasting members
+			Use: "add GROUP USER", SuggestFor: []string{"invite"}, Short: "Make a user a persistent member of a group",
+			Long: `Add makes a user a member until "group remove", whether the user is online or not. Persistent members
 get the stored messages that they missed. "group members --lasting" lists them.`,
 		}
-		change, done = (*admin.Client).AddMember, "%s is a lasting member of %s\n"
+		change, done = (*admin.Client).AddMember, "%s is a persistent member of %s\n"
 	}
 	c.Args = kit.Args(2, "GROUP", "USER")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -13,7 +13,7 @@ import (
 )
 
 func newMQTTCmd(a *kit.App) *cobra.Command {
-	return kit.Group("mqtt", "Publish MQTT messages; look after sessions, retained messages and passwords; move from Mosquitto",
+	return kit.Group("mqtt", "Publish MQTT messages; manage sessions, retained messages and passwords; move from Mosquitto",
 		newPublishCmd(a), newMQTTSessionsCmd(a), newDeleteSessionCmd(a),
 		newRetainedCmd(a), newGetRetainedCmd(a), newDeleteRetainedCmd(a),
 		newImportCmd(a), newPasswdCmd(a))
@@ -83,7 +83,7 @@ func newRetainedCmd(a *kit.App) *cobra.Command {
 func newDeleteRetainedCmd(a *kit.App) *cobra.Command {
 	var tenant, filter string
 	cmd := &cobra.Command{
-		Use: "delete-retained TOPIC", Short: "Delete the retained message of a topic, or all that match; subscribers are not told",
+		Use: "delete-retained TOPIC", Short: "Delete the retained message of a topic, or all that match; subscribers are not notified",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if filter != "" && len(args) > 0 {
 				return kit.Usage("", "give TOPIC or --filter, not both")

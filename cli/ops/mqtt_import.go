@@ -22,8 +22,8 @@ left out rather than opened to more clients, and the exit code is then 2.
 
 With --from, import copies the retained messages of a running broker into the cluster, with their QoS and
 properties. It logs in with MQTT 5, as a user who must be able to read them all. It can be run again:
-it then replaces its own copies, but not what a client has published at the cluster. --timeout limits
-each step, not the whole copy. Persistent sessions cannot be copied.`,
+it then replaces the messages that it imported before, but not what a client has published at the cluster.
+--timeout limits each step, not the whole copy. Persistent sessions cannot be copied.`,
 		Example: `  imctl mqtt import /etc/mosquitto/mosquitto.conf > imroute.yaml
   imctl mqtt import --from mqtt://old.example.com --user admin --password-file password`,
 		Args: kit.Args(0, "MOSQUITTO.CONF"),

@@ -53,7 +53,7 @@ retained, and otherwise "no_subscribers". All three have the exit code 0.`,
 		"how long the message may wait in a queue or stay retained (default: for ever)")
 	flagkind.Text(f, &o.properties.ContentType, "content-type", "", "MQTT 5 property, such as application/json")
 	flagkind.Text(f, &o.properties.ResponseTopic, "response-topic", "", "MQTT 5 property: the topic for an answer")
-	flagkind.Text(f, &o.correlation, "correlation-data", "", "MQTT 5 property that an answer repeats")
+	flagkind.Text(f, &o.correlation, "correlation-data", "", "MQTT 5 property that a response echoes")
 	f.StringArrayVar(&o.userProperties, "user-property", nil, "MQTT 5 property NAME=VALUE; may be repeated")
 	flagkind.Declare(f, "user-property", flagkind.IsText)
 	kit.OneOf(cmd, "qos", "0", "1", "2")

@@ -30,7 +30,7 @@ func newNodeDemoteCmd(a *kit.App) *cobra.Command {
 		return c.Demote(ctx, ref)
 	}
 	c := newRoleCmd(a, "demote NODE", "Take away a node's vote", "let %s give up its vote?", "%s is a non-voter\n", demote)
-	c.Flags().BoolVar(&force, "force", false, "take the vote even if the node cannot be spared; a vote that routing needs goes only later")
+	c.Flags().BoolVar(&force, "force", false, "remove the vote even if the cluster needs the node; if routing needs the vote, it is removed later")
 	return c
 }
 
@@ -89,7 +89,7 @@ func newNodeShowCmd(a *kit.App) *cobra.Command {
 
 func newNodeReadyCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "ready", Short: "Say whether the node at --addr is ready for clients", Args: kit.Args(0),
+		Use: "ready", Short: "Report whether the node at --addr is ready for clients", Args: kit.Args(0),
 		Long: `Ready asks one node about itself. The exit code is 0 if clients should be sent to that node, and 2
 if not. A container uses this as its health check.`,
 		RunE: kit.Ask(a, func(c *admin.Client, ctx context.Context) (admin.Readiness, error) {
@@ -180,12 +180,12 @@ func newRoleCmd(a *kit.App, use, short, question, done string, change func(*admi
 func newNodeRemoveCmd(a *kit.App) *cobra.Command {
 	var force bool
 	c := &cobra.Command{
-		Use: "remove NODE", Aliases: []string{"rm"}, Short: "Remove a dead node from the cluster for good",
+		Use: "remove NODE", Aliases: []string{"rm"}, Short: "Permanently remove a dead node from the cluster",
 		Long: `Remove takes a dead node out of the cluster. Its identity never comes back, but the machine can
 join again with an empty data folder. A node that is alive should leave instead. --force removes
 it anyway: the cluster first waits until the node may not deliver any more, for up to one lease.
 
-While no other node writes the stored conversations, only --force removes a node. Its copy may be
+While no other node writes the stored conversations, only --force removes a node. Its replica may be
 the only complete one.
 
 The login tokens that the node signed become invalid. To revoke those of a node that has left or
@@ -212,7 +212,7 @@ func remove(ctx context.Context, a *kit.App, c *admin.Client, ref string, force 
 		return removeFormer(ctx, a, c, ref)
 	}
 	n := nodes[i]
-	question := "remove " + n.Name + " (" + n.ID.String() + ") for good?"
+	question := "remove " + n.Name + " (" + n.ID.String() + ") permanently?"
 	if n.State != admin.StateDown {
 		switch {
 		case force:

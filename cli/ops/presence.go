@@ -53,7 +53,7 @@ names them. With --group it prints the users who are in a group, then who joins 
 	c.Flags().Lookup("as").Usage = "client id to log in as (default: a random one)"
 	c.Flags().BoolVar(&o.friends, "friends", false, "watch the friends of the client --as")
 	flagkind.Text(c.Flags(), &o.group, "group", "", "watch the members of this group")
-	c.Flags().IntVar(&o.count, "count", 0, "end after this many lines (0: never)")
+	c.Flags().IntVar(&o.count, "count", 0, "exit after this many lines (0: never)")
 	return c
 }
 

@@ -46,7 +46,7 @@ has none of its own.`,
 			case limited || o.unlimited || o.unset:
 				return o.change(cmd.Context())
 			case named:
-				return kit.Usage("", "say how much: with --max, --unlimited or --unset")
+				return kit.Usage("", "specify how much: with --max, --unlimited or --unset")
 			}
 			return kit.Show(cmd.Context(), a, (*admin.Client).StoreQuotas, o.list)
 		},

@@ -31,9 +31,9 @@ type raftRecoverOptions struct {
 func newRaftRecoverCmd(a *kit.App) *cobra.Command {
 	o := &raftRecoverOptions{App: a}
 	c := &cobra.Command{
-		Use: "recover --data DIR --peers FILE", Short: "Continue after more than half of the voters were lost for good",
+		Use: "recover --data DIR --peers FILE", Short: "Continue after more than half of the voters were permanently lost",
 		Long: `Recover turns a stopped node into a member of a cluster that has only the nodes in FILE. Use it
-only if more than half of the voters are lost for good. If one of them can be started again with
+only if more than half of the voters are permanently lost. If one of them can be started again with
 its data, start it instead. The command refuses while it can reach a working majority.
 
   1. Make sure that the lost nodes are off and stay off. Together they may still be a majority,
@@ -42,17 +42,17 @@ its data, start it instead. The command refuses while it can reach a working maj
   3. Run this command on each of them, with the same FILE.
   4. Start all of them. The first election waits for every one: any may have the newest data.
   5. Remove the lost nodes (imctl node remove), and let new nodes join. If no remaining node has a
-     copy of the stored conversations, the removal needs --force.
+     replica of the stored conversations, the removal needs --force.
 
 Changes that only the lost nodes had are lost. Changes that reached a remaining node count, even
 if no majority had them. All clients have to log in again and do so by themselves. A lost node
 that comes back with its old data is refused and stops. It can join again with an empty data
 folder.
 
-Leave out nodes with damaged data, unless no sound one is left. A node that remains alone continues
+Leave out nodes with damaged data, unless no undamaged one is left. A node that remains alone continues
 with what it can read of a damaged log of stored conversations.
 
-FILE has one remaining node a line, by name or id. Write "non-voter" after a node that should
+FILE has one remaining node per line, by name or id. Write "non-voter" after a node that should
 have no vote:
   n1
   n4 non-voter
@@ -66,7 +66,7 @@ FILE may also be the output of "imctl raft peers --output json", without the los
 			case o.data == "":
 				return kit.Usage("for example \""+self+" --data ./n1 --peers survivors.txt\"", "--data is missing: the data folder of the stopped node")
 			case o.peers == "":
-				return kit.Usage("write the names of the remaining nodes into a file, one a line, and pass it with --peers", "--peers is missing: which nodes remain?")
+				return kit.Usage("write the names of the remaining nodes into a file, one per line, and pass it with --peers", "--peers is missing: which nodes remain?")
 			}
 			return o.run(cmd.Context())
 		},
@@ -132,7 +132,7 @@ func (o *raftRecoverOptions) ask(ctx context.Context, p member.RecoverPlan) erro
 	fmt.Fprintf(&b, "  its log ends at index %d, term %d\n", p.Index, p.Term)
 	fmt.Fprintf(&b, "  the cluster will be:  %s\n", nodeNames(p.Keep))
 	fmt.Fprintf(&b, "  lost nodes:           %s\n", nodeNames(p.Lose))
-	b.WriteString("This will be lost for good:\n")
+	b.WriteString("This will be permanently lost:\n")
 	if len(p.Lose) > 0 {
 		fmt.Fprintf(&b, "  changes that %s agreed on and that reached no remaining node\n", names(p.Lose))
 		fmt.Fprintf(&b, "  the data of %s: these nodes can only join again with empty data folders\n", names(p.Lose))
@@ -146,8 +146,8 @@ node has a copy, no new node can join until you have removed the lost nodes and 
 `)
 	}
 	if p.NoCopy {
-		b.WriteString(`This node has no copy of the stored conversations; only voters and spares have one. Unless another remaining
-node has a copy, ALL stored messages are lost. If you have a backup, restore it into a new cluster
+		b.WriteString(`This node has no replica of the stored conversations; only voters and standbys have one. Unless another remaining
+node has a replica, ALL stored messages are lost. If you have a backup, restore it into a new cluster
 instead.
 `)
 	}
@@ -195,7 +195,7 @@ func names(nodes []member.RecoverNode) string {
 	return strings.Join(list, ", ")
 }
 
-const peersHint = "write one node name or id a line, with \"non-voter\" after a node without a vote; or use the output of \"raft peers --output json\" without the lost nodes"
+const peersHint = "write one node name or id per line, with \"non-voter\" after a node without a vote; or use the output of \"raft peers --output json\" without the lost nodes"
 
 // readPeers reads the file with the remaining nodes.
 func readPeers(path string) ([]member.RecoverPeer, error) {

@@ -23,14 +23,14 @@ func newClusterRestartCmd(a *kit.App) *cobra.Command {
 	r := &restart{App: a}
 	c := &cobra.Command{
 		Use: "restart [NODE...]", Short: "Restart all nodes, one after the other, while the cluster serves its clients",
-		Long: `Each node moves its clients to other nodes, hands leadership over and ends with exit code 5. Its
-supervisor then has to start it again, as the files of "imctl deploy" tell it to. The next node
+		Long: `Each node moves its clients to other nodes, hands leadership over and exits with exit code 5. Its
+supervisor then has to start it again, as the files of "imctl deploy" configure it to. The next node
 follows when the cluster is as healthy as before, and the leader comes last. To change the version,
 install it before this command, and run "cluster upgrade" after it.
 
 With NODE, only these nodes restart. --timeout limits the wait for each node. Without it, the command
 waits while clients move or the store is copied, and fails after two minutes without such progress.
-No node restarts if the cluster needs one of them, or if one may not start again. A node inside a Go
+The command restarts no node if the cluster needs one of the nodes, or if one might not start again. A node inside a Go
 program refuses, even with --force, unless that program waits for its end with Node.Done or Wait.
 
 On Kubernetes, "kubectl rollout restart" does the same.`,
@@ -43,7 +43,7 @@ On Kubernetes, "kubectl rollout restart" does the same.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&r.force, "force", false, "also restart nodes that cannot be spared, or may not start again")
+	c.Flags().BoolVar(&r.force, "force", false, "also restart nodes that the cluster needs, or that might not start again")
 	return c
 }
 
@@ -71,7 +71,7 @@ func (r *restart) all(ctx context.Context, refs []string) error {
 		return err
 	}
 	if s, causes := o.Cluster, r.obstacles(o, nodes); len(causes) > 0 {
-		return kit.Degraded("fix what \""+r.Program()+" cluster health\" lists, or add --force. A cluster needs three voters to go on without one",
+		return kit.Degraded("fix what \""+r.Program()+" cluster health\" lists, or add --force. A cluster needs three voters to keep working without one",
 			"no node was restarted, because the cluster would not survive that: %s", strings.Join(append(s.Problems, causes[0], s.Health), "; "))
 	}
 	r.before = o.Cluster
@@ -82,7 +82,7 @@ func (r *restart) all(ctx context.Context, refs []string) error {
 			f := kit.AsFailure(err, r.Timeout.String())
 			for j, left := range nodes[i+1:] {
 				if j == 0 {
-					f.Hint += "\nthen go on with: " + r.Program() + " cluster restart"
+					f.Hint += "\nthen continue with: " + r.Program() + " cluster restart"
 				}
 				f.Hint += " " + left.Name
 			}
@@ -100,7 +100,7 @@ func (r *restart) obstacles(o admin.Overview, nodes []admin.NodeDetail) (causes 
 		switch chosen := slices.ContainsFunc(nodes, func(c admin.NodeDetail) bool { return c.ID == n.ID }); {
 		case !chosen || n.Spare || r.force:
 		case n.Needed != "":
-			causes = append(causes, n.Name+" cannot be spared: "+n.Needed)
+			causes = append(causes, n.Name+" is needed by the cluster: "+n.Needed)
 		case o.Cluster.MayFail == 0: // there is no quorum
 			causes = append(causes, "no node may fail")
 		}

@@ -25,7 +25,7 @@ func newRestoreCmd(a *kit.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Bring a backup into a new cluster", Args: kit.Args(1, "FILE"),
 		Long: `Restore gives an empty cluster what "cluster backup" has written to FILE. API keys and login tokens
-of the former cluster work again, until they expire. "cluster rotate client-key" ends those login
+of the former cluster work again, until they expire. "cluster rotate client-key" revokes those login
 tokens. Clients that are connected have to log in again, which SDKs do by themselves.
 
 FILE may also be s3://BUCKET/KEY, or - for the standard input. These are first copied to a temporary
@@ -35,9 +35,9 @@ in one transaction.
 The new cluster keeps its own certificate authority. Back ends that verify the admin API with the
 former identity/ca.crt need the new one.
 
-What was undone since the backup comes back: revoked API keys, lifted bans and forgotten users. Newer
-bans, blocks and API keys are missing. A group gets the strictest access that is set in FILE, in this
-cluster, or in the record that a database keeps of the former cluster. A group without any setting
+FILE has the state at the time of the backup, so a restore brings back revoked API keys, lifted bans and
+forgotten users. Newer bans, blocks and API keys are missing. A group gets the strictest access that is set in
+FILE, in this cluster, or in the record that a database keeps of the former cluster. A group without any setting
 is private, also if FILE is from a release in which it was open.
 
 Clients are let in before and during the restore. "node start --restore-from" keeps them out.
@@ -47,9 +47,9 @@ A damaged file changes nothing. Each node needs free disk space of three times t
 With --replace, the cluster need not be empty. Its stored conversations are lost, and those of FILE
 take their place. Its other API keys, bans and blocks stay. In the cluster that made the backup, --replace
 brings back only the conversations, with the rules of "store keep", and closes the groups that were
-private. Clients stay connected. They do not hear of messages that are gone.
+private. Clients stay connected. They are not notified of messages that the restore removed.
 
-The numbers of new messages jump, so that none comes twice.`,
+The numbers of new messages jump, so that no number is used twice.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer source.close()
 			if err := source.open(cmd.Context(), args[0]); err != nil {
@@ -65,7 +65,7 @@ The numbers of new messages jump, so that none comes twice.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&replace, "replace", false, "replace what a cluster has that is not empty")
+	c.Flags().BoolVar(&replace, "replace", false, "restore into a cluster that is not empty, and replace its stored conversations")
 	source.flags(c.Flags())
 	return c
 }
@@ -132,7 +132,7 @@ func confirmReplace(ctx context.Context, a *kit.App, c *admin.Client) error {
 		most = max(most, n.Changes)
 	}
 	if !a.Yes && most > 0 {
-		a.Note("all stored conversations of this cluster, which had %d changes, will be lost for good", most)
+		a.Note("all stored conversations of this cluster, which had %d changes, will be permanently lost", most)
 	}
 	return a.Confirm(ctx, "replace what this cluster has by the backup?")
 }

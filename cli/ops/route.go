@@ -34,7 +34,7 @@ linearizable: it was the cluster's answer at some moment during the call. Withou
 is no such answer (exit code 4). --consistency local asks one node for what it knows. The exit
 code is 3 if the client is not connected.
 
-Get also shows why the client's last session ended and what it was last refused, as long as a node
+Get also shows why the client's last session ended and its last refusal, as long as a node
 remembers that, and how many stored messages its user has not read or it has set aside. For an MQTT
 client it shows the user name, protocol version, keep-alive, will, subscriptions and queue.`,
 		ValidArgsFunction: a.CompleteClients(1),
@@ -222,7 +222,7 @@ func inTenant(tenant, client string) string {
 
 func newRouteStatsCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "stats", Short: "Count the connected clients, as the asked node knows them", Args: kit.Args(0),
+		Use: "stats", Short: "Count the connected clients, as the queried node knows them", Args: kit.Args(0),
 		RunE: kit.Ask(a, (*admin.Client).RouteStats, func(s admin.RouteStats) {
 			var t kit.Table
 			if s.Stale != nil {
@@ -259,7 +259,7 @@ that user, such as bob/phone. The client may log in again; "route ban" prevents 
 			a.Printf("%s was kicked: it was on %s at epoch %d\n", id.String(), r.Node, r.Epoch)
 		})
 	})
-	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the client")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason that the client receives")
 	return c
 }
 
@@ -317,7 +317,7 @@ func newRouteListCmd(a *kit.App) *cobra.Command {
 	var q admin.RouteListQuery
 	var tenant string
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, SuggestFor: []string{"clients", "sessions", "connections", "routes"}, Short: "List the connected clients, as the asked node knows them", Args: kit.Args(0),
+		Use: "list", Aliases: []string{"ls"}, SuggestFor: []string{"clients", "sessions", "connections", "routes"}, Short: "List the connected clients, as the queried node knows them", Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q.Tenant = kit.Given(cmd, "tenant", &tenant)
 			if q.Limit < 0 {
@@ -368,9 +368,9 @@ func listRoutes(ctx context.Context, a *kit.App, c *admin.Client, q admin.RouteL
 
 // staleText says how old an answer may be.
 func staleText(s *admin.Stale) string {
-	heard := "has heard no leader since it started"
+	heard := "has had no contact with a leader since it started"
 	if s.LeaderHeardMS >= 0 {
-		heard = "heard a leader " + kit.Short(time.Duration(s.LeaderHeardMS)*time.Millisecond) + " ago"
+		heard = "last had contact with a leader " + kit.Short(time.Duration(s.LeaderHeardMS)*time.Millisecond) + " ago"
 	}
 	return "not current: " + s.Node + " has no lease and " + heard + "; this is what it knew then"
 }
@@ -381,7 +381,7 @@ func newRouteWatchCmd(a *kit.App) *cobra.Command {
 	var count int
 	c := &cobra.Command{
 		Use: "watch [CLIENT]", Short: "Print every change of the table of routes until Ctrl-C", Args: kit.Args(0, "CLIENT"), ValidArgsFunction: a.CompleteClients(1),
-		Long: `Watch prints every change of a route or of a node's state, one line each, as the asked node applies
+		Long: `Watch prints every change of a route or of a node's state, one line each, as the queried node applies
 it. If that node goes away, the command continues at another node and prints "resync": changes in
 between are not shown.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -477,7 +477,7 @@ the same client replaces the first one.`,
 		})
 	})
 	c.Flags().DurationVar(&ttl, "for", 0, "how long, for example 1h (default: until the ban is lifted)")
-	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the client")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason that the client receives")
 	return c
 }
 

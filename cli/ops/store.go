@@ -15,22 +15,23 @@ import (
 )
 
 func newStoreCmd(a *kit.App) *cobra.Command {
-	return kit.Group("store", "Look after stored conversations: copies, and how long messages are kept",
+	return kit.Group("store", "Manage stored conversations: replicas, and how long messages are kept",
 		newStoreStatusCmd(a), newStoreVerifyCmd(a), newStoreKeepCmd(a), newStoreQuotaCmd(a), newStoreChangesCmd(a), newBackupCmd(a), newRestoreCmd(a),
 		newStoreAcknowledgeLossCmd(a))
 }
 
 func newStoreStatusCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Show the copies of the stored conversations", Args: kit.Args(0),
+		Use: "status", Short: "Show the replicas of the stored conversations", Args: kit.Args(0),
 		Long: `Status asks every node. CHANGES counts messages and other changes, deleted ones included. LAG is
-how many of them the copy does not have yet, or else how many log entries it lacks, such as those of
-MQTT. SIZE is without the log. Equal copies may differ in size. FSYNC is how long a durable write
+how many of them the replica does not have yet, or else how many log entries it lacks, such as those of
+MQTT. SIZE is without the log. Equal replicas may differ in size. FSYNC is how long a durable write
 takes (99th percentile). WAITING counts messages of the node's clients that are being stored.
-A spare copy has no vote. It can take over from a voter once it has no LAG and no PROBLEM.`,
+COPY is "spare" for a standby replica, which has no vote. A standby can replace a voter once it shows no LAG and
+no PROBLEM.`,
 		RunE: kit.Ask(a, (*admin.Client).StoreStatus, func(s admin.StoreStatus) {
 			if s.Database {
-				a.Printf("the conversations are in a PostgreSQL database, whose own tools look after the copies\n")
+				a.Printf("the conversations are in a PostgreSQL database, whose own tools manage the replicas\n")
 			}
 			if len(s.Nodes) == 0 {
 				a.Printf("no message was ever stored in this cluster\n")
@@ -40,7 +41,7 @@ A spare copy has no vote. It can take over from a voter once it has no LAG and n
 			for _, n := range s.Nodes {
 				problem := n.Error
 				if n.Full {
-					problem = "no room for more messages"
+					problem = "no free space for more messages"
 				}
 				if n.Transfer != nil {
 					problem = strings.TrimSuffix(transferText(n.Transfer)+"; "+problem, "; ")
@@ -63,7 +64,7 @@ A spare copy has no vote. It can take over from a voter once it has no LAG and n
 			}
 			a.Print(t.String())
 			if s.Writer == "" {
-				a.Printf("no node writes: messages cannot be stored until a majority of the copies is up\n")
+				a.Printf("no node writes: messages cannot be stored until a majority of the replicas is up\n")
 			}
 		}),
 	}
@@ -71,19 +72,19 @@ A spare copy has no vote. It can take over from a voter once it has no LAG and n
 
 func transferText(t *admin.StoreTransfer) string {
 	if t.MissingDiskBytes > 0 {
-		return fmt.Sprintf("lacks %s of disk space for a whole copy", bytesText(t.MissingDiskBytes))
+		return fmt.Sprintf("lacks %s of disk space for a full replica", bytesText(t.MissingDiskBytes))
 	}
-	return fmt.Sprintf("receiving a whole copy: %d%%, %s of %s",
+	return fmt.Sprintf("receiving a full replica: %d%%, %s of %s",
 		100*t.ReceivedBytes/max(t.TotalBytes, 1), bytesText(t.ReceivedBytes), bytesText(t.TotalBytes))
 }
 
 func newStoreVerifyCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "verify", Short: "Read all copies completely, and compare them", Args: kit.Args(0),
-		Long: `Each node reads its copy as it was at the same moment. That takes about a minute for ten gigabytes,
-and --timeout does not limit it. The exit code is 1 if two copies differ. It is 2 if a copy is
-damaged, or if a node did not answer. A node replaces a damaged copy by itself if a majority of the
-copies is sound. Otherwise "imctl cluster health", or the log of a single node, says what to do.`,
+		Use: "verify", Short: "Read all replicas completely, and compare them", Args: kit.Args(0),
+		Long: `Each node reads its replica as it was at the same moment. That takes about a minute for ten gigabytes,
+and --timeout does not limit it. The exit code is 1 if two replicas differ. It is 2 if a replica is
+damaged, or if a node did not answer. A node replaces a damaged replica by itself if a majority of the
+replicas is healthy. Otherwise "imctl cluster health", or the log of a single node, explains what to do.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.Timeout = admin.LongCall // whatever --timeout says
 			v, err := kit.Shown(cmd.Context(), a, (*admin.Client).VerifyStore, func(v admin.StoreCheck) {
@@ -97,7 +98,7 @@ copies is sound. Otherwise "imctl cluster health", or the log of a single node, 
 				}
 				a.Print(t.String())
 				if v.Agree {
-					a.Printf("all copies are complete and the same\n")
+					a.Printf("all replicas are complete and the same\n")
 				}
 			})
 			if err != nil || v.Agree {
@@ -138,9 +139,9 @@ func newStoreKeepCmd(a *kit.App) *cobra.Command {
 		Long: `Without a flag, keep lists the rules. Without a rule, messages are kept for ever.
 
 A rule is for everything, for one tenant, or for one group. The rule of a group replaces that of its
-tenant, and that one replaces the rule for everything. --count and --bytes count in each
-conversation. A new rule replaces all limits of the former one. What exceeds a rule is deleted for
-good, on all nodes, within some minutes.`,
+tenant, and a tenant's rule replaces the rule for everything. --count and --bytes count in each
+conversation. A new rule replaces all limits of the former one. What exceeds a rule is deleted
+permanently, on all nodes, within some minutes.`,
 		Example: `  imctl store keep --age 30d
   imctl store keep --group lobby --count 10000 --age 1y
   imctl store keep --group archive --forever
@@ -159,7 +160,7 @@ good, on all nodes, within some minutes.`,
 			case limited || o.forever || o.unset:
 				return o.change(cmd.Context(), limited)
 			case o.rule.Tenant != "" || o.rule.Group != "":
-				return kit.Usage("", "say how long: with --age, --count, --bytes, --forever or --unset")
+				return kit.Usage("", "specify how long: with --age, --count, --bytes, --forever or --unset")
 			}
 			return kit.Show(cmd.Context(), a, (*admin.Client).StoreRules, o.list)
 		},

@@ -15,10 +15,10 @@ import (
 func newTraceCmd(a *kit.App) *cobra.Command {
 	q := admin.TraceQuery{For: admin.DefaultTrace}
 	c := kit.AboutClient(&cobra.Command{
-		Use: "trace CLIENT", SuggestFor: []string{"follow", "debug"}, Short: "Show what becomes of each message from and to a client",
+		Use: "trace CLIENT", SuggestFor: []string{"follow", "debug"}, Short: "Show what happens to each message from and to a client",
 		Long: `Trace prints each step of the messages from and to a client, on all nodes: where a message went, who
-refused it and why, when it was written and confirmed, and what its sender was told. It also prints
-logins and their ends. A user includes all devices. CLIENT may also be a group or a service.
+refused it and why, when it was written and confirmed, and which result its sender received. It also prints
+logins and disconnects. A user includes all devices. CLIENT may also be a group or a service.
 
 Payloads are never shown. Tracing ends after the time of --for, or with this command. Until then,
 each message of the client costs the nodes a little more.`,

@@ -15,7 +15,7 @@ func newUserCmd(a *kit.App) *cobra.Command {
 	var tenant string
 	block := newUserBlockCmd(a, &tenant, true, &cobra.Command{
 		Use: "block USER OTHER", Short: "Make a user block another one",
-		Long: `Block keeps the direct messages of OTHER from USER, on all devices. OTHER sees USER as away, and
+		Long: `Block stops direct messages from OTHER to USER, on all devices. OTHER sees USER as away, and
 causes no push to USER. Messages to groups still arrive. The command returns once the block holds
 on every node.`,
 	})

@@ -97,7 +97,7 @@ func (w *waiter) lookAtStore(ctx context.Context, c *admin.Client) {
 func (w *waiter) sawCopy(node string, bytes uint64) {
 	if bytes > w.received[node] {
 		w.received[node], w.advanced = bytes, time.Now()
-		w.a.Note("%s: has received %s of a copy of the store", node, bytesText(bytes))
+		w.a.Note("%s: has received %s of a replica of the store", node, bytesText(bytes))
 	}
 }
 

@@ -88,9 +88,9 @@ func TestCommandsWaitWhileTheirWorkAdvances(t *testing.T) {
 	}{
 		{"node drain n1 --wait", emptyTimeout + more, false, kit.ExitOK, "n1: 0 clients left"},
 		{"node leave n1 --yes", emptyTimeout + more, false, kit.ExitOK, "clients left"},
-		{"node leave n1 --yes", emptyTimeout + more, true, kit.ExitOK, "of a copy of the store"},
+		{"node leave n1 --yes", emptyTimeout + more, true, kit.ExitOK, "of a replica of the store"},
 		{"cluster restart", backTimeout + more, false, kit.ExitOK, "clients left"},
-		{"cluster restart", backTimeout + more, true, kit.ExitOK, "of a copy of the store"},
+		{"cluster restart", backTimeout + more, true, kit.ExitOK, "of a replica of the store"},
 		{"node leave n1 --yes --timeout 20s", time.Hour, false, kit.ExitError, "n1 has not left within 2"},
 		{"cluster restart --timeout 20s", time.Hour, false, kit.ExitError, "n1 has not come back within 2"},
 	} {

@@ -35,7 +35,7 @@ func (o *startOptions) checkDiscover() error {
 				"--cluster, --secret, --bootstrap-expect and --discover-wait need --join or --discover lan")
 		}
 		if o.Discover.Founders != "" && o.Bootstrap {
-			return kit.Usage("leave out one of them", "--founders is for nodes with --secret, and --bootstrap always founds a cluster")
+			return kit.Usage("leave out one of them", "--founders is for nodes with --secret, and --bootstrap always bootstraps a cluster")
 		}
 		// "node start --dev" alone starts a cluster of one node.
 		if o.Dev && o.Data == "" && len(o.Join) == 0 {
@@ -47,7 +47,7 @@ func (o *startOptions) checkDiscover() error {
 		return nil
 	}
 	if o.Bootstrap || o.Token != "" {
-		return kit.Usage("leave out --bootstrap and --token", "with --cluster and --secret, a node finds the cluster or founds it by itself")
+		return kit.Usage("leave out --bootstrap and --token", "with --cluster and --secret, a node finds the cluster or bootstraps it by itself")
 	}
 	if o.Discover.Mode == node.DiscoverLAN && len(o.Join) > 0 {
 		return kit.Usage("leave out one of them", "--discover lan finds the nodes without --join")

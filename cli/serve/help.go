@@ -11,7 +11,7 @@ import (
 // match counts.
 var flagGroups = []help.Group{
 	{Title: "Common flags", Names: "dev name data bootstrap join advertise token cluster secret-file config"},
-	{Title: "Founding and joining", Names: "secret token-file bootstrap-* founders join-wait discover* non-voter zone leave-on-stop no-context"},
+	{Title: "Bootstrapping and joining", Names: "secret token-file bootstrap-* founders join-wait discover* non-voter zone leave-on-stop no-context"},
 	{Title: "Addresses", Names: "mesh client client-ws admin advertise-*"},
 	{Title: "TLS, proxies and browsers", Names: "client-cert client-key client-tls-* admin-* *-proxy proxy-host *-proxies *-origin*"},
 	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user restrict-slots"},
@@ -21,7 +21,7 @@ var flagGroups = []help.Group{
 	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* no-client-*"},
 	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle tenant* resume-memory"},
 	{Title: "Logs", Names: "log-* audit-log"},
-	{Title: "Set by the founding node", Names: "target-voters remove-after auto-rebalance duplicate-login one-per-class epochs-above " +
+	{Title: "Set at bootstrap", Names: "target-voters remove-after auto-rebalance duplicate-login one-per-class epochs-above " +
 		"lease renew margin quiet heartbeat election"},
 	{Title: "Tuning", Names: "assign-policy disk-timeout drain-timeout max-program-streams"},
 }

@@ -28,7 +28,7 @@ func (s *settings) hookFlags(f *pflag.FlagSet) {
 		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse). "+
 			"A join then still needs access without the webhook")
 	f.BoolVar(&s.NoClientEdits, "no-client-edits", false, "refuse edits from clients; back ends can still edit messages")
-	f.BoolVar(&s.NoClientStreams, "no-client-streams", false, "refuse streamed messages from clients; back ends can still stream")
+	f.BoolVar(&s.NoClientStreams, "no-client-streams", false, "refuse streamed messages from clients; back ends can still send them")
 	f.Uint32Var(&s.MaxOpenStreams, "max-open-streams", 0,
 		"most streamed messages that one user has open in the cluster, also through the HTTP API (default: no limit)")
 	s.topicFlags(f)
@@ -39,5 +39,5 @@ func (s *settings) topicFlags(f *pflag.FlagSet) {
 	flagkind.Names(f, &s.Webhook.Topics, "webhook-topics",
 		"MQTT filters whose messages --webhook receives as publish events, such as sensors/#, or $tenant/acme/sensors/# for a tenant")
 	f.Var(kit.Size[int]{To: &s.Webhook.QueueBytes}, "webhook-queue-bytes",
-		"room for each tenant's MQTT messages that wait for --webhook; it misses those beyond (default: as --mqtt-queue-bytes)")
+		"queue size for each tenant's MQTT messages that wait for --webhook; messages beyond it are dropped (default: as --mqtt-queue-bytes)")
 }

@@ -43,5 +43,5 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.Window, "mqtt-window", 0,
 		"messages that a client of MQTT 3.1.1 gets before it must acknowledge one, up to 4096 (default: at least 20, and more "+
 			"to suit its pace and its batches)")
-	f.Var(kit.Size[int]{To: &o.QueueBytes}, "mqtt-queue-bytes", "room for the messages that wait for one persistent MQTT session; it misses those beyond (default 64MiB)")
+	f.Var(kit.Size[int]{To: &o.QueueBytes}, "mqtt-queue-bytes", "queue size for each persistent MQTT session; messages beyond it are dropped (default 64MiB)")
 }

@@ -12,8 +12,9 @@ import (
 	"imroute/node/datadir"
 )
 
-// A node cannot serve without its routing log. So where a bad disk closes only the copy of the store, here it
-// closes the whole node. The process stays, and opens the node again once the disk works.
+// If a disk fails under the store, the node closes only its replica and keeps serving. But a node cannot serve without
+// its routing log, so a disk fault there closes the whole node. The process keeps running, and this file opens the node
+// again once the disk works.
 
 const (
 	// probeEvery separates two attempts to write to the disk.

@@ -52,14 +52,14 @@ func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 	c := &cobra.Command{
 		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token-file FILE | --join ADDR,ADDR,… --cluster NAME --secret-file FILE)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
-the signal, the node first moves its clients to other nodes. A second signal ends it at once.
+the signal, the node first moves its clients to other nodes. A second signal stops the node at once.
 With --leave-on-stop, it also leaves the cluster where that is safe. A voter that could not hand over
-then exits with 7, and says what is at risk.
+then exits with 7, and reports what is at risk.
 A node with --dev but without that flag does not drain: it stops without moving its clients.
 
 Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
 (--config, one "flag: value" per line). The command line wins, then the environment.`,
-		Example: `The first node founds the cluster. The others join it with a token:
+		Example: `The first node bootstraps the cluster. The others join it with a token:
   imctl node start --name n1 --data d1 --bootstrap
   imctl cluster token create --quiet > join.token
   imctl node start --name n2 --data d2 --join ADDR --token-file join.token
@@ -72,14 +72,14 @@ A single node for development, without tokens:
 
 With a shared secret, all nodes take the same flags, at every start and in any order:
   imctl node start --join A:7900,B:7900,C:7900 --cluster NAME --secret-file FILE
-Once all nodes at these addresses have answered that they know no cluster, one of them founds it.
+Once all nodes at these addresses have answered that they know no cluster, one of them bootstraps it.
 Later ones join, and so does a node that lost its disk. For nodes to find each other, the UDP port
 four above the mesh port must be open, too.
 
 On one local network, nodes find each other without addresses:
   imctl node start --discover lan --cluster NAME --secret-file FILE
-If the network is split at the founding, each part may found a cluster. --bootstrap-expect N prevents
-that: no cluster is founded before N nodes see each other, so choose more than half of all nodes. When
+If the network is split during the bootstrap, each part may bootstrap a cluster. --bootstrap-expect N prevents
+that: no cluster is bootstrapped before N nodes see each other, so choose more than half of all nodes. When
 two clusters of one name and secret meet, one that has nothing to lose joins the other. If both have
 data of their own, both keep serving until you choose with "cluster give-up".
 
@@ -405,7 +405,7 @@ func (o *startOptions) check() error {
 		return kit.Usage("make a token on a member with \""+o.Program()+" cluster token create\" and pass it with --token", "--token is missing: a new node needs a token to join")
 	default:
 		name := cmp.Or(o.Name, "n1")
-		return kit.Usage("to found a new cluster: "+self+" --name "+name+" --data "+o.Data+" --bootstrap\n"+
+		return kit.Usage("to bootstrap a new cluster: "+self+" --name "+name+" --data "+o.Data+" --bootstrap\n"+
 			"to join one: "+self+" --name "+name+" --data "+o.Data+" --join ADDR --token-file FILE  (\""+o.Program()+" cluster token create\" makes the token)\n"+
 			"to do either automatically: "+self+" --data "+o.Data+" --join ADDR,ADDR,ADDR --cluster NAME --secret-file FILE",
 			"%s is new: this node is no member of a cluster yet", o.Data)

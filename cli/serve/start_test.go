@@ -41,8 +41,8 @@ func TestNodeStartChecks(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"":                      "--data is missing",
-		"--data " + empty:       "to found a new cluster: imctl node start --name n1 --data " + empty + " --bootstrap",
-		"--dev --data " + empty: "to found a new cluster: imctl node start --dev --name n1 --data " + empty + " --bootstrap",
+		"--data " + empty:       "to bootstrap a new cluster: imctl node start --name n1 --data " + empty + " --bootstrap",
+		"--dev --data " + empty: "to bootstrap a new cluster: imctl node start --dev --name n1 --data " + empty + " --bootstrap",
 		"--data " + empty + " --join h:1 --bootstrap":                                "use --bootstrap or --join, not both",
 		"--data " + empty + " --join h:1":                                            "--token is missing",
 		"--data " + empty + " --token x":                                             "--token without --join",

@@ -34,7 +34,7 @@ port: http://127.0.0.1:7902/
 
 "/who" lists who is here, "/quit" leaves, and "/help" lists the commands. A line that begins with
 "//" is sent with one "/". The end of the input also leaves, unless --stay is given. With --output
-json, each event is one JSON object a line.`,
+json, each event is one JSON object per line.`,
 		Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}

@@ -302,7 +302,7 @@ func (e chatEvent) text() string {
 	case "gone":
 		s = "* " + e.Name + " is gone (" + e.Reason + ")"
 	case "unheard":
-		s = "* the others were not told that you joined (" + e.Reason + ")"
+		s = "* the others were not notified that you joined (" + e.Reason + ")"
 	case "unsent":
 		s = "* not sent: " + e.Text + " (" + e.Reason + ")"
 	case "said":

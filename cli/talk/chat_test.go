@@ -190,7 +190,7 @@ func TestChatUnderLimits(t *testing.T) {
 		r := newChatRig()
 		r.shown = nil
 		r.w.done[0](client.Result{Code: wire.RateLimited})
-		r.expect("* the others were not told that you joined (rate_limited)")
+		r.expect("* the others were not notified that you joined (rate_limited)")
 		r.announced(client.Result{Code: wire.Delivered})
 		r.expect("")
 		o := &chatOptions{App: kit.NewApp(kit.IOStreams{In: strings.NewReader("one\ntwo\nthree\n")})}

@@ -59,7 +59,7 @@ func newTokenCmd(a *kit.App) *cobra.Command {
 	c = kit.AboutClient(&cobra.Command{
 		Use: "token CLIENT", Short: "Make a login token for a client",
 		Long: `Token prints a login token for CLIENT, signed with the cluster's own key. If the nodes verify tokens
-with other keys (--client-keys), the owner of those keys makes the tokens. For this command, --addr
+with other keys (--client-keys), whoever has the private keys must sign the tokens. For this command, --addr
 takes admin addresses.
 
 --send, --join and --watch say what the client may do. Each is a list of KIND:NAME patterns; NAME may end

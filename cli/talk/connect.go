@@ -28,7 +28,7 @@ func newConnectCmd(a *kit.App) *cobra.Command {
 		Use: "connect --as CLIENT", SuggestFor: []string{"login", "listen", "subscribe"}, Short: "Connect as a client and print messages until Ctrl-C",
 		Long: `Connect logs in and prints each message on one line; line ends in a message are shown as \n. It
 acknowledges a message after printing it, and reconnects by itself when its node goes away. With
---output json it prints one object a line; "event" is connected, waiting, message, gap, left or closed.
+--output json it prints one object per line; "event" is connected, waiting, message, gap, left or closed.
 
 With --missed it first prints stored messages, up to 100 of each conversation, and then also shows
 who reads and recalls messages: the events conversation, read and recalled. To get everything since

@@ -60,7 +60,7 @@ func (o *connectOptions) showChange(c client.Change) {
 		}
 		o.printChange(e, "")
 	case c.Left != nil:
-		o.showLeft(c.Left.With.Name(), wire.Errorf(wire.Left, "the lasting membership has ended"))
+		o.showLeft(c.Left.With.Name(), wire.Errorf(wire.Left, "the persistent membership has ended"))
 	}
 }
 

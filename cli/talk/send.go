@@ -69,11 +69,11 @@ to read the message from the input. For many recipients (--user, --group, --pref
 --others) it prints how many were reached, how many were not, and some names of those.
 
 The command returns when all recipients have answered, or after --timeout (10s by default, one
-minute at most). Who has not acknowledged by then counts as not reached.
+minute at most). A recipient that has not acknowledged by then counts as not reached.
 
 With --keep, the cluster stores the message for a user or a group. Recipients who are away get it
 later. The result is "stored", with the number of the message in the conversation. With --key,
-the command may be repeated: the message is stored once. With --stream and "-", recipients get the
+the command can be retried safely: the message is stored once. With --stream and "-", recipients get the
 input as it comes, as one message.
 
 Send logs in with the id of --as, which ends a running "client connect" with the same id.
@@ -83,7 +83,7 @@ accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the
 		Args: kit.Args(1, "TEXT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.key == "" && cmd.Flags().Changed("key") { // no error: scripts pass it for "no key"
-				a.Note("--key is empty and has no effect: a repeat of this command sends the message again")
+				a.Note("--key is empty and has no effect: a retry of this command sends the message again")
 			}
 			return o.run(cmd.Context(), args[0])
 		},
@@ -278,8 +278,8 @@ func (o *sendOptions) show(r client.Result, err error) error {
 	case wire.TooLarge:
 		return kit.CodeError(r.Code, r.Text, "the nodes' --max-payload limits the size, by default to 1 MiB")
 	case wire.Full:
-		return kit.CodeError(r.Code, cmp.Or(r.Text, "the store has no room, or the tenant has reached its quota"),
-			"\""+o.Program()+" cluster health\" names a node without room, and \""+o.Program()+" store quota\" shows the quotas")
+		return kit.CodeError(r.Code, cmp.Or(r.Text, "the store has no free space, or the tenant has reached its quota"),
+			"\""+o.Program()+" cluster health\" names a node without free space, and \""+o.Program()+" store quota\" shows the quotas")
 	case wire.Timeout, wire.Unknown:
 		return kit.CodeError(r.Code, r.Text, "the outcome is unknown: the message may have arrived or may still arrive")
 	}

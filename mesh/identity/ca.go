@@ -47,7 +47,7 @@ type CA struct {
 }
 
 // NewCA makes a CA with a new key for a cluster. The certificate is valid from 1970 on and does not
-// expire, because the founder's clock may be wrong. The cluster id must not be zero.
+// expire, because the clock of the node that bootstraps the cluster may be wrong. The cluster id must not be zero.
 func NewCA(clusterID uint64) (*CA, error) {
 	if clusterID == 0 {
 		return nil, errors.New("cluster CA: the cluster id must not be zero")

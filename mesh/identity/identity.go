@@ -39,7 +39,7 @@ type Identity struct {
 // one.
 type KeyOf func(wire.NodeID) wire.Key
 
-// NoKeys is the KeyOf of somebody who does not know the members.
+// NoKeys is the KeyOf of a caller that does not know the members.
 func NoKeys(wire.NodeID) wire.Key { return wire.Key{} }
 
 // KeyHash is the SHA-256 of a public key in PKIX form.
@@ -107,7 +107,7 @@ func (id *Identity) NotAfter() time.Time { return id.Cert.Leaf.NotAfter }
 func (id *Identity) Expired(now time.Time) bool { return now.After(id.Cert.Leaf.NotAfter) }
 
 // NeedsRenewal reports whether two thirds of the certificate's lifetime have passed, or that
-// lifetime has not begun.
+// lifetime has not started.
 func (id *Identity) NeedsRenewal(now time.Time) bool {
 	leaf := id.Cert.Leaf
 	lifetime := leaf.NotAfter.Sub(leaf.NotBefore)

@@ -5,14 +5,14 @@
 // (the results of the other side's messages). Send encodes a message once, into a pooled chunk. One
 // goroutine for each stream writes from the chunks, 16 to 64 KiB at a time. A chunk returns to the
 // pool after the peer's acknowledgement. When a stream breaks, the mesh attaches the next one. The
-// session then repeats all that is not acknowledged, and the receiver drops duplicates.
+// session then resends all that is not acknowledged, and the receiver drops duplicates.
 //
 // # Promises
 //
 //   - The Handler sees each message at most once, in the order of Send, and each status exactly
 //     once, in the order of Say. If the peer's session ends, Lost reports each message with
 //     unknown fate, unless a Resender keeps it for the next process.
-//   - Acked(n) follows all refusals of messages up to n, even if the refusals had to be repeated.
+//   - Acked(n) follows all refusals of messages up to n, even if the refusals had to be resent.
 //   - Receiving never waits for sending. Two lanes that are full in both directions cannot block
 //     each other.
 //   - Memory is bounded: Config.QueueBytes for messages, twice as much for statuses, one read

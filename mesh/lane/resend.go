@@ -10,7 +10,7 @@ import "imroute/mesh/wire"
 type Resender interface {
 	// Resend reports whether an unacknowledged message goes to the new process, under a new number and without a
 	// call of Lost. If it was sent, the former process may have taken it. Messages with a Context may be lost
-	// without this question. m.LeftMS is not valid. Resend runs under the session's lock, so it must not call Send.
+	// without this call. m.LeftMS is not valid. Resend runs under the session's lock, so it must not call Send.
 	Resend(s *Session, m *wire.Forward, sent bool) bool
 }
 

@@ -8,10 +8,10 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Session is one end of a lane. Several goroutines may call its methods.
+// Session is one end of a lane. Its methods are safe for concurrent use.
 //
-// Lock order: mu, then attachment.mu or Group.mu. Of a Handler, only Clock and Resend are called while a lock is held.
-// Nothing is read or written then, except by tryDirectLocked, which never waits.
+// Lock order: mu, then attachment.mu or Group.mu. While a Session holds a lock, it calls no method of its Handler
+// except Clock and Resend. It also does no I/O then, except in tryDirectLocked, which never blocks.
 type Session struct {
 	// Fixed after construction.
 	cfg  Config

@@ -22,20 +22,20 @@ type Buffer struct {
 
 var bufferPools [maxBufferBits - minBufferBits + 1]sync.Pool
 
-// Room bounds memory that many holders share. Several goroutines may use it.
+// Room is a capacity that bounds memory that many readers share. Several goroutines may use it.
 type Room struct {
 	free   atomic.Int64
 	within *Room // may be nil
 }
 
-// NewRoom returns room for size bytes.
+// NewRoom returns a Room with a capacity of size bytes.
 func NewRoom(size int) *Room {
 	r := &Room{}
 	r.free.Store(int64(size))
 	return r
 }
 
-// Part returns room for at most size bytes of r.
+// Part returns a Room that may use at most size bytes of r.
 func (r *Room) Part(size int) *Room {
 	part := NewRoom(size)
 	part.within = r

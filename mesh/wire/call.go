@@ -31,13 +31,13 @@ const (
 	CallAges  CallKind = 20 // node → owner: for how long have these sessions been open?
 
 	CallHistory CallKind = 21 // node → writer: what is stored for a user?
-	CallStore   CallKind = 22 // node → node: how is your copy of the stored conversations?
+	CallStore   CallKind = 22 // node → node: how is your replica of the stored conversations?
 
 	CallTrace   CallKind = 23 // node → node: what became of the messages of this client?
 	CallRestart CallKind = 25 // node → node: end, so that your supervisor starts you again
 
 	CallStoreLast CallKind = 30 // node → writer: prove that you write, and name the last change
-	CallStoreTerm CallKind = 31 // writer → voter: is your term among the copies still mine?
+	CallStoreTerm CallKind = 31 // writer → voter: is your term among the replicas still mine?
 
 	CallApplied CallKind = 40 // node → node: answer once your table has applied this index
 	CallRecent  CallKind = 41 // node → node: what were your numbers during the last hour?
@@ -55,7 +55,7 @@ const (
 	CallCensus  CallKind = 57 // node → node: my shares and services have so many members
 
 	CallGone    CallKind = 58 // node → node: the process of this member has ended
-	CallElected CallKind = 59 // writer → node without a copy: I write now
+	CallElected CallKind = 59 // writer → node without a replica: I write now
 	CallMoving  CallKind = 65 // node → node: expect a successor for this id
 
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?
@@ -64,7 +64,7 @@ const (
 
 	CallSettings CallKind = 80 // node → node: which rules do your flags give you?
 
-	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many
+	CallFlush  CallKind = 85 // node → node: answer once that node has all your broadcasts
 	CallReplay CallKind = 86 // node → former owner: what have these clients missed?
 
 	CallDeposit CallKind = 90 // node → node: keep this payload for the messages that follow, or drop it
@@ -89,7 +89,7 @@ func Answer[Q, R any](f func(ctx context.Context, from NodeID, q *Q) (*R, error)
 	}
 }
 
-// ConfirmRequest asks a voter for its term. The answer repeats the nonce, so an old answer is
+// ConfirmRequest asks a voter for its term. The answer echoes the nonce, so an old answer is
 // recognised.
 type ConfirmRequest struct {
 	Nonce uint64 `cbor:"1,keyasint"`
@@ -148,7 +148,7 @@ type RevokeRequest struct {
 	By          SessionID   `cbor:"4,keyasint"`           // the session that takes over
 	Code        Code        `cbor:"5,keyasint,omitempty"` // reason for the closed session, instead of Replaced or Superseded
 	Text        string      `cbor:"6,keyasint,omitempty"` // explanation for the closed session
-	// WaitMS is how long the session that takes over still waits. A node that sends it repeats the request at once
+	// WaitMS is how long the session that takes over still waits. A node that sends it retries the request at once
 	// after NotReady, and cancels the call if that session gives up.
 	WaitMS uint32 `cbor:"7,keyasint,omitempty"`
 	// GivenUp revokes nothing: that session has given up between two requests. Send it only after NotReady.
@@ -190,7 +190,7 @@ type ReadRequest struct {
 }
 
 // ReadReply has an owner for each client, in order, as of log index Index. A majority confirmed the
-// leader's term after the read had begun.
+// leader's term after the read had started.
 type ReadReply struct {
 	Code   Code    `cbor:"1,keyasint"`
 	Leader NodeID  `cbor:"2,keyasint,omitempty"`

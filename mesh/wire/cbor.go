@@ -7,7 +7,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// Encoding is deterministic (RFC 8949 §4.2.1). Decoding has limits, because strangers may send the
+// Encoding is deterministic (RFC 8949 §4.2.1). Decoding has limits, because unauthenticated clients may send the
 // bytes.
 var (
 	encMode  = must(cbor.CoreDetEncOptions().EncMode())

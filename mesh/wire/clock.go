@@ -65,7 +65,7 @@ const (
 	clockDrift = 1000
 )
 
-// Heard notes that a frame arrived now which left when the peer's clock said sent.
+// Heard notes that a frame arrived now which left when the peer's clock showed sent.
 func (c *PeerClock) Heard(sent, now int64) {
 	switch ahead := now - sent; {
 	case !c.heard:

@@ -14,7 +14,7 @@ type Code uint16
 type Class uint8
 
 const (
-	Final          Class = iota // success, or an error that would repeat
+	Final          Class = iota // success, or an error that a retry would get again
 	RetryHere                   // try again at the same node
 	RetryElsewhere              // try again at another node
 )
@@ -41,7 +41,7 @@ const (
 	RateLimited Code = 13 // over the limit of the client or its tenant: wait for retry_ms
 	Stored      Code = 14 // on the disks of a majority
 	Gone        Code = 15 // the message was recalled, has expired or was never stored
-	Full        Code = 16 // there is no room to store messages
+	Full        Code = 16 // there is no free space to store messages
 	NotAuthor   Code = 17 // another author has the streamed message, or may take it
 	Stopped     Code = 18 // a reader or back end has stopped the streamed message
 	Joined      Code = 20 // the session is a member and gets all later messages

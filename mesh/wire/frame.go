@@ -23,7 +23,7 @@ package wire
 //	Slots:         C → S  credit, declare              both ways: start
 //	Resuming:      both ways: resume
 //
-// Every frame from the server is a sign of life, and so is every frame from the client. An idle
+// Every frame from the server shows that the connection is alive, and so does every frame from the client. An idle
 // client sends ping before the idle time of welcome ends. A wrong frame that expects a result gets
 // bad_request or too_large. Any other wrong frame closes the connection with kick protocol_error.
 const (
@@ -32,7 +32,7 @@ const (
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
 	TypeSend Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent, schedule fields] · payload
-	// A holder that gives up its id sends back the messages that it has not begun: see node/hold/PROTOCOL.md.
+	// A holder that gives up its id sends back the messages that it has not started: see node/hold/PROTOCOL.md.
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
 	TypeAck     Type = 6 // C → S  instance, id, [code]: of a deliver with ack client, or of one that wants a receipt
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms, before]
@@ -103,7 +103,7 @@ const (
 	// More revisions, with the same fields. A node sends them only after a sync with revision 3.
 	TypeData    Type = 42 // [author] · payload: the message's new data, in JSON; none removes it
 	TypeStop    Type = 43 // C → S  ends an open message with its text so far
-	TypeRestart Type = 44 // S → C  [data] · payload: another author has begun the text again
+	TypeRestart Type = 44 // S → C  [data] · payload: another author has started the text again
 
 	// Only on a connection whose welcome has slots. 45 is SlotPrefix, and 50 is BundlePrefix.
 	TypeCredit  Type = 46 // C → S  slot, credit
@@ -153,7 +153,7 @@ type AckMode uint8
 
 const (
 	AckNone   AckMode = 0 // none: a result follows only if the message was refused
-	AckOwner  AckMode = 1 // the recipient's SDK has read the message; of a message to many: it was written
+	AckOwner  AckMode = 1 // the recipient's SDK has read the message; of a broadcast: it was written
 	AckClient AckMode = 2 // the recipient's application has handled the message
 )
 
@@ -167,7 +167,7 @@ type Frame struct {
 	Fenced    Flag   `cbor:"121,keyasint,omitempty"` // likewise: they are held under a lease
 	Rebalance Flag   `cbor:"125,keyasint,omitempty"` // declare: other instances release their ids beyond the average
 	Slot      uint32 `cbor:"-"`                      // the session that the frame belongs to; 0: the connection's own
-	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong repeats
+	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong echoes
 	LeaseMS   uint32 `cbor:"123,keyasint,omitempty"` // pong: the holder's lease, counted from sent
 	Credit    uint32 `cbor:"124,keyasint,omitempty"` // login of a slot, credit: further deliver frames that it takes
 	AgeMS     uint32 `cbor:"127,keyasint,omitempty"` // login of a slot: how long ago its user logged in at the holder
@@ -179,7 +179,7 @@ type Frame struct {
 	ToSlots []uint32 `cbor:"-"`                      // instead of Slot: the frame belongs to each of these
 
 	// These bridge the time between two sessions of a client.
-	Resume   Flag   `cbor:"130,keyasint,omitempty"` // login, welcome: live messages to many are kept for the next session
+	Resume   Flag   `cbor:"130,keyasint,omitempty"` // login, welcome: live broadcasts are kept for the next session
 	Gap      Flag   `cbor:"131,keyasint,omitempty"` // resume: some of them may be missing
 	Ticket   string `cbor:"132,keyasint,omitempty"` // resume: names those that follow; opaque to the client
 	Received uint64 `cbor:"133,keyasint,omitempty"` // resume: how many have arrived since that ticket
@@ -191,7 +191,7 @@ type Frame struct {
 	Client     string   `cbor:"1,keyasint,omitempty"`  // whose login or presence this is
 	To         string   `cbor:"2,keyasint,omitempty"`  // recipient; Kind says what the name means
 	From       string   `cbor:"-"`                     // sender
-	ID         uint64   `cbor:"4,keyasint,omitempty"`  // chosen by the client, rising; the result repeats it
+	ID         uint64   `cbor:"4,keyasint,omitempty"`  // chosen by the client, rising; the result echoes it
 	Instance   uint64   `cbor:"5,keyasint,omitempty"`  // login: random for each start of the program; later: the sender's
 	Attempt    uint64   `cbor:"6,keyasint,omitempty"`  // rises with each login of one instance
 	Ack        AckMode  `cbor:"7,keyasint,omitempty"`  //
@@ -225,8 +225,8 @@ type Frame struct {
 	Seq    uint64 `cbor:"34,keyasint,omitempty"` // number of a stored message in its conversation
 	At     uint64 `cbor:"35,keyasint,omitempty"` // number of a change among all that are stored; sync: the last one that the client has
 	Time   uint64 `cbor:"36,keyasint,omitempty"` // when a message was stored, in milliseconds since 1970
-	Refs   []Ref  `cbor:"37,keyasint,omitempty"` // stored messages that this one passes on
-	RefsOf uint64 `cbor:"38,keyasint,omitempty"` // fetch: the messages that this message passes on
+	Refs   []Ref  `cbor:"37,keyasint,omitempty"` // stored messages that this one forwards
+	RefsOf uint64 `cbor:"38,keyasint,omitempty"` // fetch: the messages that this message forwards
 	Before uint64 `cbor:"39,keyasint,omitempty"` // fetch: messages with lower numbers; list: conversations with a lower at
 	After  uint64 `cbor:"40,keyasint,omitempty"` // fetch: messages with higher numbers
 	Limit  uint32 `cbor:"41,keyasint,omitempty"` // most messages of each conversation
@@ -278,12 +278,12 @@ type Frame struct {
 	Incomplete Flag       `cbor:"77,keyasint,omitempty"` // it was ended because its author fell silent
 	Reactions  []Reaction `cbor:"78,keyasint,omitempty"` // to a stored message
 
-	Order     uint64 `cbor:"115,keyasint,omitempty"` // of a change: rises with each call, and stays in its repeats
+	Order     uint64 `cbor:"115,keyasint,omitempty"` // of a change: rises with each call, and stays in its retries
 	IfVersion uint64 `cbor:"116,keyasint,omitempty"` // edit: only if the text is as it was after this change
 
 	// Of a room, also in the head of a list.
 	Data       string `cbor:"79,keyasint,omitempty"` // the application's JSON; a stored message may have some too
-	AllHistory Flag   `cbor:"80,keyasint,omitempty"` // members read what was said before they joined
+	AllHistory Flag   `cbor:"80,keyasint,omitempty"` // members read messages sent before they joined
 	RoomAt     uint64 `cbor:"81,keyasint,omitempty"` // head: the at of the last room frame
 
 	Muted      Flag   `cbor:"87,keyasint,omitempty"` // the user gets no pushes for this conversation

@@ -134,7 +134,7 @@ func (c ClientID) Hash() uint64 { return HashKey(0).text(c.Tenant, c.User()) }
 // HashID is like Hash, but of the whole id.
 func (c ClientID) HashID() uint64 { return HashKey(0).ID(c) }
 
-// HashKey is the secret of hashes that a stranger cannot predict. Structures that slow down when
+// HashKey is the secret of hashes that a client cannot predict. Structures that slow down when
 // many hashes agree need one.
 type HashKey uint64
 

@@ -12,7 +12,7 @@ const (
 	maxMissedIDsBytes = 800 // lanes take statuses of up to 1 KiB
 )
 
-// Missed records the recipients that a message to many did not reach. They refused the message,
+// Missed records the recipients that a broadcast did not reach. They refused the message,
 // their session ended, or they did not acknowledge in time.
 type Missed struct {
 	Count uint32   // of all missed recipients; 2^32-1 also means more
@@ -27,7 +27,7 @@ func (m *Missed) Join(o Missed) {
 	}
 }
 
-// AddNamed adds a copy of the id of a recipient that Count has already, if there is room.
+// AddNamed adds a copy of the id of a recipient that Count has already, if the list is not full.
 func (m *Missed) AddNamed(id string) {
 	if len(m.IDs) < MaxMissedIDs && id != "" && !slices.Contains(m.IDs, id) {
 		m.IDs = append(m.IDs, strings.Clone(id))

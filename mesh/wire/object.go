@@ -14,7 +14,7 @@ import (
 // EachMember calls f for each member of a JSON object, in the order of their names. EachMember
 // stops at the first error of f and returns that error. f may keep value.
 //
-// A repeated name is an error. encoding/json takes the last of two equal names, and "Sub" for
+// A duplicate name is an error. encoding/json takes the last of two equal names, and "Sub" for
 // "sub". Two programs could then read different values from one object.
 func EachMember(b []byte, f func(name string, value json.RawMessage) error) error {
 	var members map[string]json.RawMessage

@@ -19,7 +19,7 @@ const (
 	ScopeRead                       // see the state of the cluster and its routes
 	ScopeMetrics                    // read the metrics
 	ScopeTokens                     // sign login tokens for clients
-	// ScopeHistory: read, recall and delete stored messages; change lasting members of groups.
+	// ScopeHistory: read, recall and delete stored messages; change persistent members of groups.
 	ScopeHistory
 	ScopeTrace // see who sends messages to whom, and what becomes of them
 )

@@ -16,8 +16,8 @@ type BlockList struct {
 
 func blocksPath(user wire.ClientID) string { return "/v1/users/" + segment(user.ID) + "/blocks" }
 
-// Block makes a user block another one of the same tenant. It returns once that holds on every
-// node. The user then gets no direct message of the other one, who sees the user as away.
+// Block makes a user block another one of the same tenant. It returns once the block is in effect on every
+// node. The user then receives no direct messages from the blocked user, who sees the user as away.
 func (c *Client) Block(ctx context.Context, user wire.ClientID, other string) error {
 	path := withQuery(blocksPath(user)+"/"+segment(other), "tenant", user.Tenant)
 	return c.do(ctx, call{method: http.MethodPut, path: path})

@@ -22,7 +22,7 @@ type ChangeQuery struct {
 // ChangePage is a part of the feed of stored changes, in their order.
 type ChangePage struct {
 	Changes []Change `json:"changes"`
-	// name it as since in the next request, once the changes are dealt with
+	// pass it as since in the next request, once the changes are processed
 	Next uint64 `json:"next,string"`
 	More bool   `json:"more"` // the next request need not wait; this page may be empty nevertheless
 }
@@ -41,7 +41,7 @@ const (
 	ChangeEdit    = "edit"    // message Seq has this payload now
 	ChangeReact   = "react"   // From has set Key on message Seq
 	ChangeUnreact = "unreact" // From has removed it
-	ChangeEnd     = "end"     // message Seq, which was sent open, is whole and has this payload
+	ChangeEnd     = "end"     // message Seq, which was sent open, is complete and has this payload
 	ChangeRoom    = "room"    // the group has this Data and History now
 	// ChangeRoomDeleted says that the group was deleted. Its leaves and the deletion of its messages come before.
 	ChangeRoomDeleted = "room_deleted"

@@ -23,7 +23,7 @@ func (k *call) lostAnswer(err error) bool {
 	return false
 }
 
-const inDoubt = "the first attempt got no answer and may have taken effect; its repeat failed: "
+const inDoubt = "the first attempt got no answer and may have taken effect; the retry failed: "
 
 // afterRepeat returns the outcome of a call that was repeated after a lost answer. A refusal then
 // concerns only the repeat, and a caller who sent a message anew could double it.
@@ -47,7 +47,7 @@ func (k *call) afterRepeat(err error) error {
 	if !ok || !k.hidesFirstAttempt(e) {
 		return err
 	}
-	return &Error{Code: wire.Unknown, Status: StatusTimeout, Text: inDoubt + e.Text, Hint: "repeat the call; a message needs the same id"}
+	return &Error{Code: wire.Unknown, Status: StatusTimeout, Text: inDoubt + e.Text, Hint: "retry the call; a message needs the same id"}
 }
 
 // hidesFirstAttempt reports whether the error of a repeat says nothing about the first attempt. For a message, that is

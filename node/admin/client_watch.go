@@ -13,13 +13,13 @@ import (
 )
 
 // errStreamEnded is the cause of an unavailable error after EventEnd.
-var errStreamEnded = errors.New("the node ended the stream")
+var errStreamEnded = errors.New("the node ended the watch")
 
 // WatchRoutes calls f for each event of the first node that answers, except heartbeats and the end.
-// It always returns an error: when ctx ends, when f fails, and when the stream ends or is silent
+// It always returns an error: when ctx ends, when f fails, and when the response ends or is silent
 // for too long.
 //
-// The caller may call again. Each stream begins with EventResync, because events may have been
+// The caller may call again. Each watch begins with EventResync, because events may have been
 // missed.
 func (c *Client) WatchRoutes(ctx context.Context, q WatchQuery, f func(RouteEvent) error) error {
 	path := withQuery("/v1/routes/watch", "tenant", q.Tenant, "client", q.Client, "prefix", q.Prefix)
@@ -63,11 +63,11 @@ func follow[T any](ctx context.Context, c *Client, path string, mark func(*T) (e
 		case event == EventHeartbeat:
 		// Another node would refuse the caller, too.
 		case event == EventEnd && status == StatusUnauthorized:
-			return Errorf(status, "%s ended the stream: %s", hostOf(s.from), reason).WithHint("%s", HintAPIKeys)
+			return Errorf(status, "%s ended the watch: %s", hostOf(s.from), reason).WithHint("%s", HintAPIKeys)
 		case event == EventEnd:
 			return &Error{
 				Code: wire.ShuttingDown, Status: StatusUnavailable, Err: errStreamEnded,
-				Text: hostOf(s.from) + " ended the stream: " + reason, Hint: "watch again, at another node",
+				Text: hostOf(s.from) + " ended the watch: " + reason, Hint: "watch again, at another node",
 			}
 		default:
 			if err := f(ev); err != nil {
@@ -159,7 +159,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// MaxSilence is how long a stream may be silent before it counts as broken. Heartbeats are far more
+// MaxSilence is how long a watch may be silent before it counts as broken. Heartbeats are far more
 // frequent.
 const MaxSilence = 20 * time.Second
 

@@ -24,7 +24,7 @@ const (
 	StatusConflict     Status = "conflict"
 	StatusTooLarge     Status = "too_large"     // 413: the body or the payload
 	StatusOverloaded   Status = "overloaded"    // 429: try again later
-	StatusInternal     Status = "internal"      // 500: the node failed; its log says more
+	StatusInternal     Status = "internal"      // 500: the node failed; its log has details
 	StatusUnavailable  Status = "unavailable"   // 503: no quorum, or not ready; nothing was changed
 	StatusTimeout      Status = "timeout"       // 504: the outcome is not known
 	StatusUnreachable  Status = "unreachable"   // made by Client: no node answered
@@ -81,28 +81,28 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// IsNotFound tells whether there is no such node, client, token, key or path.
+// IsNotFound reports whether there is no such node, client, token, key or path.
 func IsNotFound(err error) bool { return is(err, StatusNotFound) }
 
-// IsUnavailable tells whether the cluster has no quorum or the nodes are not ready. Nothing was
+// IsUnavailable reports whether the cluster has no quorum or the nodes are not ready. Nothing was
 // changed.
 func IsUnavailable(err error) bool { return is(err, StatusUnavailable) }
 
-// IsTimeout tells whether the outcome is unknown, also because the caller's context ended.
+// IsTimeout reports whether the outcome is unknown, also because the caller's context ended.
 func IsTimeout(err error) bool {
 	return is(err, StatusTimeout) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// IsConflict tells whether the present state does not allow the request.
+// IsConflict reports whether the present state does not allow the request.
 func IsConflict(err error) bool { return is(err, StatusConflict) }
 
-// IsBadRequest tells whether the request itself is wrong.
+// IsBadRequest reports whether the request itself is wrong.
 func IsBadRequest(err error) bool { return is(err, StatusBadRequest) || is(err, StatusTooLarge) }
 
-// IsUnauthorized tells whether the caller may not do this, with this token or at all.
+// IsUnauthorized reports whether the caller may not do this, with this token or at all.
 func IsUnauthorized(err error) bool { return is(err, StatusUnauthorized) || is(err, StatusForbidden) }
 
-// IsUnreachable tells whether no node answered at any address.
+// IsUnreachable reports whether no node answered at any address.
 func IsUnreachable(err error) bool { return is(err, StatusUnreachable) }
 
 func is(err error, s Status) bool {

@@ -30,7 +30,7 @@ type FailedSelection struct {
 	Prefix *string `json:"prefix,omitzero"`    // in place of client; empty: all ids
 }
 
-// FailedCount says what a retry or a discard has done.
+// FailedCount reports what a retry or a discard has done.
 type FailedCount struct {
 	Count uint32 `json:"count"`
 	// messages that cannot be retried, because they have been recalled or deleted; they stay until they are discarded
@@ -61,20 +61,20 @@ type KeyedMessage struct {
 	Key    string `json:"key"`
 }
 
-// MessageStatus says what has become of a stored message.
+// MessageStatus reports the outcome of a stored message.
 type MessageStatus struct {
 	State    string `json:"state"` // waiting, done, failed or cancelled
 	Seq      uint64 `json:"seq,string"`
-	Attempts uint32 `json:"attempts,omitempty"` // that its id has begun, while it waits or has failed
+	Attempts uint32 `json:"attempts,omitempty"` // that its id has started, while the message waits or has failed
 	Error    string `json:"error,omitempty"`    // of the last attempt, if that has failed
 }
 
-// MessageStatus tells what has become of a stored message.
+// MessageStatus reports the outcome of a stored message.
 func (c *Client) MessageStatus(ctx context.Context, m KeyedMessage) (MessageStatus, error) {
 	return get[MessageStatus](ctx, c, "/v1/messages/status", "tenant", m.Tenant, "from", m.From, "to", m.To, "key", m.Key)
 }
 
-// CancelMessage recalls a stored message on the condition that its recipient has not begun it.
+// CancelMessage recalls a stored message on the condition that its recipient has not started to handle it.
 func (c *Client) CancelMessage(ctx context.Context, m KeyedMessage) (MessageStatus, error) {
 	return post[MessageStatus](ctx, c, "/v1/messages/cancel", m)
 }

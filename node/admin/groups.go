@@ -14,11 +14,11 @@ const (
 
 // Values for the history of a group.
 const (
-	HistoryJoined = "joined" // members read what is said after they joined
-	HistoryAll    = "all"    // they also read what was said before
+	HistoryJoined = "joined" // members read the messages sent after they joined
+	HistoryAll    = "all"    // they also read the messages sent before
 )
 
-// GroupSettings says who has access to a group, who may write there, and what the store keeps about it.
+// GroupSettings describes who has access to a group, who may write there, and what the store keeps about it.
 type GroupSettings struct {
 	Group         string   `json:"group"`
 	Tenant        string   `json:"tenant,omitempty"`
@@ -40,7 +40,7 @@ type GroupChange struct {
 	Access        string `json:"access,omitempty"`        // open, members or default
 	Announcements *bool  `json:"announcements,omitempty"` // true: only the writers and back ends may send
 
-	// all: members also read what was said before they joined; joined: later members do not
+	// all: members also read the messages sent before they joined; joined: later members do not
 	History string `json:"history,omitempty"`
 	Data    JSON   `json:"data,omitzero"` // any JSON value of up to 4 KiB, which replaces the former; null removes it
 }
@@ -66,15 +66,15 @@ func (c *Client) Group(ctx context.Context, tenant, group string) (GroupSettings
 	return get[GroupSettings](ctx, c, withQuery("/v1/groups/"+segment(group), "tenant", tenant))
 }
 
-// SetGroup changes the settings of a group, and returns them once they hold on all nodes. After an
-// error they may hold on some nodes only: repeat the call.
+// SetGroup changes the settings of a group, and returns them once they are in effect on all nodes. After an
+// error they may be in effect on some nodes only: retry the call.
 func (c *Client) SetGroup(ctx context.Context, group string, change GroupChange) (settings GroupSettings, err error) {
 	err = c.do(ctx, call{method: http.MethodPut, path: "/v1/groups/" + segment(group), in: change, out: &settings})
 	return settings, err
 }
 
 // DeleteGroup ends all memberships of a group, and deletes its messages, data, mutes and writers. It returns
-// once no client is in the group on any node. After an error, repeat the call.
+// once no client is in the group on any node. After an error, retry the call.
 func (c *Client) DeleteGroup(ctx context.Context, tenant, group string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: withQuery("/v1/groups/"+segment(group), "tenant", tenant)})
 }

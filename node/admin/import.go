@@ -19,7 +19,7 @@ type ImportRequest struct {
 
 // ImportedMessage is a message that was sent in another system.
 type ImportedMessage struct {
-	Key        string    `json:"key"`  // names it among the messages of its author, so that a repeat stores nothing
+	Key        string    `json:"key"`  // names it among the messages of its author, so that a retry stores nothing
 	From       string    `json:"from"` // its author
 	Kind       wire.Kind `json:"kind"` // user or group
 	To         string    `json:"to"`
@@ -28,7 +28,7 @@ type ImportedMessage struct {
 	PayloadB64 *string   `json:"payload_b64,omitzero"` // in place of payload, for bytes
 }
 
-// ImportResult says where the messages of an ImportRequest are.
+// ImportResult reports where the messages of an ImportRequest are.
 type ImportResult struct {
 	Messages []ImportedAs `json:"messages"` // in the order of the request
 }
@@ -39,7 +39,7 @@ type ImportedAs struct {
 }
 
 // Import appends messages to their conversations, with their original times. They cause no push and do
-// not count as unread. After an error some may be stored: repeat the call.
+// not count as unread. After an error some may be stored: retry the call.
 func (c *Client) Import(ctx context.Context, q ImportRequest) (ImportResult, error) {
 	return ask[ImportResult](ctx, c, call{method: http.MethodPost, path: "/v1/import", in: q})
 }

@@ -63,7 +63,7 @@ func (c *Client) Retained(ctx context.Context, filter string, q GroupQuery) (Ret
 	return get[RetainedPage](ctx, c, "/v1/mqtt/retained", "filter", filter, "tenant", q.Tenant, "cursor", q.Cursor, "limit", q.Limit)
 }
 
-// DeleteRetained deletes the retained message of a topic. Subscribers are not told.
+// DeleteRetained deletes the retained message of a topic. Subscribers are not notified.
 func (c *Client) DeleteRetained(ctx context.Context, tenant, topic string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: withQuery("/v1/mqtt/retained", "topic", topic, "tenant", tenant)})
 }

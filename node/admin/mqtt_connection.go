@@ -1,6 +1,6 @@
 package admin
 
-// MQTTConnection is what an MQTT client has said in its CONNECT.
+// MQTTConnection is what an MQTT client has sent in its CONNECT.
 type MQTTConnection struct {
 	// as the client has sent it, cut after 255 bytes; a login with a token or a certificate need not prove it
 	UserName         string    `json:"user_name,omitempty"`

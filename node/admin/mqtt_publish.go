@@ -67,14 +67,14 @@ const (
 	PublishNoSubscribers = "no_subscribers" // nobody has it
 )
 
-// PublishResult says who has a message that the cluster has accepted.
+// PublishResult reports who has a message that the cluster has accepted.
 type PublishResult struct {
 	Result  string `json:"result"`           // delivered, stored or no_subscribers
-	Dropped bool   `json:"dropped,omitzero"` // the queue of a persistent session had no room for it
+	Dropped bool   `json:"dropped,omitzero"` // the queue of a persistent session was full
 }
 
 // Publish publishes an MQTT message, and returns when the store and every node with a subscriber have it.
-// A refusal is an error. A call whose answer is lost is not repeated, because subscribers would get the
+// A refusal is an error. A call whose answer is lost is not retried, because subscribers would get the
 // message twice.
 func (c *Client) Publish(ctx context.Context, q PublishRequest) (PublishResult, error) {
 	return postOnce[PublishResult](ctx, c, "/v1/mqtt/publish", q)
@@ -95,7 +95,7 @@ func (c *Client) RetainedValues(ctx context.Context, filter string, q GroupQuery
 }
 
 // DeleteRetainedMatching deletes the retained messages that match an MQTT filter, and returns their
-// number. Subscribers are not told. After an error some may be deleted, and the call may be repeated.
+// number. Subscribers are not notified. After an error some may be deleted, and the call may be retried.
 func (c *Client) DeleteRetainedMatching(ctx context.Context, tenant, filter string) (int, error) {
 	path := withQuery("/v1/mqtt/retained", "filter", filter, "tenant", tenant)
 	result, err := ask[struct {

@@ -343,7 +343,7 @@ components:
       type: object
     BanRequest:
       additionalProperties: false
-      description: BanRequest says for how long a client is banned, and why.
+      description: BanRequest specifies for how long a client is banned, and why.
       properties:
         reason:
           description: for the client, at most 200 bytes
@@ -374,7 +374,7 @@ components:
         - user
       type: object
     Caller:
-      description: Caller says what the token or API key of a call may do.
+      description: Caller describes what the token or API key of a call may do.
       properties:
         key:
           description: 'id of the API key; empty: an operator, or development mode'
@@ -525,7 +525,7 @@ components:
           description: the next request need not wait; this page may be empty nevertheless
           type: boolean
         next:
-          description: name it as since in the next request, once the changes are dealt with
+          description: pass it as since in the next request, once the changes are processed
           pattern: ^[0-9]+$
           type: string
       required:
@@ -594,7 +594,7 @@ components:
       type: object
     ClientTokenRequest:
       additionalProperties: false
-      description: ClientTokenRequest asks for a login token. Patterns are such as user:* and group:room-*.
+      description: ClientTokenRequest asks for a login token. Patterns look like user:* and group:room-*.
       properties:
         client:
           type: string
@@ -633,7 +633,7 @@ components:
       description: ClusterChoice is the result of choosing between two clusters with one name and secret.
       properties:
         missed:
-          description: Missed names the nodes that did not answer. Repeat the call at each of them once it runs.
+          description: Missed names the nodes that did not answer. Retry the call at each of them once it runs.
           items:
             type: string
           type: array
@@ -647,7 +647,7 @@ components:
         - no_quorum
       type: string
     ClusterStatus:
-      description: ClusterStatus is the state of the cluster as the asked node knows it. The node answers without a quorum as well.
+      description: ClusterStatus is the state of the cluster as the queried node knows it. The node answers without a quorum as well.
       properties:
         applied_index:
           pattern: ^[0-9]+$
@@ -892,7 +892,7 @@ components:
       description: ConversationList is what changed for a user.
       properties:
         at:
-          description: name it as since, to hear only of later changes
+          description: pass it as since, to receive only later changes
           pattern: ^[0-9]+$
           type: string
         conversations:
@@ -1317,7 +1317,7 @@ components:
         - error
       type: string
     FailedCount:
-      description: FailedCount says what a retry or a discard has done.
+      description: FailedCount reports what a retry or a discard has done.
       properties:
         count:
           format: int64
@@ -1510,7 +1510,7 @@ components:
           description: any JSON value of up to 4 KiB, which replaces the former; null removes it
         history:
           $ref: '#/components/schemas/History'
-          description: 'all: members also read what was said before they joined; joined: later members do not'
+          description: 'all: members also read the messages sent before they joined; joined: later members do not'
         tenant:
           type: string
       type: object
@@ -1524,7 +1524,7 @@ components:
           type: string
       type: object
     GroupClosed:
-      description: GroupClosed says how many members were removed.
+      description: GroupClosed reports how many members were removed.
       properties:
         count:
           format: int64
@@ -1585,19 +1585,19 @@ components:
         - tenants
       type: object
     GroupMember:
-      description: GroupMember is one session in a group, or a lasting member.
+      description: GroupMember is one session in a group, or a persistent member.
       properties:
         client:
           type: string
         node:
-          description: empty for a lasting member
+          description: empty for a persistent member
           type: string
         read:
-          description: 'of a lasting member: the user has read up to this message, or has joined after it'
+          description: 'of a persistent member: the user has read up to this message, or has joined after it'
           pattern: ^[0-9]+$
           type: string
         self_made:
-          description: 'of a lasting member: the user has joined by itself, so the membership counts only while the user has a grant'
+          description: 'of a persistent member: the user has joined by itself, so the membership counts only while the user has a grant'
           type: boolean
       required:
         - client
@@ -1683,7 +1683,7 @@ components:
         - tenant
       type: object
     GroupSettings:
-      description: GroupSettings says who has access to a group, who may write there, and what the store keeps about it.
+      description: GroupSettings describes who has access to a group, who may write there, and what the store keeps about it.
       properties:
         access:
           description: open or members. A value of Access, or one that a later release adds.
@@ -1800,7 +1800,7 @@ components:
         - messages
       type: object
     ImportResult:
-      description: ImportResult says where the messages of an ImportRequest are.
+      description: ImportResult reports where the messages of an ImportRequest are.
       properties:
         messages:
           description: in the order of the request
@@ -1828,7 +1828,7 @@ components:
           description: its author
           type: string
         key:
-          description: names it among the messages of its author, so that a repeat stores nothing
+          description: names it among the messages of its author, so that a retry stores nothing
           type: string
         kind:
           $ref: '#/components/schemas/ConversationKind'
@@ -2150,7 +2150,7 @@ components:
         - login
       type: object
     MQTTConnection:
-      description: MQTTConnection is what an MQTT client has said in its CONNECT.
+      description: MQTTConnection is what an MQTT client has sent in its CONNECT.
       properties:
         keep_alive_seconds:
           description: 'in force, which may be less than the client asked for; 0: none'
@@ -2339,10 +2339,10 @@ components:
         - cancelled
       type: string
     MessageStatus:
-      description: MessageStatus says what has become of a stored message.
+      description: MessageStatus reports the outcome of a stored message.
       properties:
         attempts:
-          description: that its id has begun, while it waits or has failed
+          description: that its id has started, while the message waits or has failed
           format: int64
           minimum: 0
           type: integer
@@ -2562,7 +2562,7 @@ components:
         - voter
       type: object
     NodeError:
-      description: NodeError says why a node did not answer.
+      description: NodeError reports why a node did not answer.
       properties:
         error:
           type: string
@@ -2589,7 +2589,7 @@ components:
         - unreachable
       type: string
     Overview:
-      description: Overview is the cluster with the reports of all nodes, whose problems Cluster has, too. A node makes one a second at most, and all callers share it.
+      description: Overview is the cluster with the reports of all nodes, whose problems Cluster has, too. A node builds at most one per second, and all callers share it.
       properties:
         at:
           format: date-time
@@ -2888,7 +2888,7 @@ components:
           type: string
       type: object
     Presence:
-      description: Presence says whether a client is online, as a linearizable read found it. A user is online if any device is.
+      description: Presence reports whether a client is online, as a linearizable read found it. A user is online if any device is.
       properties:
         client:
           type: string
@@ -3047,10 +3047,10 @@ components:
         - topic
       type: object
     PublishResult:
-      description: PublishResult says who has a message that the cluster has accepted.
+      description: PublishResult reports who has a message that the cluster has accepted.
       properties:
         dropped:
-          description: the queue of a persistent session had no room for it
+          description: the queue of a persistent session was full
           type: boolean
         result:
           description: delivered, stored or no_subscribers. A value of PublishOutcome, or one that a later release adds.
@@ -3118,7 +3118,7 @@ components:
         - voter
       type: object
     RaftPeers:
-      description: RaftPeers is the Raft configuration as the asked node has it.
+      description: RaftPeers is the Raft configuration as the queried node has it.
       properties:
         commit_index:
           pattern: ^[0-9]+$
@@ -3153,7 +3153,7 @@ components:
         - shutdown
       type: string
     Reaction:
-      description: Reaction says how many users have set one key on a stored message.
+      description: Reaction reports how many users have set one key on a stored message.
       properties:
         count:
           format: int64
@@ -3183,7 +3183,7 @@ components:
         - reactions
       type: object
     Readiness:
-      description: Readiness tells whether clients should be sent to the node.
+      description: Readiness reports whether clients should be sent to the node.
       properties:
         ready:
           type: boolean
@@ -3231,7 +3231,7 @@ components:
         name:
           type: string
         target:
-          description: 'clients that it keeps; 0: no rebalance has begun'
+          description: 'clients that it keeps; 0: no rebalance has started'
           format: int64
           minimum: 0
           type: integer
@@ -3247,7 +3247,7 @@ components:
       description: RebalanceRequest starts a rebalance.
       properties:
         rate:
-          description: 'clients that each node moves a second, at most; 0: 50'
+          description: 'clients that each node moves per second, at most; 0: 50'
           format: int64
           minimum: 0
           type: integer
@@ -3375,7 +3375,7 @@ components:
           description: 'with ok: any other reply, in standard base64'
           type: string
         result:
-          description: 'ok: the recipient has replied. refused: its handler has failed, see "fault". After offline, unavailable and overloaded, nobody has begun the request. After timeout and unknown, it may have been handled. A value of CodeName, or one that a later release adds.'
+          description: 'ok: the recipient has replied. refused: its handler has failed, see "fault". After offline, unavailable and overloaded, no handler has started the request. After timeout and unknown, it may have been handled. A value of CodeName, or one that a later release adds.'
           type: string
           x-extensible-enum:
             - none
@@ -3454,7 +3454,7 @@ components:
           $ref: '#/components/schemas/RequestKind'
           description: 'The kind of "to": client (default) or service. A client id without a device reaches all devices of that user, and the first reply counts.'
         once:
-          description: If a failure leaves open whether the client got the request, end with unknown, and do not give the request to the id's next holder. A request to a service is never repeated.
+          description: If it is unknown after a failure whether the client received the request, the result is unknown, and the request is not given to the id's next holder. A request to a service is never retried.
           type: boolean
         payload:
           description: text; any other JSON value is sent as its text
@@ -3539,7 +3539,7 @@ components:
           description: ca, admin-token or client-key
       type: object
     Route:
-      description: Route says which node owns a client. Without a route, the fields from node to epoch are zero.
+      description: Route reports which node owns a client. Without a route, the fields from node to epoch are zero.
       properties:
         addr:
           description: of a confirmed client, as its connection shows it
@@ -3553,7 +3553,7 @@ components:
             - linearizable
             - local
         description:
-          description: what the program that holds a confirmed id says about it
+          description: what the program that holds a confirmed id reports about it
           type: string
         devices:
           description: of the user with this id
@@ -3586,7 +3586,7 @@ components:
             $ref: '#/components/schemas/Received'
           type: array
         leader:
-          description: as the asked node knows
+          description: as the queried node knows
           type: string
         mqtt:
           $ref: '#/components/schemas/MQTTConnection'
@@ -3712,7 +3712,7 @@ components:
         node:
           type: string
         reason:
-          description: why the stream ends
+          description: why the watch ends
           type: string
         session:
           type: string
@@ -3810,7 +3810,7 @@ components:
         - tenant
       type: object
     RouteStats:
-      description: RouteStats counts the table of the asked node.
+      description: RouteStats counts the table of the queried node.
       properties:
         by_node:
           additionalProperties:
@@ -3982,7 +3982,7 @@ components:
           $ref: '#/components/schemas/Ack'
           description: none, owner (default) or client
         author:
-          description: 'Makes an open message exclusive: only calls with this text can add to it. Take a random one for each attempt to write the message, and keep it when you repeat a call.'
+          description: 'Makes an open message exclusive: only calls with this text can add to it. Take a random one for each attempt to write the message, and keep it when you retry a call.'
           type: string
         data:
           allOf:
@@ -4017,7 +4017,7 @@ components:
           description: bytes in standard base64, padded
           type: string
         refs:
-          description: Stored messages that this one passes on, as "from" sees them. Needs "keep" and the scope history.
+          description: Stored messages that this one forwards, as "from" sees them. Needs "keep" and the scope history.
           items:
             $ref: '#/components/schemas/MessageRef'
           type: array
@@ -4052,15 +4052,15 @@ components:
           minimum: 0
           type: integer
         count:
-          description: 'of a message to many: recipients reached'
+          description: 'of a broadcast: recipients reached'
           format: int64
           minimum: 0
           type: integer
         id:
-          description: The id that recipients see. A request with an "id" gets that id back instead. If the result invites a retry, a request with neither "id" nor "key" gets an id to repeat it with.
+          description: The id that recipients see. A request with an "id" gets that id back instead. If the result invites a retry, a request with neither "id" nor "key" gets an id to retry it with.
           type: string
         missed:
-          description: 'of a message to many: recipients not reached'
+          description: 'of a broadcast: recipients not reached'
           format: int64
           minimum: 0
           type: integer
@@ -4212,7 +4212,7 @@ components:
         - slot
       type: string
     Settings:
-      description: Settings are agreed by the cluster and hold for all nodes.
+      description: Settings are agreed by the cluster and apply to all nodes.
       properties:
         auto_rebalance:
           description: clients move to nodes that have too few
@@ -4227,7 +4227,7 @@ components:
           description: One session for each class of device of a user. Ids of a class are user/class and user/class:device.
           type: boolean
         remove_after_seconds:
-          description: 'a node that is down for so long is removed; 0: never'
+          description: 'a node that is down for this long is removed; 0: never'
           format: int64
           minimum: 0
           type: integer
@@ -4287,7 +4287,7 @@ components:
       description: Stale marks the answer of a node without a lease, from its own table. Changes since then are missing.
       properties:
         leader_heard_ms:
-          description: 'how long ago it heard a leader; -1: never'
+          description: 'how long ago the node had contact with a leader; -1: never'
           type: integer
         node:
           description: the node that answered
@@ -4297,13 +4297,13 @@ components:
         - node
       type: object
     StoreCheck:
-      description: StoreCheck compares the copies of the stored conversations as they were at one moment.
+      description: StoreCheck compares the replicas of the stored conversations as they were at one moment.
       properties:
         agree:
-          description: every copy was read completely, and all are the same
+          description: every replica was read completely, and all are the same
           type: boolean
         nodes:
-          description: with a copy
+          description: with a replica
           items:
             $ref: '#/components/schemas/StoreCheckNode'
           type: array
@@ -4318,7 +4318,7 @@ components:
           description: in hex; empty with an error
           type: string
         error:
-          description: what is wrong with the copy, or why the node did not answer
+          description: what is wrong with the replica, or why the node did not answer
           type: string
         name:
           type: string
@@ -4334,12 +4334,12 @@ components:
       description: StoreNode is one node's part in stored conversations.
       properties:
         behind_ms:
-          description: for how long the copy has lagged
+          description: for how long the replica has lagged
           format: int64
           minimum: 0
           type: integer
         bytes:
-          description: size of the copy on the disk
+          description: size of the replica on the disk
           pattern: ^[0-9]+$
           type: string
         changes:
@@ -4347,31 +4347,31 @@ components:
           pattern: ^[0-9]+$
           type: string
         copy:
-          description: the node has a copy; every voter should
+          description: the node has a replica; every voter should
           type: boolean
         error:
           description: why the node did not answer
           type: string
         fsync_p99_us:
-          description: of the log of the copy
+          description: of the log of the replica
           format: int64
           minimum: 0
           type: integer
         full:
-          description: the node has no room; the store may continue on the other copies
+          description: the node has no free space; the store may continue on the other replicas
           type: boolean
         lag:
-          description: changes that the copy does not have yet
+          description: changes that the replica does not have yet
           pattern: ^[0-9]+$
           type: string
         name:
           type: string
         spare:
-          description: The node keeps a copy without a vote, so that it can take over from a voter. The copy is complete unless it lags, is being received or has an error.
+          description: The node keeps a standby replica, which has no vote, so that it can take over from a voter. The replica is complete unless it lags, is being received or has an error.
           type: boolean
         transfer:
           $ref: '#/components/schemas/StoreTransfer'
-          description: only while the node receives a whole copy
+          description: only while the node receives a full replica
         waiting:
           description: messages of the node's clients that are being stored
           format: int64
@@ -4404,7 +4404,7 @@ components:
         - tenant
       type: object
     StoreQuotas:
-      description: StoreQuotas says what each tenant has stored, and may store.
+      description: StoreQuotas reports what each tenant has stored, and may store.
       properties:
         max_bytes:
           description: 'quota of each tenant that has none of its own; 0: no limit'
@@ -4420,7 +4420,7 @@ components:
         - tenants
       type: object
     StoreRule:
-      description: StoreRule says how long messages are kept. The rule of a group comes before the rule of its tenant, and that one before the rule for everything. A limit of 0 is none.
+      description: StoreRule specifies how long messages are kept. The rule of a group overrides the rule of its tenant, which overrides the rule for everything. A limit of 0 is none.
       properties:
         age_seconds:
           description: older messages are deleted
@@ -4445,7 +4445,7 @@ components:
           type: string
       type: object
     StoreStatus:
-      description: StoreStatus describes the copies of the stored conversations.
+      description: StoreStatus describes the replicas of the stored conversations.
       properties:
         database:
           description: 'Database: a PostgreSQL database has the conversations, and backups of the cluster do not.'
@@ -4464,7 +4464,7 @@ components:
         - writer
       type: object
     StoreTransfer:
-      description: StoreTransfer is the progress of a whole copy on its way to a node.
+      description: StoreTransfer is the progress of a full replica on its way to a node.
       properties:
         missing_disk_bytes:
           description: the disk space that the node lacks for the rest; the transfer waits until this is 0
@@ -4523,7 +4523,7 @@ components:
           description: the payload is gone
           type: boolean
         refs:
-          description: messages that this one passes on
+          description: messages that this one forwards
           items:
             $ref: '#/components/schemas/MessageRef'
           type: array
@@ -4647,7 +4647,7 @@ components:
           minimum: 0
           type: integer
         count:
-          description: 'of a message to many: recipients reached; began: nodes'
+          description: 'of a broadcast: recipients reached; began: nodes'
           format: int64
           minimum: 0
           type: integer
@@ -4810,7 +4810,7 @@ components:
         - level
       type: object
     UserForgotten:
-      description: UserForgotten says what a deletion did.
+      description: UserForgotten reports what a deletion did.
       properties:
         direct:
           description: direct conversations whose messages were deleted
@@ -5019,7 +5019,7 @@ components:
           description: 'Of Kept only. empty: the message went to the user'
           type: string
         id:
-          description: ID is the same when any node reports the same thing again. Remember it to drop repetitions.
+          description: ID is the same when any node reports the same thing again. Remember it to deduplicate events.
           type: string
         message:
           description: 'of Undeliverable and Kept: the message id'
@@ -5094,7 +5094,7 @@ components:
       description: Zone is a group of nodes that may fail together.
       properties:
         may_fail:
-          description: the cluster goes on without it
+          description: the cluster keeps working without it
           type: boolean
         name:
           type: string
@@ -5623,7 +5623,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Settings, keys, bans, blocks and stored conversations, as one stream
+      summary: Settings, keys, bans, blocks and stored conversations, in one response
       x-scope: admin
     put:
       operationId: restoreBackup
@@ -6477,7 +6477,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Delete a group with its members, messages and data; may be repeated
+      summary: Delete a group with its members, messages and data; may be retried
       x-scope: history
     get:
       operationId: getGroup
@@ -6976,7 +6976,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Store messages of another system with their original times; may be repeated
+      summary: Store messages of another system with their original times; may be retried
       x-scope: history
   /v1/messages:
     post:
@@ -7052,7 +7052,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Recall a stored message with a key, unless its recipient has begun it; may be repeated
+      summary: Recall a stored message with a key, unless its recipient has started to handle it; may be retried
       x-scope: send
   /v1/messages/many:
     post:
@@ -7809,7 +7809,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Append to several open messages; may be repeated
+      summary: Append to several open messages; may be retried
       x-scope: history
   /v1/presence:
     get:
@@ -8568,7 +8568,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: The copies of the stored conversations
+      summary: The replicas of the stored conversations
       x-scope: read
   /v1/store/loss:
     delete:
@@ -8849,7 +8849,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Read all copies of the stored conversations completely, and compare them
+      summary: Read all replicas of the stored conversations completely, and compare them
       x-scope: admin
   /v1/tokens:
     get:
@@ -8996,7 +8996,7 @@ paths:
           $ref: '#/components/responses/Overloaded'
         "503":
           $ref: '#/components/responses/Unavailable'
-      summary: 'What becomes of the messages from and to a client, of its logins and their ends: one TraceStep a line, for some seconds. The last line, event end, says why the trace ends'
+      summary: 'What happens to a client''s messages, logins and sessions: one TraceStep per line, for some seconds. The last line, event end, reports why the trace ends'
       x-scope: trace
   /v1/users/{user}/blocks:
     get:
@@ -9887,7 +9887,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Delete what is stored of a user; may be repeated
+      summary: Delete what is stored of a user; may be retried
       x-scope: history
   /v1/users/{user}/unread:
     get:

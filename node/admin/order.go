@@ -14,14 +14,14 @@ import (
 )
 
 // OrderHeader lets a change take effect once, and never after the caller's next change to the same thing.
-// Its value is CALLER:NUMBER. The number rises with each call, and stays the same in repeats. Client sets it.
+// Its value is CALLER:NUMBER. The number rises with each call, and stays the same in retries. Client sets it.
 const OrderHeader = "Imroute-Order"
 
 // SupersededHeader is in the response to a change that was skipped. It has the caller's higher number.
 const SupersededHeader = "Imroute-Superseded-By"
 
 // WithOrder gives a change the application's own OrderHeader, such as the id of a job and its step. That
-// orders the changes of different processes and machines. Use the context for one call and its repeats.
+// orders the changes of different processes and machines. Use the context for one call and its retries.
 func WithOrder(ctx context.Context, caller string, number uint64) context.Context {
 	return context.WithValue(ctx, orderKey{}, callOrder{caller: caller, number: number})
 }

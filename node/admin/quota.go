@@ -9,7 +9,7 @@ import (
 // EveryTenant stands for each tenant that has no quota of its own.
 const EveryTenant = "*"
 
-// StoreQuotas says what each tenant has stored, and may store.
+// StoreQuotas reports what each tenant has stored, and may store.
 type StoreQuotas struct {
 	// quota of each tenant that has none of its own; 0: no limit
 	MaxBytes uint64        `json:"max_bytes,string"`
@@ -45,7 +45,7 @@ func (c *Client) SetStoreQuota(ctx context.Context, tenant string, maxBytes uint
 	return c.do(ctx, call{method: http.MethodPut, path: quotasPath, in: StoreQuota{Tenant: &tenant, MaxBytes: &maxBytes}})
 }
 
-// RemoveStoreQuota removes the quota of a tenant, so that the one of EveryTenant applies. It can
+// RemoveStoreQuota removes the quota of a tenant, so that the quota of EveryTenant applies. It can
 // remove that one, too.
 func (c *Client) RemoveStoreQuota(ctx context.Context, tenant string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: quotasPath + "?tenant=" + url.QueryEscape(tenant)})

@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// Reaction says how many users have set one key on a stored message.
+// Reaction reports how many users have set one key on a stored message.
 type Reaction struct {
 	Key   string `json:"key"`
 	Count uint32 `json:"count"`

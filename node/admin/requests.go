@@ -24,15 +24,15 @@ type Request struct {
 	// Any text that names this request of the sender "from". An id that commits its replies carries it out once, and
 	// gives a retry within 24 hours the same reply. Any other recipient refuses it.
 	Key string `json:"key,omitempty"`
-	// If a failure leaves open whether the client got the request, end with unknown, and do not give the request to
-	// the id's next holder. A request to a service is never repeated.
+	// If it is unknown after a failure whether the client received the request, the result is unknown, and the request
+	// is not given to the id's next holder. A request to a service is never retried.
 	Once bool `json:"once,omitzero"`
 }
 
 // Reply is the end of a request. Every outcome has HTTP status 200.
 type Reply struct {
 	// ok: the recipient has replied. refused: its handler has failed, see "fault". After offline, unavailable and
-	// overloaded, nobody has begun the request. After timeout and unknown, it may have been handled.
+	// overloaded, no handler has started the request. After timeout and unknown, it may have been handled.
 	Result     string    `json:"result"`
 	Code       wire.Code `json:"code"`                 // the same as a number
 	Payload    *string   `json:"payload,omitzero"`     // with ok: the reply, if it is UTF-8
@@ -62,7 +62,7 @@ func (r Reply) Bytes() ([]byte, error) {
 // a result and no error: see Reply.Bytes. If ctx ends first, the request is cancelled.
 //
 // Request tries another node only if the first has not taken the request. After an error with StatusUnreachable or
-// StatusTimeout, the request may have been handled, so only one with a Key is safe to repeat.
+// StatusTimeout, the request may have been handled, so only one with a Key is safe to retry.
 func (c *Client) Request(ctx context.Context, q Request) (Reply, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		wait := cmp.Or(time.Duration(q.TimeoutMS)*time.Millisecond, DefaultSendTimeout)

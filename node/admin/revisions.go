@@ -66,7 +66,7 @@ func (c *Client) edit(ctx context.Context, of ConversationRef, seq uint64, q Edi
 	return c.do(ctx, call{method: http.MethodPut, path: of.messagePath(seq, ""), in: q})
 }
 
-// Append adds a piece to an open message of the user. Calls may be repeated, and may run at the same time.
+// Append adds a piece to an open message of the user. Calls may be retried, and may run at the same time.
 func (c *Client) Append(ctx context.Context, of ConversationRef, seq uint64, p Piece) error {
 	q := AppendRequest{Offset: &p.Offset, End: p.End, Author: p.Author, Incomplete: p.Incomplete, Data: p.Data}
 	q.Payload, q.PayloadB64 = textOrBase64(p.Payload)

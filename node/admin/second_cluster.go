@@ -7,7 +7,7 @@ import (
 
 // ClusterChoice is the result of choosing between two clusters with one name and secret.
 type ClusterChoice struct {
-	// Missed names the nodes that did not answer. Repeat the call at each of them once it runs.
+	// Missed names the nodes that did not answer. Retry the call at each of them once it runs.
 	Missed []string `json:"missed,omitempty"`
 }
 
@@ -18,7 +18,7 @@ type GiveUpOffer struct {
 }
 
 // PrepareGiveUp has the cluster refuse all durable changes, so that a later Backup has everything that it has
-// acknowledged. That lasts until GiveUpCluster, ResumeCluster, or a restart of the node that has answered.
+// acknowledged. The refusal lasts until GiveUpCluster, ResumeCluster, or a restart of the node that has answered.
 func (c *Client) PrepareGiveUp(ctx context.Context) (GiveUpOffer, error) {
 	return ask[GiveUpOffer](ctx, c, call{method: http.MethodPost, path: "/v1/cluster/give-up/prepare"})
 }
@@ -30,7 +30,7 @@ func (c *Client) GiveUpCluster(ctx context.Context, prepared GiveUpOffer) (Clust
 	return ask[ClusterChoice](ctx, c, call{method: http.MethodPost, path: "/v1/cluster/give-up", in: prepared})
 }
 
-// ResumeCluster undoes PrepareGiveUp, or has a cluster serve again that release 0.9.0 has stopped in favour of another one.
+// ResumeCluster undoes PrepareGiveUp, or resumes a cluster that release 0.9.0 has stopped in favour of another one.
 func (c *Client) ResumeCluster(ctx context.Context) (ClusterChoice, error) {
 	return ask[ClusterChoice](ctx, c, call{method: http.MethodDelete, path: "/v1/cluster/give-up"})
 }

@@ -2,7 +2,7 @@ package admin
 
 import "strings"
 
-// ShellWord quotes s for a shell if needed. Hints contain commands with ids that strangers chose.
+// ShellWord quotes s for a shell if needed. Hints contain commands with ids that clients chose.
 func ShellWord(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-./:@%+=,", r)

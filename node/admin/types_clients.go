@@ -55,13 +55,13 @@ type SendRequest struct {
 	Keep bool `json:"keep,omitzero"`
 	// The message will grow: append the rest of its text, and end it. It implies "keep".
 	Open bool `json:"open,omitzero"`
-	// Stored messages that this one passes on, as "from" sees them. Needs "keep" and the scope
+	// Stored messages that this one forwards, as "from" sees them. Needs "keep" and the scope
 	// history.
 	Refs []MessageRef `json:"refs,omitempty"`
 	// Any JSON of up to 4096 bytes, stored beside the payload. It implies "keep".
 	Data JSON `json:"data,omitzero"`
 	// Makes an open message exclusive: only calls with this text can add to it. Take a random one for each
-	// attempt to write the message, and keep it when you repeat a call.
+	// attempt to write the message, and keep it when you retry a call.
 	Author string `json:"author,omitempty"`
 	// The user who may stop an open message, or * for all its readers.
 	StoppableBy string `json:"stoppable_by,omitempty"`
@@ -82,13 +82,13 @@ type SendResult struct {
 	Result string    `json:"result"`
 	Code   wire.Code `json:"code"`   // the same as a number
 	Owner  string    `json:"owner"`  // name of the recipient's node, if a single node answered
-	Count  uint32    `json:"count"`  // of a message to many: recipients reached
+	Count  uint32    `json:"count"`  // of a broadcast: recipients reached
 	RTTUS  uint32    `json:"rtt_us"` // duration in microseconds
 	// The id that recipients see. A request with an "id" gets that id back instead. If the result
-	// invites a retry, a request with neither "id" nor "key" gets an id to repeat it with.
+	// invites a retry, a request with neither "id" nor "key" gets an id to retry it with.
 	ID        string   `json:"id"`
 	SeenID    string   `json:"seen_id,omitempty"` // always the id that recipients see
-	Missed    uint32   `json:"missed"`            // of a message to many: recipients not reached
+	Missed    uint32   `json:"missed"`            // of a broadcast: recipients not reached
 	MissedIDs []string `json:"missed_ids,omitempty"`
 	Text      string   `json:"text,omitempty"` // why the message was refused
 	// of a stored message: its number in the conversation
@@ -158,7 +158,7 @@ type KickResult struct {
 	Count  uint32     `json:"count,omitzero"` // sessions that were closed
 }
 
-// BanRequest says for how long a client is banned, and why.
+// BanRequest specifies for how long a client is banned, and why.
 type BanRequest struct {
 	Tenant     string `json:"tenant"`
 	TTLSeconds uint32 `json:"ttl_seconds,omitzero"` // 0: until the ban is lifted
@@ -189,7 +189,7 @@ type PresenceList struct {
 	Clients []Presence `json:"clients"`
 }
 
-// Presence says whether a client is online, as a linearizable read found it. A user is online if
+// Presence reports whether a client is online, as a linearizable read found it. A user is online if
 // any device is.
 type Presence struct {
 	Client  string           `json:"client"`
@@ -243,7 +243,7 @@ type GroupQuery struct {
 	Cursor string // Next of the page before; empty: the first page
 	Limit  int    // 1 to MaxPage
 
-	// Lasting asks for the users who are members of a group until they leave, online or not.
+	// Lasting asks for the persistent members: the users who are members of a group until they leave, online or not.
 	Lasting bool
 	// All asks Groups also for the groups that have persistent members, messages or data, but nobody online.
 	All bool
@@ -275,13 +275,13 @@ type GroupMembers struct {
 	Errors  []NodeError   `json:"errors"` // nodes that did not answer; their members are missing
 }
 
-// GroupMember is one session in a group, or a lasting member.
+// GroupMember is one session in a group, or a persistent member.
 type GroupMember struct {
 	Client string `json:"client"`
-	Node   string `json:"node"` // empty for a lasting member
-	// of a lasting member: the user has read up to this message, or has joined after it
+	Node   string `json:"node"` // empty for a persistent member
+	// of a persistent member: the user has read up to this message, or has joined after it
 	Read uint64 `json:"read,string,omitzero"`
-	// of a lasting member: the user has joined by itself, so the membership counts only while the user has a grant
+	// of a persistent member: the user has joined by itself, so the membership counts only while the user has a grant
 	SelfMade bool `json:"self_made,omitzero"`
 }
 
@@ -291,7 +291,7 @@ type GroupCloseRequest struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// GroupClosed says how many members were removed.
+// GroupClosed reports how many members were removed.
 type GroupClosed struct {
 	Group  string      `json:"group"`
 	Tenant string      `json:"tenant"`
@@ -315,7 +315,7 @@ type ServiceRow struct {
 	Open      uint32   `json:"open"` // requests that wait for an answer
 }
 
-// ClientTokenRequest asks for a login token. Patterns are such as user:* and group:room-*.
+// ClientTokenRequest asks for a login token. Patterns look like user:* and group:room-*.
 type ClientTokenRequest struct {
 	Client     string    `json:"client"`
 	Tenant     string    `json:"tenant"`
@@ -343,7 +343,7 @@ const KeyPrefix = "imk1-"
 // HintAPIKeys is the hint of errors about an API key that is no longer valid.
 const HintAPIKeys = "`imctl api key list` shows the keys there are, `imctl api key create` makes one"
 
-// Caller says what the token or API key of a call may do.
+// Caller describes what the token or API key of a call may do.
 type Caller struct {
 	Key    string   `json:"key"` // id of the API key; empty: an operator, or development mode
 	Name   string   `json:"name"`

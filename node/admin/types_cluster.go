@@ -19,7 +19,7 @@ const (
 	StateDraining = "draining"
 	StateDown     = "down"
 	StateRemoving = "removing" // it leaves the table once its lease has run out
-	// no leader is known, and the asked node has no connection to this one
+	// no leader is known, and the queried node has no connection to this one
 	StateUnreachable = "unreachable"
 )
 
@@ -123,7 +123,7 @@ type Link struct {
 }
 
 // Overview is the cluster with the reports of all nodes, whose problems Cluster has, too. A node
-// makes one a second at most, and all callers share it.
+// builds at most one per second, and all callers share it.
 type Overview struct {
 	At      time.Time     `json:"at"`
 	Cluster ClusterStatus `json:"cluster"`
@@ -137,7 +137,7 @@ type DrainRequest struct {
 	WithinMS uint32 `json:"within_ms,omitempty"`
 }
 
-// ClusterStatus is the state of the cluster as the asked node knows it. The node answers without a
+// ClusterStatus is the state of the cluster as the queried node knows it. The node answers without a
 // quorum as well.
 type ClusterStatus struct {
 	ClusterID    string `json:"cluster_id"`
@@ -175,10 +175,10 @@ type Zone struct {
 	Name    string `json:"name"`
 	NodesUp uint32 `json:"nodes_up"`
 	Voters  uint32 `json:"voters"`
-	MayFail bool   `json:"may_fail"` // the cluster goes on without it
+	MayFail bool   `json:"may_fail"` // the cluster keeps working without it
 }
 
-// Settings are agreed by the cluster and hold for all nodes.
+// Settings are agreed by the cluster and apply to all nodes.
 type Settings struct {
 	DuplicateLogin string `json:"duplicate_login"` // replace (default) or reject
 	// One session for each class of device of a user. Ids of a class are user/class and
@@ -186,7 +186,7 @@ type Settings struct {
 	OnePerClass  bool   `json:"one_per_class"`
 	TargetVoters uint32 `json:"target_voters"` // joining nodes become voters up to this number, and further voters lose their votes
 
-	RemoveAfterSeconds uint32 `json:"remove_after_seconds,omitempty"` // a node that is down for so long is removed; 0: never
+	RemoveAfterSeconds uint32 `json:"remove_after_seconds,omitempty"` // a node that is down for this long is removed; 0: never
 	AutoRebalance      bool   `json:"auto_rebalance,omitempty"`       // clients move to nodes that have too few
 }
 
@@ -218,7 +218,7 @@ type Rebalance struct {
 type RebalanceNode struct {
 	Name    string `json:"name"`
 	Clients uint32 `json:"clients"` // now
-	Target  uint32 `json:"target"`  // clients that it keeps; 0: no rebalance has begun
+	Target  uint32 `json:"target"`  // clients that it keeps; 0: no rebalance has started
 	Moved   uint32 `json:"moved"`   // clients asked to move since the start
 	Moving  bool   `json:"moving"`
 	Error   string `json:"error,omitempty"` // why the node did not answer
@@ -226,7 +226,7 @@ type RebalanceNode struct {
 
 // RebalanceRequest starts a rebalance.
 type RebalanceRequest struct {
-	Rate uint32 `json:"rate"` // clients that each node moves a second, at most; 0: 50
+	Rate uint32 `json:"rate"` // clients that each node moves per second, at most; 0: 50
 }
 
 // JoinToken lets a node join. Only this answer contains the token.
@@ -255,7 +255,7 @@ type JoinTokenRequest struct {
 	NonVoter   bool   `json:"non_voter,omitempty"` // the node never votes
 }
 
-// RaftPeers is the Raft configuration as the asked node has it.
+// RaftPeers is the Raft configuration as the queried node has it.
 type RaftPeers struct {
 	Leader      string     `json:"leader"` // name; empty: none is known
 	Term        uint64     `json:"term,string"`
@@ -310,13 +310,13 @@ type SnapshotResult struct {
 	Bytes uint64 `json:"bytes,string"`
 }
 
-// NodeError says why a node did not answer.
+// NodeError reports why a node did not answer.
 type NodeError struct {
 	Node  string `json:"node"`
 	Error string `json:"error"`
 }
 
-// Readiness tells whether clients should be sent to the node.
+// Readiness reports whether clients should be sent to the node.
 type Readiness struct {
 	Ready   bool     `json:"ready"`
 	Reasons []string `json:"reasons"` // why not

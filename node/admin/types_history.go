@@ -18,7 +18,7 @@ type ConversationList struct {
 	User          string         `json:"user"`
 	Tenant        string         `json:"tenant"`
 	Conversations []Conversation `json:"conversations"`
-	// name it as since, to hear only of later changes
+	// pass it as since, to receive only later changes
 	At uint64 `json:"at,string"`
 	// since is void, because the store was wiped, restored or recovered: ask again without it
 	Reset bool `json:"reset,omitzero"`
@@ -47,10 +47,10 @@ type Conversation struct {
 // MessageQuery asks for messages of one conversation.
 type MessageQuery struct {
 	Before  uint64 // the last messages before this number; 0: before the end
-	After   uint64 // or the first messages behind this number
+	After   uint64 // or the first messages after this number
 	Limit   int    // 1 to MaxPage
 	Forward bool   // an After of 0 is the beginning
-	RefsOf  uint64 // the messages that this one passes on, in place of a page
+	RefsOf  uint64 // the messages that this one forwards, in place of a page
 	Former  bool   // of a group: the messages from the user's memberships that have ended
 }
 
@@ -72,7 +72,7 @@ type StoredMessage struct {
 	Payload    *string      `json:"payload,omitzero"`     // text
 	PayloadB64 *string      `json:"payload_b64,omitzero"` // in place of payload, if that is no text
 	Recalled   bool         `json:"recalled"`             // the payload is gone
-	Refs       []MessageRef `json:"refs,omitempty"`       // messages that this one passes on
+	Refs       []MessageRef `json:"refs,omitempty"`       // messages that this one forwards
 
 	Version uint64 `json:"version,string,omitzero"` // the last change that it includes, for the if_version of an edit
 
@@ -92,7 +92,7 @@ type MessageRef struct {
 	Seq  uint64    `json:"seq,string"`
 }
 
-// UserForgotten says what a deletion did.
+// UserForgotten reports what a deletion did.
 type UserForgotten struct {
 	User     string `json:"user"`
 	Tenant   string `json:"tenant"`

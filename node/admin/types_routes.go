@@ -9,7 +9,7 @@ import (
 // Consistency of a look-up.
 const (
 	Linearizable = "linearizable" // the cluster's answer at a moment within the call
-	Local        = "local"        // what the asked node has applied so far
+	Local        = "local"        // what the queried node has applied so far
 )
 
 // The owner's own answer about a route.
@@ -21,7 +21,7 @@ const (
 	OwnerSkipped = "skipped"
 )
 
-// Route says which node owns a client. Without a route, the fields from node to epoch are zero.
+// Route reports which node owns a client. Without a route, the fields from node to epoch are zero.
 type Route struct {
 	Client      string           `json:"client"`
 	Tenant      string           `json:"tenant"`
@@ -33,7 +33,7 @@ type Route struct {
 	Epoch       wire.Epoch       `json:"epoch,string"`
 	Consistency string           `json:"consistency"`    // linearizable or local
 	Index       uint64           `json:"index,string"`   // of the table that was read
-	Leader      string           `json:"leader"`         // as the asked node knows
+	Leader      string           `json:"leader"`         // as the queried node knows
 	OwnerCheck  string           `json:"owner_check"`    // confirmed, denied, unreachable or skipped
 	Since       *time.Time       `json:"since,omitzero"` // start of a confirmed session
 	// of a confirmed client, as its connection shows it
@@ -42,7 +42,7 @@ type Route struct {
 	Nodes   []RouteView `json:"nodes,omitempty"`   // with all_nodes
 	Devices []RouteRow  `json:"devices,omitempty"` // of the user with this id
 
-	// what the program that holds a confirmed id says about it
+	// what the program that holds a confirmed id reports about it
 	Description string `json:"description,omitempty"`
 	// of a confirmed client: tcp, ws, mqtt, mqtt-ws, program or slot
 	Transport string `json:"transport,omitempty"`
@@ -168,10 +168,10 @@ type RoutePage struct {
 // missing.
 type Stale struct {
 	Node          string `json:"node"`            // the node that answered
-	LeaderHeardMS int32  `json:"leader_heard_ms"` // how long ago it heard a leader; -1: never
+	LeaderHeardMS int32  `json:"leader_heard_ms"` // how long ago the node had contact with a leader; -1: never
 }
 
-// RouteStats counts the table of the asked node.
+// RouteStats counts the table of the queried node.
 type RouteStats struct {
 	Routes uint32            `json:"routes"`  // live rows
 	Void   uint32            `json:"void"`    // rows of ended incarnations that are not deleted yet
@@ -249,7 +249,7 @@ type RouteEvent struct {
 	State       string           `json:"state,omitempty"` // of the node
 	// of the log entry that caused the event
 	Index  uint64 `json:"index,string,omitzero"`
-	Reason string `json:"reason,omitempty"` // why the stream ends
+	Reason string `json:"reason,omitempty"` // why the watch ends
 	// the same as the reason of an error
 	Status Status `json:"status,omitzero"`
 }

@@ -5,7 +5,7 @@ import "time"
 // LongCall is how long a call may take that reads or writes all stored conversations.
 const LongCall = time.Hour
 
-// StoreStatus describes the copies of the stored conversations.
+// StoreStatus describes the replicas of the stored conversations.
 type StoreStatus struct {
 	// Database: a PostgreSQL database has the conversations, and backups of the cluster do not.
 	Database bool `json:"database"`
@@ -17,24 +17,24 @@ type StoreStatus struct {
 // StoreNode is one node's part in stored conversations.
 type StoreNode struct {
 	Name       string `json:"name"`
-	Copy       bool   `json:"copy"`           // the node has a copy; every voter should
+	Copy       bool   `json:"copy"`           // the node has a replica; every voter should
 	Changes    uint64 `json:"changes,string"` // messages and other changes, deleted ones included
-	Lag        uint64 `json:"lag,string"`     // changes that the copy does not have yet
-	BehindMS   uint32 `json:"behind_ms"`      // for how long the copy has lagged
-	Bytes      uint64 `json:"bytes,string"`   // size of the copy on the disk
-	FsyncP99US uint32 `json:"fsync_p99_us"`   // of the log of the copy
+	Lag        uint64 `json:"lag,string"`     // changes that the replica does not have yet
+	BehindMS   uint32 `json:"behind_ms"`      // for how long the replica has lagged
+	Bytes      uint64 `json:"bytes,string"`   // size of the replica on the disk
+	FsyncP99US uint32 `json:"fsync_p99_us"`   // of the log of the replica
 	// messages of the node's clients that are being stored
 	Waiting uint32 `json:"waiting"`
-	Full    bool   `json:"full"`            // the node has no room; the store may continue on the other copies
+	Full    bool   `json:"full"`            // the node has no free space; the store may continue on the other replicas
 	Error   string `json:"error,omitempty"` // why the node did not answer
-	// only while the node receives a whole copy
+	// only while the node receives a full replica
 	Transfer *StoreTransfer `json:"transfer,omitzero"`
-	// The node keeps a copy without a vote, so that it can take over from a voter. The copy is complete unless it lags,
-	// is being received or has an error.
+	// The node keeps a standby replica, which has no vote, so that it can take over from a voter. The replica is
+	// complete unless it lags, is being received or has an error.
 	Spare bool `json:"spare,omitzero"`
 }
 
-// StoreTransfer is the progress of a whole copy on its way to a node.
+// StoreTransfer is the progress of a full replica on its way to a node.
 type StoreTransfer struct {
 	ReceivedBytes uint64 `json:"received_bytes,string"`
 	TotalBytes    uint64 `json:"total_bytes,string"`
@@ -42,10 +42,10 @@ type StoreTransfer struct {
 	MissingDiskBytes uint64 `json:"missing_disk_bytes,string"`
 }
 
-// StoreCheck compares the copies of the stored conversations as they were at one moment.
+// StoreCheck compares the replicas of the stored conversations as they were at one moment.
 type StoreCheck struct {
-	Agree bool             `json:"agree"` // every copy was read completely, and all are the same
-	Nodes []StoreCheckNode `json:"nodes"` // with a copy
+	Agree bool             `json:"agree"` // every replica was read completely, and all are the same
+	Nodes []StoreCheckNode `json:"nodes"` // with a replica
 }
 
 // StoreCheckNode is one node's part of a StoreCheck.
@@ -53,12 +53,12 @@ type StoreCheckNode struct {
 	Name     string `json:"name"`
 	Rows     uint64 `json:"rows,string"`
 	Checksum string `json:"checksum"` // in hex; empty with an error
-	// what is wrong with the copy, or why the node did not answer
+	// what is wrong with the replica, or why the node did not answer
 	Error string `json:"error,omitempty"`
 }
 
-// StoreRule says how long messages are kept. The rule of a group comes before the rule of its
-// tenant, and that one before the rule for everything. A limit of 0 is none.
+// StoreRule specifies how long messages are kept. The rule of a group overrides the rule of its tenant, which overrides
+// the rule for everything. A limit of 0 is none.
 type StoreRule struct {
 	// left out, without a group: the rule is for everything
 	Tenant     string `json:"tenant,omitempty"`

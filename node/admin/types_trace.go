@@ -12,7 +12,7 @@ const (
 	MaxTrace     = time.Hour
 )
 
-// TraceQuery asks what becomes of the messages from and to one client. A user includes all devices.
+// TraceQuery asks what happens to the messages from and to one client. A user includes all devices.
 // The name of a group or service works, too.
 type TraceQuery struct {
 	Client wire.ClientID
@@ -21,8 +21,8 @@ type TraceQuery struct {
 
 // Events of a TraceStep that are about the trace itself. Readers must skip events that they do not know.
 const (
-	TraceBegan = "began" // the first line: as many nodes as count says record steps from now on
-	TraceGap   = "gap"   // steps of this node are missing, and text says why
+	TraceBegan = "began" // the first line: count is the number of nodes that record steps from now on
+	TraceGap   = "gap"   // steps of this node are missing, and text gives the reason
 )
 
 // TraceStep is one line of a trace: what happened to a message or to a session. The lines of one
@@ -52,7 +52,7 @@ type TraceStep struct {
 	Text   string `json:"text,omitempty"` // explanation for people
 	// of a stored message: its number in the conversation
 	Seq uint64 `json:"seq,string,omitzero"`
-	// of a message to many: recipients reached; began: nodes
+	// of a broadcast: recipients reached; began: nodes
 	Count uint32 `json:"count,omitzero"`
 	// at the end: the same as the reason of an error
 	Status Status `json:"status,omitzero"`

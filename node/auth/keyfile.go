@@ -25,7 +25,7 @@ const maxKeyFile = 1 << 20
 //
 // In the list, kid may be left out. Base64 may use the standard or the URL alphabet, with or without
 // padding. PEM is a public key or a certificate, for EdDSA also a PKCS #8 "PRIVATE KEY". Unknown
-// fields and repeated kids are errors. Errors name the entry and never show key material. The
+// fields and duplicate kids are errors. Errors name the entry and never show key material. The
 // text is UTF-8, or UTF-16 with a byte order mark.
 func ParseKeys(b []byte) ([]Key, error) {
 	text, err := textfile.Decode(b)

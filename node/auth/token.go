@@ -30,8 +30,8 @@ const clockSkew = time.Minute
 // decides which algorithms are allowed. These claims are read, by exactly these names:
 //
 //	sub                a user, who may log in with any device, or one USER/DEVICE; required
-//	exp                when the token ends; required
-//	nbf                when the token begins
+//	exp                when the token expires; required
+//	nbf                when the token becomes valid
 //	tenant             the tenant; absent: the default tenant
 //	send, join, watch  lists of patterns, see Grants
 //	declare            a list of kinds, see Grants.Declare
@@ -158,7 +158,7 @@ func (v *Verifier) parse(token string) (*claims, error) {
 // identity checks the claims of a token that has not expired.
 func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identity, err error) {
 	if c.ExpiresAt == nil {
-		return id, errors.New("exp is missing: it must say when the token ends")
+		return id, errors.New("exp is missing: a token must have an expiry time")
 	}
 	if c.NotBefore != nil && c.NotBefore.After(now.Add(clockSkew)) {
 		return id, fmt.Errorf("it is not valid yet (nbf): it begins in %v by this node's clock", c.NotBefore.Sub(now).Round(time.Second))
@@ -265,7 +265,7 @@ func Sign(key Key, t Token) (string, error) {
 	}
 	token, err := unsigned.SignedString(k)
 	if err == nil && len(token) > wire.MaxToken {
-		return "", fmt.Errorf("token would be %d bytes long: a login has room for %d; give fewer or shorter patterns",
+		return "", fmt.Errorf("token would be %d bytes long: the limit for a login is %d; give fewer or shorter patterns",
 			len(token), wire.MaxToken)
 	}
 	return token, err

@@ -2,7 +2,7 @@ package client
 
 import "imroute/mesh/wire"
 
-// SetInBackground says whether the application is out of its user's sight. The Client still gets
+// SetInBackground reports to the cluster whether the application is in the background. The Client still gets
 // all messages. But if all connected devices of a user are in the background, the back end gets the
 // event "kept" as if the user were away, and can wake the phone.
 //

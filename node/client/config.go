@@ -32,7 +32,7 @@ type Config struct {
 	// connection wins, even if it only leads to a proxy.
 	//
 	// The Client also learns addresses from the cluster, and forgets them at a login whose node no
-	// longer names them. If it finds that it is behind a load balancer, it prefers the addresses
+	// longer names them. If the Client finds that it is behind a load balancer, it prefers the addresses
 	// named here.
 	Addrs []string
 
@@ -44,26 +44,26 @@ type Config struct {
 
 	// Client is the id to log in as: 1 to 255 bytes of UTF-8.
 	Client string
-	// Tenant counts in development mode only. Otherwise the token names the tenant.
+	// Tenant is used in development mode only. Otherwise the token names the tenant.
 	Tenant string
 
 	// Token is sent with every login, until Client.Renew replaces it.
 	Token string
 	// TokenSource replaces Token: it is called before every login, and before a token expires. The
-	// next token then replaces that one on the open connection. Calls never overlap, and their
+	// next token then replaces the old one on the open connection. Calls never overlap, and their
 	// context ends with the login's time-out. After an error the Client tries again, unless a login
-	// gets a *wire.Error of class Final, such as wire.Forbidden after a logout. It also tries again if a node
-	// refuses a result that cannot be a token, such as an empty one or an error page, until that has
-	// happened 15 times in a row.
+	// gets a *wire.Error of class Final, such as wire.Forbidden after a logout. If TokenSource returns something that
+	// cannot be a token, such as an empty string or an error page, and a node refuses it, the Client also tries again,
+	// until that has happened 15 times in a row.
 	TokenSource func(context.Context) (string, error)
 
 	// TLS is for tls:// and wss://. Default: the system's roots, and the host name of the address.
 	TLS *tls.Config
 	// DialContext opens network connections. The default races the IP addresses of a name.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
-	// ConcurrentDials says that DialContext is safe for concurrent use, and returns when its context ends. Without
+	// ConcurrentDials declares that DialContext is safe for concurrent use, and returns when its context ends. Without
 	// it, a Client with a DialContext dials one address at a time, and each that does not answer costs DialTimeout.
-	// Any Client does that if it begins to dial while 256 others of its process are dialling.
+	// Any Client dials one address at a time if it starts to dial while 256 others of its process are dialling.
 	ConcurrentDials bool
 	// OnlyJSON makes ws:// and wss:// carry frames as JSON text, for a proxy that reads them. Default: the
 	// faster binary form, where the node has it.
@@ -84,9 +84,9 @@ type Config struct {
 	// OnLeft gets the groups that this Client had to leave: an operator closed them, or the cluster
 	// refused them while no call of Join was waiting. It must return soon.
 	OnLeft func(group string, why *wire.Error)
-	// A Client resumes: it gets the messages to groups, to all and to prefixes that it misses while its connection
-	// is broken for up to 30 s. They arrive once and in order, even after their time-outs. DisableResume turns that
-	// off, for messages that are worthless once they are late. So does DisableReconnect.
+	// If the connection breaks for up to 30 s, the Client resumes: it receives the broadcasts to groups, to all and to
+	// prefixes that it missed meanwhile. They arrive once and in order, even after their time-outs. DisableResume turns
+	// that off, for messages that are worthless once they are late. So does DisableReconnect.
 	DisableResume bool
 	// OnResume is called after each reconnect, and when the node has had to drop a message. If gap is true, messages
 	// may be missing, so the application should reload its state. It must return soon. Default: a gap is logged as a
@@ -98,9 +98,9 @@ type Config struct {
 	// IfFree refuses the login with wire.AlreadyOnline while another program holds the id. Without
 	// IfFree, the newer login takes the id over.
 	IfFree bool
-	// After its first session, a Client returns only if the id is free: one that was offline while another program
-	// logged in ends with wire.AlreadyOnline. Its own former session is no obstacle.
-	// With EvictOnReturn, the Client takes the id back instead.
+	// After its first session, a Client logs in again only if its id is free. If another program logged in while this
+	// Client was offline, this Client ends with wire.AlreadyOnline. The Client's own former session does not count as a
+	// holder. With EvictOnReturn, the Client takes the id back instead.
 	EvictOnReturn bool
 	// ManualAck leaves acknowledgements to Message.Ack. Without ManualAck, a message is
 	// acknowledged when OnMessage has returned, or when Receive returns it.
@@ -116,15 +116,16 @@ type Config struct {
 	// message. Above the bound the Client stops reading. Default 1 MiB.
 	ReceiveBuffer int
 
-	// Timeout is how long a send waits for its result, unless the call says otherwise. Default 5 s,
+	// Timeout is how long a send waits for its result, unless the call sets its own. Default 5 s,
 	// at most 49 days.
 	Timeout time.Duration
 	// DialTimeout bounds the opening of one network connection, with its handshakes. Default 3 s.
 	DialTimeout time.Duration
-	// LoginTimeout bounds one login, from its TCP connection on. While untried addresses are left, half of it
-	// counts. A node that waits for a fence gets the time that it names on top. Default 10 s.
+	// LoginTimeout bounds one login, from its TCP connection on. While some addresses have not been tried, the limit is
+	// half of it. If a node has to fence the former holder first, the wait that the node announces is added. Default 10
+	// s.
 	//
-	// The two defaults grow for a slow line: they double whenever all addresses have been too slow, or several
+	// The two defaults grow for a slow connection: they double whenever all addresses have been too slow, or several
 	// logins have connected and got no answer, up to 24 s and a minute. A value that is set stays as it is.
 	LoginTimeout time.Duration
 	// BackoffMin and BackoffMax bound the random, doubling pause between logins. Default 50 ms and
@@ -147,7 +148,7 @@ type Config struct {
 	random func() float64 // uniform in [0,1); nil: rand.Float64
 }
 
-// Sync says where a Client continues with stored messages.
+// Sync specifies where a Client continues with stored messages.
 type Sync struct {
 	// Since is the At of the last message that the application has handled, in an earlier run. 0:
 	// the messages of all conversations, up to Limit of each.
@@ -155,31 +156,31 @@ type Sync struct {
 	// FromNow makes a Since of 0 begin at the first login, or shortly before, so that old messages are
 	// not replayed. Client.Conversations and Client.History have them.
 	FromNow bool
-	// Limit is how many missed messages of each conversation come by themselves, at most 1,000. See
+	// Limit is how many missed messages of each conversation are delivered automatically, at most 1,000. See
 	// Conversation.First and Client.History for the others. Default: all of them, but 100 in the first
 	// sync of a Client without Since.
 	Limit int
-	// OnChange gets other news about conversations. A recall or a leave follows the messages
-	// before it: it waits until OnMessage has returned, or until Receive has returned them and is
-	// called again or 100 ms have passed. Other news waits only behind such a change.
+	// OnChange receives the other events of conversations. A recall or a leave is reported after the messages that
+	// precede it: the event waits until OnMessage has returned, or until Receive has returned them and is called again
+	// or 100 ms have passed. Other events wait only behind such a change.
 	//
-	// Without OnMessage, nothing waits once the application has not been in Receive for 2 s, counted
-	// from Dial at first. Receive then returns recalled messages with Recalled set and no payload.
+	// If there is no OnMessage and the application has not been in Receive for 2 s (at first, counted from Dial),
+	// events no longer wait. Receive then returns recalled messages with Recalled set and no payload.
 	//
 	// One call runs at a time, on any goroutine. It must return soon, and must not call the Client
 	// except to send with AckNone. May be nil.
 	OnChange func(Change)
 	// Recount gives OnChange a Conversation with the new unread count after each deletion, and each recall by
-	// another user. It may include messages that are still to come, up to its Last. If the session ends in
-	// between, it does not come: see Client.Conversations.
+	// another user. The count may include messages that are still to come, up to its Last. If the session ends in
+	// between, OnChange does not receive that count: see Client.Conversations.
 	Recount bool
 	// OnRevision gets the changes to stored messages, also those of this Client. Each follows the messages
 	// before it as a recall does, and the rules of OnChange apply. After a new login some may come again,
 	// which Message.Apply ignores. May be nil.
 	OnRevision func(Revision)
-	// OnRoom gets the whole state of a group when a back end changes it, also if this device was away. After
-	// a new login one may come again. For a group that the user has just joined, see Summary.Room. The rules
-	// of OnChange apply. May be nil.
+	// OnRoom gets the whole state of a group when a back end changes it, also if this device was away. After a new
+	// login, the same state may arrive again. For a group that the user has just joined, see Summary.Room. The rules of
+	// OnChange apply. May be nil.
 	OnRoom func(Room)
 	// OnPreferences gets this user's preferences for a conversation whenever any device, also this one, has
 	// changed them. After a new login they may come again. The rules of OnChange apply. May be nil.
@@ -189,7 +190,7 @@ type Sync struct {
 	// The rules of OnChange apply.
 	//
 	// If OnReset is nil, Config.OnRefused gets wire.Gone instead. The Client then gets all new
-	// messages, and repeats old ones only if its position was ahead of the store.
+	// messages, and receives old ones again only if its position was ahead of the store.
 	OnReset func()
 }
 

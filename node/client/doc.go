@@ -1,5 +1,5 @@
 // Package client is the Go SDK of imroute. A Client connects one client id to a cluster, and
-// reconnects until it is closed or told to stop. docs/start/first-cluster.md#a-first-client is the guide for applications.
+// reconnects until it is closed or a node ends it. docs/start/first-cluster.md#a-first-client is the guide for applications.
 //
 // Promised:
 //   - Every Send with an ack mode ends: with the result from the cluster, or with a typed error
@@ -12,7 +12,7 @@
 //     does not take its messages, the Client stops reading, and the cluster closes the connection.
 //   - After Close returned nil, no goroutine of the Client is left.
 //
-// Not promised: a message with AckNone that was written to a broken connection is not repeated.
+// Not promised: a message with AckNone that was written to a broken connection is not retried.
 //
 // An idle Client has two goroutines and no buffers. One goroutine decides (timers, addresses,
 // reconnecting), the other reads. A writer exists only while there is something to write. It writes

@@ -29,7 +29,7 @@ var (
 	ErrForbidden error = &wire.Error{Code: wire.Forbidden}
 	// ErrRefused means that the call was turned down, as by the recipient's Message.Refuse. The text gives the reason.
 	ErrRefused error = &wire.Error{Code: wire.Refused}
-	// ErrAlreadyOnline means that somebody else holds an id which was to be taken only if it is free.
+	// ErrAlreadyOnline means that another client or program holds an id that was to be taken only if it is free.
 	ErrAlreadyOnline error = &wire.Error{Code: wire.AlreadyOnline}
 )
 

@@ -59,12 +59,12 @@ func (c *Client) joinLocked(s *session, m *membership, f wire.Frame, refused fun
 	})
 }
 
-// Join makes this Client a member of a group and returns when the cluster knows. Messages to the
+// Join makes this Client a member of a group and returns when the cluster has recorded that. Messages to the
 // group that are sent after that reach this Client. The membership survives reconnects and lasts
 // until Leave. Joining again is no error.
 //
-// The error holds a *wire.Error if the cluster refused, or is that of the ended Client. If ctx ends
-// first, Join returns its cause, and the Client goes on trying.
+// If the cluster refuses, the error wraps a *wire.Error. If the Client has ended, the error is that of Err. If ctx ends
+// first, Join returns its cause, and the Client keeps trying.
 func (c *Client) Join(ctx context.Context, group string) error {
 	if err := wire.ToGroup.ValidateTo(group); err != nil {
 		return wire.Errorf(wire.BadRequest, "group: %v", err)
@@ -120,8 +120,8 @@ func (c *Client) dropGroupLocked(group string, err error) {
 	}
 }
 
-// Leave ends a membership and returns when the node knows. Leaving another group is no error.
-// With Config.Sync, Leave does not end a lasting membership: use LeaveForGood.
+// Leave ends a membership and returns when the node has recorded that. Leaving a group that the Client is not in is no
+// error. With Config.Sync, Leave does not end a persistent membership: use LeaveForGood.
 func (c *Client) Leave(ctx context.Context, group string) error {
 	if err := wire.ToGroup.ValidateTo(group); err != nil {
 		return wire.Errorf(wire.BadRequest, "group: %v", err)

@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// ListPage says which conversations Conversations returns.
+// ListPage specifies which conversations Conversations returns.
 type ListPage struct {
 	Before uint64  // List.Next of the former page; 0: the first page
 	Limit  int     // default 50, at most 100
@@ -26,7 +26,7 @@ type Summary struct {
 	Conversation
 	// LastMessage may be recalled. It is nil for a group that has no message for this user.
 	LastMessage *Message
-	// At orders the list. It is that of LastMessage, or of the join.
+	// At orders the list. It is the At of LastMessage, or of the join.
 	At uint64
 	// Room is zero for a direct conversation.
 	Room Room
@@ -35,7 +35,7 @@ type Summary struct {
 }
 
 // Conversations returns a page of this user's stored conversations, each with its last message and
-// its unread count. It needs no Config.Sync. It takes turns with History.
+// its unread count. It needs no Config.Sync. It does not run at the same time as History.
 func (c *Client) Conversations(ctx context.Context, p ListPage) (List, error) {
 	if p.Limit < 0 || p.Limit > maxListPage {
 		return List{}, wire.Errorf(wire.BadRequest, "limit is %d: want 1 to %d, or 0 for the default", p.Limit, maxListPage)

@@ -25,10 +25,10 @@ type roomWatch struct {
 
 // WatchGroup reports to f who is in a group, and then who joins and leaves. The first call has all
 // members, and may have none. Watching does not make this Client a member. WatchGroup returns when
-// ctx ends (with the cause), when the Client ends, or when the cluster refuses. A Client watches a
-// group once at a time.
+// ctx ends (with the cause), when the Client ends, or when the cluster refuses. A Client can have only one watch of a
+// group at a time.
 //
-// f runs on the caller's goroutine. Changes during f come together in the next call. After a
+// f runs on the caller's goroutine. Changes during f are combined in the next call. After a
 // reconnect, f gets the difference to what it knows.
 func (c *Client) WatchGroup(ctx context.Context, group string, f func(Members)) error {
 	if err := wire.ToGroup.ValidateTo(group); err != nil {

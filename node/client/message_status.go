@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// MessageState says what has become of a stored message.
+// MessageState is the state of a stored message.
 type MessageState string
 
 // The values of MessageState.
@@ -21,13 +21,13 @@ const (
 type MessageStatus struct {
 	State    MessageState
 	Seq      uint64 // its number in the conversation
-	Attempts int    // that an id with hold.Sync has begun, while the message waits or has failed
+	Attempts int    // that an id with hold.Sync has started, while the message waits or has failed
 	Error    string // of the last attempt, if that has failed
 }
 
-var errNoStatus = wire.Errorf(wire.Refused, "the node is too old to tell the status of a message: upgrade the cluster to 0.10.0 or later")
+var errNoStatus = wire.Errorf(wire.Refused, "the node is too old to report the status of a message: upgrade the cluster to 0.10.0 or later")
 
-// MessageStatus tells what has become of the message that this client id has stored for a recipient with KeepOnce(key).
+// MessageStatus returns the status of the message that this client id has stored for a recipient with KeepOnce(key).
 // The error has the code wire.Gone if that message was never stored, or has been deleted.
 func (c *Client) MessageStatus(ctx context.Context, to, key string) (MessageStatus, error) {
 	result, err := c.askAbout(ctx, wire.Frame{Type: wire.TypeStatus, To: to}, key)
@@ -37,12 +37,12 @@ func (c *Client) MessageStatus(ctx context.Context, to, key string) (MessageStat
 	return MessageStatus{State: MessageState(result.Claim), Seq: result.Seq, Attempts: int(result.Count), Error: result.Text}, nil
 }
 
-// CancelMessage recalls such a message on the condition that its recipient has not begun it. After nil, no handler of an
-// id with hold.Sync has got the message, or ever will. Of any other recipient, the cluster knows only that it has not
-// marked the message as read.
+// CancelMessage recalls such a message on the condition that its recipient has not started to handle it. If it returns
+// nil and the recipient is an id with hold.Sync, no handler has received the message or ever will. For any other
+// recipient, the cluster knows only that the recipient has not marked the message as read.
 //
-// The error has the code wire.Refused if the recipient has begun, and otherwise as for MessageStatus. CancelMessage may
-// be repeated.
+// The error has the code wire.Refused if the recipient has started, and otherwise as for MessageStatus. CancelMessage may
+// be retried.
 func (c *Client) CancelMessage(ctx context.Context, to, key string) error {
 	_, err := c.askAbout(ctx, wire.Frame{Type: wire.TypeStatus, To: to, End: 1}, key)
 	return err

@@ -20,7 +20,7 @@ type Peer uint8
 const (
 	PeerNode Peer = iota // a node, or nothing is known
 	PeerMute             // it closed the connection without an answer
-	// It is not a client port, but the admin API, say, or a port without TLS.
+	// It is not a client port, but for example the admin API, or a port without TLS.
 	PeerForeign
 	PeerUntrusted // its certificate is not valid for this client
 )

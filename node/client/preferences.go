@@ -31,7 +31,7 @@ func (c *Client) SetOwnData(ctx context.Context, with Address, data string) erro
 }
 
 // Unread returns how many messages this user has not read, in all conversations that are not muted.
-// A push has the same number for its badge. It takes turns with History.
+// A push has the same number for its badge. It does not run at the same time as History.
 func (c *Client) Unread(ctx context.Context) (int, error) {
 	got, err := c.fetch(ctx, wire.Frame{Type: wire.TypeUnread}, Address{})
 	return got.count, err

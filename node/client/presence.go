@@ -12,14 +12,14 @@ import (
 	"imroute/node/internal/base/work"
 )
 
-// Presence says whether a client is online.
+// Presence reports whether a client is online.
 type Presence struct {
 	Client string
 	Online bool
 	Node   string     // where, if online
 	Epoch  wire.Epoch // rises with each session. Offline: of the last session, 0 if not known
 	Since  time.Time  // when the session began, if online; zero if not known
-	// LastSeen is when a user who is offline was last connected. It is zero unless the nodes note that.
+	// LastSeen is when a user who is offline was last connected. It is zero unless the nodes run with --last-seen.
 	LastSeen time.Time
 }
 

@@ -8,7 +8,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Reaction says how many users have set one key on a stored message.
+// Reaction reports how many users have set one key on a stored message.
 type Reaction = wire.Reaction
 
 // React sets a short key, such as an emoji, on a stored message. Setting it again changes nothing. A
@@ -23,7 +23,7 @@ func (c *Client) Unreact(ctx context.Context, with Address, seq uint64, key stri
 }
 
 // Reactors returns up to 100 of the users who have set a key, sorted. after is the last user of the page
-// before, or empty. It takes turns with History.
+// before, or empty. It does not run at the same time as History.
 func (c *Client) Reactors(ctx context.Context, with Address, seq uint64, key, after string) ([]string, error) {
 	got, err := c.fetch(ctx, wire.Frame{Type: wire.TypeReactions, Kind: with.kind, To: with.to, Seq: seq, Key: key, Client: after}, Address{})
 	if err != nil {

@@ -9,6 +9,9 @@ import (
 	"imroute/node/internal/base/backoff"
 )
 
+// When a session ends or a login fails, this file decides whether the Client logs in again, which addresses it tries in
+// which order, and how long it waits first.
+
 func newSession(c *Client, a address, attempt uint64) *session {
 	s := &session{c: c, addr: a, attempt: attempt, goAhead: make(chan struct{}), renewed: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())

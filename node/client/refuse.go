@@ -11,8 +11,8 @@ var errRefused = errors.New("the handler refused the message")
 
 // Refuse reports that the application could not handle the message, for example because a write to its device
 // has failed. A sender with wire.AckClient then gets wire.Refused with the text of err, and the caller of a request
-// gets a *Fault: err itself if it is one. Other senders already have their result. A refused message to many
-// counts as missed. A stored message comes again if the id has hold.Sync.
+// gets a *Fault, which is err itself if err is a *Fault. Senders with other ack modes have already received their
+// result. A refused broadcast counts as missed. A stored message comes again if the id has hold.Sync.
 //
 // Call Refuse before the message is acknowledged, which happens when its handler returns: see Config.ManualAck.
 // A request can also be refused later. Refuse does not wait, and any goroutine may call it.

@@ -19,7 +19,7 @@ func afterRepeat(r Result) Result {
 
 // inDoubt replaces the refusal of a repeat.
 func inDoubt(refusal error) *wire.Error {
-	return &wire.Error{Code: wire.Unknown, Text: fmt.Sprintf("the first attempt got no answer and may have taken effect; its repeat was refused (%v)", refusal)}
+	return &wire.Error{Code: wire.Unknown, Text: fmt.Sprintf("the first attempt got no answer and may have taken effect; the retry was refused (%v)", refusal)}
 }
 
 // doubts tells whether the refusal of a repeated control frame leaves its outcome open.

@@ -38,11 +38,11 @@ type RevisionKind string
 const (
 	Edited    RevisionKind = "edit"   // the payload was replaced
 	Appended  RevisionKind = "append" // an open message has grown
-	Ended     RevisionKind = "end"    // it is whole
+	Ended     RevisionKind = "end"    // it is complete
 	Reacted   RevisionKind = "react"
 	Unreacted RevisionKind = "unreact"
 	DataSet   RevisionKind = "data"    // its data was replaced
-	Restarted RevisionKind = "restart" // another author has begun the text again, and it is open
+	Restarted RevisionKind = "restart" // another author has started the text again, and it is open
 )
 
 // Edit replaces the payload of a message that this user sent. The former one is deleted.
@@ -50,9 +50,8 @@ func (c *Client) Edit(ctx context.Context, with Address, seq uint64, payload []b
 	return c.ask(ctx, wire.Frame{Type: wire.TypeEdit, Kind: with.kind, To: with.to, Seq: seq, Payload: payload}, nil)
 }
 
-// Apply makes of m what r says, and reports whether that changed it. r must be of m's conversation. It
-// is ignored if it is for another message, or if m includes it already. Like append, it may use
-// spare capacity of m.Payload.
+// Apply applies r to m, and reports whether m has changed. r must belong to m's conversation. r is ignored if it is for
+// another message, or if m includes it already. Like append, it may use spare capacity of m.Payload.
 func (m *Message) Apply(r *Revision) bool {
 	if m.Seq != r.Seq || m.Recalled || r.At <= m.Revised {
 		return false

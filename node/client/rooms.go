@@ -7,11 +7,11 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Room is what a back end has set for a group.
+// Room has the settings and data that a back end has set for a group.
 type Room struct {
 	Group      string
 	Data       string // the application's JSON, such as a title and a picture; empty: none
-	AllHistory bool   // members can read what was said before they joined
+	AllHistory bool   // members can read the messages sent before they joined
 	At         uint64 // of its last change, so the higher of two is the newer; 0: nothing was ever set
 }
 
@@ -22,8 +22,8 @@ type Member struct {
 }
 
 // Roster returns up to 100 persistent members of a group, sorted by name. after is the last user of the
-// page before, or empty. Only a member may ask, whose token allows watching the group. It takes turns with
-// History.
+// page before, or empty. The caller must be a member, and its token must allow watching the group. Roster does not run
+// at the same time as History.
 func (c *Client) Roster(ctx context.Context, group, after string) ([]Member, error) {
 	got, err := c.fetch(ctx, wire.Frame{Type: wire.TypeRoster, Kind: wire.ToGroup, To: group, Client: after}, Address{})
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Schedule stores the message now, and sends it at due by the cluster's clock: never earlier, and once. A time in the
+// Schedule stores the message now, and sends it at due by the cluster's clock: never earlier, and only once. A time in the
 // past means at once. It implies Keep, and Send returns wire.Stored without a Seq. The payload has at most 64 KiB, and due
 // is at most ten years away.
 //

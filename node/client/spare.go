@@ -17,7 +17,7 @@ const (
 	// maxLag bounds the round trip for which an idle Client allows.
 	maxLag = 5 * time.Second
 
-	unheardText = "the node was not heard for too long"
+	unheardText = "the node was silent for too long"
 )
 
 // pongTimeout returns how long an idle Client waits for a pong before it suspects the node.

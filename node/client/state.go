@@ -11,9 +11,9 @@ import (
 type StateKind uint8
 
 const (
-	// Closed means that there is no session. Code and Text say why.
+	// Closed means that there is no session. Code and Text give the reason.
 	Closed StateKind = iota
-	// Waiting means that a login waits until the former owner of the client id is fenced.
+	// Waiting means that a login waits until the former holder of the client id is fenced.
 	Waiting
 	// Connected means that there is a session.
 	Connected
@@ -33,7 +33,7 @@ type State struct {
 	Code     wire.Code     // Closed: why
 	Text     string        // Closed: for people
 	Retrying bool          // Closed: the Client logs in again
-	After    time.Duration // Closed: until the next login; 0: it has begun
+	After    time.Duration // Closed: until the next login; 0: it has started
 	Peer     Peer          // Closed: what accepted the connection, if not a client port
 }
 

@@ -22,7 +22,7 @@ const (
 // itself, and needs Renew only to apply new permissions at once.
 //
 // Without a session, or in one that needs no token, Renew returns nil and the token waits for
-// the next login. If the node refuses the token, the error holds a *wire.Error and the former token
+// the next login. If the node refuses the token, the error wraps a *wire.Error and the former token
 // stays in force.
 func (c *Client) Renew(ctx context.Context, token string) error {
 	if token == "" || len(token) > wire.MaxLoginToken {

@@ -346,7 +346,7 @@ func Free(path string) (uint64, error) {
 	return n, nil
 }
 
-// Close releases the folder. It may be repeated.
+// Close releases the folder. It may be called more than once.
 func (d *Dir) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -73,9 +73,9 @@ func (d *Dir) save(name string, v any) error {
 const rejoin = "restore the file from a copy. Otherwise " + lastResort
 
 // lastResort is the advice of package raftfsm/raftgroup for a folder that cannot be used.
-const lastResort = "keep a copy of the data folder, which may have the last copy of the data. " +
+const lastResort = "keep a copy of the data folder, which may hold the last replica of the data. " +
 	"If the other nodes work without this one, remove it, empty its data folder and let it join again as a new member. " +
-	"If too few are sound, run `imctl raft recover` on those. " +
+	"If too few are undamaged, run `imctl raft recover` on those. " +
 	"If none is, use `imctl cluster restore` in a new cluster, or see 'Damaged disks' in the manual"
 
 type bootJSON struct {

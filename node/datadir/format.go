@@ -41,7 +41,7 @@ func checkVersion(dir string) error {
 }
 
 // CommitFormat marks the folder with the current format, after which earlier releases refuse to
-// open it. Call it once the cluster has agreed on what they cannot read. It may be repeated.
+// open it. Call it once the cluster has agreed on what they cannot read. It may be called more than once.
 func (d *Dir) CommitFormat() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -78,7 +78,7 @@ func (d *Dir) restoreJSON() {
 	})
 }
 
-// Repair writes those protected files anew that are missing or have changed. It spares a file if its
+// Repair writes those protected files anew that are missing or have changed. It skips a file if its
 // content is accepted, which is nil for a file that cannot be read. It returns the paths of the files
 // that were restored since the last call, or by Open. Verify reports the damage that remains.
 func (d *Dir) Repair(accepted func(Secret, []byte) bool) (repaired []string) {

@@ -16,7 +16,7 @@ var memberFiles = []string{
 }
 
 // StartOver deletes the state of a former member, and gives the folder a new id. Call it before anything else
-// uses the folder. The old id stays until the state is gone, so the caller can tell that it must repeat an
+// uses the folder. The old id stays until the state is gone, so the caller can tell that it must retry an
 // interrupted call.
 func (d *Dir) StartOver() error {
 	d.mu.Lock()

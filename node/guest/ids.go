@@ -15,7 +15,7 @@ import (
 // Hold makes this instance the only holder of an id. h gets its messages until the id is released or lost. A former
 // holder, in a program or on a client's connection, loses the id first: see Handler.Finish.
 //
-// Hold waits for a lease and a quorum until ctx ends. ctx counts for that only. While its node drains, the guest
+// Hold waits for a lease and a quorum until ctx ends. ctx applies to that wait only. While its node drains, the guest
 // holds new ids through another one.
 func (g *Guest) Hold(ctx context.Context, id string, h hold.Handler) (*hold.Held, error) {
 	return g.program.Hold(ctx, id, h)
@@ -32,8 +32,8 @@ func (g *Guest) HoldWhenFree(ctx context.Context, id string, h hold.Handler) (*h
 }
 
 // Declare offers to open ids of a kind, until the instance closes. From then on a message, a request or a stream to
-// such an id starts it in one of the instances with the fewest, unless somebody holds it. ctx counts for the
-// declaration only.
+// such an id starts the id, unless it already has a holder. The cluster chooses one of the instances with the fewest
+// ids. ctx applies to the declaration only.
 func (g *Guest) Declare(ctx context.Context, k hold.Kind) error { return g.program.Declare(ctx, k) }
 
 // Send sends a message to an id, wherever it is held, and waits for the outcome. It copies the payload. Package client
@@ -53,9 +53,9 @@ func (g *Guest) Request(ctx context.Context, to client.Address, payload []byte, 
 
 // Dial opens a stream of bytes to the program that holds an id: see Handler.Stream. The stream has flow control,
 // deadlines, and the methods CloseWrite and Abort. Read returns io.EOF only after a regular end, and otherwise
-// hold.ErrCut, as when the holder loses the id. ctx counts for the opening only.
+// hold.ErrCut, as when the holder loses the id. ctx applies to the opening only.
 //
-// Dial fails with client.ErrOffline if nobody holds the id, and with ErrForbidden if its holder takes no streams.
+// Dial fails with client.ErrOffline if nobody holds the id, and with ErrForbidden if its holder accepts no streams.
 func (g *Guest) Dial(ctx context.Context, id string) (net.Conn, error) {
 	return g.program.Dial(ctx, id)
 }

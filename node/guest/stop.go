@@ -12,7 +12,7 @@ import (
 // hostChangeWait keeps a guest ready while it changes its node.
 const hostChangeWait = 500 * time.Millisecond
 
-// Stop ends this instance in good order. It is the one call that a program needs at SIGTERM. Readiness fails from then
+// Stop shuts this instance down gracefully. It is the one call that a program needs at SIGTERM. Readiness fails from then
 // on, and new ids are refused with client.ErrDrained. The ids finish their work and leave at a steady pace, and then the
 // guest closes. Send and Request work until the last id has gone.
 //
@@ -40,7 +40,7 @@ func (g *Guest) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Close is Stop without a pace and without a deadline: all ids finish their work at once, as described at
+// Close is Stop without pacing and without a deadline: all ids finish their work at once, as described at
 // hold.Handler.Finish. It suits tests, and programs with few ids.
 func (g *Guest) Close() {
 	g.stopping.Store(true)

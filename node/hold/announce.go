@@ -11,8 +11,9 @@ import (
 // announceTime limits the login of an announcement.
 const announceTime = 15 * time.Second
 
-// Announce is for the node around the program. It makes an instance of a kind known that a client of the node has
-// declared. It returns when ctx ends or the announcement is lost, and with an error if it was never known.
+// Announce is for the node around the program. When a client of the node has declared a kind, Announce makes that
+// instance known to the cluster. It returns when ctx ends or the announcement is lost, and with an error if it was
+// never known.
 func (p *Program) Announce(ctx context.Context, in ondemand.Instance) error {
 	soon, cancel := context.WithTimeout(ctx, announceTime)
 	defer cancel()

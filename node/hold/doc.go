@@ -7,8 +7,8 @@
 //
 // Here n comes from node.Start or guest.Start. To choose the instance yourself, call Hold of [IDs].
 //
-// A [Handler] gets the messages of its id one at a time. Before the id moves in good order, it handles those
-// that were delivered, and saves its state in Finish. After a failure the id moves without that, so fence
+// A [Handler] gets the messages of its id one at a time. Before a graceful move, the Handler handles the messages that
+// were already delivered, and saves its state in Finish. After a failure the id moves without these steps, so fence
 // your writes with [Held.Epoch].
 //
 // To the cluster, a held id is a client, and has the methods of package client: groups, services, presence

@@ -15,37 +15,38 @@ import (
 	"imroute/node/internal/transport/handover"
 )
 
-// Handler is what a program does for an id that it holds. A panic in one of its functions is logged, and
-// costs that call and the id, which is given up without Finish.
+// Handler is what a program does for an id that it holds. If one of its functions panics, the panic is logged, that
+// call fails, and the id is given up without Finish.
 type Handler struct {
 	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
-	// refuses them. No call begins after Held.Lost, and
-	// Message.Context ends with the id. A request is not begun once its caller has cancelled it, or after its
-	// time-out: see Message.Deadline. Message.Refuse reports a failure to the sender.
+	// refuses them. No call starts after Held.Lost, and
+	// Message.Context ends with the id. Requests that have timed out or been cancelled are skipped: see
+	// Message.Deadline. Message.Refuse reports a failure to the sender.
 	Message func(client.Message)
 	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when Stream returns. It is
 	// cut if the id is lost first, if Stream panics, or by its method Abort: the caller then gets ErrCut instead of
 	// io.EOF. ctx ends with the id. Nil refuses streams.
 	Stream func(ctx context.Context, c net.Conn)
 	// HTTP serves the requests that Instance.Transport sends to the id. As in any server, they run at the same time as each
-	// other and as Message. None begins after Held.Lost, and the context of each ends with the id. A request counts as an
-	// open stream, and an idle connection does not. A panic with http.ErrAbortHandler costs only its request. Nil
+	// other and as Message. None starts after Held.Lost, and the context of each ends with the id. A request counts as an
+	// open stream, and an idle connection does not. A panic with http.ErrAbortHandler fails only its own request. Nil
 	// refuses requests.
 	HTTP http.Handler
-	// Conn says that the id stands for a connection, such as a device's socket. It may be nil. Conn is closed
+	// Conn means that the id stands for a connection, such as a device's socket. It may be nil. Conn is closed
 	// when the id is lost for any reason, but not if Hold fails. Two things change for such an id:
 	//
 	// A takeover wins at once, without Finish. Conn is closed and Message.Context ends. Requests that have
-	// not begun fail as unavailable, and the other live messages go to the next holder.
+	// not started fail as unavailable, and the other live messages go to the next holder.
 	//
-	// The id outlasts a short loss of the majority, by default 10 s. Meanwhile no handler begins and its streams
-	// end. If only this instance is cut off, another one can take the id before Held.Lost is closed.
+	// If the cluster loses its majority, the instance keeps the id for a short time, by default 10 s. Meanwhile no
+	// handler starts, and the id's streams end. If only this instance is cut off, another instance can take the id
+	// before Held.Lost is closed.
 	Conn io.Closer
-	// ShowsSender says that the other end of Conn learns who has sent each message, or that Message checks Message.From.
+	// ShowsSender means that the other end of Conn learns who has sent each message, or that Message checks Message.From.
 	// Without it, an id with a Conn gets direct messages only from back ends, servers, MQTT devices, its own user,
-	// and clients whose token names it in the send list. Otherwise any user could pass for the back end.
+	// and clients whose token names it in the send list. Otherwise any user could impersonate the back end.
 	ShowsSender bool
-	// Description tells people about the holder, such as the address and firmware of a device. List and
+	// Description describes the holder for people, such as the address and firmware of a device. List and
 	// `imctl route get` show its first 200 bytes, with spaces in place of control characters.
 	Description string
 	// Groups are joined before the id is held.
@@ -56,19 +57,20 @@ type Handler struct {
 
 	// Finish saves the state before an orderly move: a release, a takeover, a drain, a leave or a close. By
 	// then Message has handled all that was delivered, and the streams have been ended. The id is still held,
-	// and later messages wait for the successor. Finish is not called after a kick or a failure, or while
+	// and later messages wait for the new holder. Finish is not called after a kick or a failure, or while
 	// Message is still running. ctx ends with FinishTimeout. Finish may be nil.
 	Finish func(ctx context.Context)
-	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it go to the next holder.
+	// FinishTimeout limits an orderly move. Messages that have not started after four fifths of it go to the next holder.
 	// With Finish, the contexts of handlers that are still running end then.
 	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its
 	// Stop has a later deadline. Without Finish, the move also ends in time for the context of a Hold
 	// that takes the id over.
 	FinishTimeout time.Duration
 
-	// ForgetAfter saves memory in busy groups: the id forgets which live messages to many it had from a sender
-	// that has been silent for so long, at least a minute. A later retry is delivered again. With 0, only their
-	// number is limited.
+	// ForgetAfter saves memory in busy groups: an id remembers the live broadcasts that it has received, in order to
+	// drop duplicates. Once a sender has been silent for ForgetAfter, which is at least a minute, the id forgets that
+	// sender's broadcasts, and a later retry is delivered again. With 0, only the number of remembered broadcasts is
+	// limited.
 	ForgetAfter time.Duration
 }
 
@@ -157,30 +159,31 @@ type state struct {
 	waitedEnd time.Time     // when waited is forgotten
 }
 
-// Lost returns a channel that is closed when the program does not hold the id any more. That
-// happens before any other process can hold it, as long as this process runs. A process that was
-// paused cannot be told in time: see Epoch. Nor is an id with Handler.Conn whose instance is cut off.
+// Lost returns a channel that is closed when the program does not hold the id any more. The channel is closed before
+// any other process can hold the id, with two exceptions. A paused process cannot be notified in time: see Epoch. And
+// if an instance is cut off, an id with Handler.Conn may get a new holder first.
 func (h *Held) Lost() <-chan struct{} { return h.ctx.Done() }
 
-// Context returns a context that ends with Lost. context.Cause then says why the id was lost, for errors.Is with
+// Context returns a context that ends with Lost. context.Cause then reports why the id was lost, for errors.Is with
 // client.ErrReplaced, ErrReleased, ErrKicked, ErrDrained, ErrShuttingDown or ErrLeaseLost. Package node has the same errors.
 func (h *Held) Context() context.Context { return h.ctx }
 
-// Epoch is a number that rises with each holder of an id. Pass it on with every write to your own
+// Epoch is a number that rises with each holder of an id. Send it with every write to your own
 // storage. The storage must refuse an epoch that is lower than the highest it has seen:
 //
 //	UPDATE rooms SET text = $1, epoch = $2 WHERE id = $3 AND epoch <= $2
 //
-// Then a paused program that does not yet know of its loss can overwrite nothing. The number stays the same when a guest
-// changes its node, although Where and Message.Epoch then show a higher one.
+// Then a paused program that has not yet noticed the loss of the id cannot overwrite anything. The number stays the
+// same when a guest changes its node, although Where and Message.Epoch then show a higher one.
 func (h *Held) Epoch() wire.Epoch { return wire.Epoch(h.epoch.Load()) }
 
 // Release finishes the work of the id, as described at Handler.Finish, and gives the id up. When it returns,
 // another process can take the id with Hold at once. HoldIfFree may still be refused for a moment. An error
 // means that a handler is still running or, with Finish, that work was left undone. The id is given up anyway.
 //
-// Called by Message, HTTP, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
-// rest follows when that function has returned. With Finish, it also returns at once to Stream.
+// If Release is called from Message, HTTP, Finish, Kind.Open or a service's handler of the same id, it returns at once,
+// and the release continues after that function has returned. If the Handler has a Finish, the same applies to a call
+// from Stream.
 func (h *Held) Release() error { return h.ReleaseWith("") }
 
 // ReleaseWith is Release with a reason for operators, such as "no heartbeat for 90 s". `imctl route get` shows it

@@ -26,7 +26,7 @@ type Config struct {
 // Host is the node or the guest around a Program. It is not for users.
 type Host interface {
 	// Connect opens a login of this program at a node. ended is called before the cluster can give
-	// the id to somebody else.
+	// the id to another holder.
 	Connect(ctx context.Context, ended func(why wire.Code)) (net.Conn, error)
 	// CloseAll closes the logins that Connect opened, because the lease has ended.
 	CloseAll()

@@ -18,30 +18,30 @@ import (
 
 // Kind describes ids that are started on demand. Pattern and Open are required.
 type Kind struct {
-	// Pattern is the beginning of the ids and a star, such as "room-*". The longest one that matches counts.
-	// Ids with "/" match none.
+	// Pattern is the beginning of the ids and a star, such as "room-*". If several patterns match an id, the longest
+	// one applies. Ids with "/" match none.
 	Pattern string
 	// Open loads the state of an id, which the program already holds, and returns its handler. Messages and
-	// streams wait for that. After an error or a panic they fail with wire.Unavailable, and the id is free
-	// again, unless one of two further instances can open it. Callers may see the error's text. ctx counts for
-	// the opening only, and ends after 30 s.
+	// streams wait until Open returns. If Open fails or panics, the cluster tries up to two other instances. If none
+	// can open the id, the waiting calls fail with wire.Unavailable, and the id is free again. Callers may see the
+	// error's text. ctx applies to the opening only, and ends after 30 s.
 	Open func(ctx context.Context, id *Held) (Handler, error)
 	// Sync makes a stored message open its id too, whenever nobody holds it: when the message arrives, after its
 	// instance has died, and after all instances were down. It is also the default for Handler.Sync. While such messages
-	// wait for instances that are near their Limit, ids with nothing to do are released whatever Idle says.
+	// wait for instances that are near their Limit, ids with nothing to do are released regardless of Idle.
 	Sync *Sync
 	// Idle is the time without a message, a running handler or an open stream after which an id is released.
 	// Default 5 minutes; negative: never.
 	Idle time.Duration
-	// Limit is the number of such ids that this instance holds at most. If all instances are at their limits,
+	// Limit is the maximum number of ids of this kind that this instance holds. If all instances are at their limits,
 	// calls to further ids fail with wire.Overloaded. Default 10,000.
 	Limit int
 	// MaxOpening limits the calls of Open that run at once in this instance. Further ids wait, or go to other
 	// instances. An Open that still runs after its context has ended does not count. Default: no limit.
 	MaxOpening int
-	// Rebalance makes the other instances release their ids beyond the average when this one declares the kind,
-	// so that their next calls start them here. Ids with open streams stay. One id moves first and is opened at
-	// once: if this instance fails at that, no ids are released for it.
+	// Rebalance moves ids to this instance when it declares the kind. The other instances release the ids that they
+	// hold beyond the average, so that the next calls start those ids here. Ids with open streams stay. One id moves
+	// first, as a test, and is opened at once. If this instance fails to open it, no further ids are released.
 	Rebalance bool
 }
 
@@ -49,8 +49,8 @@ type Kind struct {
 type Instance interface {
 	IDs
 	// Declare offers to open ids of a kind, until the instance closes. From then on a message, a request or a
-	// stream to such an id starts it in one of the instances with the fewest, unless somebody holds it.
-	// ctx counts for the declaration only.
+	// stream to such an id starts the id, unless it already has a holder. The cluster chooses one of the instances with
+	// the fewest ids. ctx applies to the declaration only.
 	Declare(ctx context.Context, k Kind) error
 	// Transport returns a transport that sends each HTTP request to Handler.HTTP of the id in its URL.Host: see
 	// node.Node.Transport.

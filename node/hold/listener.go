@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Listener gives the streams to an id to a server, for example one of gRPC. Its Serve method is for
+// Listener passes the streams that callers open to an id to a server, such as a gRPC server. Its Serve method is for
 // Handler.Stream. The zero value is not ready: see NewListener.
 type Listener struct {
 	id      wire.ClientID

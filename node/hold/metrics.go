@@ -28,7 +28,7 @@ func counterBy[S any](name, help, label string, value func(S) float64) metric[S]
 var handlerMetrics = []metric[HandlerStats]{
 	gauge("imroute_handler_ids", "Ids that this program holds.",
 		func(s HandlerStats) float64 { return float64(s.IDs) }),
-	gauge("imroute_handler_waiting_messages", "Messages that this program's ids have taken and not begun.",
+	gauge("imroute_handler_waiting_messages", "Messages that this program's ids have received and not started to handle.",
 		func(s HandlerStats) float64 { return float64(s.Waiting) }),
 	counter("imroute_handler_messages_total", "Messages whose handler in this program has ended.",
 		func(s HandlerStats) float64 { return float64(s.Handled) }),
@@ -45,7 +45,7 @@ var handlerMetrics = []metric[HandlerStats]{
 var kindMetrics = []metric[KindStats]{
 	gaugeBy("imroute_kind_ids", "Ids of a kind that this node's program holds.", "kind",
 		func(s KindStats) float64 { return float64(s.IDs) }),
-	gaugeBy("imroute_kind_waiting_messages", "Messages that those ids have taken and not begun.", "kind",
+	gaugeBy("imroute_kind_waiting_messages", "Messages that those ids have received and not started to handle.", "kind",
 		func(s KindStats) float64 { return float64(s.Waiting) }),
 	counterBy("imroute_kind_starts_total", "Ids of a kind that this node's program has opened.", "kind",
 		func(s KindStats) float64 { return float64(s.Starts) }),

@@ -21,7 +21,7 @@ type Holder struct {
 	Instance string     // the name of the node that holds the id, itself or for a guest or a client
 	Epoch    wire.Epoch // see Held.Epoch
 
-	// That node is asked for the rest, which stays zero if it does not answer within a second.
+	// The remaining fields come from that node. They stay zero if the node does not answer within a second.
 	Since       time.Time
 	Description string // see Handler.Description
 	Guest       string // the machine, process and name of the guest that holds the id, for people

@@ -310,7 +310,7 @@ func (d *Departure) Relocate(ctx context.Context) {
 	workers.Wait()
 }
 
-// Release gives up the ids that have not relocated, in good order. It does not wait.
+// Release gives up the ids that have not relocated, gracefully. It does not wait.
 func (d *Departure) Release() {
 	for _, h := range d.remaining() {
 		if !h.place.detached.Load() {

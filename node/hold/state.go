@@ -26,10 +26,11 @@ type loaded struct {
 	void error // why this holder may write no more, or nil
 }
 
-// Load returns the id's state, or nil if it has none. From then on, the store refuses all former holders, and retries of
-// committed messages no longer reach Handler.Message. So call it in Kind.Open, or else before the first message.
+// Load returns the id's state, or nil if it has none. After Load, the store refuses writes from all former holders, and
+// retries of committed messages no longer reach Handler.Message. So call it in Kind.Open, or else before the first
+// message.
 //
-// Load, Save and Commit are safe for concurrent use, and take turns. They need a cluster with the store.
+// Load, Save and Commit are safe for concurrent use, and run one at a time. They need a cluster with the store.
 func (h *Held) Load(ctx context.Context) (state []byte, err error) {
 	err = h.withState(ctx, func(*loaded) error {
 		state, err = h.load(ctx)
@@ -59,8 +60,9 @@ var errCommittedBefore = wire.Errorf(wire.Refused, "the message has been committ
 // of m gets that reply at any holder, and does not reach Handler.Message. A retry is a message that the cluster delivers
 // again, or a request with the same client.KeepOnce key within 24 hours.
 //
-// Errors are those of Save. Commit has then told the sender, and a stored message will come again. An id of a Kind is
-// given up after any error, so a handler may change its variables before the call: Kind.Open loads them anew.
+// Errors are those of Save. After an error, Commit has already reported the failure to the sender, and a stored message
+// will come again. An id of a Kind is given up after any error, so a handler may change its variables before the call:
+// Kind.Open loads them again.
 func (h *Held) Commit(m client.Message, state, reply []byte) error {
 	ctx := m.Context()
 	done, err := h.write(ctx, &handover.StateCall{Value: state, Reply: reply, Message: h.nameOf(&m)})

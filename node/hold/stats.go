@@ -11,7 +11,7 @@ import (
 // KindStats describes a kind in one instance. The counts begin with its declaration.
 type KindStats struct {
 	IDs     int // that are open or opening
-	Waiting int // messages that they have taken and not begun
+	Waiting int // messages that these ids have received and not started to handle
 
 	Starts       uint64 // calls of Kind.Open that have succeeded
 	FailedStarts uint64
@@ -23,11 +23,11 @@ type KindStats struct {
 // HandlerStats describes all ids of one instance, those of kinds included. The counts begin with its start.
 type HandlerStats struct {
 	IDs     int // that it holds, without its own ids such as "node:NAME"
-	Waiting int // messages that they have taken and not begun
+	Waiting int // messages that these ids have received and not started to handle
 
 	Handled     uint64        // calls of Handler.Message that have ended
 	Refused     uint64        // of those, the ones that refused their message
-	Skipped     uint64        // messages that were dropped or returned before their handler began
+	Skipped     uint64        // messages that were dropped or returned before their handler started
 	Panics      uint64        // in handlers and in Kind.Open
 	HandlerTime time.Duration // of all calls of Handler.Message
 }

@@ -98,7 +98,7 @@ func (p *Program) Unfinished() (ids []string) {
 	return ids
 }
 
-// Shutdown is for a node or guest that closes. It takes no more ids, gives up the present ones in good order,
+// Shutdown is for a node or guest that closes. It takes no more ids, gives up the present ones gracefully,
 // and waits for the program's running calls, all until ctx ends.
 func (p *Program) Shutdown(ctx context.Context) {
 	p.stopAccepting()

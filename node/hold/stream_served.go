@@ -53,7 +53,7 @@ func (h *Held) admitStream(q Opening) (serve func(net.Conn), err error) {
 	case q.HTTP && h.handler.HTTP == nil:
 		return nil, wire.Errorf(wire.Forbidden, "the holder of this id serves no HTTP")
 	case !q.HTTP && h.handler.Stream == nil:
-		return nil, wire.Errorf(wire.Forbidden, "the holder of this id takes no streams")
+		return nil, wire.Errorf(wire.Forbidden, "the holder of this id accepts no streams")
 	}
 	if h.streaming == nil {
 		h.streaming, h.stopStreams = context.WithCancel(h.ctx)

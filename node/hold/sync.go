@@ -14,23 +14,25 @@ import (
 // can log in under this name.
 const StoredSender = handover.StoredSender
 
-// Sync makes the stored messages that have waited for an id reach Handler.Message: all of them, in the order in
-// which they were stored, and before later messages and requests to the id. Those wait within their time-outs, also
-// while the store is unavailable. The id's own messages, recalled ones and those that are marked as read are left out.
+// Sync delivers the stored messages that have waited for an id to Handler.Message. All of them arrive, in the order in
+// which they were stored, and before later messages and requests to the id. Later messages and requests wait within
+// their time-outs, also while the store is unavailable. The id's own messages, recalled ones and those that are marked
+// as read are left out.
 //
 // A message is done when the handler has returned without refusing it, and the cluster then marks it as read. An orderly
-// move repeats nothing. After a crash, the last few messages may come again, with the same Message.ID.
+// move causes no duplicates. After a crash, the last few messages may come again, with the same Message.ID.
 //
-// After Message.Refuse, a panic or the end of its holder, a message comes again: see Message.Attempt. The pause doubles
-// from half a second up to a minute. Later stored messages wait meanwhile, and live ones and requests do not. An id with
-// Handler.Conn does not try again: that message and all later stored ones wait for the next holder.
+// If the handler calls Message.Refuse or panics, or if the holder stops, the message is delivered again: see
+// Message.Attempt. The pause doubles from half a second up to a minute. Later stored messages wait meanwhile, and live
+// ones and requests do not. An id with Handler.Conn does not try again: that message and all later stored ones wait for
+// the next holder.
 //
 // Read marks belong to a user, so ids such as "car/modem" and "car/radio" share their position. Leave Sync out if
-// the marks should say what people have read. Groups count if the id is a persistent member.
+// the marks should record what people have read. Groups count if the id is a persistent member.
 type Sync struct {
 	// MaxAge marks older messages as done without the handler: see Message.Age. Default: no limit.
 	MaxAge time.Duration
-	// MaxAttempts is how often a message is tried. Then it is set aside for an operator, and the next one begins: see
+	// MaxAttempts is how often a message is tried. Then it is set aside for an operator, and the next one starts: see
 	// `imctl failed`. Default 10, which takes about three minutes.
 	MaxAttempts int
 }

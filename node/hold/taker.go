@@ -9,7 +9,7 @@ import (
 
 // This file fits an orderly move to the program that takes the id over. DESIGN.md has the rules.
 
-// A move leaves its taker a fifth of its time for the fence and the registration, within these limits.
+// A move leaves the new holder a fifth of its time for the fence and the registration, within these limits.
 const (
 	minRegisterTime = 100 * time.Millisecond
 	maxRegisterTime = 500 * time.Millisecond

@@ -110,7 +110,7 @@ func (c *Cluster) awaitVotes(ctx context.Context) error {
 	return nil
 }
 
-// CutOff drops all packets from and to a node. It goes on running, and loses its ids with its lease.
+// CutOff drops all packets from and to a node. The node keeps running, and loses its ids when its lease expires.
 func (c *Cluster) CutOff(n *node.Node) {
 	c.t.Helper()
 	c.machines[c.index(n)].cutOff.Store(true)
@@ -122,7 +122,7 @@ func (c *Cluster) Heal(n *node.Node) {
 	c.machines[c.index(n)].cutOff.Store(false)
 }
 
-// Crash ends a node as kill -9 would: it tells nobody, and no Handler.Finish is called. When Crash returns, the
+// Crash stops a node as kill -9 would: nobody is notified, and no Handler.Finish is called. When Crash returns, the
 // contexts of its ids have ended.
 func (c *Cluster) Crash(n *node.Node) {
 	c.t.Helper()

@@ -1,4 +1,4 @@
-// Package member has the errors with which a node ends, and the work on the data folder of a stopped node. Only the
+// Package member has the errors with which a node stops, and the work on the data folder of a stopped node. Only the
 // errors are for users; imctl needs the rest.
 package member
 
@@ -9,11 +9,11 @@ import (
 
 // Errors of Node.Wait. Test for them with errors.Is.
 var (
-	// ErrDisk ends a node whose disk is full, hung or failing. Open a new node in the same folder once the disk works.
+	// ErrDisk stops a node whose disk is full, hung or failing. Open a new node in the same folder once the disk works.
 	ErrDisk = cluster.ErrDisk
-	// ErrRestart ends a node that an operator has asked to restart.
+	// ErrRestart stops a node that an operator has asked to restart.
 	ErrRestart = cluster.ErrRestart
-	// ErrRemoved ends a node that has left the cluster, or was removed from it.
+	// ErrRemoved stops a node that has left the cluster, or was removed from it.
 	ErrRemoved = ownership.ErrRemoved
 	// ErrStartOver is an ErrRemoved without an operator. A new node in the same folder may join as a new member.
 	ErrStartOver = cluster.ErrStartOver

@@ -13,7 +13,7 @@ import (
 )
 
 // UnmarshalJSON reads JSON that people write into v. Names match in any case. Unlike encoding/json, it
-// refuses a repeated name and half a surrogate pair, and its errors name no Go types.
+// refuses a duplicate name and half a surrogate pair, and its errors name no Go types.
 func UnmarshalJSON(text []byte, v any, options ...json.Options) error {
 	return JSONError(json.Unmarshal(text, v, json.MatchCaseInsensitiveNames(true), json.JoinOptions(options...)))
 }

@@ -71,7 +71,7 @@ export type Reason =
 
 export type CodeClass = "final" | "retry-here" | "retry-elsewhere";
 /**
- * A message to a service goes to one instance and is never repeated. If the connection ends first,
+ * A message to a service goes to one instance and is never retried. If the connection ends first,
  * the result is `unknown`.
  */
 export type Kind = "client" | "group" | "all" | "others" | "prefix" | "user" | "service";
@@ -121,7 +121,7 @@ export interface Config {
   /**
    * After a lost connection of up to 30 s, the client gets the messages to groups, `all`, `others`
    * and prefixes that it has missed, once and in order. The event `resume` reports whether that worked.
-   * A rejoin that fails for the moment is repeated until it succeeds or is refused. Default true, unless
+   * A rejoin that fails for the moment is retried until it succeeds or is refused. Default true, unless
    * `reconnect` is false. Turn it off for messages that are worthless once they are late.
    */
   resume?: boolean;
@@ -152,7 +152,7 @@ export interface Config {
   timeout?: number;
   /**
    * Bounds the opening of one connection, while the next address is dialled after 250 ms already.
-   * Default 3000. For a slow line, this default and that of loginTimeout double whenever all addresses
+   * Default 3000. For a slow connection, this default and that of loginTimeout double whenever all addresses
    * have been too slow, or several logins have connected and got no answer, up to 24 s and a minute.
    */
   dialTimeout?: number;
@@ -216,7 +216,7 @@ export interface Sync {
    * the saved position and all cached conversations: they come again, as without `since`.
    *
    * Without onReset there is a `refused` event with the reason `gone`. The client then gets all new
-   * messages, and repeats old ones only if its position was ahead of the store.
+   * messages, and receives old ones again only if its position was ahead of the store.
    */
   onReset?: () => unknown;
 }
@@ -279,7 +279,7 @@ export interface Reaction {
 /** A change to the stored message `seq`. Threads and the inbox apply it by themselves; otherwise see `Message.apply`. */
 export interface Revision {
   /**
-   * `append`: an open message has grown. `end`: it is whole. `restart`: another author has begun it again
+   * `append`: an open message has grown. `end`: it is complete. `restart`: another author has restarted it
    * with this text. `data`: its data was replaced. More kinds may be added.
    */
   readonly kind: "edit" | "append" | "end" | "react" | "unreact" | "restart" | "data";
@@ -309,7 +309,7 @@ export interface Revision {
   readonly count: number;
 }
 
-/** What a back end has set for a group. It is always the whole state, and may repeat. */
+/** What a back end has set for a group. It is always the whole state, and may arrive more than once. */
 export interface Room {
   readonly group: string;
   /** The application's JSON value, such as title and picture. null: none. */
@@ -517,7 +517,7 @@ export interface Outgoing {
   readonly bytes: Uint8Array;
   /** When it was enqueued. */
   readonly time: Date;
-  /** `pending`: the SDK keeps trying. `failed`: it was refused for good, or the client has ended. */
+  /** `pending`: the SDK keeps trying. `failed`: it was refused permanently, or the client has ended. */
   readonly status: "pending" | "failed";
   /** Why a pending message waits: `offline` without a connection, or else the `error` of the first pending one. Always set. */
   readonly waiting?: ImrouteError | null;
@@ -565,7 +565,7 @@ export interface Thread extends ClientStore<ThreadSnapshot> {
    * Marks `messages` as read, or without subscribers the whole conversation. It sends nothing if
    * nothing is unread. The SDK never calls it: only the application knows what the user has seen. It stops
    * before the last messages while they are being streamed, so call it again when `messages` changes.
-   * After an error that is not final, the SDK repeats the mark by itself.
+   * After an error that is not final, the SDK retries the mark by itself.
    */
   readonly markRead: () => Promise<void>;
   readonly recall: (seq: string) => Promise<void>;
@@ -588,7 +588,7 @@ export interface Page extends CallOptions {
   after?: string;
   /** 1 to 1000. Default 100. */
   limit?: number;
-  /** Asks for the messages that the message with this number passes on. */
+  /** Asks for the messages that the message with this number forwards. */
   passedOn?: string;
 }
 
@@ -628,7 +628,7 @@ export interface SendOptions {
    * not stored again, also after a reload. It comes back like a message from another device: see `hasKey`.
    */
   key?: string;
-  /** Up to 100 stored messages that this one passes on. Needs `keep`. */
+  /** Up to 100 stored messages that this one forwards. Needs `keep`. */
   refs?: Ref[];
   /** Any value of up to 4 KiB in JSON, stored beside the payload. It implies `keep`, and excludes `refs`. */
   data?: unknown;
@@ -642,7 +642,7 @@ export interface SendOptions {
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too, unless it is invalid. */
   traceparent?: string;
   /**
-   * Never repeats a live message to a client or user. If a failure leaves its outcome open, the error is `unknown`.
+   * Never retries a live message to a client or user. If a failure leaves its outcome open, the error is `unknown`.
    * Without it, the next holder of the id may get the message too.
    */
   once?: boolean;
@@ -658,10 +658,10 @@ export interface Result {
   id: string;
   /** The node that delivered the message; may be empty. */
   node: string;
-  /** Of a message to many: recipients reached. */
+  /** Of a broadcast: recipients reached. */
   count: number;
   /**
-   * Of a message to many: recipients that refused it, ended first, or did not acknowledge it in
+   * Of a broadcast: recipients that refused it, ended first, or did not acknowledge it in
    * time.
    */
   missed: number;
@@ -710,7 +710,7 @@ export type Payload = string | Uint8Array | ArrayBuffer;
 export interface RequestOptions {
   /** What `to` names. Default `client`. */
   kind?: "client" | "service";
-  /** As for `send`. A request to a service is never repeated anyway. */
+  /** As for `send`. A request to a service is never retried anyway. */
   once?: boolean;
   /** As for `send`. The answer continues the trace. */
   traceparent?: string;
@@ -767,7 +767,7 @@ export interface Presence {
 }
 
 export interface WatchOptions {
-  /** Ends the watch, also before it has begun. The pending call then rejects with `unavailable`. */
+  /** Ends the watch, also before it has started. The pending call then rejects with `unavailable`. */
   signal?: AbortSignal;
 }
 
@@ -828,7 +828,7 @@ export interface Message {
   readonly revised: string;
   /** The last change that a stored message includes, for `ifVersion`. */
   readonly version: string;
-  /** Stored messages that this one passes on: see `Page.passedOn`. */
+  /** Stored messages that this one forwards: see `Page.passedOn`. */
   readonly refs: readonly Ref[];
   /** The trace context that the sender gave, otherwise "". */
   readonly traceparent: string;
@@ -915,7 +915,7 @@ export class Client {
   on(type: string, listener: (frame: Events["frame"]) => unknown): () => void;
 
   /**
-   * Resolves with the first login. Rejects, and ends the client, when a node refuses for good or
+   * Resolves with the first login. Rejects, and ends the client, when a node refuses permanently or
    * signal aborts. A client that has ended rejects: make a new one.
    */
   connect(options?: { signal?: AbortSignal }): Promise<void>;
@@ -930,7 +930,7 @@ export class Client {
    * until `leave`.
    */
   join(group: string): Promise<void>;
-  /** With `sync`, this does not end a lasting membership: use `leaveForGood`. */
+  /** With `sync`, this does not end a persistent membership: use `leaveForGood`. */
   leave(group: string): Promise<void>;
   /**
    * Reports to listener which of ids are online: first the present states, then every change. The
@@ -959,7 +959,7 @@ export class Client {
    * Sends a request and resolves with the answer. The request goes to a client, which answers with
    * `Message.reply`, or to one instance of a service. Nobody else can answer. Rejects with
    *   - a Fault: the handler failed;
-   *   - an ImrouteError `offline`, `overloaded` or `unavailable`: nobody has begun the request;
+   *   - an ImrouteError `offline`, `overloaded` or `unavailable`: no handler has started the request;
    *   - `timeout` or `unknown`: the request may have been handled, or still may be. A request to a
    *     service is never handled twice, nor is one with `once`.
    */
@@ -988,8 +988,8 @@ export class Client {
    */
   hasKey(message: Message, key: string): boolean;
   /**
-   * Notes that this user has read a conversation up to message seq. All devices of this user hear
-   * of it, and the other user of a direct conversation.
+   * Notes that this user has read a conversation up to message seq. All devices of this user are
+   * notified, and so is the other user of a direct conversation.
    */
   markRead(conversation: ConversationName, seq: string, options?: CallOptions): Promise<void>;
   /** Deletes the payload of a message that this user sent. Its number stays. */
@@ -1044,7 +1044,7 @@ export class Client {
   /** The users whom this user blocks, sorted. */
   blocked(options?: CallOptions): Promise<string[]>;
   /**
-   * Sends a frame of any type and resolves with its result frame. The frame is not repeated after a
+   * Sends a frame of any type and resolves with its result frame. The frame is not retried after a
    * reconnect: `exchange` rejects with `connection_lost`.
    */
   exchange(frame: { type: string; [field: string]: unknown }, options?: { timeout?: number }): Promise<{ code: number; reason: Reason; [field: string]: unknown }>;

@@ -98,7 +98,7 @@ function hidesFirstAttempt(frame, code) {
  * @returns {string}
  */
 function inDoubt(code, why) {
-  return `the first attempt got no answer and may have taken effect; its repeat was refused (${codeName(code)}${why && `: ${why}`})`;
+  return `the first attempt got no answer and may have taken effect; the retry was refused (${codeName(code)}${why && `: ${why}`})`;
 }
 
 // ---- errors.js ----
@@ -577,7 +577,7 @@ function checkRefs(refs) {
   if (!Array.isArray(refs)) throw new ImrouteError(codes.bad_request, "refs: want an array");
   const out = refs.map((r) => ({ ...checkConversation(r), seq: checkNumber("seq", r?.seq) }));
   const bytes = out.reduce((n, r) => n + byteLength(r.to) + 10, 0);
-  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message passes on ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
+  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message forwards ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
   return out;
 }
 
@@ -2994,7 +2994,7 @@ class Sender {
       const scheduling = schedulingFields(options);
       const { kind = "client", key, keep = key !== undefined || data !== "" || scheduling !== null, ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
-      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
+      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages can forward others: send with keep");
       if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
       if (keep) warnOfLiveOptions(options);
@@ -5614,7 +5614,7 @@ function closeSocket(ws) {
 // ---- dialer.js ----
 // The connector of a client with WebSockets of its own: where and when it logs in.
 
-const UNHEARD = "the node was not heard for too long";
+const UNHEARD = "the node was silent for too long";
 
 /** @implements {Connector} */
 class Dialer {
@@ -5804,7 +5804,7 @@ class Dialer {
     s.suspect = false;
     if (s !== this.#cur || this.#sessions.leaving || this.#moving) return;
     this.#sessions.dueAt = NEVER;
-    if (this.#next?.spare && !this.#next.opened) this.#sessions.fail(this.#next, codes.superseded, "the former session lives");
+    if (this.#next?.spare && !this.#next.opened) this.#sessions.fail(this.#next, codes.superseded, "the former session is still open");
   }
 
   // ---- one WebSocket ----------------------------------------------------------------------------
@@ -8988,7 +8988,7 @@ class StreamWriter {
     this.#env = env;
     this.#message = { ...of, seq, author };
     const won = claim === "won";
-    if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
+    if (author && !won) this.fail(new ImrouteError(codes.not_author, `this client is not the author of the streamed message: the claim is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
@@ -9018,7 +9018,7 @@ class StreamWriter {
   /** @param {Payload} payload */
   #write(payload) {
     if (this.#error) throw this.#error;
-    if (this.#ending) throw new ImrouteError(codes.bad_request, "the stream has ended");
+    if (this.#ending) throw new ImrouteError(codes.bad_request, "the streamed message has ended");
     if (typeof payload === "string") {
       const joined = this.#half + payload;
       const whole = joined.replace(/[\ud800-\udbff]$/, "");

@@ -35,7 +35,7 @@ const NodeLost = "node_lost"
 
 // Event is one thing that happened.
 type Event struct {
-	// ID is the same when any node reports the same thing again. Remember it to drop repetitions.
+	// ID is the same when any node reports the same thing again. Remember it to deduplicate events.
 	ID      string     `json:"id"`
 	Event   string     `json:"event"`
 	Time    time.Time  `json:"time"` // on the clock of the reporting node
@@ -93,11 +93,11 @@ func mac(secret, t string, body []byte) []byte {
 	return h.Sum(nil)
 }
 
-// ErrSignature means that the sender does not know the secret, or repeats an old request.
+// ErrSignature means that the sender does not know the secret, or replays an old request.
 var ErrSignature = errors.New("the signature is invalid")
 
 // Verify checks the value of SignatureHeader against the received body, for back ends in Go. It
-// refuses signatures further than tolerance from now, so that nobody can repeat an old request. A
+// refuses signatures further than tolerance from now, so that nobody can replay an old request. A
 // tolerance of 0 accepts any time. The secret may be the content of the nodes' file, with its line
 // end and its byte order mark, which UTF-16 needs.
 func Verify(secret, header string, body []byte, now time.Time, tolerance time.Duration) error {

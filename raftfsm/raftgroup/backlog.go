@@ -14,7 +14,7 @@ func (s *Store) Backlog(ctx context.Context) map[wire.NodeID]uint64 {
 	return s.backlog(ctx, true)
 }
 
-// NonvoterBacklog is Backlog for the members without a vote. It does not wait for one that receives a whole copy.
+// NonvoterBacklog is Backlog for the members without a vote. It does not wait for one that receives a full replica.
 func (s *Store) NonvoterBacklog(ctx context.Context) map[wire.NodeID]uint64 {
 	return s.backlog(ctx, false)
 }

@@ -14,7 +14,7 @@ var (
 	ErrOverloaded = errors.New("overloaded: nothing was proposed")
 	// ErrClosed: nothing happened. The Store is closed.
 	ErrClosed = errors.New("store is closed")
-	// ErrHasState: the folder already belongs to a cluster, so this node cannot found one.
+	// ErrHasState: the folder already belongs to a cluster, so this node cannot bootstrap one.
 	ErrHasState = errors.New("this node already belongs to a cluster")
 	// ErrNotMember: the node is not in the Raft configuration.
 	ErrNotMember = errors.New("not a member")
@@ -28,7 +28,7 @@ var (
 
 // Advice tells an operator what to do about damage. It ends the errors that stop a member. A member
 // cannot know whether the others are sound, so the advice covers each case.
-const Advice = "keep a copy of the data folder, which may have the last copy of the data. " +
+const Advice = "keep a copy of the data folder, which may hold the last replica of the data. " +
 	"If the other nodes work without this one, remove it, empty its data folder and let it join again as a new member. " +
-	"If too few are sound, run `imctl raft recover` on those. " +
+	"If too few are undamaged, run `imctl raft recover` on those. " +
 	"If none is, use `imctl cluster restore` in a new cluster, or see 'Damaged disks' in the manual"

@@ -77,7 +77,7 @@ func (s *Store) Leadership() Leadership {
 }
 
 // WaitLeadership returns as soon as Leadership differs from known. Pass the zero value first, and
-// then the last answer. That way no lasting change is missed. A very short one may be, but a member
+// then the last answer. That way no persistent change is missed. A very short one may be, but a member
 // that led again shows a higher term. The error is ctx's, or ErrClosed.
 func (s *Store) WaitLeadership(ctx context.Context, known Leadership) (Leadership, error) {
 	for {

@@ -65,7 +65,7 @@ const (
 // applied here.
 //
 // All four changes return ErrNotLeader, ErrOverloaded or ErrClosed if nothing happened, and
-// ErrUnknown if the change may still happen. They may be repeated. Raft makes one change at a time,
+// ErrUnknown if the change may still happen. They may be retried. Raft makes one change at a time,
 // so each waits for the one before.
 func (s *Store) AddNonvoter(ctx context.Context, id wire.NodeID) error {
 	return s.change(ctx, id, addNonvoter)

@@ -47,7 +47,7 @@ type Found struct {
 // election needs all voters, so that the one with the most recent log wins.
 //
 // before may be nil. It is called with the final FSM before anything is written, and its error ends
-// Recover. After an interruption, repeat Recover: the member must not be started before Recover has
+// Recover. After an interruption, retry Recover: the member must not be started before Recover has
 // returned nil.
 func Recover(cfg Config, members []Member, before func(Found) error) (found Found, err error) {
 	if cfg.Layer == nil {

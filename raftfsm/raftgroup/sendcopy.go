@@ -121,7 +121,7 @@ func (s *Store) sendCopy(c installCall) error {
 		}
 	})
 	if !began { // see latesnapshot.go
-		return errors.New("another copy is on its way to this member")
+		return errors.New("another replica is on its way to this member")
 	}
 	defer s.trans.update(c, func(p *progress) { p.copying = 0 })
 	if s.snaps.last().Index != at.index { // the entries after it may be gone
@@ -129,7 +129,7 @@ func (s *Store) sendCopy(c installCall) error {
 	}
 	data, size, err := s.openCopy(c)
 	if err != nil {
-		return fmt.Errorf("copy the state for a member that is behind: %w", err)
+		return fmt.Errorf("copy the state for a member that lags behind: %w", err)
 	}
 	defer data.Close()
 	args := *c.args

@@ -8,7 +8,7 @@ import (
 
 // Shrink gives back disk space. It drops all entries that the state machine and the reachable
 // followers have, and all files with a whole state that marks can replace. A member that is away
-// then needs a copy of the state, so Shrink is for a disk that is short of room. It does nothing
+// then needs a copy of the state, so Shrink is for a disk that is short of space. It does nothing
 // if there is nothing to gain.
 func (s *Store) Shrink(ctx context.Context) error {
 	keep := s.neededEntries()

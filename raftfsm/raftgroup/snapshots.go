@@ -43,7 +43,7 @@ func (s *Store) snapshot(ctx context.Context, keep uint64) error {
 }
 
 // Replace replaces the state of all members by one that a person gives, for example a backup. It
-// stands behind entry index+1, and the log goes on from there. index must be above LastIndex.
+// stands after entry index+1, and the log goes on from there. index must be above LastIndex.
 func (s *Store) Replace(ctx context.Context, index uint64, size int64, state io.Reader) error {
 	if err := s.begin(); err != nil {
 		return err

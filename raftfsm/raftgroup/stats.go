@@ -20,7 +20,7 @@ type Stats struct {
 	SnapshotTerm  uint64
 	SnapshotBytes int64
 
-	// LastContact is how long ago the leader was heard: 0 on the leader, -1 if never.
+	// LastContact is how long ago the member had contact with the leader: 0 on the leader, -1 if never.
 	LastContact time.Duration
 	// StoreBytes is the size of the log's files.
 	StoreBytes int64

@@ -282,9 +282,9 @@ func apart[T any](s *Store, fn func() (T, error)) (T, error) {
 // HasState tells whether this member belongs to a cluster.
 func (s *Store) HasState() bool { return s.LastIndex() > 0 || s.Term() > 0 }
 
-// Bootstrap founds a cluster with these voters, or with this node as its only one. Each voter may
+// Bootstrap bootstraps a cluster with these voters, or with this node as its only one. Each voter may
 // call it, with the same voters. The last one that is named stands for election at once, because
-// somebody waits for the new cluster. It returns ErrHasState if there is any state.
+// a caller waits for the new cluster. It returns ErrHasState if there is any state.
 func (s *Store) Bootstrap(voters ...wire.NodeID) error {
 	if err := s.begin(); err != nil {
 		return err

@@ -73,7 +73,7 @@ backups:
   existingSecret: "" # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; default: NAME-backup, if it exists
   existingClaim: "" # with the access mode ReadWriteMany; default: NAME-backup
 
-# Restores the newest whole backup when the cluster is founded. Leave it empty for the first installation.
+# Restores the newest complete backup when the cluster is bootstrapped. Leave it empty for the first installation.
 restore:
   from: "" # a place as in backups.to, or one backup there
   existingSecret: "" # whose key "identity" is the private key; default: NAME-restore, if it exists
@@ -109,7 +109,7 @@ fixedUser: true
 podSecurityContext: {}
 securityContext: {} # of the container
 
-# Spreads the pods over zones, and with them the votes and the copies of the store. Each pod needs the label
+# Spreads the pods over zones, and with them the votes and the replicas of the store. Each pod needs the label
 # topology.kubernetes.io/zone, which Kubernetes sets from 1.35 on.
 zones:
   enabled: false

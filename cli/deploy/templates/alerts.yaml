@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           meaning: The node is down, cut off or without a quorum, or refuses the key of Prometheus. Its clients log in elsewhere.
-          remedy: Start the node again. If it is lost for good, `imctl node remove NAME`. If it runs, ask `imctl cluster health` with its own admin token, and check its admin port and the API key.
+          remedy: Start the node again. If it is permanently lost, `imctl node remove NAME`. If it runs, ask `imctl cluster health` with its own admin token, and check its admin port and the API key.
       - alert: ImrouteNoLease
         expr: imroute_lease_left_seconds < 0
         for: 15s
@@ -32,14 +32,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes no clients and delivers nothing"
           meaning: The node has no lease. Either the cluster has no quorum, or this node cannot reach the leader.
-          remedy: "`imctl cluster health` says which. Start the missing voters, or check the network of this node. If a majority is lost for good, see `imctl raft recover --help`."
+          remedy: "`imctl cluster health` shows which. Start the missing voters, or check the network of this node. If a majority is permanently lost, see `imctl raft recover --help`."
       - alert: ImrouteNoNodeMayFail
         expr: max by (raft_cluster) [[withCluster "(imroute_nodes_may_fail and imroute_quorum > 1)"]] < 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The cluster would not survive the loss of another node
-          meaning: Voters are down, lag or lack a sound copy of the store, and no other node has taken their place.
+          meaning: Voters are down, lag or lack a healthy replica of the store, and no other node has taken their place.
           remedy: "`imctl cluster health` names them. Start them again, or add nodes."
       - alert: ImrouteNoZoneMayFail
         expr: max by (raft_cluster) [[withCluster "imroute_zone_may_fail"]] < 1
@@ -47,7 +47,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The cluster would not survive the loss of one of its zones
-          meaning: The other zones lack a majority of sound voters. With fewer than three zones, that is always so.
+          meaning: The other zones lack a majority of healthy voters. With fewer than three zones, that is always so.
           remedy: "`imctl cluster health` names the zone and the remedy."
       - alert: ImrouteProblem
         expr: imroute_problems > 0
@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports a problem"
-          meaning: The node has found something that it cannot mend itself, such as a wrong certificate file, a webhook that fails, or a second cluster with its name.
+          meaning: The node has found something that it cannot fix itself, such as a wrong certificate file, a webhook that fails, or a second cluster with its name.
           remedy: "`imctl cluster health --addr {{ $labels.instance }}` names the problem and its remedy."
       - alert: ImrouteCutOff
         # Nodes without imroute_cluster_info count as one cluster. "unless" spares those of them that reach all their peers.
@@ -104,8 +104,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The stored conversations on {{ $labels.instance }} lag behind"
-          meaning: The copy of this node lacks changes that the others have. If others fail, messages cannot be stored.
-          remedy: Check the disk and the network of the node. `imctl store status` shows all copies.
+          meaning: The replica of this node lacks changes that the others have. If others fail, messages cannot be stored.
+          remedy: Check the disk and the network of the node. `imctl store status` shows all replicas.
       - alert: ImrouteBackupOverdue
         expr: max by (raft_cluster) [[withCluster "imroute_backup_overdue"]] > 0
         for: 5m
@@ -113,7 +113,7 @@ groups:
         annotations:
           summary: The automatic backup is overdue
           meaning: If all nodes were lost now, more than one period of changes would be lost with them.
-          remedy: "`imctl cluster health` says why it fails. Check the place that `--backup-to` names, its free space and its credentials."
+          remedy: "`imctl cluster health` shows why it fails. Check the place that `--backup-to` names, its free space and its credentials."
       - alert: ImrouteCertificateExpiring
         expr: imroute_certificates_expiring > 0
         for: 5m

@@ -1,4 +1,4 @@
-# imroute [[.Version]] on Kubernetes: [[.Nodes]] equal nodes, which found the cluster together.
+# imroute [[.Version]] on Kubernetes: [[.Nodes]] equal nodes, which bootstrap the cluster together.
 #
 #   kubectl create namespace [[.Namespace]]
 [[- if .Host]]
@@ -90,7 +90,7 @@ metadata: {name: "[[.Name]]", namespace: "[[.Namespace]]"}
 spec:
   serviceName: [[.Name]]-nodes
   replicas: [[.Nodes]]
-  podManagementPolicy: Parallel # the first pods found the cluster together
+  podManagementPolicy: Parallel # the first pods bootstrap the cluster together
   minReadySeconds: 5
   selector: {matchLabels: {app: "[[.Name]]"}}
   template:

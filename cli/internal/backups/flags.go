@@ -16,7 +16,7 @@ const (
 	EncryptUsage  = "encrypt to these public `keys` of age (age1…), or to those in these files"
 
 	AddressingUsage = "where requests to S3 name the bucket: path, host, or auto for what the endpoint's provider prefers (default auto)"
-	EncryptionUsage = "ask S3 to encrypt what it stores: AES256, aws:kms or aws:kms:KEY (default: as the bucket says)"
+	EncryptionUsage = "ask S3 to encrypt what it stores: AES256, aws:kms or aws:kms:KEY (default: the bucket's setting)"
 )
 
 const (
@@ -46,7 +46,7 @@ type Flags struct {
 func (b *Flags) Define(f *pflag.FlagSet) {
 	b.set = f
 	flagkind.Folder(f, &b.To, "backup-to", "",
-		"back the cluster up automatically to this `place`, a folder or s3://BUCKET/PREFIX")
+		"make automatic backups of the cluster in this `place`, a folder or s3://BUCKET/PREFIX")
 	b.Every = defaultEvery
 	// Each backup deletes the oldest one. Nobody waits more than a year for the next.
 	f.Var(kit.Lifetime{To: &b.Every, MostMonths: 12}, "backup-every", "time between two backups, at least 1min")
@@ -57,7 +57,7 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 	flagkind.Text(f, &b.Addressing, "backup-s3-addressing", "", AddressingUsage)
 	flagkind.Text(f, &b.Encryption, "backup-s3-encryption", "", EncryptionUsage)
 	flagkind.Folder(f, &b.RestoreFrom, "restore-from", "",
-		"when this node founds the cluster, restore the newest whole backup in this `place`, or this backup, before any client is admitted. "+
+		"when this node bootstraps the cluster, restore the newest complete backup in this `place`, or this backup, before any client is admitted. "+
 			"If the place has backups of several clusters, give PLACE/imroute-CLUSTER. Remove it afterwards")
 	flagkind.File(f, &b.RestoreIdentity, "restore-identity", "file with the private key for --restore-from; read only for that restore")
 	flagkind.Protective(f, "backup-to", "backup-encrypt-to", "backup-s3-encryption")

@@ -79,7 +79,7 @@ func newerThan(ctx context.Context, place Place, name string, made time.Time) []
 		return nil
 	}
 	return []string{fmt.Sprintf("--restore-from took %s, although %d newer backup(s) were beside it, the newest being %s: "+
-		"`imctl backup check` shows whether that is whole, and what it has", place.Path(name), len(newer), newer[len(newer)-1].File)}
+		"`imctl backup check` shows whether that backup is complete, and what it contains", place.Path(name), len(newer), newer[len(newer)-1].File)}
 }
 
 type opened struct {
@@ -205,7 +205,7 @@ func (s Source) choose(ctx context.Context, place Place, entries []Entry, log *s
 			return e.Name, d, nil
 		}
 	}
-	return "", Description{}, fmt.Errorf("none of the %d backups in %s is whole", len(entries), s.From)
+	return "", Description{}, fmt.Errorf("none of the %d backups in %s is complete", len(entries), s.From)
 }
 
 // check tells damage of a file from an error that keeps it from being read.

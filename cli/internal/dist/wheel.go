@@ -20,7 +20,7 @@ const (
 	wheelMetadata = `Metadata-Version: 2.1
 Name: imroute
 Version: %s
-Summary: The imroute client for back ends: tokens, messages, rooms, streams and the feed
+Summary: The imroute client for back ends: tokens, messages, rooms, streamed messages and the feed
 Requires-Python: >=3.15
 Requires-Dist: aiohttp>=3.12,<4
 Description-Content-Type: text/markdown

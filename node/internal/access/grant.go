@@ -44,7 +44,7 @@ func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, grou
 	case why != nil:
 		return false, why
 	case consent == NoConsent && mode != Open:
-		return false, wire.Errorf(wire.Busy, "the join hook does not say whether %s is still in group %q", user, group)
+		return false, wire.Errorf(wire.Busy, "the join hook did not answer whether %s is still in group %q", user, group)
 	}
 	return true, nil
 }

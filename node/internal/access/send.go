@@ -34,7 +34,7 @@ func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func()
 	case m.Edit && p.noEdits && !trusted(c):
 		return wire.Errorf(wire.Forbidden, "clients may not edit messages here: the node has --no-client-edits")
 	case m.Streamed && p.noStreams && !trusted(c):
-		return wire.Errorf(wire.Forbidden, "clients may not stream messages here: the node has --no-client-streams")
+		return wire.Errorf(wire.Forbidden, "clients may not send streamed messages here: the node has --no-client-streams")
 	}
 	if m.Kind == wire.ToGroup {
 		if why := p.maySendToGroup(ctx, c, m.To, joined); why != nil {

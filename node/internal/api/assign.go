@@ -66,7 +66,7 @@ func (s *Service) Assign(_ context.Context, q AssignQuery) (admin.Assignment, er
 	if !ok {
 		return admin.Assignment{}, admin.Errorf(admin.StatusUnavailable,
 			"no node takes clients by %s: every node is down, draining, full or without a lease", q.Transport).
-			WithHint("try again in a moment; `imctl cluster health` says what is wrong")
+			WithHint("try again in a moment; `imctl cluster health` shows what is wrong")
 	}
 	return admin.Assignment{
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Node: to.Name, Transport: q.Transport, Addr: to.Addr, URL: s.clientURL(q.Transport, to.Addr),

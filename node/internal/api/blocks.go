@@ -29,7 +29,7 @@ func (s *Service) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error 
 	}
 	r, err := s.proposeForCaller(ctx, cmd)
 	if err != nil {
-		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be repeated: %v", err)
+		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be retried: %v", err)
 	}
 	if err := r.Err(); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (s *Service) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error 
 // Blocked returns the users whom a user blocks, sorted. The answer is linearizable.
 func (s *Service) Blocked(ctx context.Context, user wire.ClientID) ([]string, error) {
 	if err := s.Quorum.Refresh(ctx); err != nil {
-		return nil, wire.Errorf(wire.Unavailable, "without a quorum nobody can say who is blocked")
+		return nil, wire.Errorf(wire.Unavailable, "without a quorum the cluster cannot determine who is blocked")
 	}
 	return slices.Clone(s.Table.Blocked(user)), nil
 }

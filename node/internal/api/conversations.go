@@ -41,8 +41,8 @@ func (s *Service) Messages(ctx context.Context, of admin.ConversationRef, q admi
 	}
 	r, err := s.read(ctx, queryOf(of, q))
 	if err == nil && len(r.Heads) == 0 && of.Kind == wire.ToGroup {
-		err = admin.Errorf(admin.StatusNotFound, "%s is no lasting member of %s", of.User, of.With).
-			WithHint("`imctl group add %s %s` makes a lasting member, who can read later messages", admin.ShellWord(of.With), admin.ShellWord(of.User))
+		err = admin.Errorf(admin.StatusNotFound, "%s is no persistent member of %s", of.User, of.With).
+			WithHint("`imctl group add %s %s` makes a persistent member, who can read later messages", admin.ShellWord(of.With), admin.ShellWord(of.User))
 	}
 	for i := range r.Changes {
 		out.Messages = append(out.Messages, MessageOf(&r.Changes[i]))

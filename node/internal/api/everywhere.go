@@ -34,7 +34,7 @@ func (s *Service) Everywhere(ctx context.Context, index uint64) error {
 }
 
 func unconfirmed(node string) error {
-	return wire.Errorf(wire.Timeout, "the cluster has the change, but node %s has not confirmed it yet: repeat the call", node)
+	return wire.Errorf(wire.Timeout, "the cluster has the change, but node %s has not confirmed it yet: retry the call", node)
 }
 
 func (s *Service) applied(ctx context.Context, _ wire.NodeID, q *appliedCall) (*nothing, error) {

@@ -137,7 +137,7 @@ func (s *Service) fence(ctx context.Context, scope *access.Scope) error {
 	return unfenced(s.Access.Fence(ctx, scope))
 }
 
-const repeatHint = "repeat the call; `imctl cluster health` says what is missing"
+const repeatHint = "retry the call; `imctl cluster health` shows what is missing"
 
 func unfenced(err error) error {
 	if err == nil {
@@ -145,7 +145,7 @@ func unfenced(err error) error {
 	}
 	return &admin.Error{
 		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err,
-		Text: "the change is stored, but may not hold on all nodes yet: " + err.Error(),
+		Text: "the change is stored, but may not be in effect on all nodes yet: " + err.Error(),
 		Hint: repeatHint,
 	}
 }

@@ -52,7 +52,7 @@ func parseKey(key string) (id, secret string, ok bool) {
 }
 
 var errUnconfirmed = admin.Errorf(admin.StatusUnavailable, "this node reaches no quorum, so it cannot confirm that the key or token is valid").
-	WithHint("the token in its own data folder, secrets/admin.token, opens it at any time; `imctl cluster health` then says what is missing")
+	WithHint("the token in its own data folder, secrets/admin.token, opens it at any time; `imctl cluster health` then shows what is missing")
 
 // ConfirmCaller fails if this node's table may be out of date. The node's own token needs no confirmed table,
 // because operators must see into a node without a quorum.

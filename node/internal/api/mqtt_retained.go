@@ -85,7 +85,7 @@ func (s *Service) DeleteRetainedMatching(ctx context.Context, tenant, filter str
 	n, err := s.Stored.DeleteRetainedMatching(ctx, tenant, filter)
 	if err != nil && n > 0 {
 		return n, &admin.Error{
-			Code: wire.Unknown, Status: admin.StatusTimeout, Err: err, Hint: "repeat the call",
+			Code: wire.Unknown, Status: admin.StatusTimeout, Err: err, Hint: "retry the call",
 			Text: fmt.Sprintf("%d retained messages are deleted, and more may be left: %v", n, err),
 		}
 	}

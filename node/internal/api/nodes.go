@@ -185,7 +185,7 @@ func (s *Service) LeaveNode(ctx context.Context, ref string, force bool) (admin.
 	}
 	if !slices.ContainsFunc(s.upNodes(), func(v raftfsm.Node) bool { return v.ID != node.ID }) {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last node that is up: there is no cluster left to leave", node.Name).
-			WithHint("stop its process instead. Keep its data folder, which may have the last copy of the data")
+			WithHint("stop its process instead. Keep its data folder, which may hold the last replica of the data")
 	}
 	// Without a quorum the node would keep the request, and leave long after the operator was told
 	// "no".
@@ -315,8 +315,8 @@ func (s *Service) RemoveNode(ctx context.Context, ref string, force bool) error 
 	}
 	if !force {
 		if refusal := s.Member.AwaitSpare(ctx, node, s.Timings.LongestElection()); refusal != nil {
-			return refusal.WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; "+
-				"`imctl raft recover --help` says how to go on", node.Name)
+			return refusal.WithHint("start the nodes that are down. If the disk of %s is permanently lost, use --force; "+
+				"`imctl raft recover --help` explains how to continue", node.Name)
 		}
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: raftfsm.RoleRemoved}

@@ -12,14 +12,15 @@ import (
 	"imroute/raftfsm"
 )
 
-// A linearizable look-up asks the leader for the route, and the owner whether it serves that route. To save a
-// round trip, it probes the owner in this node's own table while it waits for the leader. The probes that wait
-// for the same owner share one call.
+// A linearizable look-up has two steps: it asks the leader for the route, and then asks the route's owner whether it
+// serves that route. To save a round trip, the look-up sends an early probe to the owner that this node's own table
+// names, while it waits for the leader. Probes that wait for the same owner share one call.
 //
-// The invariant: an early probe counts only if it was sent after the look-up began, is about exactly the route
-// that the leader names, and has confirmed that route within earlyProbeLifetime. In every other case, the look-up asks
-// the owner again, alone. So a stale table, a login in progress, a failed call or an owner that answers only
-// the first probe of a call never decides the answer. It uses up earlyProbeLifetime of the owner's second at most.
+// Invariant: an early probe counts only if it was sent after the look-up started, is about exactly the route that the
+// leader names, and has confirmed that route within earlyProbeLifetime. In every other case, the look-up asks the owner
+// again in a call of its own. So the answer is never decided by a stale table, a login in progress, a failed call, or
+// an owner that answers only the first probe of a call. Of the second that the owner has to answer, a useless early
+// probe costs at most earlyProbeLifetime.
 
 const (
 	// earlyProbeLifetime keeps a look-up that has waited, for example for an election, from reporting an old answer.

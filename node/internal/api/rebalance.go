@@ -71,7 +71,7 @@ func (s *Service) Rebalance(ctx context.Context, rate uint32) (admin.Rebalance, 
 	}
 	if len(share) == 0 {
 		return out, admin.Errorf(admin.StatusUnavailable, "no node takes clients").
-			WithHint("`imctl cluster health` says what is wrong")
+			WithHint("`imctl cluster health` shows what is wrong")
 	}
 	if target == 0 {
 		target = uint32(assign.Share(share))

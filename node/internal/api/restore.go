@@ -152,7 +152,7 @@ func (s *Service) closeGroups(ctx context.Context, saved access.SavedRules, unse
 	changes := saved.AccessChanges(s.Table.GroupRules(), unset)
 	if len(changes) > 0 {
 		s.Log.Warn("taking access settings of groups from the backup, which may make groups private",
-			"hint", "`imctl group default` and `imctl group show` say what applies now")
+			"hint", "`imctl group default` and `imctl group show` show what applies now")
 	}
 	if err := s.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
 		return err
@@ -242,7 +242,7 @@ func (s *Service) mayRestore(ctx context.Context, h *backupHead, saved access.Sa
 	}
 	return admin.Errorf(admin.StatusConflict, "this cluster is not empty: it has %s", strings.Join(has, " and ")).
 		WithHint("restore into a new cluster, whose nodes start with empty data folders. " +
-			"To replace what this one has, or to repeat an interrupted restore, add --replace")
+			"To replace what this one has, or to retry an interrupted restore, add --replace")
 }
 
 // hasOwnRules reports whether somebody has set rules for groups in this cluster. It leaves out those that came

@@ -23,7 +23,7 @@ func (s *Service) DeleteGroup(ctx context.Context, group wire.Topic) error {
 	}
 	return &admin.Error{
 		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err,
-		Text: "the group is not deleted completely yet: " + err.Error(), Hint: "repeat the call: it goes on where it stopped",
+		Text: "the group is not deleted completely yet: " + err.Error(), Hint: "retry the call: it continues where it stopped",
 	}
 }
 

@@ -86,8 +86,8 @@ func (s *Service) locate(ctx context.Context, client wire.ClientID) (quorum.Loca
 	if err != nil {
 		return at, &admin.Error{
 			Code: wire.Unavailable, Status: admin.StatusUnavailable, Err: err,
-			Text: "without a quorum nobody can say where " + client.ID + " is",
-			Hint: "`imctl cluster health` says what is missing; --consistency local shows what this node last knew",
+			Text: "without a quorum the cluster cannot determine where " + client.ID + " is",
+			Hint: "`imctl cluster health` shows what is missing; --consistency local shows what this node last knew",
 		}
 	}
 	return at, nil

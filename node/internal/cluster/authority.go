@@ -97,7 +97,7 @@ func (m *Member) misdatedCA() bool {
 // that needs the key of the old CA, so a cluster that has lost it gets a new one in the same way.
 func (m *Member) RotateCA(ctx context.Context) error {
 	if s := m.succession(); len(s.cas) != 1 {
-		return wire.Errorf(wire.Refused, "the last new CA is not in force everywhere yet: try again in a minute. `imctl cluster health` says if it waits for a node")
+		return wire.Errorf(wire.Refused, "the last new CA is not in force everywhere yet: try again in a minute. `imctl cluster health` shows if it waits for a node")
 	}
 	ca, err := identity.NewCA(m.self.Identity().Cluster)
 	if err != nil {

@@ -36,7 +36,7 @@ func (s *Self) bootstrap(ctx context.Context) error {
 		return fmt.Errorf("listening for an existing cluster: %w", err)
 	}
 	if cluster != 0 {
-		return fmt.Errorf("no cluster was founded, because cluster %016x dials from %s and has a member at this node's address, %s. "+
+		return fmt.Errorf("no cluster was bootstrapped, because cluster %016x dials from %s and has a member at this node's address, %s. "+
 			"If this node has lost its data folder, start it with --join, a member's mesh address and a token from `imctl cluster token create`, "+
 			"without --bootstrap and --restore-from. For a separate cluster, stop that one, run `imctl node remove` there, or choose another --mesh",
 			cluster, from, s.cfg.Mesh)

@@ -192,7 +192,7 @@ func (m *Member) askWhere(ctx context.Context) {
 		}
 		var reply whereReply
 		if err := m.Quorum.Ask(ctx, id, wire.CallWhere, whereRequest{Mesh: m.self.addr}, &reply); err != nil {
-			m.log.Debug("a member does not say where the others are", "peer", id, "err", err)
+			m.log.Debug("a member did not report where the others are", "peer", id, "err", err)
 			continue
 		}
 		for _, other := range reply.Members {

@@ -213,7 +213,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 		return errors.New("to be found, a cluster needs --cluster NAME and --secret-file FILE, the same on every node")
 	}
 	if d.awaitsAll() && s.cfg.joinsByName() {
-		return errors.New("a name stands for any number of nodes: say with --bootstrap-expect how many found the cluster, more than half of all")
+		return errors.New("a name stands for any number of nodes: specify with --bootstrap-expect how many bootstrap the cluster, more than half of all")
 	}
 	if s.cfg.Name == "" {
 		s.unnamed = true
@@ -240,7 +240,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 			return err
 		}
 		if len(members) == 0 {
-			s.cfg.Log.Info("no cluster was found; founding it", "cluster", d.Cluster)
+			s.cfg.Log.Info("no cluster was found; bootstrapping one", "cluster", d.Cluster)
 			return s.found()
 		}
 		err = s.joinDiscovered(ctx, members)

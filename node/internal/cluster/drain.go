@@ -108,7 +108,7 @@ func (m *Member) followDrain(ctx context.Context) {
 		case m.ending.Load(): // StepDown moves them
 		case drains:
 			if !was {
-				m.log.Info("draining: clients are told where else to go")
+				m.log.Info("draining: clients are redirected to other nodes")
 				m.beginDrain()
 			}
 			m.moveClients(ctx, func() bool { return m.drains() && !m.ending.Load() })
@@ -150,7 +150,7 @@ func (m *Member) moveClients(ctx context.Context, wanted func() bool) {
 // ErrRestart ends a node whose supervisor is to start it again.
 var ErrRestart = errors.New("an operator asked this node to restart")
 
-var errNotRestartable = wire.Errorf(wire.Refused, "its program does not wait for the end of its node, so it would go on running without one: "+
+var errNotRestartable = wire.Errorf(wire.Refused, "its program does not wait for the end of its node, so it would keep running without one: "+
 	"restart that process yourself, or make the program exit when Node.Done is closed")
 
 // AllowRestart notes that the process will notice the end of this node.

@@ -100,7 +100,7 @@ func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 			err = s.loadDiscovery()
 		}
 	case !cfg.Bootstrap && len(cfg.Join) == 0 && !cfg.Discover.Seeks():
-		err = fmt.Errorf("data folder %s is new: say whether this node founds a cluster (--bootstrap), enters one "+
+		err = fmt.Errorf("data folder %s is new: specify whether this node bootstraps a cluster (--bootstrap), enters one "+
 			"(--join HOST:PORT --token-file FILE), or looks for one (--discover lan --cluster NAME --secret-file FILE)", cfg.Dir.Path())
 	case cfg.Name == "" && (cfg.Bootstrap || !cfg.Discover.Seeks()):
 		err = errors.New("a name is missing: give --name NAME")

@@ -67,9 +67,9 @@ func checkStore(f *problems, s *Survey) {
 		return // no message was ever stored
 	}
 	if !slices.ContainsFunc(copies, func(c coordinator.Copy) bool { return c.Writes || c.Problem != "" && !c.Damaged }) {
-		f.add("no message can be stored: no majority of the copies of stored conversations is up. An election takes some seconds. " +
-			"If this continues, start the nodes that are down; `imctl store status` shows the copies. " +
-			"If they are lost for good, see `imctl raft recover --help`. After a recovery, start every node of its peers file")
+		f.add("no message can be stored: no majority of the replicas of stored conversations is up. An election takes some seconds. " +
+			"If this continues, start the nodes that are down; `imctl store status` shows the replicas. " +
+			"If they are permanently lost, see `imctl raft recover --help`. After a recovery, start every node of its peers file")
 	}
 	if slices.ContainsFunc(copies, func(c coordinator.Copy) bool { return c.Lost }) {
 		f.add("the database has lost stored messages: a standby that lagged behind was promoted, or a backup was restored. " +
@@ -90,15 +90,15 @@ func checkStore(f *problems, s *Survey) {
 		case c.Problem != "":
 			f.add("node %s cannot store messages: %s", c.Node.Name, c.Problem)
 		case c.Full:
-			f.add("no message can be stored: node %s has no room for stored conversations. "+
+			f.add("no message can be stored: node %s has no free space for stored conversations. "+
 				"Free disk space there, raise its --store-max, or delete messages with `imctl store keep` or `imctl history forget`", c.Node.Name)
 		case nostore.Is(c.Node) && slices.Contains(voters, c.Node.ID):
 			f.add("node %s votes, but was built without the store, so the store survives fewer failures. "+
 				"Add a node that has the store: it takes over that vote", c.Node.Name)
 		case !c.Copy && c.Node.State != raftfsm.Down && slices.Contains(voters, c.Node.ID):
-			f.add("node %s has no copy of the stored conversations yet. It gets one by itself; if this continues, its log says why", c.Node.Name)
+			f.add("node %s has no replica of the stored conversations yet. It gets one by itself; if this continues, its log shows why", c.Node.Name)
 		case c.Behind > lagging && transfer == nil:
-			f.add("the copy of stored conversations on node %s has lacked %d changes for %v: check its disk and its network; "+
+			f.add("the replica of stored conversations on node %s has lacked %d changes for %v: check its disk and its network; "+
 				"if both work, restart the node", c.Node.Name, c.Lag, c.Behind.Round(time.Second))
 		}
 	}
@@ -112,9 +112,9 @@ func checkSpares(f *problems, st *admin.ClusterStatus, s *Survey) {
 		}
 		switch why := s.spareFault(c.Node.ID); {
 		case c.Problem != "" || c.Transfer.ShortBy > 0:
-			f.add("the spare copy of the store on node %s could not take over: %s", c.Node.Name, why)
+			f.add("the standby replica of the store on node %s could not take over: %s", c.Node.Name, why)
 		case why != "":
-			st.Hints = append(st.Hints, fmt.Sprintf("the spare copy of the store on node %s could not take over yet: %s", c.Node.Name, why))
+			st.Hints = append(st.Hints, fmt.Sprintf("the standby replica of the store on node %s could not take over yet: %s", c.Node.Name, why))
 		}
 	}
 }
@@ -134,10 +134,10 @@ func transferTo(c coordinator.Copy, all []coordinator.Copy) *admin.StoreTransfer
 
 func describeTransfer(t *admin.StoreTransfer) string {
 	if t.MissingDiskBytes > 0 {
-		return fmt.Sprintf("needs a whole copy of the stored conversations, and lacks %d MiB of disk space for it: free some there, or delete messages",
+		return fmt.Sprintf("needs a full replica of the stored conversations, and lacks %d MiB of disk space for it: free some there, or delete messages",
 			t.MissingDiskBytes>>20+1)
 	}
-	return fmt.Sprintf("is receiving a whole copy of the stored conversations: %d%%, %d of %d MiB",
+	return fmt.Sprintf("is receiving a full replica of the stored conversations: %d%%, %d of %d MiB",
 		100*t.ReceivedBytes/t.TotalBytes, t.ReceivedBytes>>20, t.TotalBytes>>20)
 }
 
@@ -145,7 +145,7 @@ func describeTransfer(t *admin.StoreTransfer) string {
 func noteDamage(st *admin.ClusterStatus, copies []coordinator.Copy) {
 	for _, c := range copies {
 		if c.Replaced && !c.Damaged {
-			st.Hints = append(st.Hints, fmt.Sprintf("node %s has replaced a damaged copy of the stored conversations: check its disk", c.Node.Name))
+			st.Hints = append(st.Hints, fmt.Sprintf("node %s has replaced a damaged replica of the stored conversations: check its disk", c.Node.Name))
 		}
 	}
 }

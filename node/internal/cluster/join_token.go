@@ -36,7 +36,7 @@ func (m *Member) admit(ctx context.Context, q *mesh.JoinRequest) (*mesh.JoinRepl
 		return nil, wire.Errorf(wire.NotReady, "this node is not up yet: try again")
 	}
 	if m.self.Superseded() || m.Table.Offer().ID != 0 || len(m.self.rivals()) > 0 {
-		return nil, wire.Errorf(wire.NotReady, "this cluster admits no node, because it has met another one: `imctl cluster health` says what to do")
+		return nil, wire.Errorf(wire.NotReady, "this cluster admits no node, because it has met another one: `imctl cluster health` explains what to do")
 	}
 	// The token may have been made a moment ago at another node.
 	if err := m.Quorum.Refresh(ctx); err != nil {

@@ -98,7 +98,7 @@ func (m *Member) ResumeLeaving() error {
 		work.Wake(m.leave.stays)
 		return dir.SetLeaving(datadir.Stays)
 	}
-	m.log.Info("this node was asked to leave before it was restarted, and goes on with that", "hint", "`imctl node drain --cancel` takes it back")
+	m.log.Info("this node was asked to leave before it was restarted, and continues to leave", "hint", "`imctl node drain --cancel` takes it back")
 	m.leave.asked.Store(true)
 	m.leave.now <- struct{}{}
 	return nil

@@ -37,7 +37,7 @@ func (m *Member) BeginLeaving(ctx context.Context) (finish func() error) {
 		}
 		if err != nil {
 			m.log.Warn("this node stops without leaving the cluster, and is still a member at its next start", "reason", err,
-				"hint", "if its machine is gone, `imctl node remove` takes it out, and so does --remove-after once three other voters are sound")
+				"hint", "if its machine is gone, `imctl node remove` takes it out, and so does --remove-after once three other voters are healthy")
 		}
 		m.awaitCleanUp(ctx) // the caller closes the node next, which must end as one that has left
 		return err
@@ -56,7 +56,7 @@ func (m *Member) giveUpDuties(ctx context.Context) error {
 			return nil
 		}
 		if !clock.Sleep(ctx, dutyPauses.Pause(try)) {
-			return errors.New("the time to stop was over before other nodes had taken over its vote and its copy of the store")
+			return errors.New("the time to stop was over before other nodes had taken over its vote and its replica of the store")
 		}
 	}
 	return nil

@@ -153,9 +153,9 @@ func (l *Lineage) check(peer net.Addr, theirs datadir.Recovered, accepted bool) 
 	}
 	if theirs != l.reported {
 		l.reported = theirs
-		hint := "`imctl cluster health` at the peer says what to do"
+		hint := "`imctl cluster health` at the peer explains what to do"
 		if newer {
-			hint = "`imctl cluster health` says what to do"
+			hint = "`imctl cluster health` explains what to do"
 		} else if theirs.Generation == l.own.Generation {
 			hint = "both were recovered, but with different files or from different states: recover both again with the same --peers and the same, higher --generation"
 		}

@@ -42,7 +42,7 @@ func (m *Member) RolloutObstacle() string {
 		return ""
 	}
 	if len(m.self.rivals()) > 0 || m.self.otherLineage() != "" { // a rollout of machines would delete one of the two
-		return "another cluster has this one's name and secret: `imctl cluster health` says what to do"
+		return "another cluster has this one's name and secret: `imctl cluster health` explains what to do"
 	}
 	why := cmp.Or(m.rollout.obstacle(), reasonIn(&m.rollout.unprepared))
 	m.rollout.passed.CompareAndSwap(false, why == "")
@@ -146,7 +146,7 @@ func changeDue(up []raftfsm.Node, voters []wire.NodeID, settings raftfsm.Setting
 		return fmt.Sprintf("%d of %d voters have their votes", len(voters), due)
 	}
 	if len(leader.SparesDue(up, voters, settings, level)) > 0 {
-		return "another node has yet to get a spare copy of the store"
+		return "another node has yet to get a standby replica of the store"
 	}
 	return ""
 }
@@ -168,7 +168,7 @@ func (s *Survey) unprepared(self wire.NodeID, all bool) string {
 		}
 	}
 	if all && s.mayFail() == 0 {
-		return "the cluster would not survive the loss of a voter: `imctl cluster health` says why"
+		return "the cluster would not survive the loss of a voter: `imctl cluster health` shows why"
 	}
 	return ""
 }

@@ -125,7 +125,7 @@ func (s *Self) OtherClusters() (problems []string) {
 			continue
 		}
 		reported[id] = true
-		own, state := s.asAnnounced(), "Both keep serving, and no rollout goes on"
+		own, state := s.asAnnounced(), "Both keep serving, and rollouts are paused"
 		switch {
 		case own.Summary.Superseded:
 			state = "This one has stopped serving"

@@ -17,13 +17,16 @@ import (
 	"imroute/raftfsm"
 )
 
-// This file decides whether the cluster can do without a node. Health, readiness, the operator's commands,
-// both planners of membership, a node that leaves and one that gives up its copy ask here.
+// This file decides whether the cluster can do without a node. All callers that need to know ask here: health,
+// readiness, the operator's commands, both planners of membership, a node that leaves, and a node that gives up its
+// replica.
 //
-// A cluster has several needs, such as a majority of sound copies. The margin of a need is how many more sound
-// members it has than it requires. A node can be spared if no margin is negative without it, and the smallest
-// margin is the number of nodes that may fail. For example, three copies of which one is damaged have a margin
-// of 0. Without a sound one it is -1, also if that node leaves, because two copies require both.
+// A cluster has several needs, such as a majority of healthy replicas. The margin of a need is the number of its
+// healthy members minus the number that it requires. The cluster can do without a node if no margin is negative after
+// that node is gone. The smallest margin is the number of nodes that may fail.
+//
+// For example, if one of three replicas is damaged, the margin is 0. If a healthy replica then fails, the margin is -1.
+// It is also -1 if that node leaves the cluster instead, because a majority of two replicas requires both.
 
 // loss is what the cluster would lose of a node.
 type loss int
@@ -65,7 +68,7 @@ func (s *Survey) needs(l loss) (all []need) {
 
 func (s *Survey) soundCopies(l loss) need {
 	fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
-	return need{what: "majority of sound copies of the store", members: s.holders(), fault: fault}
+	return need{what: "majority of healthy replicas of the store", members: s.holders(), fault: fault}
 }
 
 // margin returns that of a need without the lost nodes. faults explains each other
@@ -115,11 +118,11 @@ func (s *Survey) survives(lost []wire.NodeID) bool {
 // needed returns why the cluster cannot do without a node, or "". faults is as in margin.
 func (s *Survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 	if l != losesVote && s.lacksWriter() && (slices.Contains(s.holders(), id) || !s.isUp(id)) {
-		return "no node writes to the stored conversations, so it may have the only complete copy", nil
+		return "no node writes to the stored conversations, so it may have the only complete replica", nil
 	}
 	if !s.isUp(id) {
 		if l == losesCopy && !s.commitsWithout(id) {
-			return "the other copies of the store lack a majority", nil
+			return "the other replicas of the store lack a majority", nil
 		}
 		return "", nil
 	}
@@ -267,7 +270,7 @@ func (s *Survey) atRisk(self wire.NodeID) string {
 	}
 	risk := fmt.Sprintf("without it, %d of %d voters are left", others(need{members: s.voters, fault: s.tableLag}), len(s.voters))
 	if s.onNodes {
-		risk += fmt.Sprintf(", and the number of complete copies of the stored messages is %d", others(s.soundCopies(stops)))
+		risk += fmt.Sprintf(", and the number of complete replicas of the stored messages is %d", others(s.soundCopies(stops)))
 	}
 	switch {
 	case s.survives([]wire.NodeID{self}):
@@ -312,7 +315,7 @@ func (m *Member) MustStay() bool {
 	}
 	refusal := m.AwaitSpare(ctx, raftfsm.Node{ID: m.self.ID, Name: m.self.Name}, wait)
 	if refusal != nil && ctx.Err() == nil {
-		m.log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may have the last copy of the store")
+		m.log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may hold the last replica of the store")
 	}
 	return refusal == nil || ctx.Err() != nil
 }
@@ -342,7 +345,7 @@ func (m *Member) AwaitSpare(ctx context.Context, node raftfsm.Node, wait time.Du
 			return nil
 		}
 		if clock.Now() >= end || !clock.Sleep(ctx, 4*poll) {
-			return admin.Errorf(admin.StatusConflict, "%s cannot be spared: %s", node.Name, why).
+			return admin.Errorf(admin.StatusConflict, "%s is needed by the cluster: %s", node.Name, why).
 				WithHint("fix what `imctl cluster health` lists, or promote another node. --force skips this check, and may stop the store")
 		}
 	}

@@ -103,7 +103,7 @@ func (s *Self) awaitProof(ctx context.Context, f former) (*mesh.JoinReply, error
 		if err == nil || isFinal(err) || s.cfg.Token != "" && time.Now().After(end) {
 			return proof, err
 		}
-		s.cfg.Log.Warn("the cluster has not said yet whether this former member may return; trying again", "err", err)
+		s.cfg.Log.Warn("the cluster has not answered yet whether this former member may return; trying again", "err", err)
 		s.noteWaiting(err.Error())
 		if !clock.Sleep(ctx, joinPause) {
 			return nil, context.Cause(ctx)

@@ -78,9 +78,9 @@ func (s *Stopped) read(ctx context.Context, log *slog.Logger) error {
 	case len(s.Table.Settings().History) == 0:
 		return nil
 	case !hasCopy(s.dir):
-		return errors.New("this node has no copy of the stored conversations: use the folder of a voter")
+		return errors.New("this node has no replica of the stored conversations: use the folder of a voter")
 	case !slices.Contains(found.Members, voter):
-		log.Warn("this node is not a voter, so its copy of the stored conversations may be old")
+		log.Warn("this node is not a voter, so its replica of the stored conversations may be old")
 	}
 	backup, size, err := drivers.BackupScratch(ctx, filepath.Join(s.scratch, "history"), raftgroup.Config{Local: self, Logger: log})
 	if err != nil {

@@ -197,9 +197,9 @@ func (s *Survey) tableLag(id wire.NodeID) string {
 func (s *Survey) storeLag(id wire.NodeID) string {
 	switch c := s.copyOf(id); {
 	case s.store[id] > 0:
-		return fmt.Sprintf("its copy of the store lags behind (log entries: %d)", s.store[id])
+		return fmt.Sprintf("its replica of the store lags behind (log entries: %d)", s.store[id])
 	case c.Behind > lagging, s.store == nil && c.Behind > catchUpWait && !s.lacksWriter(): // the writer has not reported its backlog
-		return fmt.Sprintf("its copy of the store lags behind (changes: %d)", c.Lag)
+		return fmt.Sprintf("its replica of the store lags behind (changes: %d)", c.Lag)
 	}
 	return ""
 }
@@ -221,7 +221,7 @@ func (s *Survey) storeFault(id wire.NodeID) string {
 	case c.Problem != "": // first, because a copy that is closed for its disk is also Damaged
 		return c.Problem
 	case c.Damaged:
-		return "its copy of the store is damaged"
+		return "its replica of the store is damaged"
 	case !c.Copy:
 		return "it has not opened the store"
 	}
@@ -238,7 +238,7 @@ func (s *Survey) copyFault(id wire.NodeID, l loss) string {
 	case why != "":
 		return why
 	case c.Transfer.ShortBy > 0:
-		return "it lacks the disk space for a copy of the store"
+		return "it lacks the disk space for a replica of the store"
 	case c.Votes && l == closesCopy: // one that lags catches up before the next commit
 		return ""
 	case c.Votes && (listed || s.store == nil):
@@ -246,7 +246,7 @@ func (s *Survey) copyFault(id wire.NodeID, l loss) string {
 	case l == leaves:
 		return ""
 	}
-	return "its copy of the store is being filled"
+	return "its replica of the store is being filled"
 }
 
 // isSpare tells whether a node has a copy without a vote in either group, or is meant to have one.
@@ -265,9 +265,9 @@ func (s *Survey) spareFault(id wire.NodeID) string {
 	case c.Transfer != store.Transfer{}:
 		return "it " + describeTransfer(transferTo(c, s.copies))
 	case !listed:
-		return "no writer has reported on its copy"
+		return "no writer has reported on its replica"
 	case lacks > 0:
-		return fmt.Sprintf("its copy lags behind (log entries: %d)", lacks)
+		return fmt.Sprintf("its replica lags behind (log entries: %d)", lacks)
 	}
 	return ""
 }

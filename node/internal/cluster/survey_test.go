@@ -113,12 +113,12 @@ func TestStoreHealth(t *testing.T) {
 	for want, copies := range map[string][]coordinator.Copy{
 		"":                               nil,
 		" ":                              {good, node(4, coordinator.Status{}), silent},
-		"no majority of the copies":      {node(1, coordinator.Status{Copy: true})},
-		"node n2 has no room":            {good, node(2, coordinator.Status{Copy: true, Full: true})},
-		"node n3 has no copy":            {good, node(3, coordinator.Status{})},
+		"no majority of the replicas":    {node(1, coordinator.Status{Copy: true})},
+		"node n2 has no free space":      {good, node(2, coordinator.Status{Copy: true, Full: true})},
+		"node n3 has no replica":         {good, node(3, coordinator.Status{})},
 		"n2 has lacked 7 changes for 1m": {good, node(2, coordinator.Status{Copy: true, Lag: 7, Behind: time.Minute})},
 
-		"n2 is receiving a whole copy of the stored conversations: 25%, 2 of 8 MiB": {good, receiver(store.Transfer{Received: 2 << 20, Size: 8 << 20})},
+		"n2 is receiving a full replica of the stored conversations: 25%, 2 of 8 MiB": {good, receiver(store.Transfer{Received: 2 << 20, Size: 8 << 20})},
 		"50%, 2 of 4 MiB":           {good, receiver(store.Transfer{Received: 2 << 20})},
 		"lacks 3 MiB of disk space": {good, receiver(store.Transfer{Size: 8 << 20, ShortBy: 5 << 19})},
 	} {

@@ -58,7 +58,7 @@ func (t Timings) OrDefaults() Timings {
 func (t Timings) fits(cluster Timings) error {
 	for i, agreed := range cluster.all() {
 		if given := *t.all()[i].value; given != 0 && given != *agreed.value {
-			return fmt.Errorf("--%s is %v, but this cluster was founded with %v: leave the flag out",
+			return fmt.Errorf("--%s is %v, but this cluster was bootstrapped with %v: leave the flag out",
 				agreed.flag, given, *agreed.value)
 		}
 	}

@@ -73,7 +73,7 @@ func zoneRemedy(st *admin.ClusterStatus, z admin.Zone, places int) string {
 	case st.NodesDown > 0:
 		return "start the nodes that are down, or replace them in their zones"
 	case st.Voters-z.Voters >= st.Quorum:
-		return "wait until the other zones' voters and their copies of the store have caught up"
+		return "wait until the other zones' voters and their replicas of the store have caught up"
 	}
 	return "add nodes in the other zones, and the votes move by themselves, except those of `imctl node promote`"
 }

@@ -9,6 +9,9 @@ import (
 	"imroute/node/internal/routing/ownership"
 )
 
+// This file is the last step of a message before the recipient's socket. The router has found the recipient's session
+// on this node, and Session.Deliver either queues the message or refuses it. The steps in writer.go then write it.
+
 // coarseExpiry is the time-out from which on a message expires by the coarse clock. Reading the
 // real clock costs as much as queueing, and a sender that waits longer loses nothing by a tick.
 const coarseExpiry = 2 * time.Second

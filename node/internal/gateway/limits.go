@@ -224,11 +224,11 @@ func (ts *tenants) enter(client wire.ClientID, now int64) (*tenant, *meter, Drop
 	if r := limits.TenantLogins; r > 0 {
 		each := max(1, r/loginShare)
 		if m.logins.take(price(1, each, 1), int64(ts.limiting.Burst), now) > 0 {
-			return nil, nil, DropTenantLogins, fmt.Errorf("this client exceeds its limit of %d logins a second: wait for retry_ms", each)
+			return nil, nil, DropTenantLogins, fmt.Errorf("this client exceeds its limit of %d logins per second: wait for retry_ms", each)
 		}
 		if t.meter.logins.take(price(1, r, nodes), int64(ts.limiting.Burst), now) > 0 {
 			m.logins.paid.Add(-price(1, each, 1))
-			return nil, nil, DropTenantLogins, fmt.Errorf("tenant %q exceeds its limit of %d logins a second in the cluster: wait for retry_ms", name, r)
+			return nil, nil, DropTenantLogins, fmt.Errorf("tenant %q exceeds its limit of %d logins per second in the cluster: wait for retry_ms", name, r)
 		}
 	}
 	t.sessions++
@@ -362,7 +362,7 @@ func (r *reader) withinLimits(f *wire.Frame) bool {
 	retry := max(1, (time.Duration(wait)+tick-1)/tick) * tick // the coarse clock moves once a tick
 	r.refuse(f, wire.Frame{
 		Code: wire.RateLimited, RetryMS: uint32(retry.Milliseconds()),
-		Text: who + " exceeds its limit of " + what + " a second",
+		Text: who + " exceeds its limit of " + what + " per second",
 	})
 	return false
 }

@@ -14,8 +14,9 @@ import (
 
 // loginState takes a session from its first frame to its welcome.
 //
-// Invariant: nothing that the client has sent after its login is handled before the registration has ended, and
-// nothing that concerns its groups reaches it before the welcome. Close cancels whatever a login or a renewal waits for.
+// Invariant: a client may send further frames right after its login, but the session handles none of them until the
+// registration has finished. Likewise, the client receives nothing that concerns its groups before the welcome. Close
+// cancels anything that a login or a token renewal is waiting for.
 type loginState struct {
 	s *Session
 

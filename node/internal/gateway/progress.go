@@ -186,9 +186,9 @@ func (o *socket) checkSilenceLocked(now time.Duration, limit idleLimit) (wire.Co
 	case o.s.phase != open || now < limit.at:
 		return wire.None, ""
 	case o.backlog.behind && o.s.writer.sending != nothing:
-		return wire.SlowReader, "nothing was read or heard for " + limit.silence.String()
+		return wire.SlowReader, "nothing was read or received for " + limit.silence.String()
 	}
-	return wire.IdleTimeout, "nothing heard for " + limit.idle.String() + ": send ping"
+	return wire.IdleTimeout, "nothing received for " + limit.idle.String() + ": send ping"
 }
 
 // allowWriteLocked sets the connection's write deadline: the next look at the line, or the end of the

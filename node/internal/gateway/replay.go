@@ -272,7 +272,7 @@ func (r *replayer) queueTicketLocked(gap bool) {
 	if gap {
 		f.Gap = 1
 		r.link.CountGap()
-		r.traceSession(admin.TraceMissed, "live messages to many may be missing")
+		r.traceSession(admin.TraceMissed, "live broadcasts may be missing")
 	}
 	_ = s.writer.dlv.addTo(s.out.chunkFor(&s.writer.dlv, s.conn.Size(&f)), s.conn.Codec, &f) // fails only for a type without a name
 	s.out.wakeLocked()

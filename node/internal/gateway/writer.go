@@ -12,15 +12,17 @@ import (
 	"imroute/node/internal/transport"
 )
 
-// This file has the steps of a writer that all outputs share: it takes a chunk while the lease holds, and reports
-// its messages after the write.
+// A node may write messages to a client only while its lease is valid. This file has the steps that all outputs of a
+// session share: take a chunk of queued frames if the lease is valid, and after the write, report the outcome of the
+// chunk's messages.
 
-// writer has a session's outgoing queues, and says who writes them to the client. The session's output decides how.
-// Session.mu guards it, except for crowded.
+// writer has a session's outgoing queues, and determines which goroutine writes them to the client. The session's
+// output decides how they are written. Session.mu guards all fields except crowded.
 //
-// Invariant: a session has at most one writing goroutine, which is whoever has set writing, and that takes a message only
-// while the lease holds. Once the session is closing, writing stays set, so the goroutine of that moment is the last one,
-// and only it fences the session. That is why no byte of a message can leave after the fence.
+// Invariant: a session has at most one writing goroutine, namely the one that has set the field writing. That goroutine
+// takes a message only while the lease is valid. Once the session is closing, writing stays set, so the current
+// goroutine is the last one, and only that goroutine fences the session. That is why no byte of a message can leave
+// after the fence.
 type writer struct {
 	s *Session
 	outbox

@@ -11,13 +11,14 @@ import (
 	"imroute/raftfsm"
 )
 
-// Order keeps the messages of one session in order while their recipients move between nodes. A
-// later message must not overtake an earlier one whose outcome on the old path is unknown.
+// Order keeps the messages of one session in order while their recipients move between nodes. After a recipient has
+// moved, earlier messages may still be on the path to its old node. A later message must not overtake them while their
+// outcome is unknown.
 //
-// Invariant: it knows each recipient whose path is not resolved. The others are only a cache. So a session that waits
-// for each outcome needs one record, however many recipients it has.
+// Invariant: an Order has a record for every recipient whose path is not resolved. Its other records are only a cache.
+// So a session that waits for each outcome needs only one record, however many recipients it has.
 //
-// An Order belongs to the session's read goroutine. The zero value is ready.
+// An Order belongs to the session's read goroutine. The zero value is ready to use.
 type Order struct {
 	newest     *recipient            // the one that was added last
 	recipients map[string]*recipient // those that were not settled when the next one was added

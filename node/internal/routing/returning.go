@@ -15,8 +15,9 @@ import (
 	"imroute/raftfsm"
 )
 
-// The clients of a dead node can log in again only after its incarnation has ended. That is also the moment
-// at which their messages look for them, so these wait a little before they end as offline.
+// When a node dies, its clients can log in elsewhere only after its incarnation has ended. At that same moment, the
+// messages that were waiting for these clients look them up again, and would find them offline. This file makes those
+// messages wait briefly, so that the clients have time to log in.
 
 const (
 	// returnWait is how long after the end of an incarnation its clients are expected back.

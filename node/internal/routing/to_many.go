@@ -321,7 +321,7 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 	}
 	switch {
 	case sum.Code == wire.Overloaded && p.publish && p.found: // a refusal would say that nobody has it
-		sum.Code, sum.Text = wire.Unknown, "a node has no room for the message, and others have delivered it"
+		sum.Code, sum.Text = wire.Unknown, "a node has no capacity for the message, and others have delivered it"
 	case sum.Code.IsRefusal() && !p.publish && p.found:
 		sum.Code, sum.Text = wire.Unknown, "some nodes answered "+sum.Code.String()+", and others have recipients: the count is theirs"
 	case sum.Code != wire.None:

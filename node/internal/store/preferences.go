@@ -55,7 +55,7 @@ func PreferencesOf(c *Change) (muted bool, ownData string) {
 }
 
 // NoSuchConversation explains a Prefer that is answered wire.Forbidden.
-const NoSuchConversation = "this user has no such conversation: it begins with a stored message, or with a lasting membership"
+const NoSuchConversation = "this user has no such conversation: it begins with a stored message, or with a persistent membership"
 
 func preferenceKey(which byte, with Address) []byte {
 	return append([]byte{which, byte(with.Kind)}, with.Name...)

@@ -221,7 +221,7 @@ const (
 // Errors of a Storage.
 var (
 	ErrNotWriter = errors.New("another node writes to the stored conversations")
-	ErrBehind    = errors.New("this copy of the stored conversations lags behind")
+	ErrBehind    = errors.New("this replica of the stored conversations lags behind")
 )
 
 // UserOf returns the user of a client.

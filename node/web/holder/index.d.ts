@@ -83,7 +83,7 @@ export interface Handlers {
    * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`. To refuse
    * only this message, call `message.replyFault`.
    *
-   * A request whose caller has cancelled it or timed out is not begun. `deadline` is the time-out by
+   * Requests that have timed out or been cancelled are skipped. `deadline` is the time-out by
    * `performance.now()`, and `Infinity` for other messages. `attempt` counts from 1 for a stored message
    * of a kind with `sync`, and is otherwise 0.
    */
@@ -95,8 +95,8 @@ export interface Handlers {
    */
   onFinish?(options: { signal: AbortSignal }): unknown;
   /**
-   * Limits such a move. With `onFinish`, messages that have not begun after four fifths of it go to the next holder.
-   * Without it, a taker gets the id within its `holdTimeout`, unless delivered messages wait for `onMessage`.
+   * Limits such a move. With `onFinish`, messages that have not started after four fifths of it go to the next holder.
+   * Without it, a new holder gets the id within its `holdTimeout`, unless delivered messages wait for `onMessage`.
    * Default 5000, at most 60000.
    */
   finishTimeout?: number;
@@ -172,7 +172,7 @@ export interface KindOptions {
 export interface KindStats {
   /** That are open or opening. */
   ids: number;
-  /** Messages that those ids have received and not begun. */
+  /** Messages that those ids have received and not started to handle. */
   waiting: number;
   /** Calls of `open` that have succeeded. */
   starts: number;

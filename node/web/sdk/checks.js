@@ -116,7 +116,7 @@ export function checkRefs(refs) {
   if (!Array.isArray(refs)) throw new ImrouteError(codes.bad_request, "refs: want an array");
   const out = refs.map((r) => ({ ...checkConversation(r), seq: checkNumber("seq", r?.seq) }));
   const bytes = out.reduce((n, r) => n + byteLength(r.to) + 10, 0);
-  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message passes on ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
+  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message forwards ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
   return out;
 }
 

@@ -95,5 +95,5 @@ export function hidesFirstAttempt(frame, code) {
  * @returns {string}
  */
 export function inDoubt(code, why) {
-  return `the first attempt got no answer and may have taken effect; its repeat was refused (${codeName(code)}${why && `: ${why}`})`;
+  return `the first attempt got no answer and may have taken effect; the retry was refused (${codeName(code)}${why && `: ${why}`})`;
 }

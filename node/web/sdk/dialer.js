@@ -19,7 +19,7 @@ import { Race, closeSocket } from "./race.js";
 import { isForListeners } from "./receipts.js";
 import { Session, ending, unanswered } from "./session.js";
 
-const UNHEARD = "the node was not heard for too long";
+const UNHEARD = "the node was silent for too long";
 
 /** @implements {Connector} */
 export class Dialer {
@@ -209,7 +209,7 @@ export class Dialer {
     s.suspect = false;
     if (s !== this.#cur || this.#sessions.leaving || this.#moving) return;
     this.#sessions.dueAt = NEVER;
-    if (this.#next?.spare && !this.#next.opened) this.#sessions.fail(this.#next, codes.superseded, "the former session lives");
+    if (this.#next?.spare && !this.#next.opened) this.#sessions.fail(this.#next, codes.superseded, "the former session is still open");
   }
 
   // ---- one WebSocket ----------------------------------------------------------------------------

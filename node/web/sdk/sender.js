@@ -60,7 +60,7 @@ export class Sender {
       const scheduling = schedulingFields(options);
       const { kind = "client", key, keep = key !== undefined || data !== "" || scheduling !== null, ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
-      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
+      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages can forward others: send with keep");
       if (scheduling && !keep) throw new ImrouteError(codes.bad_request, "a scheduled message is stored: leave out keep");
       if (keep) checkConversation({ kind, to });
       if (keep) warnOfLiveOptions(options);

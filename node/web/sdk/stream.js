@@ -65,7 +65,7 @@ export class StreamWriter {
     this.#env = env;
     this.#message = { ...of, seq, author };
     const won = claim === "won";
-    if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
+    if (author && !won) this.fail(new ImrouteError(codes.not_author, `this client is not the author of the streamed message: the claim is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
@@ -95,7 +95,7 @@ export class StreamWriter {
   /** @param {Payload} payload */
   #write(payload) {
     if (this.#error) throw this.#error;
-    if (this.#ending) throw new ImrouteError(codes.bad_request, "the stream has ended");
+    if (this.#ending) throw new ImrouteError(codes.bad_request, "the streamed message has ended");
     if (typeof payload === "string") {
       const joined = this.#half + payload;
       const whole = joined.replace(/[\ud800-\udbff]$/, "");

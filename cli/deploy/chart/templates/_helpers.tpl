@@ -112,10 +112,10 @@ with the default fsGroup needs Always, to read the files that the default user h
 {{- end -}}
 
 {{/*
-Only the first three pods are listed in --join, and only they may found the cluster. So from three on, replicaCount
-is not part of the pods' template, and changing it restarts no pod. Values that decide on the founding themselves
+Only the first three pods are listed in --join, and only they may bootstrap the cluster. So from three on, replicaCount
+is not part of the pods' template, and changing it restarts no pod. Values that decide on the bootstrap themselves
 get a list of all pods; this returns text for those. The chart cannot look into envFrom or a config file, so they
-count too, until flags say that no pod founds.
+count too, until flags say that no pod may bootstrap.
 */}}
 {{- define "imroute.ownFounding" -}}
 {{- $pattern := "^(--|imroute-)?(advertise|advertise-mesh|mesh|join|discover|founders|bootstrap-expect)$" -}}

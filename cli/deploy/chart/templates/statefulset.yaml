@@ -13,7 +13,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ toString .Values.scaleTo | default .Values.replicaCount | int }}
-  podManagementPolicy: Parallel # the first pods found the cluster together
+  podManagementPolicy: Parallel # the first pods bootstrap the cluster together
   minReadySeconds: 5
   selector: {matchLabels: {app: {{ quote $name }}}}
   template:

@@ -55,7 +55,7 @@ def _check_sent_again(outcome: Fields | Error) -> None:
         if outcome["result"] == "offline":
             raise UnavailableError("unknown", "nobody is online, but an attempt may have arrived")
     elif outcome.reason not in ("bad_request", "not_author", "stopped"):  # true of any attempt
-        text = f"an attempt may have arrived, and its repeat was refused ({outcome})"
+        text = f"an attempt may have arrived, and the retry was refused ({outcome})"
         raise UnavailableError("unknown", text) from outcome
 
 
@@ -107,7 +107,7 @@ class AsyncClient:
     async def request(
         self, method: str, path: str, body: Fields | None = None, *, query: Fields | None = None
     ) -> Any:
-        """Makes any other call, as given. Only a GET is repeated once it has reached a node."""
+        """Makes any other call, as given. Only a GET is retried once it has reached a node."""
         method = method.upper()
         call = Call(method, path, query or {}, body, repeatable=method == "GET")
         return await self._nodes.do(call)
@@ -186,8 +186,8 @@ class AsyncClient:
         The recipient has `timeout` seconds, at most 60, and sees `sender`, or else "api". With
         `once`, a failure never gives the request to the id's next holder. A handler's failure
         raises FaultError, and an absent recipient an Error with the reason "offline". After the
-        reasons "timeout" and "unknown", the request may have been handled, so it is not repeated.
-        With a `key` you can repeat it safely, if the id commits its replies. Cancelling the call
+        reasons "timeout" and "unknown", the request may have been handled, so it is not retried.
+        With a `key` you can retry it safely, if the id commits its replies. Cancelling the call
         cancels the request.
         """
         if not timeout > 0:
@@ -237,7 +237,7 @@ class AsyncClient:
         if claim == "won":
             self._pieces.get().add(outbox)
         else:
-            outbox.close(NotAuthorError("not_author", f"the stream is {claim}"))
+            outbox.close(NotAuthorError("not_author", f"the streamed message is {claim}"))
 
         async def set_data(new: Any) -> None:
             body = {"data": new, "author": author}

@@ -57,7 +57,7 @@ class Outbox:
             if self.error:
                 raise self.error
             if self.ending:
-                raise Error("closed", "the stream has ended")
+                raise Error("closed", "the streamed message has ended")
             if not self._append(self.encoder.encode(piece)):
                 raise Error("too_large", f"a streamed message has at most {MAX_STORED} bytes")
 

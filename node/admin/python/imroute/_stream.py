@@ -69,7 +69,7 @@ class AsyncStream:
 
     def abandon(self) -> None:
         """Stops sending, so that a successor can take the message over."""
-        self._outbox.close(Error("closed", "the stream was abandoned"))
+        self._outbox.close(Error("closed", "the streamed message was abandoned"))
 
     async def wait_closed(self) -> Error | None:
         """Waits until the stream has ended, was stopped or is lost, and returns `error`."""

@@ -200,7 +200,7 @@ func (g *FirstRestore) explain(err error) error {
 		text = e.Text
 	}
 	if hasBegun(g.cfg.Dir) {
-		return fmt.Errorf("--restore-from: %s. No client was admitted. Start the node again to repeat the restore", text)
+		return fmt.Errorf("--restore-from: %s. No client was admitted. Start the node again to retry the restore", text)
 	}
 	return fmt.Errorf("--restore-from: %s. Nothing was restored. Correct that and start the node again, or leave out the flag to begin without a backup", text)
 }

@@ -85,7 +85,7 @@ func (g *FirstRestore) Hints() (hints []string) {
 }
 
 const (
-	skipped     = "--restore-from restored nothing at this start, because the node did not found a cluster"
+	skipped     = "--restore-from restored nothing at this start, because the node did not bootstrap a cluster"
 	skippedHint = "Remove the flag. To restore, run `imctl cluster restore`, or start all nodes with the flag and empty data folders"
 )
 
@@ -109,7 +109,7 @@ func (g *FirstRestore) secondCluster() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("another cluster, %016x, still runs at %s and counts the address of node %[3]s as a member's. "+
-		"It lacks whatever is stored here. If %[3]s has lost its disk and founded a second cluster, stop it, move its data folder aside, "+
+		"It lacks whatever is stored here. If %[3]s has lost its disk and bootstrapped a second cluster, stop it, move its data folder aside, "+
 		"and start it with --join and a token of that cluster, without --bootstrap and --restore-from. "+
 		"Otherwise stop that cluster, or run `imctl node remove` there for the lost member", cluster, from, g.cfg.Name)}
 }

@@ -20,7 +20,7 @@ func dateOf(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) 
 // hintsLocked says what suggests that the backups are not what the operator meant.
 func (s *Scheduler) hintsLocked() (hints []string) {
 	if last := s.lastMadeLocked(); s.stopped && last != 0 {
-		return []string{fmt.Sprintf("automatic backups have stopped, because no running node has --backup-to. The last one was begun at %s: "+
+		return []string{fmt.Sprintf("automatic backups have stopped, because no running node has --backup-to. The last one was started at %s: "+
 			"give the nodes their flags for backups again. This hint ends 30 days after that time", dateOf(last))}
 	}
 	own, earlier, foreign := s.record.classify(s.listed)

@@ -86,7 +86,7 @@ func (p *Parts) clients(v *Values) {
 	CounterBy(v, "imroute_route_repairs_total", "Differences between sessions and rows that were repaired.", "kind",
 		map[string]uint64{admin.RowWithoutSession: owner.RepairedRows.Load(), admin.SessionWithoutRow: owner.RepairedHolders.Load()})
 	Gauge(v, "imroute_presence_watched", "Client ids that sessions of this node watch.", watch.Watched.Load())
-	Counter(v, "imroute_presence_states_total", "Presence states told to watchers on this node.", watch.Told.Load())
+	Counter(v, "imroute_presence_states_total", "Presence states sent to watchers on this node.", watch.Told.Load())
 	Counter(v, "imroute_presence_late_total", "Presence states that had to wait because their watcher did not keep up.", watch.Delayed.Load())
 }
 
@@ -109,10 +109,10 @@ func (p *Parts) messages(v *Values) {
 	CounterBy(v, "imroute_nacks_total", "Messages of peers that this node refused, by reason.", "reason", router.Refusals.Read())
 	Gauge(v, "imroute_topics", "Groups, services, filters and shared subscriptions with members on this node.", topics.Topics)
 	Gauge(v, "imroute_memberships", "Memberships of this node's sessions in groups and services, and their subscriptions.", topics.Memberships)
-	Gauge(v, "imroute_fanout_queue_bytes", "Messages to many that wait to be handed to sessions of this node.", p.Router.FanoutBytes())
-	Counter(v, "imroute_fanout_messages_total", "Messages to many that this node took.", router.FanoutArrived.Load())
-	Counter(v, "imroute_fanout_deliveries_total", "Messages to many that sessions of this node took, counted for each session.", router.FanoutReached.Load())
-	Counter(v, "imroute_fanout_refused_total", "Messages to many that this node refused because too many were waiting.", router.FanoutRefused.Load())
+	Gauge(v, "imroute_fanout_queue_bytes", "Broadcasts that wait to be handed to sessions of this node.", p.Router.FanoutBytes())
+	Counter(v, "imroute_fanout_messages_total", "Broadcasts that this node took.", router.FanoutArrived.Load())
+	Counter(v, "imroute_fanout_deliveries_total", "Broadcasts that sessions of this node took, counted for each session.", router.FanoutReached.Load())
+	Counter(v, "imroute_fanout_refused_total", "Broadcasts that this node refused because too many were waiting.", router.FanoutRefused.Load())
 	Counter(v, "imroute_service_requests_total", "Requests that an instance of a service on this node took.", router.RequestsTaken.Load())
 	Counter(v, "imroute_service_refused_total", "Requests that no instance of a service on this node could take.", router.RequestsRefused.Load())
 	Counter(v, "imroute_mqtt_published_total", "Messages that this node published for MQTT clients, wills included.", router.Published.Load())
@@ -128,9 +128,9 @@ func (p *Parts) messages(v *Values) {
 func (p *Parts) replays(v *Values) {
 	st := p.Replays
 	Counter(v, "imroute_replays_total", "Sessions of this node that have fetched the replay list of their client's former session.", st.Replays.Load())
-	Counter(v, "imroute_replayed_messages_total", "Messages to many, live or stored, in those replay lists.", st.Messages.Load())
-	Counter(v, "imroute_gaps_total", "How often this node has told a client with resume that messages may be missing.", st.Gaps.Load())
-	Gauge(v, "imroute_replay_lists", "Ended sessions for which this node collects live messages to many.", st.Absent.Load())
+	Counter(v, "imroute_replayed_messages_total", "Broadcasts, live or stored, in those replay lists.", st.Messages.Load())
+	Counter(v, "imroute_gaps_total", "How often this node has reported to a resuming client that messages may be missing.", st.Gaps.Load())
+	Gauge(v, "imroute_replay_lists", "Ended sessions for which this node collects live broadcasts.", st.Absent.Load())
 	Gauge(v, "imroute_replay_bytes",
 		"Memory of replay lists, their live and stored messages, and replays in progress, which --resume-memory limits.", st.Bytes.Load())
 }
@@ -173,7 +173,7 @@ func (p *Parts) cluster(v *Values) {
 	for _, other := range p.Secrets.Foreign() {
 		foreign[other.Cluster] = true
 	}
-	Gauge(v, "imroute_discovery_foreign_clusters", "Other clusters that announce themselves under this one's name and secret; more than 0 means that the network was split when they were founded.", len(foreign))
+	Gauge(v, "imroute_discovery_foreign_clusters", "Other clusters that announce themselves under this one's name and secret; more than 0 means that the network was split when they were bootstrapped.", len(foreign))
 	free, _ := p.Host.FreeDisk()
 	Gauge(v, "imroute_free_disk_bytes", "Free space on the disk of the data folder.", free)
 	Gauge(v, "imroute_store_bytes", "Size of the Raft store.", raft.StoreBytes)
@@ -183,11 +183,11 @@ func (p *Parts) cluster(v *Values) {
 // history has the stored conversations. All values are 0 on a node without a copy.
 func (p *Parts) history(v *Values) {
 	st := p.Coordinator.Status()
-	Gauge(v, "imroute_history_votes", "1 if this node's copy counts for the majority that must store each message.", map[bool]float64{true: 1}[st.Votes])
-	Gauge(v, "imroute_history_writes", "1 if this node writes to the stored conversations.", map[bool]float64{true: 1}[st.Writes])
-	Gauge(v, "imroute_history_changes", "Changes in this node's copy of the stored conversations.", st.Changes)
-	Gauge(v, "imroute_history_lag", "Changes that the sessions of this node have got and its copy has not.", st.Lag)
-	Gauge(v, "imroute_history_bytes", "Size of this node's copy of the stored conversations.", st.Bytes)
+	Gauge(v, "imroute_history_votes", "1 if this node's replica counts for the majority that must store each message.", map[bool]float64{true: 1}[st.Votes])
+	Gauge(v, "imroute_history_writes", "1 if this node is the writer of the stored conversations.", map[bool]float64{true: 1}[st.Writes])
+	Gauge(v, "imroute_history_changes", "Changes in this node's replica of the stored conversations.", st.Changes)
+	Gauge(v, "imroute_history_lag", "Changes that the sessions of this node have received and its replica has not.", st.Lag)
+	Gauge(v, "imroute_history_bytes", "Size of this node's replica of the stored conversations.", st.Bytes)
 	Gauge(v, "imroute_history_fsync_p99_seconds", "99th percentile of the time that a durable write to the log of stored conversations took, since the start.", st.Fsync.Seconds())
 	Gauge(v, "imroute_history_waiting", "Messages of this node's clients that wait until they are stored.", st.Waiting)
 	Gauge(v, "imroute_history_set_aside",

@@ -30,7 +30,7 @@ func (p *Parts) upkeep(v *Values) {
 	GaugeBy(v, "imroute_certificate_expiry_timestamp_seconds",
 		"When the first certificate of a flag or purpose expires.", "source", u.CertificateEnds)
 	GaugeBy(v, "imroute_certificates_expiring",
-		"Certificates that have expired, or do so within 14 days, or within a fifth of their life if that is less.",
+		"Certificates that have expired, or do so within 14 days, or within a fifth of their lifetime if that is less.",
 		"source", u.CertificatesExpiring)
 }
 

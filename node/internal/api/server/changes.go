@@ -25,7 +25,7 @@ func changes(r *request) (admin.ChangePage, error) {
 		return page, err
 	}
 	if !r.s.watches.TryTake(r.who.holder(), 1) {
-		return admin.ChangePage{}, admin.Errorf(admin.StatusOverloaded, "too many streams and requests wait at this node").WithHint("try again in a moment")
+		return admin.ChangePage{}, admin.Errorf(admin.StatusOverloaded, "too many watches and requests wait at this node").WithHint("try again in a moment")
 	}
 	defer r.s.watches.Give(r.who.holder(), 1)
 	return r.awaitChanges(q, page)

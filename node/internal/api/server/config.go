@@ -65,7 +65,7 @@ func withLimits(cfg Config) config {
 
 func (c *Config) validate() error {
 	if _, port, err := net.SplitHostPort(c.Bind); err != nil || port == "" {
-		return fmt.Errorf("admin: Bind %q: want host:port, say 127.0.0.1:7903", c.Bind)
+		return fmt.Errorf("admin: Bind %q: want host:port, such as 127.0.0.1:7903", c.Bind)
 	}
 	if t := c.TLS; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
 		return errors.New("admin: TLS has no certificate")

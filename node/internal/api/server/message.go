@@ -85,7 +85,7 @@ func messageID(q *admin.SendRequest, e idempotency.Envelope) (wire.MessageID, er
 		id := wire.MessageID{Instance: keyNumber(q.Key), Counter: 1}
 		if q.ID != "" && q.ID != e.Seen(id).String() {
 			return id, badRequest(`fields "key" and "id" are both given, and the id is not that of this key's message`).
-				WithHint(`leave out "id": the key alone makes a repeat the same message`)
+				WithHint(`leave out "id": the key alone identifies a retry as the same message`)
 		}
 		return id, nil
 	}

@@ -29,7 +29,7 @@ func appendPieces(r *request, q *admin.PiecesRequest) (admin.PieceResults, error
 		}
 		refusal := asError(err)
 		if refusal.Status.HTTP() >= http.StatusInternalServerError && refusal.Code != wire.Full {
-			return admin.PieceResults{}, wire.Errorf(wire.Unknown, "some pieces may be missing, so repeat the call: %s", refusal.Text)
+			return admin.PieceResults{}, wire.Errorf(wire.Unknown, "some pieces may be missing, so retry the call: %s", refusal.Text)
 		}
 		results[i].Error = new(admin.PieceError(refusal.Body().Error))
 	}

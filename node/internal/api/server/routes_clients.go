@@ -28,7 +28,7 @@ func clientRoutes() []route {
 			endpoint: "GET /v1/trace", query: "!client tenant seconds:integer",
 			scope: wire.ScopeTrace, action: "trace", handler: traceClient((*api.Service).Trace),
 			id:       "traceClient",
-			summary:  "What becomes of the messages from and to a client, of its logins and their ends: one TraceStep a line, for some seconds. The last line, event end, says why the trace ends",
+			summary:  "What happens to a client's messages, logins and sessions: one TraceStep per line, for some seconds. The last line, event end, reports why the trace ends",
 			statuses: eventStatuses, example: "?client=bob",
 		},
 		{
@@ -155,7 +155,7 @@ func groupRoutes() []route {
 		{
 			endpoint: "DELETE /v1/groups/{group}", query: "tenant",
 			scope: wire.ScopeHistory, action: "group.delete", handler: noBody(deleteGroup),
-			id: "deleteGroup", summary: "Delete a group with its members, messages and data; may be repeated",
+			id: "deleteGroup", summary: "Delete a group with its members, messages and data; may be retried",
 		},
 		{
 			endpoint: "PUT /v1/groups/{group}/muted/{user}", query: "tenant",

@@ -132,7 +132,7 @@ func clusterRoutes() []route {
 		},
 		{
 			endpoint: "GET /v1/cluster/backup", action: "cluster.backup", handler: download((*api.Service).Backup),
-			id: "getBackup", summary: "Settings, keys, bans, blocks and stored conversations, as one stream",
+			id: "getBackup", summary: "Settings, keys, bans, blocks and stored conversations, in one response",
 		},
 		{
 			endpoint: "PUT /v1/cluster/backup", query: "replace:boolean",

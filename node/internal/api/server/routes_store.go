@@ -72,7 +72,7 @@ func historyRoutes() []route {
 		{
 			endpoint: "DELETE /v1/users/{user}/history", query: "tenant",
 			scope: wire.ScopeHistory, action: "history.delete", handler: ofUser(forgetUser),
-			id: "deleteUserData", summary: "Delete what is stored of a user; may be repeated",
+			id: "deleteUserData", summary: "Delete what is stored of a user; may be retried",
 		},
 		{
 			endpoint: "GET /v1/users/{user}/export", query: "tenant",
@@ -87,7 +87,7 @@ func historyRoutes() []route {
 		{
 			endpoint: "POST /v1/import",
 			scope:    wire.ScopeHistory, action: "history.import", payloads: true, handler: body(importMessages),
-			id: "importMessages", summary: "Store messages of another system with their original times; may be repeated",
+			id: "importMessages", summary: "Store messages of another system with their original times; may be retried",
 			required: "messages", example: `{"messages":[{"key":"m-1","from":"alice","kind":"user","to":"bob","time":"2024-05-01T12:00:00Z","payload":"hello"}]}`,
 		},
 		{
@@ -128,7 +128,7 @@ func historyRoutes() []route {
 		{
 			endpoint: "POST /v1/pieces", query: "tenant",
 			scope: wire.ScopeHistory, action: "message.append-many", payloads: true, handler: body(appendPieces),
-			id: "appendToMessages", summary: "Append to several open messages; may be repeated",
+			id: "appendToMessages", summary: "Append to several open messages; may be retried",
 			required: "pieces", example: `{"pieces":[{"from":"bot","kind":"user","to":"bob","seq":"8","append":{"offset":0,"payload":"Yes"}}]}`,
 		},
 	}
@@ -139,11 +139,11 @@ func storeRoutes() []route {
 	return []route{
 		{
 			endpoint: "GET /v1/store", scope: wire.ScopeRead, handler: ask((*api.Service).StoreStatus),
-			id: "getStore", summary: "The copies of the stored conversations",
+			id: "getStore", summary: "The replicas of the stored conversations",
 		},
 		{
 			endpoint: "POST /v1/store/verify", action: "store.verify", long: true, handler: noBody(verifyStore),
-			id: "verifyStore", summary: "Read all copies of the stored conversations completely, and compare them",
+			id: "verifyStore", summary: "Read all replicas of the stored conversations completely, and compare them",
 		},
 		{
 			endpoint: "DELETE /v1/store/loss", action: "store.acknowledge_loss", handler: noBody(acknowledgeLoss),

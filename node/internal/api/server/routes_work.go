@@ -12,7 +12,7 @@ func workRoutes() []route {
 		},
 		{
 			endpoint: "POST /v1/messages/cancel", scope: wire.ScopeSend, action: "message.cancel", handler: body(cancelMessage),
-			id: "cancelMessage", summary: "Recall a stored message with a key, unless its recipient has begun it; may be repeated",
+			id: "cancelMessage", summary: "Recall a stored message with a key, unless its recipient has started to handle it; may be retried",
 			required: "to key", example: `{"to":"job-1","key":"order-17"}`,
 		},
 		{

@@ -45,7 +45,7 @@ func CheckFolder(dir *datadir.Dir) error {
 	if _, err := os.Stat(dir.HistoryDir()); errors.Is(err, fs.ErrNotExist) && !dir.HasSecret(datadir.History) {
 		return nil
 	}
-	return fmt.Errorf("%s, but its data folder has a copy of the stored conversations (%s). Nothing was changed: "+
+	return fmt.Errorf("%s, but its data folder has a replica of the stored conversations (%s). Nothing was changed: "+
 		"build it without the tag, or let the node leave its cluster and join with an empty folder", Why, dir.HistoryDir())
 }
 

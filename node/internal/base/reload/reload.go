@@ -229,10 +229,10 @@ func (f *Files) Problems() (out []string) {
 	defer f.mu.Unlock()
 	for _, s := range f.all {
 		if s.err != nil {
-			out = append(out, fmt.Sprintf("%s is wrong, and its old content stays in force until you mend it: %v", s.flags, s.err))
+			out = append(out, fmt.Sprintf("%s is wrong, and its old content stays in force until you fix it: %v", s.flags, s.err))
 		}
 		if c := s.cert.Load(); c != nil && time.Now().After(c.Leaf.NotAfter) {
-			out = append(out, fmt.Sprintf("the certificate of %s ended on %s: replace the files, and the node reads them by itself", s.flags, c.Leaf.NotAfter.Format(time.DateOnly)))
+			out = append(out, fmt.Sprintf("the certificate of %s expired on %s: replace the files, and the node reads them by itself", s.flags, c.Leaf.NotAfter.Format(time.DateOnly)))
 		}
 	}
 	return out

@@ -72,7 +72,7 @@ func TestChanges(t *testing.T) {
 		write("two")
 		expect("two", "", 1)
 		write("wrong")
-		expect("two", "--f is wrong, and its old content stays in force until you mend it: line 1 is wrong", 1)
+		expect("two", "--f is wrong, and its old content stays in force until you fix it: line 1 is wrong", 1)
 		expect("two", "line 1", 1)
 		if n := strings.Count(log.String(), "level=ERROR"); n != 1 {
 			t.Errorf("%d errors in the log: %s", n, log.String())
@@ -125,7 +125,7 @@ func TestCertificateEnds(t *testing.T) {
 			t.Errorf("an hour before the end: %q", p)
 		}
 		time.Sleep(2 * time.Hour)
-		if p := f.Problems(); len(p) != 1 || !strings.Contains(p[0], "the certificate of --c ended on 2000-01-01") {
+		if p := f.Problems(); len(p) != 1 || !strings.Contains(p[0], "the certificate of --c expired on 2000-01-01") {
 			t.Errorf("an hour after the end: %q", p)
 		}
 	})

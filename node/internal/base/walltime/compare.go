@@ -11,6 +11,10 @@ import (
 	"imroute/node/internal/base/clock"
 )
 
+// Any one machine's clock may be wrong, so a node does not trust its own. This file compares the clocks of the voters
+// at regular intervals, and takes the time on which a majority of them agrees. poll.decide has the rule, and DESIGN.md
+// explains what happens without such a majority.
+
 const (
 	tick         = 250 * time.Millisecond // between two looks at the machine's clock
 	compareEvery = 5 * time.Second

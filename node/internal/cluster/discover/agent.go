@@ -69,7 +69,7 @@ type Host interface {
 // twoClusters says that the clusters of two members have the same name and secret.
 func twoClusters(a, b Announcement) string {
 	return fmt.Sprintf("two clusters announce themselves under one name and secret: %016x (node %s, %s) and %016x (node %s, %s); "+
-		"`imctl cluster health` on their nodes says what to do", a.Cluster, a.Name, a.Mesh, b.Cluster, b.Name, b.Mesh)
+		"`imctl cluster health` on their nodes explains what to do", a.Cluster, a.Name, a.Mesh, b.Cluster, b.Name, b.Mesh)
 }
 
 // Agent announces a node and listens to others. Its methods are safe for concurrent use.
@@ -175,7 +175,7 @@ func (a *Agent) listen() {
 			return
 		}
 		if err != nil {
-			a.heard.Write(slog.LevelWarn, "receive", "this node cannot hear announcements on the LAN", "err", err)
+			a.heard.Write(slog.LevelWarn, "receive", "this node cannot receive announcements on the LAN", "err", err)
 			time.Sleep(announceGap)
 			continue
 		}

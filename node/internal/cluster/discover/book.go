@@ -288,7 +288,7 @@ func (b *book) decide(now time.Duration) decision {
 	}
 	for _, p := range b.peers {
 		if p.State == Founding {
-			return decision{why: fmt.Sprintf("node %s (%s) is founding the cluster", p.Name, p.from)}
+			return decision{why: fmt.Sprintf("node %s (%s) is bootstrapping the cluster", p.Name, p.from)}
 		}
 	}
 	view := b.view()
@@ -310,28 +310,28 @@ func (b *book) decide(now time.Duration) decision {
 	case alien && seekers == 1 && b.alien.state == Member:
 		return decision{err: alienError(b.alien)}
 	case alien && (seekers == 1 || b.known && b.alien.state == Member):
-		return decision{why: alienError(b.alien).Error() + "; no node founds the cluster until this is resolved"}
+		return decision{why: alienError(b.alien).Error() + "; no node bootstraps the cluster until this is resolved"}
 	case b.seenAt != "":
-		return decision{why: fmt.Sprintf("this node has seen a member at %s, so it waits for that cluster and founds no other", b.seenAt)}
+		return decision{why: fmt.Sprintf("this node has seen a member at %s, so it waits for that cluster and bootstraps no other", b.seenAt)}
 	case b.probed != "":
-		return decision{why: fmt.Sprintf("a node has answered at %s, so this one founds no cluster. "+
+		return decision{why: fmt.Sprintf("a node has answered at %s, so this one bootstraps no cluster. "+
 			"If that node belongs to another cluster, stop it and restart this one", b.probed)}
 	case witness != 0:
-		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another: see its log", b.describe(witness))}
+		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node bootstraps another: see its log", b.describe(witness))}
 	case b.self.JoinOnly:
-		return decision{why: "no member is heard, and this node only joins (--founders)"}
+		return decision{why: "no member was found, and this node only joins (--founders)"}
 	case b.unanswered:
-		return decision{why: "not all nodes of --join have answered, and a silent one may have the cluster. To found it without them, give --bootstrap-expect"}
+		return decision{why: "not all nodes of --join have answered, and a silent one may have the cluster. To bootstrap it without them, give --bootstrap-expect"}
 	case seekers < int(expect):
-		return decision{why: fmt.Sprintf("%d of %d nodes are present; the cluster is founded when all are (--bootstrap-expect)", seekers, expect)}
+		return decision{why: fmt.Sprintf("%d of %d nodes are present; the cluster is bootstrapped when all are (--bootstrap-expect)", seekers, expect)}
 	case !b.echoed || now-b.echo > b.wait:
-		return decision{why: "this node does not hear its own announcements: does a firewall block UDP or multicast, or is the interface down?"}
+		return decision{why: "this node does not receive its own announcements: does a firewall block UDP or multicast, or is the interface down?"}
 	case view[0] != b.me():
-		return decision{why: fmt.Sprintf("node %s has the lowest id and founds the cluster", b.describe(view[0].Node))}
+		return decision{why: fmt.Sprintf("node %s has the lowest id and bootstraps the cluster", b.describe(view[0].Node))}
 	}
 	for _, p := range b.peers {
 		if slices.Contains(view, p.seen()) && !slices.Equal(p.View, view) {
-			return decision{why: fmt.Sprintf("node %s does not hear the same nodes as this one; if this lasts, some nodes cannot reach each other: found the cluster with --bootstrap and join it with --join", b.describe(p.Node))}
+			return decision{why: fmt.Sprintf("node %s does not see the same nodes as this one; if this lasts, some nodes cannot reach each other: bootstrap the cluster with --bootstrap and join it with --join", b.describe(p.Node))}
 		}
 	}
 	b.state = Founding

@@ -375,7 +375,7 @@ func TestNoFounding(t *testing.T) {
 		want    string
 		isErr   bool
 	}{
-		{"deaf to itself", func(b *book) { b.echoed = false }, "does not hear its own", false},
+		{"deaf to itself", func(b *book) { b.echoed = false }, "does not receive its own", false},
 		{"its former process", func(b *book) {
 			b.hear(&Announcement{State: Seeking, Node: 5, Instance: 51, Seq: 1}, "10.0.0.9", second)
 			b.self.Expect = 2
@@ -393,7 +393,7 @@ func TestNoFounding(t *testing.T) {
 		}, "until this is resolved", false},
 		{"another secret, a member", func(b *book) { b.hearAlien(Member, "10.0.0.9", errSecret, 2*second) }, "10.0.0.9 announces a cluster of this name with another secret: check --secret", true},
 		{"another version", func(b *book) { b.hearAlien(Member, "10.0.0.9", errVersion, 2*second) }, "same version", true},
-		{"somebody founds", func(b *book) { b.hear(&Announcement{State: Founding, Node: 9, Instance: 90, Seq: 1}, "x", 2*second) }, "is founding", false},
+		{"somebody founds", func(b *book) { b.hear(&Announcement{State: Founding, Node: 9, Instance: 90, Seq: 1}, "x", 2*second) }, "is bootstrapping", false},
 		{"a newcomer", func(b *book) { b.hear(&Announcement{State: Seeking, Node: 9, Instance: 90, Seq: 1}, "x", 2*second) }, "listening; 2", false},
 		{"a listed node is silent", func(b *book) { b.unanswered = true }, "not all nodes of --join have answered", false},
 		{"too few", func(b *book) { b.self.Expect = 3 }, "1 of 3", false},

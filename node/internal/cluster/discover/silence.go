@@ -85,7 +85,7 @@ func (h *Hosts) silence(advertised []string) string {
 		}
 	}
 	if len(silent) > 0 {
-		report = append(report, "nothing is heard from "+strings.Join(silent, ", ")+
+		report = append(report, "nothing is received from "+strings.Join(silent, ", ")+
 			": check that a node runs there with the same --cluster and --secret, that its --mesh is not on loopback, "+
 			"and that firewalls allow this UDP port and the mesh port in both directions")
 	}

@@ -10,6 +10,9 @@ import (
 	"imroute/node/internal/routing/ondemand"
 )
 
+// Once the gateway has read a login and identified the client, this file joins the groups that the login names, and
+// registers the session as the holder of its id. It also cleans up after the session has closed.
+
 func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
 	if why := checkNotStoredSender(s); why != nil {
 		c.Registrations.Add(why.Code)

@@ -154,7 +154,7 @@ func (h *Hooks) WantsWholeStreams() bool { return h.cfg.Streams != "pieces" }
 
 // LogRecall logs that the hook has refused the whole text of a streamed message.
 func (h *Hooks) LogRecall(author wire.ClientID, why *wire.Error) {
-	h.log.Write(slog.LevelWarn, "stream recalled", "a streamed message is recalled, because the message hook refuses its whole text",
+	h.log.Write(slog.LevelWarn, "streamed message recalled", "a streamed message is recalled, because the message hook refuses its whole text",
 		"client", author.String(), "reason", why.Text,
 		"hint", "if the hook mistakes that text for a new message, start all nodes with --message-webhook-streams pieces")
 }
@@ -250,7 +250,7 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 		return false, nil
 	}
 	if errors.Is(err, sender.ErrUnusable) {
-		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log says why", d.name)
+		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log shows why", d.name)
 	}
 	return false, wire.Errorf(d.failure, "the back end must allow each %s, and does not answer: try again later", d.name)
 }

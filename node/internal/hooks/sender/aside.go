@@ -61,7 +61,7 @@ func (s *Sender) setAside(e webhook.Event, why error) bool {
 		return false
 	}
 	s.holdLocked(e)
-	s.logEvent(slog.LevelWarn, "the webhook fails for an event; it is repeated, and other clients' events go first", &e, why)
+	s.logEvent(slog.LevelWarn, "the webhook fails for an event; it is retried, and other clients' events go first", &e, why)
 	return true
 }
 

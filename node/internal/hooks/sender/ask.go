@@ -134,7 +134,7 @@ func (a *Asker) takeSlot(ctx context.Context) error {
 	case a.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", wire.Errorf(wire.Overloaded, "%d questions are waiting for their answers", cap(a.slots)), context.Cause(ctx))
+		return fmt.Errorf("%w: %w", wire.Errorf(wire.Overloaded, "%d requests are waiting for their answers", cap(a.slots)), context.Cause(ctx))
 	}
 }
 

@@ -58,9 +58,9 @@ func (s *Sender) Stream(ctx context.Context, next func(ctx context.Context, most
 
 // recordStuck reports the event at which a stream waits, and returns the counter that it has raised.
 func (s *Sender) recordStuck(e *webhook.Event, why error) *atomic.Int32 {
-	counter, text := &s.stuckChanges, "the webhook does not accept a change; it is repeated, and later changes wait"
+	counter, text := &s.stuckChanges, "the webhook does not accept a change; it is retried, and later changes wait"
 	if e.Event == webhook.Publish {
-		counter, text = &s.stuckPublishes, "the webhook does not accept an MQTT message; it is repeated, and later ones wait"
+		counter, text = &s.stuckPublishes, "the webhook does not accept an MQTT message; it is retried, and later ones wait"
 	}
 	counter.Add(1)
 	s.logEvent(slog.LevelWarn, text, e, why)

@@ -164,7 +164,7 @@ func (s *Session) open(ctx context.Context, o *Options) error {
 	s.number, s.present, s.persistent = a.At, a.Found, a.Found || o.Expiry > 0
 	if a.Dropped {
 		s.st.reportWill(s.client, o.Will.Message.Topic, wire.Errorf(wire.Full,
-			"the session is resumed without it: the store or the tenant has no room for its %d bytes", len(c.Will.Message)))
+			"the session is resumed without it: the store or the tenant has no free space for its %d bytes", len(c.Will.Message)))
 	}
 	s.republishing = hasCode(err, wire.Timeout)
 	return err

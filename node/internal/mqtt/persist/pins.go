@@ -29,7 +29,7 @@ func (st *Store) askPins(requests []pinsRequest) {
 	r, err := st.ask(st.ctx, &q)
 	for i, request := range requests {
 		if err != nil || i >= len(r.Pins) {
-			request.done(nil, wire.Errorf(wire.Unavailable, "the store does not say where a repeated message went"))
+			request.done(nil, wire.Errorf(wire.Unavailable, "the store does not report where a retried message went"))
 			continue
 		}
 		request.done(r.Pins[i], nil)

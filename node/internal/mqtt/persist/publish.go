@@ -130,7 +130,7 @@ func IsRefusal(why *wire.Error) bool {
 	return why.Code == wire.Full || why.Code == wire.TooLarge || why.Code == wire.Forbidden
 }
 
-var errHalted = wire.Errorf(wire.OutOfOrder, "the store had no room for an earlier message")
+var errHalted = wire.Errorf(wire.OutOfOrder, "the store had no free space for an earlier message")
 
 // stopsOthers reports whether the later messages of the connection must fail.
 func (one *publishing) stopsOthers() bool {

@@ -17,9 +17,12 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// HandleRenew grants a node a longer lease, or refuses. A round that begins after the renewal
-// arrived proves the term. So no newer leader can have ended the node's incarnation before that
-// moment.
+// This file answers the calls that other nodes make to the leader: lease renewals, linearizable reads and proposals. A
+// leader may have been replaced without knowing it. So before it grants a lease or answers a read, it proves that a
+// majority still had its term after the call began.
+
+// HandleRenew extends a node's lease, or refuses. The leader proves its term in a round that starts after the renewal
+// has arrived, so no newer leader can have ended the node's incarnation before that arrival.
 func (l *Leader) HandleRenew(ctx context.Context, from wire.NodeID, q *wire.RenewRequest) (*wire.RenewReply, error) {
 	received := clock.Now()
 	receivedAwake := l.awake.read(received)

@@ -9,12 +9,14 @@ import (
 	"imroute/raftfsm"
 )
 
-// Grants are the leases that one leader has granted in one term. They decide which nodes may
-// deliver and which nodes count as dead.
+// Grants are the leases that one leader has granted in one term. They decide which nodes may deliver and which nodes
+// count as dead.
 //
-// A new term begins with new Grants, which treat every node as just renewed. Grants have no lock,
-// clock or network, so that the model check can run them. Times must pass no faster than those of
-// package clock: see awakeClock.
+// A new leader does not know when its predecessor last renewed each lease. So each term starts with new Grants, which
+// treat every node as just renewed.
+//
+// Grants have no lock, clock or network, so that the model check can run them. The times that the caller passes in must
+// not advance faster than those of package clock: see awakeClock.
 type Grants struct {
 	length, margin time.Duration
 	Nodes          map[wire.NodeID]Grant // for the model check, which keeps them elsewhere

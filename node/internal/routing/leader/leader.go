@@ -1,9 +1,9 @@
-// Package leader has the duties of the leader. It grants leases, ends the incarnations of dead nodes,
-// answers linearizable reads, and writes commands into the log. It also keeps the set of voters in step
-// with the table.
+// Package leader implements the duties of the Raft leader. The leader grants leases, ends the incarnations of dead
+// nodes, answers linearizable reads, and writes commands to the log. It also keeps the set of voters consistent with
+// the table.
 //
-// A leader serves no request of a term until an entry of its own, the barrier, is applied here.
-// Until then its table may lack changes that an earlier leader acknowledged.
+// Right after an election, the new leader's table may lack changes that an earlier leader acknowledged. So the leader
+// first writes an entry of its own, the barrier, and serves no request until it has applied that entry.
 package leader
 
 import (
@@ -337,7 +337,7 @@ func (l *Leader) beginGeneration(ctx context.Context) error {
 	if err = cmp.Or(err, r.Err()); err != nil {
 		return fmt.Errorf("beginning generation %d: %w", want, err)
 	}
-	l.log.Warn("a new generation has begun: every node comes up anew, every client logs in again", "generation", want)
+	l.log.Warn("a new generation has started: every node comes up anew, every client logs in again", "generation", want)
 	l.cfg.Audit.Warn("audit", "action", "raft.recover", "result", "ok", slog.Group("about", "generation", want))
 	return nil
 }

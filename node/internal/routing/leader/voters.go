@@ -15,7 +15,8 @@ import (
 	"imroute/raftfsm"
 )
 
-// This file collects the facts for planMembership, and carries its plans out.
+// As nodes join, fail and leave, the leader adjusts which of them vote. planMembership decides on the next change. This
+// file collects the facts for that decision, and carries out the resulting plan.
 
 // caughtUp is how many entries a node may be behind the leader to be promoted. A busy cluster
 // applies about as many between two renewals.
@@ -181,7 +182,7 @@ func (l *Leader) Promote(ctx context.Context, id wire.NodeID) error {
 	}
 	defer l.unlockPromotions()
 	if row, member := l.cfg.Table.Node(id); !member || row.Stopping {
-		return errors.New("it has begun to leave")
+		return errors.New("it has started to leave")
 	}
 	return l.cfg.Store.Promote(ctx, id)
 }
@@ -220,7 +221,7 @@ func (l *Leader) found(ctx context.Context) error {
 	for _, cmd := range commands {
 		r, err := l.apply(ctx, cmd)
 		if err = cmp.Or(err, r.Err()); err != nil {
-			return fmt.Errorf("founding the cluster: %w", err)
+			return fmt.Errorf("bootstrapping the cluster: %w", err)
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ var errInUse = wire.Errorf(wire.AlreadyOnline,
 	"the client closed its connection during the login, and another connection has its id: what it had sent is dropped")
 
 // errNewcomer says that a registration was not proposed, because the entry has changed.
-var errNewcomer = errors.New("another login of this id has begun")
+var errNewcomer = errors.New("another login of this id has started")
 
 func departed(h Holder) bool { return h != nil && h.Abandoned() && h.CloseCode() == wire.None }
 

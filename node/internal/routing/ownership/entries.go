@@ -7,11 +7,12 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Entry is this node's knowledge, in one incarnation, about the holders of one id. They are the
-// open holder, those that wait for their epoch, and the epochs that were given up to another node.
+// Entry is what one incarnation of this node knows about the holders of one id. Several logins of an id may overlap,
+// and another node may revoke an epoch before this node has learned of it. So an Entry records the open holder, the
+// holders that wait for their epoch, and the epochs that were given up to another node.
 //
-// A Entry only decides. Its caller closes holders and proposes commands. A Entry has no lock, clock
-// or network, so that the model check can run it. The zero value is an empty entry.
+// An Entry only decides: its caller closes holders and proposes commands. It has no lock, clock or network, so that the
+// model check can run it. The zero value is an empty entry.
 type Entry[S comparable] struct {
 	Open    S          // gets the deliveries; zero: none
 	Epoch   wire.Epoch // of Open

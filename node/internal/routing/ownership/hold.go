@@ -11,12 +11,12 @@ import (
 	"imroute/raftfsm"
 )
 
-// Hold registers h as the owner of its id. If another holder has the id, Hold fences that holder
-// first. With ifFree it refuses h instead, unless the other holder is a login of the same program.
-// On success h was opened under the returned epoch.
+// Hold registers h as the holder of its id, and so makes this node the id's owner. If the id already has a holder, Hold
+// fences that holder first. With ifFree, Hold refuses h instead, unless the other holder is a login of the same
+// program. On success, h has been opened under the returned epoch.
 //
-// If the former owner cannot be fenced at once, Hold calls waiting once, with the expected
-// duration. A refusal is a *wire.Error.
+// If the former holder cannot be fenced at once, Hold calls waiting once, with the expected duration. A refusal is a
+// *wire.Error.
 //
 // The caller must call Release once h is fenced, also after an error.
 func (l *Incarnation) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, error) {
@@ -96,7 +96,7 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 	}
 }
 
-var errTaken = wire.Errorf(wire.AlreadyOnline, "somebody else holds this id, and this login takes it only if it is free")
+var errTaken = wire.Errorf(wire.AlreadyOnline, "this id has another holder, and this login takes it only if it is free")
 
 var errAbandoned = wire.Errorf(wire.ConnectionLost, "the connection ended during the login")
 

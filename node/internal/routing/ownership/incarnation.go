@@ -15,9 +15,9 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// Incarnation is one incarnation of this node. It lasts from the agreed NodeUp until every holder of the
-// incarnation is fenced. So a Revoke for an older incarnation can be answered at once. All methods
-// are safe for concurrent use.
+// Incarnation is one period in which the cluster counts this node as up. It starts when the cluster has committed the
+// node's NodeUp, and lasts until every holder of the incarnation is fenced. The next incarnation starts only after
+// that, so the node can answer a Revoke for an older incarnation at once. All methods are safe for concurrent use.
 type Incarnation struct {
 	o           *Owner
 	incarnation wire.Incarnation

@@ -7,8 +7,9 @@ import (
 	"imroute/node/internal/base/clock"
 )
 
-// Lease is this node's time-limited right to deliver. The leader grants it and counts longer than
-// the node does. Times are those of package clock. Methods are safe for concurrent use.
+// Lease is this node's time-limited right to deliver messages. A node that is cut off must stop delivering before the
+// leader frees its ids. So the leader, which grants the lease, lets it expire later than the node does. Times are those
+// of package clock. Methods are safe for concurrent use.
 type Lease struct {
 	length, margin time.Duration
 	ends           atomic.Int64 // the lease holds before this moment; 0: there is none

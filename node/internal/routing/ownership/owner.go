@@ -146,7 +146,7 @@ func (o *Owner) SayDown(ctx context.Context) {
 	defer cancel()
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeDown, Node: o.cfg.Node, Incarnation: last}
 	if _, err := o.cfg.Quorum.Propose(ctx, cmd); err != nil {
-		o.cfg.Log.Info("no leader heard that this node stops; its lease will run out", "err", err)
+		o.cfg.Log.Info("no leader has learned that this node is stopping; its lease will run out", "err", err)
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 	"imroute/raftfsm"
 )
 
+// Every login and logout changes the routing table, and so needs a round of Raft. To share that cost, this file
+// collects the operations of one incarnation and proposes them to the leader in batches.
+
 // operation is one change of the table, as part of a batch.
 type operation struct {
 	raftfsm.Op

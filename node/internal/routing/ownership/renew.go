@@ -11,6 +11,9 @@ import (
 	"imroute/node/internal/base/clock"
 )
 
+// A node may deliver messages only while its lease is valid. This file renews the lease at the leader at regular
+// intervals, and reacts when the lease expires or becomes valid again.
+
 const (
 	// maxRenewals is how many renewals may wait for their answers at once.
 	maxRenewals = 8
@@ -142,7 +145,7 @@ func (l *Incarnation) followLease(s *leaseState) {
 		}
 		if now-time.Duration(s.survey.leaderlessAt.Load()) > o.cfg.Quiet {
 			s.stopSurvey()
-			o.cfg.Log.Error("no lease for too long: clients are told to reconnect elsewhere; `imctl cluster health` says what is missing")
+			o.cfg.Log.Error("no lease for too long: clients are redirected to other nodes; `imctl cluster health` shows what is missing")
 			o.cfg.Host.CloseAll(wire.LeaseLost)
 		}
 	}

@@ -13,6 +13,11 @@ import (
 	"imroute/raftfsm"
 )
 
+// When a client logs in while another node still owns its id, the former holder must stop receiving messages first.
+// This file has both sides of that takeover. The new node asks the former owner to revoke the epoch, and waits until
+// the former owner confirms that or its incarnation ends. The former owner confirms only after it has fenced its
+// holder.
+
 // revokeTry limits one attempt to reach the node of a former owner.
 const revokeTry = time.Second
 

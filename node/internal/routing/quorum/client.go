@@ -1,8 +1,8 @@
-// Package quorum sends requests to the cluster's leader, on whichever node it runs: proposals, lease
-// renewals and linearizable reads. It also proves that a leader still leads (Confirmer).
+// Package quorum sends requests to the cluster's leader, on whichever node it runs: proposals, lease renewals and
+// linearizable reads. It also proves that a leader still leads (Confirmer).
 //
-// Callers with the same question at the same time share one answer. A question never joins a
-// running round, because that round may report a state from before the question.
+// Concurrent callers with the same query share one round, and so one answer. A caller never joins a round that is
+// already running, because that round may report a state from before the call.
 package quorum
 
 import (

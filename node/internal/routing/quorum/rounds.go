@@ -8,8 +8,8 @@ import (
 	"imroute/node/internal/base/work"
 )
 
-// rounds lets many callers share one expensive question. A caller joins the next round, never a
-// running one, because the answer must be newer than the question. At most one round runs.
+// rounds lets many callers share one expensive query. At most one round runs at a time. A caller that arrives during a
+// round waits for the next one, because its answer must reflect a state from after its call.
 type rounds[Q, A any] struct {
 	ask    func(ctx context.Context, qs []Q) ([]A, error) // one round; one answer for each question
 	closed context.Context                                // ends all rounds

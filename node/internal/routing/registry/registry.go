@@ -128,7 +128,7 @@ func (r *Registry) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, quorumWait)
 	defer cancel()
 	if err := r.Quorum.Refresh(ctx); err != nil {
-		return wire.Errorf(wire.Unavailable, "without a quorum nobody can say which ids are online: %v", err)
+		return wire.Errorf(wire.Unavailable, "without a quorum the cluster cannot determine which ids are online: %v", err)
 	}
 	return nil
 }

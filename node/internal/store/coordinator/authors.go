@@ -44,7 +44,7 @@ func (k *Coordinator) claim(op store.Op, stored store.Answer, timeout time.Durat
 	op.Kind, op.Seq, op.Refs = store.Claim, stored.Seq, nil
 	answers, err := k.DoAll(k.ctx, max(timeout, time.Millisecond), op)
 	if err != nil { // any other code would say that the message is not stored
-		return wire.Outcome{Code: wire.Timeout, Text: "the store has not said who the author is: " + err.Error()}
+		return wire.Outcome{Code: wire.Timeout, Text: "the store has not reported who the author is: " + err.Error()}
 	}
 	claim := store.ClaimOf(answers[0])
 	if claim == "" {

@@ -51,7 +51,7 @@ func (k *Coordinator) awaitWriter(ctx context.Context, except wire.NodeID) error
 	return nil
 }
 
-var errNewWriter = wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
+var errNewWriter = wire.Errorf(wire.Unavailable, "another node has just become the writer of the stored conversations: try again")
 
 // Backup implements writerconn.Writer.
 func (w *writer) Backup(ctx context.Context) (io.ReadCloser, int64, error) {

@@ -186,7 +186,7 @@ func (k *Coordinator) found() *wire.Error {
 			k.nudge()
 		}
 		if err != nil && k.ctx.Err() == nil {
-			k.cfg.Log.Warn("the store for conversations could not be founded; the next message tries again", "err", err)
+			k.cfg.Log.Warn("the store for conversations could not be bootstrapped; the next message tries again", "err", err)
 		}
 	})
 	return nil
@@ -260,7 +260,7 @@ func (k *Coordinator) handleAsk(ctx context.Context, _ wire.NodeID, q *askReques
 	}
 	c := k.driver.Storage()
 	if c == nil {
-		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
+		return nil, wire.Errorf(wire.Unavailable, "this node has no replica of the stored conversations")
 	}
 	r, err := c.Ask(ctx, store.QueryOf(q.Question), q.Known)
 	if err != nil {

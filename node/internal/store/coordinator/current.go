@@ -159,7 +159,7 @@ func (p *prover) writing(ctx context.Context, proven bool) (store.Storage, error
 func (p *prover) handleTerm(_ context.Context, _ wire.NodeID, q *wire.ConfirmRequest) (*wire.ConfirmReply, error) {
 	group := p.k.driver.Election()
 	if group == nil {
-		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
+		return nil, wire.Errorf(wire.Unavailable, "this node has no replica of the stored conversations")
 	}
 	return &wire.ConfirmReply{Nonce: q.Nonce, Term: group.Term()}, nil
 }

@@ -23,7 +23,7 @@ func (k *Coordinator) runDriver() {
 			text = err.Error()
 		}
 		if text != "" && text != said {
-			k.cfg.Log.Warn("the copies of the stored conversations are not in order; trying again", "err", text)
+			k.cfg.Log.Warn("the replicas of the stored conversations are not in order; trying again", "err", text)
 		}
 		said = text
 		select {

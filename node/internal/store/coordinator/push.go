@@ -70,7 +70,7 @@ func (k *Coordinator) keepPushing() {
 			continue
 		}
 		if err := k.push(k.ctx, c); k.ctx.Err() == nil && !errors.Is(err, store.ErrNotWriter) {
-			k.log.Write(slog.LevelWarn, "push", "the back end does not hear of messages to users who are away; trying again", "err", err)
+			k.log.Write(slog.LevelWarn, "push", "the back end is not being notified of messages to users who are away; trying again", "err", err)
 		}
 	}
 }

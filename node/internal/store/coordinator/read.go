@@ -156,7 +156,7 @@ func (r *Reader) passPage(f *wire.Frame) (store.At, error) {
 		return 0, err
 	}
 	if len(reply.Heads) == 0 && f.Kind == wire.ToGroup {
-		return 0, wire.Errorf(wire.Forbidden, "only members read what is said in a group: join it with keep")
+		return 0, wire.Errorf(wire.Forbidden, "only members can read the messages of a group: join it with keep")
 	}
 	for i := range reply.Changes {
 		if err := r.queueStored(&reply.Changes[i], removed, f.ID); err != nil {

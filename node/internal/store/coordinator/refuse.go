@@ -23,7 +23,7 @@ func (k *Coordinator) Refuse(end routing.Sender, m *wire.Forward, id wire.Messag
 	k.Do(op, defaultTimeout, func(a store.Answer, failed *wire.Error) {
 		switch {
 		case failed != nil && failed.Code != wire.BadRequest && failed.Code != wire.Refused:
-			failed = wire.Errorf(wire.Timeout, "this attempt was refused (%.300s), and the store has not said whether an earlier one was stored", why.Text)
+			failed = wire.Errorf(wire.Timeout, "this attempt was refused (%.300s), and the store has not reported whether an earlier one was stored", why.Text)
 		case failed == nil && a.Code != wire.Stored && a.Code != wire.Unknown:
 			failed = why
 		}

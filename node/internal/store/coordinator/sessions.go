@@ -126,7 +126,7 @@ func outcome(a store.Answer, why *wire.Error) wire.Outcome {
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
 	wire.BadRequest:  "this sender has used this key or id for another message: each message needs its own, across all conversations",
-	wire.Gone:        "the message, or one that it passes on, was recalled, deleted or never stored",
+	wire.Gone:        "the message, or one that it forwards, was recalled, deleted or never stored",
 	wire.OutOfOrder:  "a message with a higher id was stored first, and this one was not stored or has been deleted",
 	wire.RateLimited: "this user has as many streamed messages open as --max-open-streams allows",
 	wire.Unknown:     "this id is so old that the search for its message was given up: check the history",

@@ -45,7 +45,7 @@ func (h *driver) setAside() error {
 		return fmt.Errorf("its files cannot be set aside: %w", err)
 	}
 	h.soundSince = 0
-	h.Log.Warn("the old copy of the stored conversations is set aside; fetching a new one", "file", aside)
+	h.Log.Warn("the old replica of the stored conversations is set aside; fetching a new one", "file", aside)
 	return nil
 }
 
@@ -133,7 +133,7 @@ func (h *driver) deletableAside() []string {
 func (h *driver) deleteAside() {
 	for _, folder := range h.deletableAside() {
 		if err := os.RemoveAll(folder); err != nil {
-			h.Seldom.Write(slog.LevelWarn, "aside", "the files of a damaged copy cannot be deleted", "err", err)
+			h.Seldom.Write(slog.LevelWarn, "aside", "the files of a damaged replica cannot be deleted", "err", err)
 		}
 	}
 }

@@ -137,7 +137,7 @@ func (g *Group) Checksum(ctx context.Context, index uint64) (sum uint64, rows in
 	}
 	s.mu.Unlock()
 	if snap == nil {
-		return 0, 0, wire.Errorf(wire.Refused, "another check has begun: run it again")
+		return 0, 0, wire.Errorf(wire.Refused, "another check has started: run it again")
 	}
 	s.cache.Reserve(int(s.cache.MaxSize()))() // empties it: the disk must be read
 	sum, rows, err = checksum(ctx, snap, replaced)
@@ -146,7 +146,7 @@ func (g *Group) Checksum(ctx context.Context, index uint64) (sum uint64, rows in
 
 var table = crc64.MakeTable(crc64.ECMA)
 
-var errReplaced = wire.Errorf(wire.Refused, "this copy is being replaced by a newer one: run the check again")
+var errReplaced = wire.Errorf(wire.Refused, "this replica is being replaced by a newer one: run the check again")
 
 // checksum reads all rows. It gives up when stop is closed.
 func checksum(ctx context.Context, r pebble.Reader, stop <-chan struct{}) (sum uint64, rows int, err error) {

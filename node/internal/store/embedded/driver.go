@@ -151,7 +151,7 @@ func (h *driver) open(founders []wire.NodeID) error {
 	h.recordAside()                    // before lost can see an empty copy
 	h.election.Store(c.Store)
 	h.copy.Store(&member{c})
-	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)
+	h.Log.Info("this node has a replica of the stored conversations", "founded", founders != nil)
 	return nil
 }
 
@@ -213,7 +213,7 @@ func (h *driver) keepFreeing(ctx context.Context) {
 		err = errors.Join(err, c.Free(ctx))
 		rested = clock.Now() + compactRest*(clock.Now()-began)
 		if err != nil && ctx.Err() == nil {
-			h.Log.Warn("deleted messages still take room; trying again", "err", err)
+			h.Log.Warn("deleted messages still use disk space; trying again", "err", err)
 			clock.Sleep(ctx, compactRetry)
 		}
 	}

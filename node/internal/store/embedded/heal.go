@@ -19,10 +19,10 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// This file decides what a node does with a copy whose disk it cannot trust. It closes the copy, and
-// the others continue without it. An intact copy is opened again once it has space to catch up. A damaged
-// one is replaced, and so is an intact one that only takes the space of its successor. DESIGN.md says why
-// the steps have this order.
+// This file decides what a node does when it cannot trust the disk under its replica. The node closes the replica, and
+// the other replicas continue without it. If the replica is intact, the node opens it again once there is enough space
+// to catch up. A damaged replica is replaced. So is an intact replica that only occupies the space that its replacement
+// needs. DESIGN.md explains the order of the steps.
 
 // phase is how far that has come.
 type phase int
@@ -86,10 +86,10 @@ func causeOf(err error) string {
 func (h *driver) found(err error) error {
 	cause := causeOf(err)
 	if h.repair.in(func(c *condition) { *c = condition{phase: suspect, cause: cause} }, sound, filling) {
-		h.Log.Error("this node's copy of the stored conversations is damaged", "err", cause,
-			"hint", "check the disk. `imctl cluster health` shows whether the copy is being replaced")
+		h.Log.Error("this node's replica of the stored conversations is damaged", "err", cause,
+			"hint", "check the disk. `imctl cluster health` shows whether the replica is being replaced")
 	}
-	return fmt.Errorf("node %s has a damaged copy: %w", h.Table.NameOf(h.Self), err)
+	return fmt.Errorf("node %s has a damaged replica: %w", h.Table.NameOf(h.Self), err)
 }
 
 // failed gets each failure after which the copy must not be used. The node continues without the
@@ -116,7 +116,7 @@ func (h *driver) suspend(cause string, size uint64) {
 	if h.repair.in(func(c *condition) {
 		*c = condition{phase: unusable, cause: cause, floor: c.floor, intact: true, size: size}
 	}, sound, filling) {
-		h.Log.Error("this node closes its copy of the stored conversations until its disk works again", "err", cause,
+		h.Log.Error("this node closes its replica of the stored conversations until its disk works again", "err", cause,
 			"hint", "check the disk and its free space")
 	}
 }
@@ -140,7 +140,7 @@ func (h *driver) setFull(full bool) {
 		return
 	}
 	if full {
-		h.Log.Error("no message can be stored: this node has no room", "hint", "free disk space, raise --store-max, or delete messages")
+		h.Log.Error("no message can be stored: this node has no free space", "hint", "free disk space, raise --store-max, or delete messages")
 	} else {
 		h.Log.Info("this node no longer keeps messages from being stored")
 	}
@@ -212,9 +212,9 @@ func (h *driver) reconcileRepair(voters []wire.NodeID) bool {
 	case now.phase == filling && c != nil && c.CommitIndex() >= now.floor:
 		done := (h.Status().Votes || !slices.Contains(voters, h.Self)) && h.repair.in(func(c *condition) { *c = condition{} }, filling)
 		if done && now.intact {
-			h.Log.Info("the outdated copy of the stored conversations is replaced")
+			h.Log.Info("the outdated replica of the stored conversations is replaced")
 		} else if done {
-			h.Log.Info("the damaged copy of the stored conversations is replaced")
+			h.Log.Info("the damaged replica of the stored conversations is replaced")
 		}
 	}
 	return true
@@ -226,11 +226,11 @@ func (h *driver) closeUnusable() {
 	h.short.Store(false)
 	h.setFull(false)
 	if err := h.closeCopy(c); err != nil {
-		h.Log.Warn("the copy did not close in order", "err", err)
+		h.Log.Warn("the replica did not close in order", "err", err)
 	}
 	if c != nil && h.FreeSpace() < h.Capacity.Reserve() { // resume would wait for the space that a transfer has taken
 		if err := c.machine.dropPartialCopy(); err != nil {
-			h.Log.Warn("an incomplete copy of the stored conversations cannot be deleted", "err", err)
+			h.Log.Warn("an incomplete replica of the stored conversations cannot be deleted", "err", err)
 		}
 	}
 }
@@ -271,16 +271,16 @@ func (h *driver) keepHealing(ctx context.Context) {
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != now.obstacle {
 			h.repair.in(func(c *condition) { c.obstacle = err.Error() }, now.phase)
-			h.Seldom.Write(slog.LevelWarn, "obstacle", "the copy of the stored conversations is not replaced yet", "err", err)
+			h.Seldom.Write(slog.LevelWarn, "obstacle", "the replica of the stored conversations is not replaced yet", "err", err)
 		}
 	}
 }
 
-var errNoMajority = errors.New("no majority of sound copies is up, so nothing is changed. Delete nothing, and start the nodes that are down. " +
-	"If there are none, try `imctl cluster backup`, then run `imctl raft recover` on the sound nodes. " +
-	"If none is sound, see 'Damaged disks' in the manual")
+var errNoMajority = errors.New("no majority of healthy replicas is up, so nothing is changed. Delete nothing, and start the nodes that are down. " +
+	"If there are none, try `imctl cluster backup`, then run `imctl raft recover` on the healthy nodes. " +
+	"If none is healthy, see 'Damaged disks' in the manual")
 
-var errOthersBehind = errors.New("it stays in use until a majority of sound copies has caught up")
+var errOthersBehind = errors.New("it stays in use until a majority of healthy replicas has caught up")
 
 // heal takes the next step towards a new copy.
 func (h *driver) heal(ctx context.Context, now phase) error {
@@ -318,7 +318,7 @@ func (h *driver) heal(ctx context.Context, now phase) error {
 	intact := h.repair.now().intact
 	if intact || h.FreeSpace() < h.spaceNeeded(others) {
 		h.deleteAside()
-		h.Log.Warn("the old copy of the stored conversations is deleted to make room for the new one")
+		h.Log.Warn("the old replica of the stored conversations is deleted to free space for the new one")
 	}
 	h.inspectedUntil = 0
 	h.repair.in(func(c *condition) { *c = condition{phase: filling, cause: c.cause, floor: floor, intact: intact} }, closed)
@@ -414,20 +414,20 @@ func (h *driver) resign(ctx context.Context, others []store.Copy) (uint64, error
 func (h *driver) Problem(context.Context) string {
 	switch now, c := h.repair.now(), h.copy.Load(); {
 	case now.intact && now.phase == filling:
-		return fmt.Sprintf("its copy was closed (%s), and is being replaced", now.cause)
+		return fmt.Sprintf("its replica was closed (%s), and is being replaced", now.cause)
 	case now.intact && now.obstacle != "":
-		return fmt.Sprintf("its copy is closed (%s), and %s", now.cause, now.obstacle)
+		return fmt.Sprintf("its replica is closed (%s), and %s", now.cause, now.obstacle)
 	case now.intact:
-		return fmt.Sprintf("its copy is closed (%s), and catches up once the disk works again. Check the disk and its free space", now.cause)
+		return fmt.Sprintf("its replica is closed (%s), and catches up once the disk works again. Check the disk and its free space", now.cause)
 	case now.phase != sound && now.obstacle != "":
-		return fmt.Sprintf("its copy is damaged (%s), and %s", now.cause, now.obstacle)
+		return fmt.Sprintf("its replica is damaged (%s), and %s", now.cause, now.obstacle)
 	case now.phase != sound:
-		return fmt.Sprintf("its copy is damaged (%s), and is being replaced. Check its disk", now.cause)
+		return fmt.Sprintf("its replica is damaged (%s), and is being replaced. Check its disk", now.cause)
 	case h.short.Load() && h.spared.Load():
-		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there, or delete messages", h.Capacity.Reserve()>>20)
+		return fmt.Sprintf("its disk has less than %d MiB left, so only the other replicas count. Free disk space there, or delete messages", h.Capacity.Reserve()>>20)
 	case c != nil && c.machine.refusedCopy.Load() && c.Last() < h.Position():
 		writer, _ := c.Leader()
-		return fmt.Sprintf("it cannot catch up, because the copy that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))
+		return fmt.Sprintf("it cannot catch up, because the replica that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))
 	}
 	return ""
 }

@@ -58,7 +58,7 @@ func (in *incoming) acquire() error {
 	case in.lock <- struct{}{}:
 		return nil
 	case <-time.After(acquireWait):
-		return errors.New("another copy is arriving")
+		return errors.New("another replica is arriving")
 	}
 }
 
@@ -94,7 +94,7 @@ func (m *machine) dropUnneededCopy() {
 	case m.incoming.lock <- struct{}{}:
 		defer m.incoming.release()
 		if err := m.discardIncoming(); err != nil {
-			m.Log.Warn("an incomplete copy of the stored conversations cannot be deleted", "err", err)
+			m.Log.Warn("an incomplete replica of the stored conversations cannot be deleted", "err", err)
 		}
 	default:
 	}
@@ -218,7 +218,7 @@ func (m *machine) checkSpaceFor(missing uint64) error {
 		return nil
 	}
 	m.incoming.shortBy.Store(need - disk.AvailBytes)
-	return fmt.Errorf("a copy of the stored conversations needs %d bytes of disk space, and %d are free", need, disk.AvailBytes)
+	return fmt.Errorf("a replica of the stored conversations needs %d bytes of disk space, and %d are free", need, disk.AvailBytes)
 }
 
 // indexOfCopy returns the last entry in a folder that no State has open, once Pebble has accepted it.
@@ -241,7 +241,7 @@ func (m *machine) Stage(r io.Reader) (index uint64, size int64, err error) {
 	}
 	if err := m.stage(r); err != nil {
 		in.release()
-		return 0, 0, fmt.Errorf("the writer's copy is not installed: %w", err)
+		return 0, 0, fmt.Errorf("the writer's replica is not installed: %w", err)
 	}
 	in.complete = 0
 	in.staged.Store(true)

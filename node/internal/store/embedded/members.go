@@ -14,7 +14,8 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-// This file decides which nodes have copies.
+// The store has its own Raft group, whose members follow the voters of the routing table. This file decides which nodes
+// have replicas, and changes the group's members one at a time.
 
 // minCopies is leader.MinVoters for the store.
 const minCopies = 3
@@ -117,7 +118,7 @@ func (h *driver) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	shrinking, cancel := context.WithTimeout(ctx, dismissWait/2)
 	defer cancel()
 	if err := c.Shrink(shrinking); err != nil {
-		h.Log.Info("the log was not shortened for a node that fetches a new copy", "err", err)
+		h.Log.Info("the log was not shortened for a node that fetches a new replica", "err", err)
 	}
 	return c.Dismiss(ctx, id)
 }

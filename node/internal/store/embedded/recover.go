@@ -13,7 +13,7 @@ import (
 	"imroute/raftfsm/raftgroup"
 )
 
-var errIncomplete = errors.New("this node's copy is empty: use the folder of another voter")
+var errIncomplete = errors.New("this node's replica is empty: use the folder of another voter")
 
 // Recover makes a stopped member the member of a group that has only these voters, after a majority
 // was lost for good. See store.Recover. Raft needs only Local and Logger.
@@ -42,7 +42,7 @@ func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 	case isDamage(err) && alone:
 		return fmt.Errorf("%w. To continue without any stored message, move %s aside, and recover again", err, cfg.Dir)
 	case isDamage(err):
-		log.Warn("the damaged copy of the stored conversations is set aside; the other nodes must have a sound one", "err", err)
+		log.Warn("the damaged replica of the stored conversations is set aside; the other nodes must have a healthy one", "err", err)
 		_, err = moveAside(cfg.Dir, keptPrefix, logDir, stateDir)
 	default:
 		return err
@@ -51,7 +51,7 @@ func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 		return err
 	}
 	if alone && cfg.WasMember {
-		log.Warn("no copy of the stored conversations is left, so new ones begin", "hint", "`imctl cluster restore` brings back a backup")
+		log.Warn("no replica of the stored conversations is left, so the store starts empty", "hint", "`imctl cluster restore` brings back a backup")
 	}
 	return recoverCopy(cfg, voters, nil)
 }

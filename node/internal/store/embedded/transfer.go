@@ -99,7 +99,7 @@ func (m *machine) Send(to io.ReadWriter) (receipt []byte, err error) {
 	has := make([]uint64, len(o.files))
 	for i := range has {
 		if has[i], err = readNumber(answers, wholeFile); err != nil {
-			return nil, fmt.Errorf("the member has not accepted the copy, and its log says why: %w", err)
+			return nil, fmt.Errorf("the member has not accepted the replica, and its log shows why: %w", err)
 		}
 	}
 	for i, f := range o.files {
@@ -112,7 +112,7 @@ func (m *machine) Send(to io.ReadWriter) (receipt []byte, err error) {
 	}
 	sum, err := readNumber(answers, math.MaxUint64)
 	if err != nil {
-		return nil, fmt.Errorf("the member has not confirmed the copy: %w", err)
+		return nil, fmt.Errorf("the member has not confirmed the replica: %w", err)
 	}
 	return numbers(0, receiptFiles, sum), nil
 }

@@ -49,7 +49,7 @@ func (l Limit) String() string {
 	}
 	switch l {
 	case StoreLimit:
-		return "the store has no room: a node has reached its --store-max, or its disk is full"
+		return "the store has no free space: a node has reached its --store-max, or its disk is full"
 	case QuotaLimit:
 		return "the tenant has reached its quota"
 	case ShapesLimit:
@@ -65,7 +65,7 @@ func (l Limit) String() string {
 	case RecipientSchedulesLimit:
 		return fmt.Sprintf("servers may schedule %d messages at most for one recipient", MaxRecipientSchedules)
 	}
-	return "the store has no room, or the tenant has reached its quota"
+	return "the store has no free space, or the tenant has reached its quota"
 }
 
 // explained names the limit in the answer to the op in hand, if that is wire.Full.

@@ -154,7 +154,7 @@ func (h *driver) Problem(ctx context.Context) string {
 func (h *driver) Generation(ctx context.Context) (uint16, error) {
 	s := h.open.Load()
 	if s == nil {
-		return 0, wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log says why")
+		return 0, wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log shows why")
 	}
 	term, err := s.Term(ctx)
 	return wire.Epoch(term).Generation(), err

@@ -171,7 +171,7 @@ func (l *Client) Run(all bool) {
 		if clock.Now()-began > time.Second || clock.Now()-started < time.Second { // a new store elects at once
 			try = 0
 		}
-		l.cfg.Log.Debug("no line to the writer of stored conversations", "err", err)
+		l.cfg.Log.Debug("no connection to the writer of stored conversations", "err", err)
 		select {
 		case <-time.After(pauses.Pause(try)):
 		case <-l.elected:
@@ -420,7 +420,7 @@ func (r *request) refusedBy(code wire.Code) bool {
 	return store.TraitsOf(r.op.Kind).Maker != store.Author || code == wire.Full
 }
 
-const perhapsStored = "the message may be stored: repeat it with the same id"
+const perhapsStored = "the message may be stored: retry it with the same id"
 
 // giveUp answers a request whose time is up.
 func (l *Client) giveUp(ref uint64) {

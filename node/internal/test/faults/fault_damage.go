@@ -121,7 +121,7 @@ func (c *Cluster) damageBesideStale(t testing.TB, h harm) {
 }
 
 const (
-	copyReplaced = "the damaged copy of the stored conversations is replaced"
+	copyReplaced = "the damaged replica of the stored conversations is replaced"
 	fileRestored = "a damaged file was restored from its copy"
 )
 

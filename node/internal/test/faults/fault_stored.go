@@ -162,7 +162,7 @@ const storeDisk = 600 << 20
 func storeFull(name string, who func(*Cluster, testing.TB) *Node) Fault {
 	return withOptions(one(name, who, nil, fromEnd(func(n *Node, t testing.TB) {
 		n.disk.fill(t, 100<<20)
-		n.awaitLogged(t, "closes its copy of the stored conversations")
+		n.awaitLogged(t, "closes its replica of the stored conversations")
 		n.c.awaitStored(t, wire.Stored, Now())
 		n.disk.free(t)
 	}), nil), Options{DiskBytes: storeDisk}, needsDisks)

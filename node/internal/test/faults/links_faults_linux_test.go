@@ -90,7 +90,7 @@ func slowCatchUp(t *testing.T, c *Cluster) (operations int) {
 	}
 	limit(500)
 	late.Start(t)
-	c.awaitNoneMayFail(t, other, "copy of the store lags behind")
+	c.awaitNoneMayFail(t, other, "replica of the store lags behind")
 	if r, err := late.admin.Ready(t.Context()); err == nil && r.Ready {
 		t.Error("the node is ready before it has caught up")
 	}

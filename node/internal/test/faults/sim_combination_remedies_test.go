@@ -86,7 +86,7 @@ func reportsProblem(status admin.ClusterStatus, text string) bool {
 func (c *combination) followHealth() {
 	status, _ := c.health() // the next call tries again
 	// A damaged copy and one without space leave no majority that could delete messages.
-	cannotDelete := reportsProblem(status, "no majority of sound copies")
+	cannotDelete := reportsProblem(status, "no majority of healthy replicas")
 	for _, problem := range status.Problems {
 		if at := c.operatorsNode(); at != nil && !c.deleted && strings.Contains(problem, "delete messages") {
 			err := at.SetStoreRule(c.ctx, admin.StoreRule{Tenant: bulkTenant, Count: 1})

@@ -252,7 +252,7 @@ func (c *combination) tryHealthsClaim() {
 		return
 	}
 	end := c.switchOff(c.nodes[c.random.IntN(len(c.nodes))])
-	if c.limitedDisks() > 1 && reportsProblem(status, "has no room for stored conversations") {
+	if c.limitedDisks() > 1 && reportsProblem(status, "has no free space for stored conversations") {
 		c.await("a change of a full store after a failure that health has allowed", time.Minute, c.setsARule)
 	} else {
 		c.await("a stored message after a failure that health has allowed", time.Minute, c.storesAgain())

@@ -41,10 +41,10 @@ func TestOneFullDiskDoesNotStopTheStore(t *testing.T) {
 	sound.awaitSound()
 
 	leave(200)
-	sound.awaitHealth("n3", "only the other copies count")
+	sound.awaitHealth("n3", "only the other replicas count")
 	sound.store("short")
 	leave(100)
-	sound.awaitHealth("n3: its copy is closed", "MayFail:0")
+	sound.awaitHealth("n3: its replica is closed", "MayFail:0")
 	sound.store("closed")
 
 	all[1].stop() // the closed copy is needed now
@@ -74,7 +74,7 @@ func TestDiskWithoutInodesIsFull(t *testing.T) {
 	for i := range st.Ffree - 10 {
 		must(t, os.WriteFile(filepath.Join(other, fmt.Sprint(i)), nil, 0o600))
 	}
-	sound.awaitHealth("n3: its disk has almost no free inodes", "n3: its copy is closed", "MayFail:0")
+	sound.awaitHealth("n3: its disk has almost no free inodes", "n3: its replica is closed", "MayFail:0")
 	sound.store("closed")
 	must(t, os.RemoveAll(other))
 	sound.awaitSound()
@@ -104,7 +104,7 @@ func TestDeletingMessagesCuresAFullDisk(t *testing.T) {
 	sound.awaitSound()
 	leave(3)
 	store(100)
-	sound.awaitHealth("n3: its copy is closed", "delete messages")
+	sound.awaitHealth("n3: its replica is closed", "delete messages")
 	leave(0)
 	must(t, sound.api.SetStoreRule(t.Context(), admin.StoreRule{Count: 1}))
 	sound.awaitSound()

@@ -13,7 +13,7 @@ func TestDeletedStoreIsFetchedAgain(t *testing.T) {
 	t.Parallel()
 	all := found(t, 3)
 	all[0].remove("history")
-	all[1].awaitHealth("node n1 has replaced a damaged copy")
+	all[1].awaitHealth("node n1 has replaced a damaged replica")
 	all[0].awaitSound()
 	all[2].stop() // the new copy is needed now
 	all[0].store("later")
@@ -30,7 +30,7 @@ func TestLostPayloadsAreFetchedAgain(t *testing.T) {
 	all[0].stop()
 	all[0].remove("history/state/*.blob")
 	all[0].start()
-	all[1].awaitHealth("node n1 has replaced a damaged copy")
+	all[1].awaitHealth("node n1 has replaced a damaged replica")
 	all[0].has("precious " + text)
 }
 
@@ -47,7 +47,7 @@ func TestDamagedLogWaitsForSoundCopy(t *testing.T) {
 
 	must(t, damaged.open())
 	stale.start()
-	stale.awaitHealth("node n2: its copy is damaged", "nothing is changed", "start the nodes that are down")
+	stale.awaitHealth("node n2: its replica is damaged", "nothing is changed", "start the nodes that are down")
 	sound.start()
 	stale.awaitSound()
 	damaged.has("precious order")
@@ -61,7 +61,7 @@ func TestNoMajorityChangesNothing(t *testing.T) {
 	all[1].stop()
 	all[1].flip(logFiles, "precious")
 	all[1].start()
-	all[2].awaitHealth("node n1: its copy is damaged", "node n2: its copy is damaged", "imctl raft recover", "MayFail:0")
+	all[2].awaitHealth("node n1: its replica is damaged", "node n2: its replica is damaged", "imctl raft recover", "MayFail:0")
 	all[2].store("later")
 	for _, m := range all {
 		m.stop()

@@ -94,7 +94,7 @@ func TestRestartEndsPassingDamage(t *testing.T) {
 	long(t)
 	m := found(t, 1)[0]
 	m.flip(logFiles, "precious")
-	m.awaitHealth("node n1: its copy is damaged")
+	m.awaitHealth("node n1: its replica is damaged")
 	m.flip(logFiles, "qrecious")
 	_, err := m.backup()
 	must(t, err)

@@ -45,8 +45,8 @@ func TestNeededCopyIsKept(t *testing.T) {
 	n1, n2, n3 := foundWithTwoCopies(t)
 
 	const cause = "node n3 could not take over: it has not opened the store"
-	n2.awaitRefusal(n2.api.Leave, "n1", "n1 cannot be spared", cause)
-	n2.awaitRefusal(n2.api.Demote, "n1", "n1 cannot be spared", cause)
+	n2.awaitRefusal(n2.api.Leave, "n1", "n1 is needed by the cluster", cause)
+	n2.awaitRefusal(n2.api.Demote, "n1", "n1 is needed by the cluster", cause)
 	_, err := n2.api.ForceDemote(t.Context(), "n1")
 	must(t, err)
 	_, err = n2.api.Leave(t.Context(), "n1") // it has no vote, and waits until its copy is not needed
@@ -56,7 +56,7 @@ func TestNeededCopyIsKept(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		return mentions(o.Nodes[0], "draining", "no majority of sound copies")
+		return mentions(o.Nodes[0], "draining", "no majority of healthy replicas")
 	})
 	n2.store("second")
 
@@ -69,7 +69,7 @@ func TestNeededCopyIsKept(t *testing.T) {
 func TestForcedLeaveTakesANeededCopy(t *testing.T) {
 	long(t)
 	n1, n2, _ := foundWithTwoCopies(t)
-	n2.awaitRefusal(n2.api.Leave, "n1", "n1 cannot be spared", "--force")
+	n2.awaitRefusal(n2.api.Leave, "n1", "n1 is needed by the cluster", "--force")
 	_, err := n2.api.ForceLeave(t.Context(), "n1")
 	must(t, err)
 	must(t, n1.ends())
@@ -122,7 +122,7 @@ func TestNodeWithoutAWorkingCopyLeaves(t *testing.T) {
 	n3.remove("history/raft")
 	n3.cfg.MinFreeDisk, n3.cfg.Host = 64<<20, &system.Host{FreeDisk: func() (uint64, error) { return 200 << 20, nil }}
 	n3.start()
-	n1.awaitHealth("n3: its copy is damaged", "free some")
+	n1.awaitHealth("n3: its replica is damaged", "free some")
 	n1.add("n4")
 	_, err := n1.api.Leave(t.Context(), "n3")
 	must(t, err)

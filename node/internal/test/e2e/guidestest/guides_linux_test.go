@@ -91,7 +91,7 @@ func deployAndRecover(l *lab) {
 	l.await("a", journal, `no answer from node b at \S+:7900/udp, node c .*firewall`)
 	l.run("laptop", "ssh a systemctl stop imroute\n"+restart)
 	for _, host := range []string{"b", "c"} {
-		l.await(host, "imctl doctor", `^this node +problem .*has seen a member .*nothing is heard from a:7904/udp \(10.0.0.1\)`)
+		l.await(host, "imctl doctor", `^this node +problem .*has seen a member .*nothing is received from a:7904/udp \(10.0.0.1\)`)
 	}
 	l.run("a", l.guide("recovery.md", "When a majority is lost permanently"))
 	l.run("a", rootsFiles, "^found$")
@@ -120,7 +120,7 @@ func growMachines(l *lab) {
 	const restartFirst = "on a systemctl restart"
 	newNodes, rest, _ := strings.Cut(l.guide("joining.md", "From one node to three"), restartFirst)
 	step(newNodes)
-	l.await("b", journal, "this node only joins.*nothing is heard from a:7904/udp")
+	l.await("b", journal, "this node only joins.*nothing is received from a:7904/udp")
 	step(restartFirst + rest)
 	step(l.guide("joining.md", "From three nodes to five"))
 	l.await("e", asOperator+read, "precious")
@@ -199,7 +199,7 @@ func firewall(l *lab) {
 	l.run("a", asOperator+store)
 	l.startWith("b", "--join a,b,c --advertise b")
 	l.startWith("c", "--join a,b,c --advertise c")
-	l.await("b", journal, `has answered at 10.0.0.1:7900.*nothing is heard from a:7904/udp \(10.0.0.1\): .*firewall`)
+	l.await("b", journal, `has answered at 10.0.0.1:7900.*nothing is received from a:7904/udp \(10.0.0.1\): .*firewall`)
 	l.run("a", "nft delete table inet f")
 	l.await("c", health, "may fail: 1")
 

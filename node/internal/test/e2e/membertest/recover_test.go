@@ -354,7 +354,7 @@ func TestRecoverWithoutCopies(t *testing.T) {
 		}
 		c.AwaitReady(n2)
 		c.Until("a warning", func() error {
-			return testcluster.IsError(n2.Parts().RemoveNode(c.Ctx, "n1", false), "may have the only complete copy")
+			return testcluster.IsError(n2.Parts().RemoveNode(c.Ctx, "n1", false), "may have the only complete replica")
 		})
 		c.Until("the lost node is removed", func() error { return n2.Parts().RemoveNode(c.Ctx, "n1", true) })
 		alice.Stores(client.ToClient("bob"), "new")

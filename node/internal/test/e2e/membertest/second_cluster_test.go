@@ -119,7 +119,7 @@ func TestFounderWithoutItsDiskFoundsNothing(t *testing.T) {
 		again.Bootstrap = true
 		for _, pause := range []time.Duration{0, 700 * time.Millisecond, time.Minute} {
 			time.Sleep(pause)
-			if _, err := c.Open(again); testcluster.IsError(err, "no cluster was founded, because cluster "+n2.ClusterID()) != nil {
+			if _, err := c.Open(again); testcluster.IsError(err, "no cluster was bootstrapped, because cluster "+n2.ClusterID()) != nil {
 				t.Fatalf("after %v: %v", pause, err)
 			}
 		}

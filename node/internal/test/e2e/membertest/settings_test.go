@@ -81,7 +81,7 @@ func TestTimingsAreTheFounders(t *testing.T) {
 		n1 := c.Found("n1")
 		cfg := c.Joining("n2", n1)
 		cfg.Timings = node.Timings{Lease: testcluster.Fast.Lease + time.Second}
-		refused(c, cfg, "--lease is 6s, but this cluster was founded with 5s: leave the flag out")
+		refused(c, cfg, "--lease is 6s, but this cluster was bootstrapped with 5s: leave the flag out")
 		if members := n1.Parts().Table.Nodes(); len(members) != 1 {
 			t.Errorf("the refused node is a member: %+v", members)
 		}

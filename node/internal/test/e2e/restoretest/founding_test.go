@@ -116,7 +116,7 @@ func TestInterruptedRestoreIsRepeatedOnce(t *testing.T) {
 	backup, data := lostCluster(t), t.TempDir()
 	sameFolder := func(cfg *node.Config) { cfg.Data = data }
 	failsToStart(t, "Nothing was restored", sameFolder, from([]byte("no backup")))
-	failsToStart(t, "repeat the restore", sameFolder, restoring(func() io.Reader {
+	failsToStart(t, "retry the restore", sameFolder, restoring(func() io.Reader {
 		return io.MultiReader(bytes.NewReader(backup[:len(backup)-50]), iotest.ErrReader(errors.New("the line broke")))
 	}))
 	failsToStart(t, "only a part of a backup", sameFolder)

@@ -400,7 +400,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 func tryRestore(c *testcluster.Cluster, n *node.Node, backup []byte, replace bool) (err error) {
 	c.Until("a steady writer", func() error {
 		err = n.Parts().Restore(c.Ctx, bytes.NewReader(backup), replace)
-		if testcluster.IsError(err, "has just begun to write") == nil {
+		if testcluster.IsError(err, "has just become the writer") == nil {
 			return err
 		}
 		return nil

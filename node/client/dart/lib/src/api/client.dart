@@ -25,7 +25,7 @@ enum Ack {
   /// None. The call ends when the message is written to this client's connection.
   none,
 
-  /// The recipient's SDK has the message. A message to many was written to the connections.
+  /// The recipient's SDK has the message. A broadcast was written to the connections.
   owner,
 
   /// The recipient has handled the message.
@@ -34,7 +34,7 @@ enum Ack {
 
 /// A client of an imroute cluster. It connects by itself, and again after each failure.
 ///
-/// Calls wait for the connection, and are repeated over the next one without taking effect twice.
+/// Calls wait for the connection, and are retried over the next one without taking effect twice.
 /// [send] and [store] return a [SendResult]. All other calls fail with an [ImrouteException].
 final class Imroute {
   /// Starts a client with the id [id], such as `ann/phone`, at any of [urls].
@@ -55,7 +55,7 @@ final class Imroute {
   ///   ignores them.
   /// - A client that has lost its connection ends if another one has taken its id meanwhile. If
   ///   [returnIfFree] is false, it takes the id back.
-  /// - A client that was cut off for up to 30 s gets the messages to many that it has missed, once
+  /// - A client that was cut off for up to 30 s gets the broadcasts that it has missed, once
   ///   and in order, unless [resume] is false. [onResume] is called after each return, in order with
   ///   [events]. Its argument is true for a gap, which can also come without a return: messages
   ///   may be lost, so reload what they would have changed. Without it, a gap is logged if the app
@@ -240,7 +240,7 @@ final class Imroute {
 
   /// Sends a request to a service or a client, and returns the answer.
   ///
-  /// A request to a service is never repeated, and neither is one with [once]. If the recipient
+  /// A request to a service is never retried, and neither is one with [once]. If the recipient
   /// reports a failure, the exception has its [ImrouteException.fault].
   Future<Message> request(Recipient to, String text, {bool once = false, Duration? timeout}) async {
     final isService = to.kind == RecipientKind.service;

@@ -2,7 +2,7 @@ import '../core/frame.dart';
 
 /// Whether another attempt can succeed.
 enum RetryClass {
-  /// The error would repeat.
+  /// The error is final: a retry would get it again.
   permanent,
 
   /// Try again, after [ImrouteException.retryAfter].
@@ -175,7 +175,7 @@ final class ImrouteException implements Exception {
   /// Whether the call may have taken effect.
   bool get isOutcomeUnknown => code == Code.timeout || code == Code.unknown;
 
-  /// Whether the error would repeat.
+  /// Whether the error is final, so that a retry would get it again.
   bool get isPermanent => code.retryClass == RetryClass.permanent;
 
   @override
@@ -189,6 +189,6 @@ ImrouteException errorOf(Frame frame) => ImrouteException(
   retryAfter: Duration(milliseconds: frame.integer('retry_ms')),
 );
 
-/// The error of a repeat that was refused, although an earlier attempt may have succeeded.
+/// The error of a retry that was refused, although an earlier attempt may have succeeded.
 ImrouteException refusedRepeat(ImrouteException refusal) =>
-    ImrouteException(Code.unknown, 'a repeat was refused: $refusal');
+    ImrouteException(Code.unknown, 'a retry was refused: $refusal');

@@ -113,7 +113,7 @@ final class Thread {
 
   /// Marks the loaded messages as read, but none at the end that is still being written.
   ///
-  /// Call it as often as you like. The client sends a mark only if it is news, and repeats it
+  /// Call it as often as you like. The client sends a mark only if it is new, and retries it
   /// through an outage. With a storage, the mark also survives a restart.
   void markRead() => _views.markRead(peer);
 }

@@ -160,7 +160,7 @@ extension MessageInternals on Message {
     'payload': _payload,
   };
 
-  /// Returns the message after a recall or a revision. A repeated one changes nothing.
+  /// Returns the message after a recall or a revision. A duplicate changes nothing.
   Message apply(Frame change) {
     if (isRecalled) return this;
     if (change.type == 'recall') {

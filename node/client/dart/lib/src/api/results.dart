@@ -13,7 +13,7 @@ final class Delivered extends SendResult {
   /// How many clients got the message.
   final int count;
 
-  /// How many clients did not get a message to many.
+  /// How many clients did not get a broadcast.
   final int missed;
 }
 
@@ -41,7 +41,7 @@ final class NotSent extends SendResult {
   final ImrouteException error;
 }
 
-/// The message may have arrived. Repeat it only with a key, or if a duplicate does no harm.
+/// The message may have arrived. Retry it only with a key, or if a duplicate does no harm.
 final class Uncertain extends SendResult {
   /// A result with [error].
   const Uncertain(this.error);

@@ -5,7 +5,7 @@ public enum Ack {
   /** Nothing: the call succeeds once the message is queued. A refusal goes to {@code onError}. */
   NONE,
   /**
-   * The recipient's SDK has read the message. A message to many, or to a client that sends no
+   * The recipient's SDK has read the message. A broadcast, or a message to a client that sends no
    * receipts, was written to the recipient's connection.
    */
   OWNER,

@@ -279,7 +279,7 @@ final class Calls {
 
   private void refuse(Call call, ImrouteException why) {
     if (call.leavesDoubt(why.getCode())) {
-      fail(call, new ImrouteException(Code.UNKNOWN, "a repeat got " + why.getMessage(), why));
+      fail(call, new ImrouteException(Code.UNKNOWN, "a retry got " + why.getMessage(), why));
     } else {
       fail(call, why);
     }

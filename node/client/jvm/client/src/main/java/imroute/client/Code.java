@@ -37,7 +37,7 @@ public enum Code {
   STORED(14, FINAL),
   /** The message was recalled, has expired or was never stored. */
   GONE(15, FINAL),
-  /** There is no room to store messages. */
+  /** There is no free space to store messages. */
   FULL(16, RETRY_HERE),
   /** Another author has the streamed message, or may take it. */
   NOT_AUTHOR(17, FINAL),

@@ -24,7 +24,7 @@ final class Delivery {
   final long id;
   final int weight;
 
-  /** The kind and name of the recipient of a message to many. Null for a direct message. */
+  /** The kind and name of the recipient of a broadcast. Null for a direct message. */
   final @Nullable String audience;
 
   private final Shared shared;

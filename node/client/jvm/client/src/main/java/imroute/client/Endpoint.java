@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What an id can do, whether it is a client or is held by a holder. A call waits for a connection
- * within its time-out, and is repeated after a lost one without taking effect twice.
+ * within its time-out, and is retried after a lost one without taking effect twice.
  */
 public abstract class Endpoint {
   final Session session;
@@ -125,7 +125,7 @@ public abstract class Endpoint {
 
   /**
    * Joins a group, until {@link #leave} or the end of the id. After a temporary failure, as in an
-   * outage, the SDK repeats the join until it takes effect or is refused.
+   * outage, the SDK retries the join until it takes effect or is refused.
    */
   public CompletableFuture<@Nullable Void> join(String group) {
     return changeMembership("join", group);

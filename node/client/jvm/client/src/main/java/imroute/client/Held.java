@@ -88,7 +88,7 @@ public final class Held extends Endpoint {
 
   /**
    * Returns whether the id has been logged in and has not ended. With a fenced holder, true also
-   * means that no successor has begun.
+   * means that no successor has started.
    */
   public boolean isHeld() {
     return !broken && isOwner();

@@ -119,8 +119,8 @@ public final class Message {
   }
 
   /**
-   * Returns a name that is the same in each copy of the message. Pass it on if a user's device must
-   * recognize a message that reaches it through two holders.
+   * Returns a name that is the same in each duplicate of the message. Forward it if a user's device
+   * must recognize a message that reaches it through two holders.
    */
   public String getId() {
     return frame.has("at")

@@ -45,7 +45,8 @@ public final class MessageStream {
   static MessageStream begin(Endpoint endpoint, Frame opening, Frame result) {
     MessageStream stream = new MessageStream(endpoint, opening, result);
     if (stream.hasEnded() || (opening.getBoolean("exclusive") && !stream.isWon())) {
-      stream.finish(new ImrouteException(Code.NOT_AUTHOR, "the stream is " + stream.claim));
+      stream.finish(
+          new ImrouteException(Code.NOT_AUTHOR, "the streamed message is " + stream.claim));
     } else {
       endpoint.session.streams().add(stream);
       stream.sendNext(false);

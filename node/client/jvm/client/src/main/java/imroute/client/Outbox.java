@@ -360,7 +360,7 @@ final class Outbox {
     } else if (!entry.removed) {
       ImrouteException failure =
           entry.mayBeStored
-              ? new ImrouteException(Code.UNKNOWN, "a repeat got " + why.getMessage(), why)
+              ? new ImrouteException(Code.UNKNOWN, "a retry got " + why.getMessage(), why)
               : why;
       entry.error = failure;
       entry.failed = true;

@@ -47,7 +47,7 @@ public final class SendOptions {
   }
 
   /**
-   * Never repeats a live message or a request. If a failure leaves its outcome open, the call fails
+   * Never retries a live message or a request. If a failure leaves its outcome open, the call fails
    * with {@code UNKNOWN}. Otherwise the next holder of the id may get it too, with the same {@link
    * Message#getId}.
    */
