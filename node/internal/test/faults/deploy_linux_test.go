@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -57,7 +56,10 @@ func TestDeploy(t *testing.T) {
 				awaitNode(n)
 			}
 			for _, c := range g.droppedSince(began) {
-				t.Errorf("the restart of the nodes has closed a connection at %v after %v, commanded %v instance %d; prev %v before, commanded %v instance %d", c.closed.Format(time.StampMilli), c.closed.Sub(c.opened), c.commanded, c.instance, c.opened.Sub(cmp.Or(c.previous, c).opened), cmp.Or(c.previous, c).commanded, cmp.Or(c.previous, c).instance)
+				if !c.mayBeOvertaken() {
+					t.Errorf("%s: the restart of the nodes has closed a connection to instance %d after %v",
+						c.closed.Format(time.TimeOnly), c.instance, c.closed.Sub(c.opened))
+				}
 			}
 		})
 	})

@@ -53,6 +53,18 @@ type gatewayConnection struct {
 	dead             bool // it stays open, and answers nothing
 }
 
+// mayBeOvertaken reports whether the device had abandoned another connection shortly before, whose login may still have
+// been under way. Nothing orders two such logins, and the later one closes the connection of the earlier one.
+func (c *gatewayConnection) mayBeOvertaken() bool {
+	const slowLogin = 5 * time.Second
+	for older := c.previous; older != nil && c.closed.Sub(older.opened) < slowLogin; older = older.previous {
+		if !older.commanded {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *gatewayConnection) send(frame []byte) {
 	_, _ = c.Write(append([]byte{byte(len(frame) >> 8), byte(len(frame))}, frame...)) // the reader notices a failure
 }
