@@ -88,9 +88,10 @@ func otherNamespace(o *Op) Namespace {
 func isSample(at At) bool { return uint64(at)*0x9e3779b97f4a7c15>>61 == 0 }
 
 // beganWith reports whether the batch of a direct message has written its author's membership, as the first does.
+// So does the recipient's read mark, which also sets Changed.
 func (d *Txn[K]) beganWith(c *Change, conv K) bool {
 	m := d.Members[[2]K{d.user(c.Tenant, UserOf(c.From)), conv}]
-	return m != nil && m.Dirty
+	return m != nil && m.Dirty && (m.Changed == 0 || !d.IgnoresMarks)
 }
 
 // MutedAttribute returns the key of an attribute on a user's namespace, and its first byte if the conversation is muted.

@@ -18,6 +18,8 @@ type Txn[K comparable] struct {
 	Remembers bool
 	// Defers says that the store has Format7, in which the MQTT state writes broadcasts in steps.
 	Defers bool
+	// IgnoresMarks says that the store has Format10, from which on a read mark does not make it count a list.
+	IgnoresMarks bool
 
 	Tops    map[K]Top
 	Senders map[uint64]Latest
@@ -44,6 +46,8 @@ type Txn[K comparable] struct {
 	tenant       string // likewise
 	conversation func(tenant, user string, with Address) K
 	user         func(tenant, user string) K
+	lastUser     wire.ClientID // see namespaceOfID
+	lastUserKey  K
 }
 
 // Top is the last message of a conversation, and its last message or recall.

@@ -33,6 +33,12 @@ func (m *Map[K, V]) Put(key K, v V) {
 	m.young[key] = v
 }
 
+// Delete forgets an entry.
+func (m *Map[K, V]) Delete(key K) {
+	delete(m.young, key)
+	delete(m.old, key)
+}
+
 // Rotate forgets the entries that were not used since the last rotation.
 func (m *Map[K, V]) Rotate() {
 	m.old, m.young = m.young, nil

@@ -49,9 +49,13 @@ func (b *batch) set(k, v []byte) {
 	}
 	b.format = max(b.format, rowFormats[k[0]])
 	_ = b.b.Set(k, v, nil)
+	b.s.cached.written(k, v)
 }
 
-func (b *batch) delete(k []byte) { _ = b.b.Delete(k, nil) }
+func (b *batch) delete(k []byte) {
+	_ = b.b.Delete(k, nil)
+	b.s.cached.written(k, nil)
+}
 
 // load reads the rows that the ops concern.
 func (b *batch) load() error {
@@ -62,7 +66,7 @@ func (b *batch) load() error {
 		b.loadAttributes(),
 		fill(b.Tops, s.top),
 		fill(b.Senders, s.latest),
-		fill(b.Members, func(k [2]hash) (*store.Membership, error) { return s.membership(k[0], k[1]) }),
+		fill(b.Members, func(k [2]hash) (*store.Membership, error) { return memberOf(b.cachedRow(key(rowMembership, k[:]))) }),
 		fill(b.Named, b.named()),
 		fill(b.Sent, b.repeats.find),
 	)
@@ -77,16 +81,24 @@ func (b *batch) named() func(store.Place[hash]) (*store.Change, error) {
 		by [4]byte
 	}
 	recalls := map[recall]bool{}
-	stops := map[store.Place[hash]]bool{}
+	stops, changed := map[store.Place[hash]]bool{}, map[store.Place[hash]]bool{}
 	for i := range b.ops {
-		if o := &b.ops[i]; o.Kind == store.Stop {
-			stops[store.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}] = true
-		} else if store.ReadsMessage(o.Kind) {
+		o := &b.ops[i]
+		if o.Kind != store.Stop && !store.ReadsMessage(o.Kind) {
+			continue
+		}
+		p := store.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}
+		if changed[p] = true; o.Kind == store.Stop {
+			stops[p] = true
+		} else {
 			by := hashOfUser(o.Tenant, store.UserOf(o.From))
-			recalls[recall{store.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}, [4]byte(by[:])}] = true
+			recalls[recall{p, [4]byte(by[:])}] = true
 		}
 	}
 	return func(p store.Place[hash]) (*store.Change, error) {
+		if !changed[p] && b.s.isRecentAndPlain(p) {
+			return &store.Change{}, nil
+		}
 		at, v, err := b.s.indexed(p.Conversation, p.Seq)
 		switch {
 		case at <= b.s.first:
@@ -101,6 +113,14 @@ func (b *batch) named() func(store.Place[hash]) (*store.Change, error) {
 		}
 		return c, err
 	}
+}
+
+// isRecentAndPlain reports whether the tail has a message that is neither recalled nor withheld. That spares most jobs
+// and reactions a search of the index. The members of the group have different tails, so it must not change a result.
+func (s *State) isRecentAndPlain(p store.Place[hash]) bool {
+	at, _ := s.positions.Get(p)
+	c, _ := s.recentChange(at)
+	return c.Kind == store.Send && !c.Gone && !c.Withheld && c.From != store.Nobody
 }
 
 func fill[K comparable, V any](rows map[K]V, read func(K) (V, error)) error {
@@ -180,6 +200,9 @@ func (b *batch) finish() error {
 		if c := &b.Fresh[i]; c.Kind != 0 {
 			row = store.AppendRow(row[:0], c)
 			b.set(key(rowChange, nil, uint64(c.At)), row)
+			if c.Kind == store.Send {
+				b.s.positions.Put(b.Places[i], c.At)
+			}
 		}
 	}
 	if err := errors.Join(store.WriteChanges(b, b.Fresh), b.writeAttributes()); err != nil {

@@ -37,7 +37,7 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil
 	}
-	if len(to) == len(from)+1 && to[len(from)] == 0 && bytes.HasPrefix(to, from) {
+	if isOneKey(from, to) {
 		most = 1 // a step to the next key would pass all former values of this one
 	}
 	r.SetBounds(attributeKey(namespace, from), attributeKey(namespace, to))
@@ -56,6 +56,22 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 		found = append(found, attribute)
 	}
 	return found, r.Error()
+}
+
+// isOneKey reports whether a range is a result of store.Only.
+func isOneKey(from, to []byte) bool {
+	return len(to) == len(from)+1 && to[len(from)] == 0 && bytes.HasPrefix(to, from)
+}
+
+// attribute returns one attribute, or none. That is much faster than a scan, which must search each table of Pebble.
+func (b *batch) attribute(namespace hash, k []byte) ([]store.Attribute, error) {
+	k = attributeKey(namespace, k)
+	v, err := b.cachedRow(k)
+	if v == nil || err != nil {
+		return nil, err
+	}
+	attribute, err := decodeAttribute(k, v)
+	return []store.Attribute{attribute}, err
 }
 
 // decodeAttribute returns an attribute that shares no memory with its row.
@@ -116,10 +132,14 @@ func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKe
 		attributes.onlyKeys = onlyKeys
 		for in := range ranges {
 			found, known := b.attributes[in]
-			if !known {
-				found, err = attributes.scan(in.Namespace, []byte(in.From), []byte(in.To), 0)
-				b.attributes[in] = found
+			switch from, to := []byte(in.From), []byte(in.To); {
+			case known:
+			case isOneKey(from, to) && !onlyKeys:
+				found, err = b.attribute(in.Namespace, from)
+			default:
+				found, err = attributes.scan(in.Namespace, from, to, 0)
 			}
+			b.attributes[in] = found
 			for i := 0; i < len(found) && err == nil; i++ {
 				err = visit(in, found[i])
 			}

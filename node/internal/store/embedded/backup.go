@@ -96,7 +96,7 @@ func unpackBackup(fs vfs.FS, dir string, r io.Reader) error {
 // renumber makes a backup the state after an entry of the log, in place of the one before. Its last
 // change is above all that were given out, so no reader takes it for a copy that lags behind.
 func (s *State) renumber(index uint64, before progress, now time.Time) error {
-	b := &batch{b: s.db.NewBatch(), progress: s.progress}
+	b := &batch{s: s, b: s.db.NewBatch(), progress: s.progress}
 	defer b.b.Close()
 	b.index, b.generation, b.renewal = index, max(s.generation, before.generation), before.renewal
 	b.versions = raftfsm.UnknownVersions()

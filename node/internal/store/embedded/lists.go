@@ -133,7 +133,7 @@ func (x *indexer) writeLists() error {
 
 func (x *indexer) writeEntry(user, conv hash, u store.ListUpdate) error {
 	k := key(rowListEntry, []hash{user, conv})
-	v, err := x.b.s.get(k)
+	v, err := x.b.cachedRow(k)
 	old := decodeListEntry(v)
 	e := listEntry{at: u.Last, unread: min(old.unread+u.Unread, store.MaxUnread), muted: old.muted}
 	if err == nil && (u.Recount || v == nil) {

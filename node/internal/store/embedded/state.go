@@ -50,6 +50,9 @@ type State struct {
 	senders recent.Map[uint64, store.Latest] // owned by the goroutine that applies, like the next two
 	usages  recent.Map[string, store.Usage]  // the rows of the tenants that did
 	counted bool                             // the state is known to have rowUpgraded
+	// positions finds the latest messages in the tail, without a search of the index. It has the same owner.
+	positions recent.Map[store.Place[hash], store.At]
+	cached    rowCache
 
 	// publishing is held from before a batch's rows can be read until the tail has its changes. It is
 	// taken before mu.
@@ -155,7 +158,7 @@ const (
 func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
 	s := &State{fs: guard(cfg), cache: c, senders: recent.Map[uint64, store.Latest]{Limit: 1 << 16}}
-	s.usages.Limit = 1 << 10
+	s.usages.Limit, s.positions.Limit, s.cached.rows.Limit = 1<<10, 1<<12, cachedRows
 	s.skips, s.trimmer.searched.Limit = newSkips(), 1<<10
 	s.trimmer.marksCut.Limit = 1 << 16
 	o := &pebble.Options{
@@ -326,7 +329,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	defer b.b.Close()
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
 	b.format = max(b.format, store.FormatOf(ops))
-	b.Remembers, b.Defers = b.format >= store.Format3, b.format >= store.Format7
+	b.Remembers, b.Defers, b.IgnoresMarks = b.format >= store.Format3, b.format >= store.Format7, b.format >= store.Format10
 	b.Floor = s.timeline.Seq
 	if err := b.load(); err != nil {
 		return nil, err
@@ -537,7 +540,11 @@ func decodeMembership(b []byte) (*store.Membership, error) {
 
 // membership returns nil if the user is not in the conversation.
 func (s *State) membership(user, c hash) (*store.Membership, error) {
-	b, err := s.get(key(rowMembership, []hash{user, c}))
+	return memberOf(s.get(key(rowMembership, []hash{user, c})))
+}
+
+// memberOf takes the result of reading a rowMembership.
+func memberOf(b []byte, err error) (*store.Membership, error) {
 	if b == nil || err != nil {
 		return nil, err
 	}
