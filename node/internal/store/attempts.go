@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"imroute/mesh/wire"
 )
@@ -11,8 +12,16 @@ import (
 // Before the holder of an id begins a stored message, its node records that in the store. So the next holder knows
 // which messages may have been tried, also after a crash, and a sender can cancel exactly those that have not.
 //
-// The record is an id row. It belongs to the id's user, because a Cancel must see those of all devices.
+// The record is an id row. It belongs to the id's user, because a Cancel must see those of all devices. It expires
+// soon after its last write, once the id has no message left to do: see Expiries.
 const rowAttempts = 'a'
+
+const (
+	// attemptsLast is how long a record stays at least. Its index entry changes only once in that time.
+	attemptsLast = time.Hour
+	// attemptsRecheck is how long an expired record stays if its id still has messages to do.
+	attemptsRecheck = 24 * time.Hour
+)
 
 // MaxReserved is how many messages one Reserve can name: its answer has a bit for each.
 const MaxReserved = 64
@@ -57,14 +66,6 @@ func ReserveOp(id wire.ClientID, a Attempts, former wire.Epoch, messages []Ref) 
 	return o
 }
 
-// ForgetAttemptsOp returns the op that deletes an id's record, unless that has changed since the caller read it as a.
-// After that read, the caller must have found that the id has no unread message.
-func ForgetAttemptsOp(id wire.ClientID, a Attempts) Op {
-	o := OpOfID(ExpireIDRows, wire.ClientID{Tenant: id.Tenant, ID: id.User()})
-	o.Payload = encoded(expiring{Key: attemptsKey(id.ID), Value: encoded(a)})
-	return o
-}
-
 func checkReserve(o *Op) error {
 	if len(o.Refs) > MaxReserved {
 		return errors.New("the op names too many messages")
@@ -92,7 +93,7 @@ func (d *Txn[K]) reserve(o *Op) Answer {
 			return Answer{Code: wire.Superseded}
 		}
 	}
-	d.putIDRow(user, key, IDRow{Value: o.Payload})
+	d.putIDRow(user, key, IDRow{Value: o.Payload, Index: expiryIndex(d.Time.Truncate(attemptsLast).Add(2 * attemptsLast))})
 	var gone Seq
 	for i, r := range o.Refs {
 		if c := d.Named[d.placeOf(o, r)]; c == nil || c.Gone {
@@ -162,6 +163,23 @@ func ReadWork(ask Asking, id wire.ClientID) (w Work, _ error) {
 		w.Retries = append(w.Retries, *decoded[SetAsideMessage](row.Value))
 	}
 	return w, nil
+}
+
+// ReadPendingWork is ReadWork that also reports whether the id has a message that is unread, or is to be tried again.
+func ReadPendingWork(ask Asking, id wire.ClientID) (w Work, pending bool, err error) {
+	if w, err = ReadWork(ask, id); err != nil || len(w.Retries) > 0 {
+		return w, true, err
+	}
+	reply, err := ask(SyncQuery{Tenant: id.Tenant, User: id.User()})
+	return w, slices.ContainsFunc(reply.Heads, func(h Head) bool { return h.Unread > 0 }), err
+}
+
+// expiryOfAttempts returns what is to become of an expired record. If a holder reserves a message after this read, the
+// record gets another index entry, and the op changes nothing.
+func expiryOfAttempts(ask Asking, entry IndexEntry) (expiring, error) {
+	id := wire.ClientID{Tenant: entry.ID.Tenant, ID: entry.ID.ID + string(entry.Key[1:])}
+	_, pending, err := ReadPendingWork(ask, id)
+	return expiring{Key: entry.Key, Index: entry.Index, Postpone: pending}, err
 }
 
 // workRules has the methods of a Txn for the stored messages of ids: see txnRules.

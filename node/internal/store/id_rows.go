@@ -24,8 +24,8 @@ const (
 	indexOfParties  = 'P' // P tenant 0 user 0, see IDRow.Party
 )
 
-// indexes has the first byte of each IDRow.Index.
-const indexes = "AFPRTW"
+// indexes has the first byte of each IDRow.Index. No other attribute of the store's namespace may begin with one of them.
+const indexes = "EFPTW"
 
 // IDRow is the content of an id row.
 type IDRow struct {
@@ -104,9 +104,7 @@ func idRowOf(n *Attribute) *IDRow {
 	if n == nil {
 		return nil
 	}
-	var row IDRow
-	_ = wire.Unmarshal(n.Value, &row) // putIDRow has written it, and the stores check what they read
-	return &row
+	return decoded[IDRow](n.Value)
 }
 
 func keyedIDRows(found []Attribute) []KeyedIDRow {
@@ -120,7 +118,13 @@ func keyedIDRows(found []Attribute) []KeyedIDRow {
 
 // The following methods take an id of the op's tenant. A rule may read, put or drop only the rows that it has needed.
 
-func (d *Txn[K]) namespaceOfID(id string) K { return d.user(d.tenant, UserOf(id)) }
+// namespaceOfID remembers its last result, because a key may cost a hash, and a rule needs the same one many times.
+func (d *Txn[K]) namespaceOfID(id string) K {
+	if user := (wire.ClientID{Tenant: d.tenant, ID: UserOf(id)}); user != d.lastUser || user.ID == "" {
+		d.lastUser, d.lastUserKey = user, d.user(user.Tenant, user.ID)
+	}
+	return d.lastUserKey
+}
 
 func (d *Txn[K]) needIDRow(id string, key []byte) {
 	d.needAttribute(d.namespaceOfID(id), idRowKey(id, key))
@@ -153,24 +157,35 @@ func (d *Txn[K]) reserveIDRow(id string, key, value []byte) bool {
 
 // putIDRow adds or replaces a row. The row counts for the quota, but only reserveIDRow checks that.
 func (d *Txn[K]) putIDRow(id string, key []byte, row IDRow) {
-	d.dropIDRow(id, key)
-	value, _ := wire.Marshal(row) // every field has a form in CBOR
-	d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: value, Size: idRowSize(key, row.Value)})
-	for _, entry := range row.entries(IDRowName{wire.ClientID{Tenant: d.tenant, ID: id}, key}) {
-		d.putAttribute(*new(K), Attribute{Key: entry})
+	if former := d.idRow(id, key); former == nil || !bytes.Equal(former.Index, row.Index) || former.Party != row.Party {
+		d.dropEntries(id, key, former)
+		for _, entry := range row.entries(d.idRowName(id, key)) {
+			d.putAttribute(*new(K), Attribute{Key: entry})
+		}
 	}
+	d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: encoded(row), Size: idRowSize(key, row.Value)})
 }
 
 // dropIDRow deletes a row, if there is one.
 func (d *Txn[K]) dropIDRow(id string, key []byte) {
-	row := d.idRow(id, key)
+	if row := d.idRow(id, key); row != nil {
+		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
+		d.dropEntries(id, key, row)
+	}
+}
+
+// dropEntries deletes the index entries of a row, which may be nil.
+func (d *Txn[K]) dropEntries(id string, key []byte, row *IDRow) {
 	if row == nil {
 		return
 	}
-	d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
-	for _, entry := range row.entries(IDRowName{wire.ClientID{Tenant: d.tenant, ID: id}, key}) {
+	for _, entry := range row.entries(d.idRowName(id, key)) {
 		d.dropAttribute(*new(K), entry)
 	}
+}
+
+func (d *Txn[K]) idRowName(id string, key []byte) IDRowName {
+	return IDRowName{wire.ClientID{Tenant: d.tenant, ID: id}, key}
 }
 
 // DropOp returns the op that deletes a row.
@@ -180,19 +195,15 @@ func (n IDRowName) DropOp() Op {
 	return o
 }
 
-func droppedIDRow(o *Op) IDRowName {
-	return IDRowName{wire.ClientID{Tenant: o.Tenant, ID: o.From}, o.Payload}
-}
-
 func (d *Txn[K]) needDroppedIDRow(o *Op) {
 	d.needIDRow(o.From, o.Payload)
-	if name := droppedIDRow(o); name.isSchedule() {
+	if name := d.idRowName(o.From, o.Payload); name.isSchedule() {
 		d.needScheduleNamed(name)
 	}
 }
 
 func (d *Txn[K]) applyDropIDRow(o *Op) Answer {
-	if name := droppedIDRow(o); name.isSchedule() {
+	if name := d.idRowName(o.From, o.Payload); name.isSchedule() {
 		d.dropScheduleNamed(name)
 	}
 	d.dropIDRow(o.From, o.Payload)

@@ -54,3 +54,17 @@ func TestIndexFollowsIDRows(t *testing.T) {
 	}
 	wantIndex(`T1 acme ann "zb"`)
 }
+
+func TestKeysOfTheStoresNamespaceAreDistinct(t *testing.T) {
+	ofIDRows := []byte{indexOfExpiries, indexOfSetAside, indexOfParties, indexDue[0], indexOfWaking}
+	if string(ofIDRows) != indexes {
+		t.Errorf("the indexes begin with %q, and not with %q", ofIDRows, indexes)
+	}
+	seen := map[byte]bool{}
+	for _, first := range append(ofIDRows, attributeRoom, attributeStamps, attributeStreams) {
+		if seen[first] {
+			t.Errorf("two kinds of keys begin with %q", first)
+		}
+		seen[first] = true
+	}
+}

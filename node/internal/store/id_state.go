@@ -81,12 +81,12 @@ func (s *Saving) Op(id wire.ClientID) Op {
 		o.To = s.Receipt.With
 	}
 	o.Sender, o.ID = s.Version, s.Next
-	o.Payload, _ = wire.Marshal(s) // every field has a form in CBOR
+	o.Payload = encoded(s)
 	return o
 }
 
-func savingOf(o *Op) (s Saving) {
-	_ = wire.Unmarshal(o.Payload, &s) // Saving.Op has written it
+func savingOf(o *Op) *Saving {
+	s := decoded[Saving](o.Payload)
 	s.Version, s.Next = o.Sender, o.ID
 	return s
 }

@@ -43,7 +43,7 @@ func (d *Txn[K]) Tenants() []string {
 	names, seen := []string{EveryTenant}, map[string]bool{}
 	for i := range d.ops {
 		o := &d.ops[i]
-		if (kinds[o.Kind].Space != NeedsNoSpace || o.Kind == End || o.Kind == Claim) && !seen[o.Tenant] {
+		if (kinds[o.Kind].Space != NeedsNoSpace || o.Kind == End || o.Kind == Claim || o.Kind == Unschedule) && !seen[o.Tenant] {
 			names, seen[o.Tenant] = append(names, o.Tenant), true
 		}
 	}

@@ -22,7 +22,7 @@ import (
 const (
 	attributeReceipt = 'c'
 	rowReceipt       = 'r'
-	indexOfExpiries  = 'R' // R time in milliseconds
+	indexOfExpiries  = 'E' // E time in milliseconds
 )
 
 // The classes of live messages.
@@ -173,30 +173,26 @@ type expiring struct {
 	// Receipts are the attributes of the period's next receipts. With More, the row of Key stays for a further op.
 	Receipts Keys `cbor:"3,keyasint"`
 	More     bool `cbor:"4,keyasint,omitempty"`
-	// Value is for a row without an index and without receipts. The op changes nothing unless the row still has this value.
-	Value []byte `cbor:"5,keyasint,omitempty"`
+	// Postpone keeps a record of attempts that is still needed.
+	Postpone bool `cbor:"5,keyasint,omitempty"`
 }
 
-func expiringOf(o *Op) (e expiring) {
-	_ = wire.Unmarshal(o.Payload, &e) // this package has written it
-	return e
-}
-
-func (d *Txn[K]) needExpiring(o *Op) { d.needIDRow(o.From, expiringOf(o).Key) }
+func (d *Txn[K]) needExpiring(o *Op) { d.needIDRow(o.From, decoded[expiring](o.Payload).Key) }
 
 func (d *Txn[K]) expireIDRows(o *Op) Answer {
-	e := expiringOf(o)
+	e := decoded[expiring](o.Payload)
 	switch row := d.idRow(o.From, e.Key); {
-	case row == nil:
-	case e.Value != nil:
-		if bytes.Equal(row.Value, e.Value) {
-			d.dropIDRow(o.From, e.Key)
-		}
-	case bytes.Equal(row.Index, e.Index):
+	case row == nil || !bytes.Equal(row.Index, e.Index):
+	case e.Postpone:
+		row.Index = expiryIndex(d.Time.Add(attemptsRecheck))
+		d.putIDRow(o.From, e.Key, *row)
+	default:
 		if !e.More {
 			d.dropIDRow(o.From, e.Key)
 		}
-		d.dropAttributes(d.namespaceOfID(o.From), e.Receipts)
+		if e.Receipts.From != nil {
+			d.dropAttributes(d.namespaceOfID(o.From), e.Receipts)
+		}
 	}
 	return Answer{Code: wire.OK}
 }
@@ -213,8 +209,8 @@ const (
 	receiptsAtOnce = 64 // of each, so that other ops wait for about 2,000 rows
 )
 
-// Expiries finds the receipts and the empty states that have expired. The zero value is ready. The writer keeps one, so
-// that a look does not pass the rows that it has deleted.
+// Expiries finds the receipts, empty states and records of attempts that have expired. The zero value is ready. The writer
+// keeps one, so that a look does not pass the rows that it has deleted.
 type Expiries struct {
 	from []byte            // no entry is below it
 	rest map[string][]byte // where the receipts of an entry continue, by its position
@@ -252,12 +248,16 @@ func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
 	x.rest = map[string][]byte{}
 	for i, entry := range entries {
 		e := expiring{Key: entry.Key, Index: entry.Index, Receipts: q.Ranges[i].Keys, More: len(receipts[i]) > receiptsAtOnce}
-		if e.More {
+		if entry.Key[0] == rowAttempts { // the rows that continue its key are those of other devices
+			if e, err = expiryOfAttempts(ask, entry); err != nil {
+				return nil, err
+			}
+		} else if e.More {
 			e.Receipts.To = receipts[i][receiptsAtOnce].Key
 			x.rest[string(entry.Position)] = e.Receipts.To
 		}
 		ops[i] = OpOfID(ExpireIDRows, entry.ID)
-		ops[i].Payload, _ = wire.Marshal(e) // every field has a form in CBOR
+		ops[i].Payload = encoded(e)
 	}
 	return ops, nil
 }

@@ -62,6 +62,8 @@ type Scheduling struct {
 	// Call orders the ops of one caller, and stays the same in retries. A Send or a DropSchedule has that of the
 	// Schedule which it ends.
 	Call wire.Stamp `cbor:"5,keyasint"`
+	// StoreFull is set by the writer in an Unschedule, which then must not add rows.
+	StoreFull bool `cbor:"6,keyasint,omitempty"`
 }
 
 // schedule is the value of the id row.
@@ -292,13 +294,20 @@ func (d *Txn[K]) schedule(o *Op) Answer {
 	return Answer{Code: wire.Stored}
 }
 
-// unschedule answers OK if the call has removed a message, and Gone if there was none.
+// unschedule answers OK if the call has removed a message, and Gone if there was none. For an unknown key it adds rows,
+// because it may have overtaken its message. So that case needs space, and the others do not.
 func (d *Txn[K]) unschedule(o *Op) Answer {
 	name, call := ScheduleRow(o), o.Scheduling.Call
 	if calls := d.callsFor(name); calls.Applied(call.Caller) < call.Number {
 		ended := endedSchedule{Calls: calls.With(call.Caller, call.Number)}
-		if d.pendingSchedule(name) != nil {
+		switch {
+		case d.pendingSchedule(name) != nil:
 			ended.RemovedBy = call
+		case d.endedSchedule(name.hash()) != nil:
+		case o.Scheduling.StoreFull:
+			return Full(mqttstate.StoreLimit)
+		case !d.take(o.Tenant, MessageBytes):
+			return d.overQuota(o.Tenant)
 		}
 		d.endSchedule(name, ended)
 	}

@@ -160,11 +160,21 @@ func TestScheduleCountsForTheQuota(t *testing.T) {
 		quota(1)
 		p.want("the quota was lowered", "full", p.due(2, text)...)
 		p.due(time.Now().UnixMilli())
+		p.want("the removal of an unknown key would add rows", "full gone", p.op(store.Unschedule, "c", 0, ""), p.op(store.Unschedule, "a", 0, ""))
 		quota(3000)
+		inFullStore := p.op(store.Unschedule, "c", 0, "")
+		inFullStore.Scheduling.StoreFull = true
+		p.want("likewise in a full store", "full", inFullStore)
 		p.want("it is postponed and not lost", "stored", p.due(time.Now().Add(time.Minute).UnixMilli(), text)...)
 		if want := int64(2 * (store.MessageBytes + len(text))); used() != want {
 			t.Errorf("two messages count %d bytes, want %d", used(), want)
 		}
+
+		p.want("another message", "stored", p.op(store.Schedule, "d", 4, ""))
+		quota(1)
+		remove := p.op(store.Unschedule, "d", 0, "")
+		remove.Scheduling.StoreFull = true
+		p.want("its removal needs no space", "ok ok", remove, remove)
 	})
 }
 

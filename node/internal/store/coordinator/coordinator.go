@@ -63,6 +63,7 @@ type Coordinator struct {
 	clients Clients // fixed by Attach
 
 	group         work.Group
+	savers        work.Workers // run Worker.save, within group
 	begin         sync.Once
 	founding      atomic.Bool
 	driver        store.Driver
@@ -161,6 +162,7 @@ func (k *Coordinator) nudge() {
 // Close returns when every goroutine has ended. The context given to New must have ended.
 func (k *Coordinator) Close() error {
 	k.group.Wait()
+	k.savers.Close()
 	k.prover.confirm.Wait()
 	return k.driver.Close()
 }

@@ -97,7 +97,7 @@ func (k *Coordinator) doForState(ctx context.Context, op store.Op) (wire.Code, e
 // expiryTick is the time between two looks for receipts that have expired.
 const expiryTick = 30 * time.Second
 
-// keepExpiring deletes the receipts and empty states that have expired, while this node is elected.
+// keepExpiring deletes what store.Expiries finds, while this node is elected.
 func (k *Coordinator) keepExpiring() {
 	var expiries store.Expiries
 	var timeline store.Timeline

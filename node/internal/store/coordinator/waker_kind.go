@@ -62,7 +62,6 @@ type kindWaker struct {
 	ids     map[string]*sleeper
 	asleep  int             // about how many of them nobody holds
 	unsaved map[string]bool // changes of the store's list; false: the id is removed
-	forget  []store.Op      // delete the attempts of the removed ids
 	fresh   []string        // the ids that are due because of a new message, which go first
 	due     []string        // the other ones
 
@@ -95,8 +94,6 @@ type wakeResult struct {
 	idle  bool          // nothing waits for the id
 	pause time.Duration // its next message waits for a retry
 	why   *wire.Error
-
-	attempts store.Attempts // as they were before the look for unread messages
 }
 
 func newKindWaker(prefix string, c store.Storage, starter Starter, held func(string) bool, applied func() uint64, now func() time.Time) *kindWaker {
@@ -243,7 +240,7 @@ func (w *kindWaker) save() error {
 		return nil
 	}
 	list := store.WakeList(w.prefix)
-	ops := slices.Clip(w.forget) // first, because nobody looks at an id that has left the list
+	var ops []store.Op
 	for _, id := range slices.Sorted(maps.Keys(w.unsaved)) {
 		ops = append(ops, list.Op(id, w.unsaved[id]))
 	}
@@ -252,7 +249,7 @@ func (w *kindWaker) save() error {
 			return err
 		}
 	}
-	w.unsaved, w.forget, w.savedAt = map[string]bool{}, nil, w.at
+	w.unsaved, w.savedAt = map[string]bool{}, w.at
 	return nil
 }
 
@@ -376,19 +373,14 @@ func (w *kindWaker) start(ctx context.Context, id string) wakeResult {
 func (w *kindWaker) inspect(ctx context.Context, result *wakeResult) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	work, err := store.ReadWork(askingWriter(ctx, w.store), wire.ClientID{ID: result.id}) // first: see store.ForgetAttemptsOp
+	work, pending, err := store.ReadPendingWork(askingWriter(ctx, w.store), wire.ClientID{ID: result.id})
 	if err != nil || len(work.Retries) > 0 {
-		return err
-	}
-	reply, err := askingWriter(ctx, w.store)(store.SyncQuery{User: result.id})
-	if err != nil {
 		return err
 	}
 	for _, f := range work.Failures {
 		result.pause = max(result.pause, min(time.UnixMilli(f.Until).Sub(w.now()), retryPauses.Max))
 	}
-	result.idle = !slices.ContainsFunc(reply.Heads, func(h store.Head) bool { return h.Unread > 0 })
-	result.attempts = work.Attempts
+	result.idle = !pending
 	return nil
 }
 
@@ -404,9 +396,6 @@ func (w *kindWaker) settle(result wakeResult) {
 		w.full = false // the pause is for starts, and the next id may need none either
 		delete(w.ids, result.id)
 		w.unsaved[result.id] = false
-		if result.idle && result.attempts.Holder != 0 {
-			w.forget = append(w.forget, store.ForgetAttemptsOp(wire.ClientID{ID: result.id}, result.attempts))
-		}
 	case result.pause > 0:
 		s.until = now + result.pause
 	case why == nil:

@@ -52,8 +52,9 @@ func (k *Coordinator) hasIDRows() bool {
 }
 
 func (w *Worker) saveLocked() {
-	if !w.record.saving {
-		w.record.saving = w.r.k.group.Go(w.save)
+	if k := w.r.k; !w.record.saving {
+		w.record.saving = true
+		k.savers.Go(func(uint64) { k.group.Run(w.save) })
 	}
 }
 
