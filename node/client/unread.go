@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/transport/handover"
+	"imroute/node/internal/transport/slotmux"
 )
 
 // unread gives the handler of a held id its stored messages: see hold.Sync. The node has the rules. The Client asks it
@@ -171,39 +172,83 @@ func (r *round) ask(ctx context.Context, step wire.Frame) (_ wire.Code, attempt 
 		code    wire.Code
 		attempt int
 	}
-	c, answered := r.s.c, make(chan answer, 1)
-	step.Type = wire.TypePing
-	c.mu.Lock()
-	if c.cur != r.s || c.ended != nil {
-		c.mu.Unlock()
-		return wire.None, 0
-	}
-	c.controlLocked(r.s, step, func(result *wire.Frame) {
+	answered := make(chan answer, 1)
+	sent := r.send(&step, func(result *wire.Frame) {
 		if result == nil {
 			answered <- answer{}
 		} else {
 			answered <- answer{result.Code, int(result.Count)}
 		}
 	})
-	c.mu.Unlock()
+	if !sent {
+		return wire.None, 0
+	}
 	select {
 	case a := <-answered:
 		return a.code, a.attempt
 	case <-ctx.Done():
-	case <-c.closing:
+	case <-r.s.c.closing:
 	}
 	return wire.None, 0
 }
 
 // end sends the step End.
 func (r *round) end(m *Message, code wire.Code, why string) {
-	c := r.s.c
+	r.send(&wire.Frame{Handover: handover.End, At: m.At, Code: code, Text: why}, nil)
+}
+
+// send gives a step to the node, by a call if that is possible: see calls.go. done is nil for a step without a result.
+// send returns false if the round's session has ended.
+func (r *round) send(step *wire.Frame, done func(result *wire.Frame)) bool {
+	s, c := r.s, r.s.c
+	step.Type = wire.TypePing
+	c.calling.Lock()
+	defer c.calling.Unlock()
+	c.mu.Lock()
+	if c.cur != s || c.ended != nil {
+		c.mu.Unlock()
+		return false
+	}
+	if done != nil {
+		c.counter++
+		step.ID, c.controls[c.counter] = c.counter, done
+	}
+	var node slotmux.Session
+	if c.callsNode.Load() && !s.dead && s.out.bytes == 0 {
+		node = s.slot.BeginSend()
+	}
+	if node == nil {
+		s.out.append(step)
+		s.kickLocked()
+		c.mu.Unlock()
+		return true
+	}
+	c.mu.Unlock() // the node may answer at once
+	withCopy(step, node.Send)
+	return true
+}
+
+// TakeGrant implements slotmux.Sender.
+func (s *session) TakeGrant(id uint64, attempt int) bool {
+	c := s.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.cur == r.s && c.ended == nil {
-		r.s.out.append(&wire.Frame{Type: wire.TypePing, Handover: handover.End, At: m.At, Code: code, Text: why})
-		r.s.kickLocked()
+	done := c.controls[id]
+	if done == nil || c.cur != s {
+		return false
 	}
+	delete(c.controls, id)
+	withCopy(&wire.Frame{Code: wire.OK, Count: uint32(attempt)}, done)
+	return true
+}
+
+// withCopy lets f stay on its caller's stack.
+func withCopy(f *wire.Frame, use func(*wire.Frame)) {
+	given := calledFrames.Get().(*wire.Frame)
+	*given = *f
+	use(given)
+	*given = wire.Frame{}
+	calledFrames.Put(given)
 }
 
 // flush returns when the store has the outcomes of the messages so far.

@@ -55,7 +55,20 @@ func (h *move) workStep(f *wire.Frame) *wire.Error {
 
 // AnswerHolder answers the step Begin or Flush. No code counts as a refusal here.
 func (h *move) AnswerHolder(id uint64, code wire.Code, attempt int) {
-	h.s.answer(wire.Frame{Type: wire.TypeResult, ID: id, Code: code, Count: uint32(attempt)})
+	if code != wire.OK || !h.s.giveGrant(id, attempt) {
+		h.s.answer(wire.Frame{Type: wire.TypeResult, ID: id, Code: code, Count: uint32(attempt)})
+	}
+}
+
+// giveGrant reports whether the program in this process has taken the answer OK by a call: see calls.go.
+func (s *Session) giveGrant(id uint64, attempt int) bool {
+	sl := s.slot()
+	if sl == nil || sl.program == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.phase == open && sl.program.GiveGrant(id, attempt)
 }
 
 // releaseIdle answers ondemand.Request.ReleaseIdle.
