@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -37,6 +38,10 @@ func refusesToStore(t *testing.T, at wire.Addrs, data string) {
 	carol := dial(t, at, "carol")
 	namesTag(t, "a stored message", keep(t, carol, "refused"))
 	namesTag(t, "a cancellation", carol.CancelMessage(patient(t), "room", "key"))
+	for _, option := range []client.SendOption{client.Schedule("key", time.Now().Add(time.Hour)), client.Unschedule("key")} {
+		_, err := carol.Send(patient(t), "room", nil, option)
+		namesTag(t, "a call for a schedule", err)
+	}
 	if r, err := carol.Send(patient(t), "room", []byte("live")); err != nil || r.Code != wire.Delivered {
 		t.Errorf("a live message: %v, %v", r.Code, err)
 	}
