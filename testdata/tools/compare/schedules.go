@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	sdk "imroute/node/client"
@@ -11,7 +12,7 @@ import (
 	"time"
 )
 
-var idleSchedules = flag.Int("idle-schedules", 1_000_000, "scheduled messages that are not due, in the table idle-schedules")
+var idleSchedules = flag.Int("idle-schedules", 1_000_000, "closed ids with a state and a scheduled message, in the table idle-schedules")
 
 const (
 	waitingSchedules = 100_000
@@ -63,16 +64,11 @@ type dueStream struct {
 
 func (s *dueStream) due(i int) time.Time { return s.first.Add(time.Duration(i) * dueEvery) }
 
-func startWithStore(r *rig) ([]node, error) {
-	nodes, err := builtIn.cluster(r, serverCount)
-	if err != nil {
-		return nil, err
-	}
-	return nodes, builtIn.bootstrap(nodes)
-}
-
 func (s *dueStream) prepare(r *rig) error {
-	nodes, err := startWithStore(r)
+	nodes, err := builtIn.cluster(r, serverCount)
+	if err == nil {
+		err = builtIn.bootstrap(nodes)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,19 +123,26 @@ func schedulesTable() table {
 	})
 }
 
-// idleSchedulesTable compares an idle cluster that has many schedules with one that has none. It takes minutes to prepare.
+// idleSchedulesTable compares two idle clusters of the program in the folder counters. One has many closed ids, each with
+// a state and a scheduled message, and takes minutes to prepare. The other has one such id.
 func idleSchedulesTable() table {
 	var w idleWatch
-	withSchedules := func(r *rig) (processes, error) {
-		nodes, err := startWithStore(r)
-		if err != nil {
-			return nil, err
+	program := shared(func(r *rig) (string, error) { return r.program("counters") })
+	withIDs := func(count int) idlers {
+		return func(r *rig) (processes, error) {
+			g, err := r.counters(program, builtIn)
+			for _, in := range g.instances {
+				err = errors.Join(err, in.in.Encode(struct{ Fill int }{count}))
+			}
+			for _, in := range g.instances {
+				err = errors.Join(err, in.out.Decode(new(counts)))
+			}
+			return g.servers, err
 		}
-		tomorrow := time.Now().Add(24 * time.Hour)
-		return r.servers, scheduleAll(nodes, *idleSchedules, func(i int) time.Time { return tomorrow.Add(time.Duration(i) * dueEvery) })
 	}
+	count := thousands(*idleSchedules)
 	return costTable("idle-schedules", scene{prepare: w.prepare, rows: []costRow{{
-		name: "an idle node with " + thousands(*idleSchedules) + " scheduled messages that are not due", unit: "millicores",
-		work: w.add(withSchedules, 1), against: "one without", reference: w.add(serversOf(builtIn.target), 1),
+		name: "an idle node with " + count + " closed ids with state, and " + count + " scheduled messages that are not due", unit: "millicores",
+		work: w.add(withIDs(*idleSchedules), 1), against: "one of each", reference: w.add(withIDs(1), 1),
 	}}})
 }

@@ -40,6 +40,7 @@ type (
 		Callers        int
 		WarmUp, Length time.Duration
 		Profile        string
+		Fill           int // in place of calls, leave so many closed ids in the store
 	}
 	report struct {
 		All, Measured int
@@ -82,7 +83,9 @@ func run(ctx context.Context) (err error) {
 		} else if err != nil {
 			return err
 		}
-		if first {
+		if l.Fill > 0 {
+			err = fillShare(ctx, n, l.Fill, len(all))
+		} else if first {
 			err = openShare(ctx, n, len(all))
 		}
 		r, failed := l.measure(ctx, n)
@@ -113,6 +116,24 @@ func openShare(ctx context.Context, n *node.Node, instances int) error {
 	calls.SetLimit(32)
 	for counter := *index; counter < counters; counter += instances {
 		calls.Go(func() error { return increment(ctx, n, counter) })
+	}
+	return calls.Wait()
+}
+
+// fillShare gives this instance's part of some ids a state, and an alarm for tomorrow.
+func fillShare(ctx context.Context, n *node.Node, ids, instances int) error {
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(512)
+	for i := *index; i < ids && ctx.Err() == nil; i += instances {
+		calls.Go(func() error {
+			id, due := "closed-"+strconv.Itoa(i), time.Now().Add(24*time.Hour)
+			h, err := n.Hold(ctx, id, node.Handler{Message: func(node.Message) {}})
+			if err != nil {
+				return err
+			}
+			_, err = n.Send(ctx, id, nil, client.Schedule("alarm", due), client.WithTimeout(time.Minute))
+			return errors.Join(err, h.Save(ctx, []byte(id)), h.Release())
+		})
 	}
 	return calls.Wait()
 }
