@@ -210,20 +210,33 @@ func (s *Spaces) dial(name, addr string) (conn net.Conn, err error) {
 // enter runs f inside a namespace. A socket stays in the namespace of its creation.
 func (s *Spaces) enter(name string, f func() error) error {
 	done := make(chan error, 1)
-	s.wg.Go(func() {
-		// The thread stays locked and ends with this goroutine, so no other goroutine runs in
-		// the namespace.
-		runtime.LockOSThread()
-		space, err := os.Open("/run/netns/" + name)
-		if err == nil {
-			err = errors.Join(unix.Setns(int(space.Fd()), unix.CLONE_NEWNET), space.Close())
-		}
-		if err == nil {
-			err = f()
-		}
-		done <- err
-	})
+	s.wg.Go(func() { done <- runInNamespace("/run/netns/"+name, f) })
 	return <-done
+}
+
+// runInNamespace returns its thread to the former namespace afterwards. A thread that stays locked ends with its
+// goroutine, and the kernel then kills the processes that other tests have started on it: see child.Attr.
+func runInNamespace(path string, f func() error) error {
+	space, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer space.Close()
+	runtime.LockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return err
+	}
+	defer home.Close()
+	if err := unix.Setns(int(space.Fd()), unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	result := f()
+	if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	runtime.UnlockOSThread()
+	return result
 }
 
 // Cut drops the packets from one node to another.
