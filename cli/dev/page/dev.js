@@ -4,7 +4,7 @@
 /** @import { NodeSample } from "/console/events.js" */
 /** @typedef {{name: string, state: string, buttons: string[]}} Process */
 import { Drawing } from "/console/drawing.js";
-import { $, Refusal, call, say, show, withCode, write } from "/console/page.js";
+import { $, Refusal, call, sayFailure, show, withCode, write } from "/console/page.js";
 
 const room = "lobby";
 const users = ["ann", "bob"];
@@ -43,7 +43,7 @@ async function adjust(nodes) {
   }
   processes = dev?.nodes ?? processes;
   owners = await Promise.all(users.map(ownerOf));
-  openChats();
+  openChats(nodes);
   const unknown = processes.filter((p) => !nodes.some((n) => n.name === p.name) && (p.state !== "stopped" || nodes.length === 0));
   return [...nodes, ...unknown.map(({ name }) => ({ name, state: "starting", incarnation: "", leader: false, ids: 0 }))].map((n) => {
     const state = processOf(n.name)?.state ?? "running";
@@ -51,9 +51,11 @@ async function adjust(nodes) {
   });
 }
 
-/** Puts ann on the first node that runs, and bob on the last one. */
-function openChats() {
-  const running = processes.filter((p) => p.state === "running");
+/** Puts ann on the first node that takes clients, and bob on the last one. @param {NodeSample[]} nodes */
+function openChats(nodes) {
+  const all = processes.filter((p) => p.state === "running");
+  const open = all.filter((p) => !nodes.some((n) => n.name === p.name && n.state === "draining"));
+  const running = open.length > 0 ? open : all;
   users.forEach((name, i) => {
     const node = running.at(-i)?.name;
     if (node && !$(name).hasAttribute("src")) $(name).setAttribute("src", `chat/#${new URLSearchParams({ name, room, node })}`);
@@ -83,7 +85,7 @@ async function press(name, button) {
     else await call(name ? `/dev/nodes/${node}/${button}` : "/dev/nodes", { method: "POST", needsQuorum: false, signal: AbortSignal.timeout(60_000) });
     tried.add(button);
   } catch (err) {
-    say(err instanceof Refusal ? err.message : "“imctl dev” did not answer.", true);
+    sayFailure(err, err instanceof Refusal ? err.message : "“imctl dev” did not answer.");
   }
   drawing.refresh();
 }
@@ -103,20 +105,20 @@ function nextStep() {
     return [`No chat can connect, because each node that runs is draining: end the drain of ${drained}.`, `undrain ${drained}`];
   }
   if (absent.some((n) => n.ids > 0) || (drawing.events.moving && nodes.some((n) => n.state === "up"))) {
-    return ["Watch the ids move: another node may own them only when the former owner has let go, or its lease has ended."];
+    return ["Watch the ids move: another node may own them only when the former owner has released them, or its lease has ended."];
   }
   if (away && (!ann || !bob)) return [`${ann ? "bob" : "ann"} is not connected, and ${away} is missing: wait a moment, or ${cure} ${away}.`, `${cure} ${away}`];
-  if (away) return [`The others have taken over, and the chat goes on: write again, and then ${cure} ${away}.`, `${cure} ${away}`];
+  if (away) return [`Both chats are connected to other nodes: write again, and then ${cure} ${away}.`, `${cure} ${away}`];
   if (drained) return [`${drained} takes no clients, as during an upgrade: end its drain.`, `undrain ${drained}`];
   if (!ann || !bob || nodes.some((n) => n.state !== "up")) return ["Wait a moment, or choose a node in a chat that is logged out."];
   if (!tried.has("write") && !tried.has("kill")) {
     return [`${ann} owns ann, and ${bob} owns bob: write a message in ann’s chat, and watch its path.`];
   }
   if (nodes.length < 3) return ["Three nodes survive the loss of one: add a node.", "add"];
-  if (!tried.has("kill")) return [`Now kill ${bob}, which owns bob, and watch another node take him over.`, `kill ${bob}`];
-  if (!tried.has("drain")) return [`Drain ${ann}, as before an upgrade: it hands ann over before it lets go.`, `drain ${ann}`];
+  if (!tried.has("kill")) return [`Now kill ${bob}, which owns bob, and watch him reconnect to another node.`, `kill ${bob}`];
+  if (!tried.has("drain")) return [`Drain ${ann}, as before an upgrade: ann moves to another node without a gap.`, `drain ${ann}`];
   if (!tried.has("pause") && processOf(bob)?.buttons.includes("pause")) {
-    return [`Pause ${bob}, as if its machine hung: nobody is told, so bob moves only after a timeout.`, `pause ${bob}`];
+    return [`Pause ${bob}, as if its machine hung: no connection closes, so bob moves only after a timeout.`, `pause ${bob}`];
   }
   if (!tried.has("add")) return ["Add a node, which joins while the chat goes on.", "add"];
   return ["Connect a client of your own in a terminal, with `imctl chat --as carol`, and find it here."];

@@ -16,7 +16,7 @@ import { $, bytes, call, cells, number, show, span, write } from "./page.js";
  * @property {number} queued
  * @property {string} dropped
  *
- * @typedef {object} Copy
+ * @typedef {object} Replica
  * @property {string} name
  * @property {boolean} copy
  * @property {string} changes
@@ -29,7 +29,7 @@ import { $, bytes, call, cells, number, show, span, write } from "./page.js";
  * @property {Transfer} [transfer]
  *
  * @typedef {{received_bytes: string, total_bytes: string, missing_disk_bytes: string}} Transfer
- * @typedef {{database: boolean, writer: string, nodes: Copy[]}} Store
+ * @typedef {{database: boolean, writer: string, nodes: Replica[]}} Store
  */
 
 /**
@@ -54,7 +54,7 @@ function drawWebhooks(nodes) {
   cells($("webhook-heads"), heads, [], "th");
   const keyOf = (/** @type {Webhook} */ w) => `${w.kind} ${w.node}`;
   show($("webhook-list"), "tr", all, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Webhook} */ w) => {
-    const state = w.failing ? "fails" : w.took_ms ? "answers" : "idle";
+    const state = w.failing ? "failing" : w.took_ms ? "answers" : "idle";
     const events = [w.delivered, w.queued, w.dropped].map((n) => (w.kind === "events" ? number(n) : ""));
     tr.dataset.kind = w.failing ? "bad" : w.took_ms ? "ok" : "";
     cells(tr, [w.kind, w.node, state, w.took_ms ? `${number(w.took_ms)} ms` : "", number(w.failures), ...events, w.url || "a Go function"], heads);
@@ -63,9 +63,9 @@ function drawWebhooks(nodes) {
 
 /** @param {Transfer} t */
 function describeTransfer(t) {
-  if (t.missing_disk_bytes !== "0") return `lacks ${bytes(t.missing_disk_bytes)} of disk space for a whole copy`;
+  if (t.missing_disk_bytes !== "0") return `lacks ${bytes(t.missing_disk_bytes)} of disk space for a full replica`;
   const percent = Math.floor((100 * Number(t.received_bytes)) / Number(t.total_bytes));
-  return `receiving a whole copy: ${percent}%, ${bytes(t.received_bytes)} of ${bytes(t.total_bytes)}`;
+  return `receiving a full replica: ${percent}%, ${bytes(t.received_bytes)} of ${bytes(t.total_bytes)}`;
 }
 
 /** @param {Store} store */
@@ -74,12 +74,12 @@ function drawStore({ database, writer, nodes }) {
   write($("store-note"), nodes.length === 0 ? "no message was stored yet" : `${where}; ${writer || "no node"} writes`);
   const heads = ["Node", "State", "Role", "Changes", "Behind", "Size", "Waiting"];
   cells($("store-heads"), heads, [], "th");
-  show($("store-list"), "tr", nodes, (/** @type {Copy} */ c) => c.name, (/** @type {HTMLElement} */ tr, /** @type {Copy} */ c) => {
+  show($("store-list"), "tr", nodes, (/** @type {Replica} */ c) => c.name, (/** @type {HTMLElement} */ tr, /** @type {Replica} */ c) => {
     const trouble = [c.transfer && describeTransfer(c.transfer), c.error || (c.full && "full")].filter(Boolean).join("; ");
-    const role = c.name === writer ? "writer" : c.copy && !database ? "copy" : "reader";
+    const role = c.name === writer ? "writer" : c.copy && !database ? "replica" : "reader";
     const behind = c.lag === "0" ? "no" : `${number(c.lag)} changes, ${span(c.behind_ms / 1000)}`;
-    const ofCopy = c.copy ? [number(c.changes), behind, database ? "" : bytes(c.bytes)] : ["", "", ""];
+    const ofReplica = c.copy ? [number(c.changes), behind, database ? "" : bytes(c.bytes)] : ["", "", ""];
     tr.dataset.kind = trouble ? "bad" : "ok";
-    cells(tr, [c.name, trouble || "ok", role, ...ofCopy, number(c.waiting)], heads);
+    cells(tr, [c.name, trouble || "ok", role, ...ofReplica, number(c.waiting)], heads);
   });
 }

@@ -1,42 +1,48 @@
 // The console: login, the choice of a view, and the timer that refreshes it.
 
-import { $, Refusal, call, clock, element, remember, token, withCode, write } from "./page.js";
-import { endTrace, follow, lookUp, refreshOne, unfollow } from "./clients.js";
-import { forget, others, refresh, when } from "./cluster.js";
-import { refreshBans, refreshKeys } from "./access.js";
 import { refreshBackend } from "./backend.js";
+import { openBans, refreshBans } from "./bans.js";
+import { caller, may, setCaller } from "./caller.js";
 import { forgetCharts, refreshCharts } from "./charts.js";
+import { openClient, refreshClient } from "./client.js";
+import { openClients, refreshClients } from "./clients.js";
+import { forget, others, refresh, when } from "./cluster.js";
 import { Drawing } from "./drawing.js";
+import { refreshFailed } from "./failed.js";
 import { refreshGroup, refreshGroups } from "./groups.js";
-import { refreshMQTT } from "./mqtt.js";
+import { refreshKeys } from "./keys.js";
+import { forgetLists } from "./lists.js";
+import { openMQTT, refreshMQTT } from "./mqtt.js";
+import { $, Refusal, addressParams, call, clock, element, nameOf, remember, token, withCode, write } from "./page.js";
+import { openSend } from "./send.js";
+import { chosenTenant, showTenantChoice } from "./tenant_choice.js";
+import { endTrace } from "./trace.js";
 import { refreshConversation, refreshUser } from "./users.js";
-import "./send.js";
 
 const every = 2_000; // milliseconds between two refreshes of a visible page
+const notAKey = "That is not a valid key.";
 
-let caller = null; // what the key may do; null: nobody is logged in
 let goneSince = 0; // when the node first failed to answer
 let timer = 0;
 const drawing = new Drawing($("drawing"));
 
-const may = (scope) => caller.scopes.includes("admin") || caller.scopes.includes(scope);
-
 // Each view is a main element. Any of its scopes lets a key see it. A view without a link of its own
-// belongs to a tab. refresh gets the parameters of the address, and a check that they still apply,
-// and the promise of the overview.
+// belongs to a tab. One with oneTenant shows the default tenant while all tenants are chosen. open gets the
+// parameters of the address. refresh also gets a check that they still apply, and the promise of the overview.
 const aboutClients = ["read", "presence", "kick", "trace", "history"];
+const refreshOne = (who, current) => Promise.all([refreshClient, refreshUser, refreshFailed].map((part) => part(who, current)));
 const views = {
   cluster: { scopes: ["read"], refresh: refreshCharts },
-  clients: { scopes: aboutClients },
-  groups: { scopes: ["groups"], refresh: refreshGroups },
-  bans: { scopes: ["kick"], refresh: refreshBans },
+  clients: { scopes: aboutClients, open: openClients, refresh: refreshClients },
+  groups: { scopes: ["groups"], oneTenant: true, refresh: refreshGroups },
+  bans: { scopes: ["kick"], open: openBans, refresh: refreshBans },
   keys: { scopes: ["admin"], refresh: refreshKeys },
   backend: { scopes: ["read"], refresh: refreshBackend },
-  send: { scopes: ["send"] },
-  mqtt: { scopes: ["history", "groups", "send"], refresh: (params, current) => refreshMQTT(params, current, may) },
-  one: { scopes: aboutClients, tab: "clients", refresh: (who, current) => Promise.all([refreshOne(who, may), refreshUser(who, current, may)]) },
-  conversation: { scopes: ["history"], tab: "clients", refresh: refreshConversation },
-  group: { scopes: ["groups"], tab: "groups", refresh: refreshGroup },
+  send: { scopes: ["send"], oneTenant: true, open: openSend },
+  mqtt: { scopes: ["history", "groups", "send"], oneTenant: true, open: openMQTT, refresh: refreshMQTT },
+  one: { scopes: aboutClients, tab: "clients", oneTenant: true, open: openClient, refresh: refreshOne },
+  conversation: { scopes: ["history"], tab: "clients", oneTenant: true, refresh: refreshConversation },
+  group: { scopes: ["groups"], tab: "groups", oneTenant: true, refresh: refreshGroup },
 };
 
 const mayView = (view) => Object.hasOwn(views, view) && views[view].scopes.some(may);
@@ -44,35 +50,41 @@ const tabs = () => Object.keys(views).filter((view) => !views[view].tab && mayVi
 
 /** The view that the address names, if the caller may see it, with its parameters. */
 function chosen() {
-  const params = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-  params.tenant = caller.tenant ?? params.tenant ?? "";
+  const params = { ...addressParams(), tenant: chosenTenant() ?? "" };
   const named = [params.client && params.with && "conversation", params.client && "one", params.group && "group"];
   return { view: named.find(mayView) ?? tabs().find((view) => view in params) ?? tabs()[0], params };
 }
 
 let shown = { view: "door" };
 
+/** The view to which a link of the navigation leads. */
+const tabOf = (a) => a.hash.slice(1).split("&")[0];
+
 function turnTo(next) {
-  unfollow();
+  const view = views[next.view];
   drawing.stop();
-  endTrace();
+  endTrace(next.params);
   shown = next;
   for (const main of document.querySelectorAll("main")) main.hidden = main.id !== next.view;
-  // It may show another client, group or tenant.
-  if (views[next.view]?.tab || next.view === "groups" || next.view === "mqtt") empty($(next.view));
-  for (const a of $("nav").children) a.toggleAttribute("aria-current", a.hash === `#${views[next.view]?.tab ?? next.view}`);
+  if (view && next.view !== "cluster" && next.view !== "backend") empty($(next.view)); // it may show another id, page or tenant
+  const { tenant } = addressParams();
+  for (const a of $("nav").children) {
+    a.setAttribute("href", `#${tabOf(a)}${tenant === undefined ? "" : `&${new URLSearchParams({ tenant })}`}`);
+    a.toggleAttribute("aria-current", tabOf(a) === (view?.tab ?? next.view));
+  }
+  showTenantChoice(Boolean(view?.oneTenant));
+  view?.open?.(next.params);
   show();
 }
 
-/** Removes what the cluster has told from a part of the page. */
+/** Removes the cluster's data from a part of the page. */
 function empty(part) {
-  for (const list of part.querySelectorAll("tbody, dl, small, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
+  for (const list of part.querySelectorAll("tbody, dl, small, .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
   for (const list of part.querySelectorAll(".none")) list.classList.remove("none");
 }
 
 function show() {
-  if (shown.view === "clients") follow(may("read"));
-  if (shown.view === "cluster" && !document.hidden) drawing.start({ mayTrace: may("trace") });
+  if (shown.view === "cluster" && !document.hidden) drawing.start({ mayTrace: may("trace"), tenant: chosenTenant() });
   tick();
 }
 
@@ -110,7 +122,7 @@ function trouble(err) {
     parts.push(...withCode(err.message));
   } else {
     goneSince ||= Date.now();
-    parts.push(`This node has not answered since ${clock(goneSince)}. The page goes on trying. `);
+    parts.push(`This node has not answered since ${clock(goneSince)}. The page keeps retrying. `);
     const rest = others().map((n) => element("a", n.name, { href: `${location.protocol}//${n.admin}/${location.hash}` }));
     if (rest.length) parts.push("Consoles of other nodes: ", ...rest.flatMap((a, i) => (i ? [", ", a] : [a])));
   }
@@ -119,10 +131,11 @@ function trouble(err) {
 
 /** Logs in with the stored key. In development mode none is needed. */
 async function enter() {
+  clearTimeout(timer);
   try {
-    caller = await call("/v1/caller");
+    setCaller(await call("/v1/caller"));
   } catch (err) {
-    if (err instanceof Refusal) return leave(token() ? err.message : "");
+    if (err instanceof Refusal) return leave(token() && (err.status === 401 ? `${notAKey} ${err.message}` : err.message));
     trouble(err);
     timer = setTimeout(enter, every);
     return;
@@ -132,17 +145,17 @@ async function enter() {
   }
   banner();
   $("nav").hidden = false;
-  for (const a of $("nav").children) a.hidden = !mayView(a.hash.slice(1));
+  for (const a of $("nav").children) a.hidden = !mayView(tabOf(a));
   $("leave").hidden = !token();
-  for (const part of document.querySelectorAll(".tenant")) part.hidden = caller.tenant !== undefined;
   turnTo(chosen());
 }
 
 function leave(why = "") {
-  caller = null;
+  setCaller(null);
   remember("");
   forget();
   forgetCharts();
+  forgetLists();
   drawing.forget();
   empty(document); // the next key may see less
   for (const form of document.forms) form.reset();
@@ -159,25 +172,16 @@ function leave(why = "") {
 
 $("enter").addEventListener("submit", (e) => {
   e.preventDefault();
-  remember($("token").value.trim());
+  const key = nameOf("token").trim();
+  if (!key) return leave(notAKey);
+  remember(key);
   enter();
 });
 $("leave").addEventListener("click", () => leave());
-$("find").addEventListener("submit", (e) => {
-  e.preventDefault();
-  lookUp(may("read"));
-});
-
-let typing = 0;
-$("find").addEventListener("input", () => {
-  clearTimeout(typing);
-  typing = setTimeout(() => shown.view === "clients" && follow(may("read")), 300);
-});
 window.addEventListener("hashchange", () => caller && turnTo(chosen()));
 $("nav").addEventListener("click", () => scrollTo(0, 0)); // on a phone it stays in view, far down the page
 document.addEventListener("visibilitychange", () => {
-  unfollow(); // a hidden page costs the cluster nothing
-  drawing.stop();
+  drawing.stop(); // a hidden page costs the cluster nothing
   if (caller && !document.hidden) show();
 });
 enter();

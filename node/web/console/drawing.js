@@ -12,8 +12,10 @@
  * @property {() => void} [beforeDrawing]
  */
 import { Events, idCount, keyOf } from "./events.js";
+import { nameIn } from "./names.js";
 import { Refusal, call, clock, element, listen, query, show, write } from "./page.js";
 import { Path, drawArrows, newArrows } from "./path.js";
+import { findSessions, inTenant, onlyTenant, tenantQuery } from "./tenants.js";
 
 const maxIDs = 48; // with more, only a search shows ids
 const usualPause = 500; // milliseconds between two samples
@@ -44,6 +46,8 @@ export class Drawing {
   #searchNote = "";
   #staleNote = "";
   #mayTrace = false;
+  /** @type {string | undefined} the only one whose ids are drawn */
+  #tenant;
   #traced = { client: "", tenant: "" };
   #traceNote = "";
   /** @type {AbortController | null} */
@@ -73,14 +77,20 @@ export class Drawing {
     search.addEventListener("input", () => this.refresh());
     form.addEventListener("submit", (/** @type {Event} */ e) => {
       e.preventDefault();
-      if (this.#mayTrace) this.trace(search.value.trim());
+      if (this.#mayTrace) this.#traceName(nameIn(search.value));
     });
     new ResizeObserver(() => this.#drawPath()).observe(canvas);
   }
 
-  /** @param {{mayTrace: boolean}} rights */
-  start({ mayTrace }) {
+  /** @param {{mayTrace: boolean, tenant?: string}} options without a tenant, the ids of all are drawn */
+  start({ mayTrace, tenant }) {
     if (this.#running) return;
+    if (tenant !== this.#tenant) {
+      this.#tenant = tenant;
+      this.#routes = [];
+      this.#searched.at = 0;
+      this.trace(this.#traced.client, tenant ?? this.#traced.tenant);
+    }
     this.#running = new AbortController();
     this.#mayTrace = mayTrace;
     this.#parts.trace.hidden = !mayTrace;
@@ -95,7 +105,7 @@ export class Drawing {
     this.events.interrupt();
   }
 
-  /** Removes all that the cluster has told, because the next key may see less. */
+  /** Removes all of the cluster's data, because the next key may see less. */
   forget() {
     this.stop();
     this.events = new Events();
@@ -132,23 +142,24 @@ export class Drawing {
     const counts = new Map(Object.entries(stats.by_node));
     this.#members = nodes.map((n) => ({ ...n, ids: counts.get(n.name) ?? 0 })).sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     this.#allRoutes = table && !table.next ? table.routes : null;
-    this.#staleNote = stats.stale ? `This is the last known state: ${stats.stale.node} hears no leader.` : "";
+    this.#staleNote = stats.stale ? `This is the last known state: ${stats.stale.node} has no contact with a leader.` : "";
     await this.#search(signal);
     await this.#findOrigin(signal);
   }
 
   /** @param {AbortSignal} signal */
   async #search(signal) {
-    const prefix = this.#parts.search.value.trim();
+    const prefix = nameIn(this.#parts.search.value);
     const all = this.#allRoutes;
     if (!all && prefix && prefix === this.#searched.prefix && Date.now() - this.#searched.at < searchPause) return;
     this.#searched = { prefix, at: Date.now() };
-    const known = all?.filter((r) => r.client.startsWith(prefix)) ?? [];
-    const page = all || !prefix ? { routes: known } : await call(query("/v1/routes", { prefix, limit: maxIDs }), { signal });
+    const known = all?.filter((r) => r.client.startsWith(prefix) && r.tenant === (this.#tenant ?? r.tenant)) ?? [];
+    const page = all || !prefix ? { routes: known } : await call(tenantQuery("/v1/routes", { prefix, limit: maxIDs }, this.#tenant), { signal });
     this.#routes = page.routes.sort((/** @type {Route} */ a, /** @type {Route} */ b) => a.client.localeCompare(b.client));
-    this.#searchNote = "";
-    if (page.next) this.#searchNote = `More than ${maxIDs} ids begin like this.`;
-    else if (prefix && page.routes.length === 0) this.#searchNote = "No id begins like this.";
+    const where = this.#tenant === undefined ? "" : ` ${inTenant(this.#tenant)}`;
+    this.#searchNote = where && `The counts are of all tenants, and the ids are those${where}.`;
+    if (page.next) this.#searchNote = `More than ${maxIDs} ids${where} begin like this.`;
+    else if (prefix && page.routes.length === 0) this.#searchNote = `No id${where} begins like this.`;
   }
 
   /**
@@ -163,14 +174,25 @@ export class Drawing {
     path.origin ||= route.node;
   }
 
+  /** Traces a name that the user has typed, in the chosen tenant or in the one where that id is connected. @param {string} name */
+  async #traceName(name) {
+    try {
+      this.trace(name, this.#tenant ?? (name && onlyTenant(name, await findSessions(name))));
+    } catch (err) {
+      this.trace();
+      this.#traceNote = /** @type {Refusal} */ (err).message;
+      this.draw();
+    }
+  }
+
   /** Draws the messages from and to an id or a group. An empty name ends that. */
   trace(client = "", tenant = "") {
     const names = client ? [client] : (this.#extension.traced ?? []);
     this.#tracing.abort();
     this.#tracing = new AbortController();
-    if (client !== this.#traced.client) this.path = null;
+    if (client !== this.#traced.client || tenant !== this.#traced.tenant) this.path = null;
     this.#traced = { client, tenant };
-    this.#traceNote = names.length > 0 ? `Tracing ${names.join(" and ")}. The next message is drawn here.` : "";
+    this.#traceNote = names.length > 0 ? `Tracing ${names.join(" and ")}${client && ` ${inTenant(tenant)}`}. The next message is drawn here.` : "";
     this.draw();
     for (const name of names) this.#followTrace(name, names.filter((other) => other !== name), this.#tracing.signal);
   }
@@ -233,18 +255,18 @@ export class Drawing {
   #drawID = (button, { client, tenant = "" }) => {
     const traced = client === this.#traced.client && tenant === this.#traced.tenant;
     const isNew = !button.firstChild;
-    write(button, client);
+    write(button, tenant && this.#tenant === undefined ? `${tenant}:${client}` : client);
     button.title = [client, tenant && `in ${tenant}`, this.#mayTrace && "(trace its messages)"].filter(Boolean).join(" ");
     button.disabled = !this.#mayTrace;
     button.ariaPressed = String(traced);
-    button.classList.toggle("on-path", this.path?.from === client || Boolean(this.path?.recipients.has(client)));
+    button.classList.toggle("on-path", tenant === this.#traced.tenant && (this.path?.from === client || Boolean(this.path?.recipients.has(client))));
     if (isNew) button.addEventListener("click", () => (button.ariaPressed === "true" ? this.trace() : this.trace(client, tenant)));
   };
 
   #drawPath() {
     const cards = new Map([...this.#parts.zones.querySelectorAll(".cards > li")].map((card) => [card.dataset.key, card]));
     const hops = (this.path?.hops ?? []).filter((hop) => hop.every((name) => cards.has(name)));
-    drawArrows(this.#arrows, hops.map(([from, to]) => [cards.get(from), cards.get(to)]));
+    drawArrows(this.#arrows, hops.map(([from, to]) => [cards.get(from), cards.get(to)]), [...cards.values()]);
     write(this.#parts.caption, [this.#staleNote, this.#searchNote, this.path?.text ?? this.#traceNote].filter(Boolean).join(" "));
   }
 }

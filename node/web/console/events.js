@@ -13,12 +13,16 @@
  * @property {Map<string, Route> | null} lost the routes that the sources had, by keyOf; null if there are too many
  * @property {number} moved ids that have arrived
  * @property {number} lastMove when the latest ones were seen
+ * @property {number} quietSince the last move, or the last time that the cluster had no leader and no id could move
+ * @property {string} places where the ids are that have arrived
+ * @property {boolean} [over] the line is complete, and only changes if its ids move on
  */
 import { number } from "./page.js";
 
 const maxLines = 6;
 const maxTargets = 6; // nodes that a line names
 const maxQuiet = 45_000; // milliseconds after which no more ids are expected
+const settling = 15_000; // milliseconds for which a complete line still follows its ids
 
 /** @type {Record<string, string>} */
 const reasons = { down: "was declared down", draining: "began to drain", removing: "is being removed", stopped: "stopped", paused: "was paused" };
@@ -40,7 +44,7 @@ export class Events {
   #count = 0;
 
   get moving() {
-    return this.#failover !== null;
+    return this.#failover !== null && !this.#failover.over;
   }
 
   /** Forgets the last sample, because the next one may come much later. */
@@ -57,16 +61,29 @@ export class Events {
       if (!was) this.#add(`${name} joined.`);
       else if (!n) this.#add(`${name} left the cluster.`);
       else if (!serves(was) && n.state === "up") this.#add(`${name} takes clients.`);
+      else if (was.state !== "draining" && !serves(was) && n.state === "draining") this.#add(`${name} is back, and still draining.`);
       else if (serves(was) && serves(n) && was.incarnation !== n.incarnation) this.#begin(was, "restarted", this.#last, routes);
-      else if (n.state !== was.state && reasons[n.state] && (serves(was) || was.ids > 0)) {
-        // If the node has gained ids, the last sample is older than their logins, and none of them has moved yet.
-        this.#begin(was, reasons[n.state], n.ids > was.ids ? now : this.#last, routes);
-      }
+      else if (was.state === "draining" && n.state === "draining" && was.incarnation !== n.incarnation) this.#add(`${name} restarted.`);
+      else if (n.state !== was.state && reasons[n.state]) this.#lose(was, n, now, routes);
     }
     this.#last = now;
     this.#lastRoutes = routes;
     this.#lastAt = at;
     if (this.#failover) this.#measure(this.#failover, at);
+  }
+
+  /**
+   * Reports a node that stops serving. One that did not serve before, such as a drained one, may have no ids to follow.
+   * @type {(was: NodeSample, n: NodeSample, now: Map<string, NodeSample>, routes: Route[] | null) => void}
+   */
+  #lose(was, n, now, routes) {
+    const isFollowed = this.moving && this.#failover?.sources.has(n.name);
+    if (!isFollowed && (serves(was) || was.ids > 0)) {
+      // If the node has gained ids, the last sample is older than their logins, and none of them has moved yet.
+      this.#begin(was, reasons[n.state], n.ids > was.ids ? now : this.#last, routes);
+    } else if (was.state === "draining" || n.state === "stopped" || n.state === "paused") {
+      this.#add(`${n.name} ${reasons[n.state]}.`);
+    }
   }
 
   /** An event has happened since the last sample, so its time is that sample's. @type {(text: string) => Line} */
@@ -80,16 +97,23 @@ export class Events {
    * @type {(source: NodeSample, reason: string, before: Map<string, NodeSample>, routes: Route[] | null) => void}
    */
   #begin({ name, incarnation }, reason, before, routes) {
-    const f = (this.#failover ??= { line: this.#add(""), sources: new Map(), before, lost: new Map(), moved: 0, lastMove: this.#lastAt });
+    if (!this.moving) this.#failover = null;
+    const at = this.#lastAt;
+    const f = (this.#failover ??= { line: this.#add(""), sources: new Map(), before, lost: new Map(), moved: 0, lastMove: at, quietSince: at, places: "" });
     if (f.sources.has(name)) return;
     f.sources.set(name, reason);
     if (!this.#lastRoutes) f.lost = null;
     for (const r of [...(this.#lastRoutes ?? []), ...(routes ?? [])]) if (r.node === name && r.incarnation === incarnation) f.lost?.set(keyOf(r), r);
   }
 
-  /** @type {(f: Failover, at: number) => void} */
+  /**
+   * After an outage, a login that its client has given up can still be committed. The id is then at that node for a
+   * moment, and ends up at another one. So a complete line follows its ids for a while.
+   * @type {(f: Failover, at: number) => void}
+   */
   #measure(f, at) {
     if (!this.#lastRoutes) f.lost = null;
+    if (f.over && !f.lost) return void (this.#failover = null);
     const nodes = [...this.#last.values()];
     const isSame = (/** @type {NodeSample} */ n) => f.before.get(n.name)?.incarnation === n.incarnation;
     const arrived = this.#lastRoutes?.filter((r) => hasMoved(f.lost?.get(keyOf(r)), r)) ?? [];
@@ -100,16 +124,20 @@ export class Events {
       .filter((gain) => gain.ids > 0)
       .sort((a, b) => b.ids - a.ids);
     const moved = gains.reduce((sum, gain) => sum + gain.ids, 0);
-    if (moved > f.moved) Object.assign(f, { moved, lastMove: at });
     const owned = f.lost?.size ?? [...f.sources.keys()].reduce((sum, name) => sum + (f.before.get(name)?.ids ?? 0), 0);
+    const places = arrived.map((r) => `${keyOf(r)}@${r.node}`).sort().join("\n");
+    if (moved > f.moved || (moved === f.moved && places !== f.places)) Object.assign(f, { moved, places, lastMove: at, quietSince: at });
+    if (!nodes.some((n) => n.leader)) f.quietSince = at;
+    if (f.over && at - f.quietSince > (moved < f.moved ? maxQuiet : settling)) this.#failover = null;
+    if (f.over && moved < f.moved) return; // an id has logged out, or is between two nodes
     const allBack = nodes.filter((n) => f.sources.has(n.name) && n.state === "up" && isSame(n)).length === f.sources.size;
-    const over = moved >= owned || allBack || at - f.lastMove > maxQuiet;
+    f.over ||= moved >= owned || allBack || at - f.quietSince > maxQuiet;
 
-    const verb = f.lost ? "moved" : "added";
+    const returned = f.lost && moved > 0 && arrived.every((r) => r.node === f.lost?.get(keyOf(r))?.node);
+    const verb = returned ? "returned" : f.lost ? "moved" : "added";
     let outcome = `${moved < owned ? `${number(moved)} of ${idCount(owned)}` : idCount(moved)} ${verb} ${where(gains, f.lastMove - f.line.at)}`;
-    if (moved === 0 || owned === 0) outcome = over ? `No id ${verb}` : `${idCount(owned)} must move`;
-    f.line.text = `${[...f.sources].map((source) => source.join(" ")).join(" and ")}. ${outcome}${over ? "." : "…"}`;
-    if (over) this.#failover = null;
+    if (moved === 0 || owned === 0) outcome = f.over ? `No id ${verb}` : `${idCount(owned)} must move`;
+    f.line.text = `${[...f.sources].map((source) => source.join(" ")).join(" and ")}. ${outcome}${f.over ? "." : "…"}`;
   }
 }
 

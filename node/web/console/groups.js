@@ -1,7 +1,10 @@
 // @ts-check
 // The groups of a tenant, and the page of one group with its members.
 
-import { $, address, call, cells, facts, field, number, pages, query, rowLink, show, withSilent, write } from "./page.js";
+import { drawPages, readPage } from "./lists.js";
+import { $, address, call, cells, facts, nameOf, number, query, rowLink, show, someOf, write } from "./page.js";
+import { chosenTenant } from "./tenant_choice.js";
+import { inTenant, tenantLabel } from "./tenants.js";
 
 /**
  * @typedef {Record<string, string>} Params those of the address
@@ -10,7 +13,7 @@ import { $, address, call, cells, facts, field, number, pages, query, rowLink, s
  * @typedef {{access: string, grants?: boolean, inherited: boolean, announcements: boolean, muted: string[], writers: string[], history?: string, data?: unknown}} Settings
  */
 
-const PAGE = 50; // rows
+const MOST_MUTED = 50; // names
 
 /** @param {Settings} rules */
 function accessText(rules) {
@@ -22,21 +25,23 @@ function accessText(rules) {
  * @param {Params} params
  * @param {() => boolean} current
  */
-export async function refreshGroups({ tenant, cursor }, current) {
-  const ask = (/** @type {{all?: boolean}} */ which) => call(query("/v1/groups", { tenant, cursor, limit: PAGE, ...which }));
+export async function refreshGroups({ tenant }, current) {
+  const read = (/** @type {boolean} */ all) =>
+    readPage("groups", async (cursor, limit) => {
+      const { groups, next, errors } = await call(query("/v1/groups", { tenant, cursor, limit, all }));
+      return { rows: groups, next, errors };
+    });
   let stored = true;
   // The store may be down.
-  const page = await ask({ all: true }).catch(() => {
+  const page = await read(true).catch(() => {
     stored = false;
-    return ask({});
+    return read(false);
   });
   if (!current()) return;
-  const count = page.next || cursor ? "by name" : number(page.groups.length);
-  write($("groups-note"), withSilent((page.groups.length === 0 ? "none" : count) + (tenant ? `, in ${tenant}` : "") + (stored ? "" : ", of those with connected members"), page.errors));
-  show($("group-list"), "tr", page.groups, (/** @type {Group} */ g) => g.group, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {
+  drawPages("groups", page, { where: inTenant(tenant) + (stored ? "" : ", of those with connected members") });
+  show($("group-list"), "tr", page.rows, (/** @type {Group} */ g) => g.group, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {
     cells(tr, [rowLink(tr, g.group, address({ group: g.group, tenant })), number(g.members), g.nodes.join(", "), stored ? number(g.lasting ?? 0) : ""]);
   });
-  pages("groups", { groups: "all", tenant, cursor }, "cursor", page.next);
 }
 
 /**
@@ -47,23 +52,24 @@ export async function refreshGroup(params, current) {
   const { group, tenant } = params;
   write($("group-name"), group);
   const path = `/v1/groups/${encodeURIComponent(group)}`;
+  const members = (/** @type {"present" | "lasting"} */ name) =>
+    readPage(name, async (cursor, limit) => {
+      const answer = await call(query(`${path}/members`, { tenant, limit, cursor, lasting: name === "lasting" }));
+      return { rows: answer.members, next: answer.next, total: answer.count, errors: answer.errors };
+    });
   // Each part may fail alone: the store may be down.
-  const [settings, lasting, present] = await Promise.allSettled([
-    call(query(path, { tenant })),
-    call(query(`${path}/members`, { tenant, limit: PAGE, cursor: params.lasting, lasting: true })),
-    call(query(`${path}/members`, { tenant, limit: PAGE, cursor: params.present })),
-  ]);
+  const [settings, lasting, present] = await Promise.allSettled([call(query(path, { tenant })), members("lasting"), members("present")]);
   if (!current()) return;
   if (present.status === "rejected") throw present.reason;
   /** @type {Settings | undefined} */
   const rules = settings.status === "fulfilled" ? settings.value : undefined;
   facts($("group-facts"), [
-    ["Tenant", tenant],
+    ["Tenant", tenantLabel(tenant)],
     ["Access", rules && accessText(rules) + (rules.inherited ? " (by default)" : "")],
     ["Announcements", rules?.announcements ? `only the back end and ${number(rules.writers.length)} writers may send` : ""],
     ["History", rules?.history === "all" ? "members also read what was said before they joined" : ""],
     ["Data", rules?.data === undefined ? "" : JSON.stringify(rules.data)],
-    ["Muted", rules?.muted.slice(0, PAGE).join(", ")],
+    ["Muted", someOf(rules?.muted ?? [], MOST_MUTED)],
   ]);
   const roleOf = (/** @type {Member} */ m) => (rules?.muted.includes(m.client) ? "muted" : rules?.writers.includes(m.client) ? "writer" : "member");
   drawMembers("present", params, present.value, (m) => m.node);
@@ -74,19 +80,18 @@ export async function refreshGroup(params, current) {
 /**
  * @param {"present" | "lasting"} name
  * @param {Params} params
- * @param {{count: number, members: Member[], next: string, errors: object[]}} page
+ * @param {import("./lists.js").Page<Member>} page
  * @param {(member: Member) => string} detail
  */
 function drawMembers(name, params, page, detail) {
-  write($(`${name}-note`), withSilent(page.count === 0 ? "nobody" : number(page.count), page.errors));
-  show($(`${name}-list`), "tr", page.members, (/** @type {Member} */ m) => m.client, (/** @type {HTMLElement} */ tr, /** @type {Member} */ m) => {
+  drawPages(name, page, { none: "nobody" });
+  show($(`${name}-list`), "tr", page.rows, (/** @type {Member} */ m) => m.client, (/** @type {HTMLElement} */ tr, /** @type {Member} */ m) => {
     cells(tr, [rowLink(tr, m.client, address({ client: m.client, tenant: params.tenant })), detail(m)]);
   });
-  pages(name, params, name, page.next);
 }
 
 $("find-group").addEventListener("submit", (e) => {
   e.preventDefault();
-  const [group, tenant] = [field("group-wanted").value.trim(), field("group-tenant").value.trim()];
+  const [group, tenant] = [nameOf("group-wanted"), chosenTenant()];
   location.hash = address(group ? { group, tenant } : { groups: "all", tenant });
 });

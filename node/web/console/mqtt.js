@@ -1,10 +1,13 @@
 // @ts-check
 // The MQTT view: its parts, the persistent sessions and the subscriptions.
 
-import { $, address, ask, bytes, call, cells, change, field, moment, number, pages, query } from "./page.js";
-import { rowButton, rowLink, show, withSilent, write } from "./page.js";
+import { may } from "./caller.js";
+import { drawPages, readPage } from "./lists.js";
+import { asTyped } from "./names.js";
+import { $, address, ask, bytes, call, cells, change, moment, nameOf, number, query, rowButton, rowLink, show } from "./page.js";
 import { openPublish } from "./publish.js";
 import { refreshRetained } from "./retained.js";
+import { inTenant } from "./tenants.js";
 
 /**
  * @typedef {Record<string, string>} Params those of the address
@@ -15,11 +18,9 @@ import { refreshRetained } from "./retained.js";
  *
  * @typedef {object} Part
  * @property {string} scope that lets a key see it
- * @property {(params: Params, current: () => boolean, may: (scope: string) => boolean) => Promise<void>} refresh
+ * @property {(params: Params, current: () => boolean) => Promise<void>} refresh
  * @property {string} [search] what the parameter filter means here
  */
-
-const PAGE = 50; // rows
 
 /** @type {Record<string, Part>} */
 const parts = {
@@ -31,17 +32,13 @@ const parts = {
 let shown = { part: "", params: /** @type {Params} */ ({}) };
 
 /** @type {Part["refresh"]} */
-export async function refreshMQTT(params, current, may) {
-  if (shown.params !== params) arrange(params, may);
-  await parts[shown.part]?.refresh(params, current, may);
-}
+export const refreshMQTT = async (params, current) => parts[shown.part]?.refresh(params, current);
 
 /**
  * Shows the part that the address names, if the caller may see it.
  * @param {Params} params
- * @param {(scope: string) => boolean} may
  */
-function arrange(params, may) {
+export function openMQTT(params) {
   const allowed = Object.keys(parts).filter((name) => may(parts[name].scope));
   const part = allowed.includes(params.mqtt) ? params.mqtt : (allowed[0] ?? "");
   shown = { part, params };
@@ -52,9 +49,8 @@ function arrange(params, may) {
   }
   for (const id of ["retained-reload", "retained-delete"]) $(id).hidden = true;
   const search = parts[part]?.search ?? "";
-  Object.assign($("mqtt-filter"), { hidden: !search, placeholder: search, ariaLabel: search, value: params.filter ?? "" });
-  field("mqtt-tenant").value = params.tenant;
-  $("find-mqtt").hidden = !search && Boolean($("mqtt-tenant").hidden);
+  Object.assign($("mqtt-filter"), { placeholder: search, ariaLabel: search, value: asTyped(params.filter ?? "") });
+  $("find-mqtt").hidden = !search;
   $("publish-open").hidden = !may("send");
 }
 
@@ -71,15 +67,16 @@ function cursorBefore(prefix) {
 /** @type {Part["refresh"]} */
 async function refreshSessions(params, current) {
   const { tenant, filter: prefix = "" } = params;
-  /** @type {{sessions: Session[], next: string}} */
-  const page = await call(query("/v1/mqtt/sessions", { tenant, cursor: params.cursor || cursorBefore(prefix), limit: PAGE }));
+  const page = await readPage("sessions", async (cursor, limit) => {
+    /** @type {{sessions: Session[], next: string}} */
+    const { sessions, next } = await call(query("/v1/mqtt/sessions", { tenant, cursor: cursor || cursorBefore(prefix), limit }));
+    return { rows: sessions.filter((s) => s.client.startsWith(prefix)), next: next.startsWith(prefix) ? next : "" };
+  });
   if (!current()) return;
-  const sessions = page.sessions.filter((s) => s.client.startsWith(prefix));
-  const next = page.next.startsWith(prefix) ? page.next : "";
-  write($("sessions-note"), countOf(sessions, next || params.cursor));
+  drawPages("sessions", page, { where: inTenant(tenant) });
   const heads = ["Client", "State", "Expires", "Subscriptions", "Waiting", "Size", "Dropped"];
   const keyOf = (/** @type {Session} */ s) => s.client;
-  show($("session-list"), "tr", sessions, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Session} */ s) => {
+  show($("session-list"), "tr", page.rows, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Session} */ s) => {
     const { client, node, left, expires, stored } = s;
     tr.dataset.kind = node ? "ok" : "";
     tr.toggleAttribute("data-dropped", stored.dropped !== "0");
@@ -89,14 +86,7 @@ async function refreshSessions(params, current) {
     const remove = rowButton(tr, "Delete…", () => deleteSession(client, tenant));
     cells(tr, [rowLink(tr, client, address({ client, tenant })), state, ends, ...queue, remove], heads);
   });
-  pages("sessions", { ...params, mqtt: "sessions" }, "cursor", next);
 }
-
-/**
- * @param {unknown[]} rows
- * @param {string | undefined} paged not empty if there are other pages
- */
-const countOf = (rows, paged) => (paged ? `${rows.length} on this page` : String(rows.length || "none"));
 
 /**
  * @param {string} client
@@ -105,7 +95,7 @@ const countOf = (rows, paged) => (paged ? `${rows.length} on this page` : String
 function deleteSession(client, tenant) {
   const path = query(`/v1/mqtt/sessions/${encodeURIComponent(client)}`, { tenant });
   const text = "Its subscriptions and waiting messages are lost. A connected client is disconnected without its will.";
-  ask({ title: `Delete the session of ${client}?`, text, button: "Delete" }, () =>
+  ask({ title: `Delete the session of ${client} ${inTenant(tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, () => "The session is deleted."),
   );
 }
@@ -116,28 +106,27 @@ function deleteSession(client, tenant) {
  */
 async function refreshSubscriptions(params, current) {
   const { tenant } = params;
-  const [filters, topics] = await Promise.all([
-    call(query("/v1/filters", { tenant, cursor: params.filters, limit: PAGE })),
-    call(query("/v1/groups", { tenant, cursor: params.topics, limit: PAGE })),
-  ]);
+  /** @type {(name: string, list: "filters" | "groups") => Promise<import("./lists.js").Page<any>>} */
+  const read = (name, list) =>
+    readPage(name, async (cursor, limit) => {
+      const answer = await call(query(`/v1/${list}`, { tenant, cursor, limit }));
+      return { rows: answer[list], next: answer.next, errors: answer.errors };
+    });
+  const [filters, topics] = await Promise.all([read("filters", "filters"), read("topics", "groups")]);
   if (!current()) return;
-  write($("filters-note"), withSilent(countOf(filters.filters, filters.next || params.filters), filters.errors));
+  drawPages("filters", filters, { where: inTenant(tenant) });
   const keyOf = (/** @type {Filter} */ f) => `${f.persistent} ${f.filter}`;
-  show($("filter-list"), "tr", filters.filters, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Filter} */ f) => {
+  show($("filter-list"), "tr", filters.rows, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Filter} */ f) => {
     cells(tr, [f.filter, number(f.subscribers) + (f.persistent ? " persistent" : ""), f.nodes.join(", ")]);
   });
-  write($("topics-note"), withSilent(countOf(topics.groups, topics.next || params.topics), topics.errors));
-  const nameOf = (/** @type {Group} */ g) => g.group;
-  show($("topic-list"), "tr", topics.groups, nameOf, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {
+  drawPages("topics", topics, { where: inTenant(tenant) });
+  show($("topic-list"), "tr", topics.rows, (/** @type {Group} */ g) => g.group, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {
     cells(tr, [rowLink(tr, g.group, address({ group: g.group, tenant })), number(g.members), g.nodes.join(", ")]);
   });
-  pages("filters", { ...params, mqtt: "subscriptions" }, "filters", filters.next);
-  pages("topics", { ...params, mqtt: "subscriptions" }, "topics", topics.next);
 }
 
 $("find-mqtt").addEventListener("submit", (e) => {
   e.preventDefault();
-  const [filter, tenant] = [field("mqtt-filter").value, field("mqtt-tenant").value];
-  location.hash = address({ mqtt: shown.part || "publish", filter, tenant });
+  location.hash = address({ mqtt: shown.part, filter: nameOf("mqtt-filter"), tenant: shown.params.tenant });
 });
 $("publish-open").addEventListener("click", () => openPublish(shown.params.tenant));

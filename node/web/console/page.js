@@ -1,34 +1,36 @@
 // What all views share: elements, numbers, calls of the admin API, and questions before changes.
 
+import { nameIn } from "./names.js";
+
 /** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
 
 /** @type {(id: string) => HTMLInputElement} */
 export const field = $;
 
-/** The address of a view. Empty parameters are left out. */
-export const address = (params) => `#${new URLSearchParams(Object.entries(params).filter(([, v]) => v))}`;
+/** The name that was typed into a field. @type {(id: string) => string} */
+export const nameOf = (id) => nameIn(field(id).value);
+
+/** @type {() => Record<string, string>} */
+export const addressParams = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+
+/**
+ * The address of a view. Empty parameters are left out. An address without a tenant means all tenants, so the default
+ * tenant stays in it once the user has chosen a tenant.
+ */
+export function address(params) {
+  const given = ([name, value]) => value || (name === "tenant" && value === "" && "tenant" in addressParams());
+  return `#${new URLSearchParams(Object.entries(params).filter(given))}`;
+}
 
 /** The link of a row. It is made once, so that it survives a refresh while it is being clicked. */
 export const rowLink = (row, text, href) => row.querySelector("a") ?? element("a", text, { href });
 
 /** Likewise the button of a row. */
 export function rowButton(row, text, clicked) {
-  let button = row.querySelector("button");
-  if (!button) {
-    button = element("button", text, { type: "button", className: "quiet" });
-    button.addEventListener("click", clicked);
-  }
+  const button = row.querySelector("button") ?? element("button", text, { type: "button", className: "quiet" });
+  button.onclick = clicked;
   return button;
-}
-
-/**
- * Shows the links NAME-first and NAME-next below a list. The parameter cursor of the address says
- * which page is shown; next is its value for the following page, or empty.
- */
-export function pages(name, params, cursor, next) {
-  Object.assign($(`${name}-first`), { hidden: !params[cursor], href: address({ ...params, [cursor]: "" }) });
-  Object.assign($(`${name}-next`), { hidden: !next, href: address({ ...params, [cursor]: next }) });
 }
 
 /** Names the nodes whose part is missing from an answer, after a note. */
@@ -90,6 +92,11 @@ export const withCode = (text) => text.split("`").map((part, i) => (i % 2 ? elem
 
 export const number = (n) => Math.round(n).toLocaleString("en");
 
+export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+/** Lists the first few of some names. */
+export const someOf = (names, most = 5) => names.slice(0, most).join(", ") + (names.length > most ? ` and ${number(names.length - most)} more` : "");
+
 export function bytes(n) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   let i = 0;
@@ -118,6 +125,10 @@ export const remember = (t) => (t ? sessionStorage.setItem(stored, t) : sessionS
 
 /** An answer that refuses a call. Without an answer, fetch throws errors of its own. */
 export class Refusal extends Error {
+  /** @type {boolean} the page has given the call up, because the cluster had no majority */
+  noMajority = false;
+
+  /** @param {number} status @param {{message?: string, hint?: string}} [error] */
   constructor(status, { message, hint } = {}) {
     const parts = [message ?? `the node answers ${status}`, hint].filter(Boolean);
     super(parts.map((p) => p[0].toUpperCase() + p.slice(1)).join(". "));
@@ -126,6 +137,8 @@ export class Refusal extends Error {
 }
 
 export async function open(path, { method = "GET", body, signal } = {}) {
+  // For other characters, fetch throws the same error as for a node that does not answer.
+  if (!/^[!-~]*$/.test(token())) throw new Refusal(401, { message: "a key has only ASCII letters, digits and punctuation." });
   const headers = token() ? { Authorization: `Bearer ${token()}` } : {};
   const [escaped] = path.split("?");
   const dots = escaped.split("/").find((name) => name === "." || name === "..");
@@ -149,8 +162,9 @@ export async function open(path, { method = "GET", body, signal } = {}) {
  */
 export async function call(path, { signal = AbortSignal.timeout(15_000), method = "GET", body, needsQuorum = method !== "GET" } = {}) {
   const waiting = new AbortController();
-  const hint = `start the missing nodes${method === "GET" ? "" : ", and then look whether the change took effect"}.`;
-  if (needsQuorum) quorumIsLost(waiting.signal).then((lost) => lost && waiting.abort(new Refusal(503, { message: "the cluster has no majority", hint })));
+  const hint = `start the missing nodes${method === "GET" ? "" : ", and then check whether the change took effect"}.`;
+  const giveUp = () => waiting.abort(Object.assign(new Refusal(503, { message: "the cluster had no majority", hint }), { noMajority: true }));
+  if (needsQuorum) quorumIsLost(waiting.signal).then((lost) => lost && giveUp());
   try {
     return await (await open(path, { method, body, signal: AbortSignal.any([signal, waiting.signal]) })).json();
   } finally {
@@ -161,10 +175,15 @@ export async function call(path, { signal = AbortSignal.timeout(15_000), method 
 /** @type {(signal: AbortSignal) => Promise<boolean>} false after the signal, or if the key may not ask */
 async function quorumIsLost(signal) {
   for (;;) {
-    await new Promise((resolve) => setTimeout(resolve, quorumPause));
-    const cluster = await call("/v1/cluster", { signal }).catch(() => null);
-    if (!cluster || cluster.health === "no_quorum") return Boolean(cluster);
+    const health = await nextHealth(signal);
+    if (!health || health === "no_quorum") return Boolean(health);
   }
+}
+
+/** Asks for the cluster's health after a pause. The result is empty if there is no answer. */
+async function nextHealth(signal) {
+  await new Promise((resolve) => setTimeout(resolve, quorumPause));
+  return call("/v1/cluster", { signal }).then((cluster) => cluster.health, () => "");
 }
 
 /** Calls hear for each event of a stream: one in each line. Throws when heartbeats stay away. */
@@ -188,9 +207,11 @@ export const query = (path, params) => `${path}?${new URLSearchParams(Object.ent
 // ---- changes ------------------------------------------------------------------------------------
 
 let saidTimer = 0;
+let saidCount = 0; // identifies the text that is shown
 
 /** Shows the outcome of a change for some seconds. */
 export function say(text, bad = false) {
+  saidCount++;
   $("said").replaceChildren(...withCode(text));
   $("said").classList.toggle("bad", bad);
   $("said").hidden = false;
@@ -198,15 +219,26 @@ export function say(text, bad = false) {
   saidTimer = setTimeout(() => ($("said").hidden = true), bad ? 20_000 : 6_000);
 }
 
-const whyFailed = (err) =>
-  err instanceof Refusal ? err.message : "The node did not answer. Look whether the change took effect before you repeat it.";
+const whyFailed = (err) => (err instanceof Refusal ? err.message : "The node did not answer. Check whether the change took effect before you retry it.");
 
-/** Makes a change and says what came of it. done turns the answer into a text. */
+/** Shows why a change has failed. If the cluster had no majority, the text is replaced when the majority returns. */
+export async function sayFailure(err, text = whyFailed(err)) {
+  say(text, true);
+  const mine = saidCount;
+  for (let lost = err.noMajority; mine === saidCount && !$("said").hidden; ) {
+    const health = await nextHealth();
+    lost ||= health === "no_quorum";
+    if (!lost || mine !== saidCount) return;
+    if (health === "ok" || health === "degraded") say("The cluster has a majority again. Check whether the change took effect.");
+  }
+}
+
+/** Makes a change and shows its outcome. done turns the answer into a text. */
 export async function change(path, options, done) {
   try {
     say(done(await call(path, options)));
   } catch (err) {
-    say(whyFailed(err), true);
+    sayFailure(err);
   }
 }
 

@@ -60,25 +60,60 @@ export function newArrows() {
   return layer;
 }
 
+const CLEARANCE = 5; // pixels between an arrow and a box that it passes
+const CORNER = 8;
+
 /**
- * Draws an arc from the top of one box to the top of another for each pair. Arcs in opposite directions do not meet,
- * because each leaves right of the middle and arrives left of it.
- * @type {(layer: SVGSVGElement, pairs: [Element, Element][]) => void}
+ * Draws an arrow from the top of one box to the top of another for each pair. The boxes stand in rows, with free space
+ * above each row. Arrows in opposite directions do not meet, because each leaves right of the middle and arrives left of it.
+ * @type {(layer: SVGSVGElement, pairs: [Element, Element][], boxes: Element[]) => void}
  */
-export function drawArrows(layer, pairs) {
+export function drawArrows(layer, pairs, boxes) {
   const origin = layer.getBoundingClientRect();
-  /** @type {(box: Element, shift: number) => number[]} */
-  const topOf = (box, shift) => {
+  /** @type {(box: Element) => DOMRect} */
+  const placeOf = (box) => {
     const r = box.getBoundingClientRect();
-    return [r.left + r.width / 2 + shift - origin.left, r.top - origin.top];
+    return new DOMRect(r.x - origin.x, r.y - origin.y, r.width, r.height);
   };
   while (layer.children.length > pairs.length) layer.lastChild?.remove();
-  pairs.forEach(([from, to], i) => {
-    const [x1, y1] = topOf(from, 14);
-    const [x2, y2] = topOf(to, -14);
-    const rise = Math.min(46, 24 + Math.abs(x2 - x1) / 20) - (x2 < x1 ? 12 : 0);
+  pairs.forEach((pair, i) => {
+    const [from, to] = pair.map(placeOf);
+    const start = { x: from.x + from.width / 2 + 14, y: from.y };
+    const end = { x: to.x + to.width / 2 - 14, y: to.y - 1 };
     const arrow = layer.children[i] ?? layer.appendChild(document.createElementNS(svg, "path"));
     arrow.setAttribute("pathLength", "1");
-    arrow.setAttribute("d", `M${x1},${y1} C${x1},${y1 - rise} ${x2},${y2 - rise - 8} ${x2},${y2 - 1} m-6,-7 l6,7 l5,-8`);
+    arrow.setAttribute("d", `${Math.abs(from.y - to.y) < 1 ? arc(start, end) : detour(start, end, boxes.map(placeOf))} m-6,-7 l6,7 l5,-8`);
   });
+}
+
+/** @typedef {{x: number, y: number}} Point */
+
+/** The way within a row. It stays below the row above. @type {(a: Point, b: Point) => string} */
+function arc(a, b) {
+  const rise = Math.min(40, 24 + Math.abs(b.x - a.x) / 20) - (b.x < a.x ? 12 : 0);
+  return `M${a.x},${a.y} C${a.x},${a.y - rise} ${b.x},${b.y - rise - 8} ${b.x},${b.y}`;
+}
+
+/**
+ * The way to another row: above the first row, through the nearest gap beside the boxes, and above the other row.
+ * The outer edges of the boxes always offer such a gap.
+ * @type {(a: Point, b: Point, boxes: DOMRect[]) => string}
+ */
+function detour(a, b, boxes) {
+  const [y1, y2] = [a.y - 14, b.y - 24];
+  const between = boxes.filter((r) => r.bottom > Math.min(y1, y2) && r.top < Math.max(y1, y2));
+  const length = (/** @type {number} */ x) => Math.abs(x - a.x) + Math.abs(x - b.x);
+  const [x] = between
+    .flatMap((r) => [r.left - CLEARANCE, r.right + CLEARANCE])
+    .filter((gap) => between.every((r) => gap < r.left - 1 || gap > r.right + 1))
+    .sort((one, other) => length(one) - length(other));
+  const points = [a, { x: a.x, y: y1 }, { x, y: y1 }, { x, y: y2 }, { x: b.x, y: y2 }, b];
+  /** The point where a corner's curve meets the side to a neighbour. @type {(corner: Point, neighbour: Point) => string} */
+  const beside = (corner, neighbour) => {
+    const [dx, dy] = [neighbour.x - corner.x, neighbour.y - corner.y];
+    const part = Math.min(0.5, CORNER / Math.hypot(dx, dy));
+    return `${corner.x + dx * part},${corner.y + dy * part}`;
+  };
+  const corners = points.slice(1, -1).map((p, i) => `L${beside(p, points[i])} Q${p.x},${p.y} ${beside(p, points[i + 2])}`);
+  return `M${a.x},${a.y} ${corners.join(" ")} L${b.x},${b.y}`;
 }

@@ -1,7 +1,9 @@
 // @ts-check
 // The dialog that publishes an MQTT message.
 
-import { $, call, field, openForm, say, submitted, write } from "./page.js";
+import { asTyped } from "./names.js";
+import { $, call, field, nameOf, openForm, say, submitted, write } from "./page.js";
+import { inTenant } from "./tenants.js";
 
 /** @type {Record<string, string>} */
 const MEANINGS = {
@@ -14,14 +16,14 @@ const MEANINGS = {
 let tenant = "";
 
 /**
- * @param {string} inTenant
+ * @param {string} chosen
  * @param {{topic: string, payload?: string, qos?: number}} [retained] the message to replace
  */
-export function openPublish(inTenant, retained) {
-  tenant = inTenant;
-  write($("publish-title"), tenant ? `Publish in ${tenant}` : "Publish");
+export function openPublish(chosen, retained) {
+  tenant = chosen;
+  write($("publish-title"), `Publish ${inTenant(tenant)}`);
   if (retained) {
-    field("publish-topic").value = retained.topic;
+    field("publish-topic").value = asTyped(retained.topic);
     field("publish-payload").value = retained.payload ?? "";
     field("publish-qos").value = String(retained.qos ?? 1);
     field("publish-retain").checked = true;
@@ -30,7 +32,7 @@ export function openPublish(inTenant, retained) {
 }
 
 submitted("publish", async () => {
-  const [topic, payload, qos] = ["topic", "payload", "qos"].map((name) => field(`publish-${name}`).value);
+  const [topic, payload, qos] = [nameOf("publish-topic"), field("publish-payload").value, field("publish-qos").value];
   const body = { topic, payload, qos: Number(qos), retain: field("publish-retain").checked, tenant };
   /** @type {{result: string, dropped?: boolean}} */
   const { result, dropped } = await call("/v1/mqtt/publish", { method: "POST", body });

@@ -1,8 +1,10 @@
 // @ts-check
 // The retained messages as a tree. Only the open branches are in the page.
 
+import { may } from "./caller.js";
 import { $, Refusal, ask, bytes, call, change, clock, element, facts, moment, number, query, show, write } from "./page.js";
 import { openPublish } from "./publish.js";
+import { inTenant } from "./tenants.js";
 import { entriesOf, filterOfBranch, isBranch } from "./topics.js";
 
 /**
@@ -13,7 +15,6 @@ import { entriesOf, filterOfBranch, isBranch } from "./topics.js";
  * @typedef {object} Tree one reading of the list
  * @property {Record<string, string>} params those of the address
  * @property {() => boolean} current
- * @property {(scope: string) => boolean} may
  * @property {boolean} due the next refresh reads the list again
  */
 
@@ -34,11 +35,10 @@ const entries = new WeakMap();
  * The store reads every payload for the list, so only a list of one page follows changes by itself.
  * @param {Tree["params"]} params
  * @param {Tree["current"]} current
- * @param {Tree["may"]} may
  */
-export async function refreshRetained(params, current, may) {
+export async function refreshRetained(params, current) {
   if (tree?.params === params && !tree.due) return;
-  const mine = { params, current, may, due: false };
+  const mine = { params, current, due: false };
   tree = mine;
   try {
     await read(mine);
@@ -55,7 +55,7 @@ export async function refreshRetained(params, current, may) {
 export function reloadRetained() {
   if (!tree?.current()) return;
   tree.due = true;
-  refreshRetained(tree.params, tree.current, tree.may).catch(() => {}); // the next refresh reports it
+  refreshRetained(tree.params, tree.current).catch(() => {}); // the next refresh reports it
 }
 
 /** @param {Tree} mine */
@@ -74,8 +74,8 @@ async function read(mine) {
   } while (cursor && all.length < MOST_TOPICS && pages < MOST_PAGES);
 
   mine.due = pages === 1;
-  const count = cursor ? `the first ${number(all.length)}; a filter such as a/b/# finds the others` : number(all.length);
-  write($("retained-note"), (all.length === 0 && !cursor ? "none" : count) + (mine.due ? "" : `, as of ${clock(Date.now())}`));
+  const count = cursor ? `the first ${number(all.length)} (a filter such as a/b/# finds the others)` : number(all.length);
+  write($("retained-note"), `${all.length === 0 && !cursor ? "none" : count}${mine.due ? "" : `, as of ${clock(Date.now())},`} ${inTenant(tenant)}`);
   $("retained-reload").hidden = mine.due;
   $("retained-delete").hidden = !filter || all.length === 0;
   drawBranch($("tree"), all, "");
@@ -167,7 +167,7 @@ const values = new WeakMap();
  * @param {string} topic
  */
 async function drawMessage(box, topic) {
-  const { params, may } = tree;
+  const { params } = tree;
   if (!box.firstChild) {
     const acts = element("p", "", { className: "acts" });
     if (may("send")) acts.append(button("Publish here…", () => openPublish(params.tenant, values.get(box) ?? { topic })));
@@ -215,8 +215,8 @@ function factsOf({ topic, from, qos, size, expires, payload_b64: binary, propert
 /** @param {string} topic */
 function deleteTopic(topic) {
   const path = query("/v1/mqtt/retained", { topic, tenant: tree.params.tenant });
-  const text = `New subscribers no longer get a message of ${topic}. Connected ones are not told.`;
-  ask({ title: "Delete the retained message?", text, button: "Delete" }, () =>
+  const text = `New subscribers no longer get a message of ${topic}. Connected ones are not notified.`;
+  ask({ title: `Delete the retained message ${inTenant(tree.params.tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, () => "The retained message is deleted.").then(reloadRetained),
   );
 }
@@ -227,7 +227,7 @@ function deleteMatching(filter) {
   const text = `This deletes all that match ${filter}, also those that the page has not read. It cannot be undone.`;
   const done = (/** @type {{deleted: number}} */ { deleted }) =>
     deleted === 1 ? "1 retained message is deleted." : `${number(deleted)} retained messages are deleted.`;
-  ask({ title: "Delete retained messages?", text, button: "Delete" }, () =>
+  ask({ title: `Delete retained messages ${inTenant(tree.params.tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, done).then(reloadRetained),
   );
 }

@@ -1,7 +1,10 @@
 // @ts-check
 // What is stored of a user: conversations with their messages, and the users whom that user blocks.
 
-import { $, address, bytes, call, cells, moment, number, pages, query, rowLink, show, write } from "./page.js";
+import { may } from "./caller.js";
+import { drawLinks, drawPages, firstPageWith, pageOf } from "./lists.js";
+import { $, address, bytes, call, cells, moment, number, query, rowLink, show, write } from "./page.js";
+import { inTenant } from "./tenants.js";
 
 /**
  * @typedef {Record<string, string>} Params those of the address
@@ -9,7 +12,7 @@ import { $, address, bytes, call, cells, moment, number, pages, query, rowLink, 
  * @typedef {{seq: string, time: string, from: string, payload?: string, payload_b64?: string, recalled: boolean}} Message
  */
 
-const MOST = 50; // rows
+const MOST = 50; // messages of a page
 const MOST_CHARACTERS = 2000; // of a message
 const MOST_UNREAD = 1000; // the store counts no further
 
@@ -23,9 +26,8 @@ const userPath = (client) => `/v1/users/${encodeURIComponent(userOf(client))}`;
  * Fills the parts of a client's page that belong to its user. Each may fail alone.
  * @param {Params} params
  * @param {() => boolean} current
- * @param {(scope: string) => boolean} may
  */
-export async function refreshUser({ client, tenant }, current, may) {
+export async function refreshUser({ client, tenant }, current) {
   $("talks").hidden = !may("history");
   const [talks, blocks] = await Promise.allSettled([
     may("history") && call(query(`${userPath(client)}/conversations`, { tenant }), { needsQuorum: true }),
@@ -38,8 +40,9 @@ export async function refreshUser({ client, tenant }, current, may) {
   /** @type {string[]} */
   const blocked = (blocks.status === "fulfilled" && blocks.value?.blocked) || [];
   $("blocks").hidden = blocked.length === 0;
-  write($("blocks-note"), blocked.length > MOST ? `${MOST} of ${number(blocked.length)}` : blocked.length);
-  show($("block-list"), "tr", blocked.slice(0, MOST), String, (/** @type {HTMLElement} */ tr, /** @type {string} */ other) => {
+  const page = pageOf("blocks", blocked);
+  drawPages("blocks", page);
+  show($("block-list"), "tr", page.rows, String, (/** @type {HTMLElement} */ tr, /** @type {string} */ other) => {
     cells(tr, [rowLink(tr, other, address({ client: other, tenant }))]);
   });
 }
@@ -50,10 +53,10 @@ export async function refreshUser({ client, tenant }, current, may) {
  * @param {Conversation[]} all
  */
 function drawConversations(user, tenant, all) {
-  const some = all.toSorted((a, b) => b.unread - a.unread || a.with.localeCompare(b.with)).slice(0, MOST);
-  write($("talks-note"), all.length > MOST ? `the ${MOST} of ${number(all.length)} with the most unread messages` : all.length || "none is stored");
+  const page = pageOf("talks", all.toSorted((a, b) => b.unread - a.unread || a.with.localeCompare(b.with)));
+  drawPages("talks", page, { none: "none is stored" });
   const keyOf = (/** @type {Conversation} */ c) => `${c.kind} ${c.with}`;
-  show($("talk-list"), "tr", some, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Conversation} */ c) => {
+  show($("talk-list"), "tr", page.rows, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Conversation} */ c) => {
     const link = rowLink(tr, c.with, address({ client: user, tenant, kind: c.kind, with: c.with }));
     cells(tr, [link, c.kind === "group" ? "group" : "direct", number(c.unread) + (c.unread >= MOST_UNREAD ? "+" : "")]);
   });
@@ -74,15 +77,16 @@ export async function refreshConversation(params, current) {
   /** @type {{messages: Message[]}} */
   const { messages } = await call(query(path, { tenant, before, limit: MOST }), { needsQuorum: true });
   if (!current()) return;
-  write($("conversation-note"), messages.length === 0 ? `no ${before ? "earlier " : ""}messages` : "the latest first");
+  write($("conversation-note"), `${inTenant(tenant)}, ${messages.length === 0 ? `no ${before ? "earlier " : ""}messages` : "the latest first"}`);
   show($("message-list"), "tr", messages.toReversed(), (/** @type {Message} */ m) => m.seq, (/** @type {HTMLElement} */ tr, /** @type {Message} */ m) => {
     tr.dataset.kind = m.payload === undefined ? "note" : "";
     cells(tr, [m.seq, moment(m.time), m.from, textOf(m)], ["No.", "Time", "From", "Text"]);
     tr.children[2].setAttribute("title", m.from); // a long name is cut short
   });
   // A page of large messages is shorter, so only the first message shows that no other one is left.
-  const first = messages[0]?.seq;
-  pages("messages", params, "before", first === "1" ? "" : first);
+  const first = messages[0]?.seq ?? "1";
+  const latest = before ? [["Latest messages", firstPageWith({})]] : [];
+  drawLinks($("messages-pages"), first === "1" ? latest : [...latest, ["Earlier messages", firstPageWith({ before: first })]]);
 }
 
 /** @param {Message} m */

@@ -1,5 +1,6 @@
 // The chat page of development mode: login, navigation and input.
 
+import { nameIn } from "/console/names.js";
 import { Client } from "/v1/imroute.js";
 import { followConnection, loadNodes, nodes } from "./connection.js";
 import { Conversations, titleOf } from "./conversations.js";
@@ -10,6 +11,7 @@ let client = null;
 let conversations = null;
 let choices = 0; // counts what the user has chosen, so that a slow join does not override a later choice
 let paging = false; // earlier messages are on their way
+let shiftIsDown = false;
 const framed = window !== window.parent; // by the page of "imctl dev", which names the user and keeps the focus
 
 const storage = openStorage();
@@ -96,7 +98,7 @@ addEventListener("submit", (e) => e.preventDefault());
 on("#enter", "submit", async () => {
   write($("#why"), "");
   $("#enter button").disabled = true;
-  await enter($("#name").value.trim(), $("#room").value.trim()).catch((err) => {
+  await enter(nameIn($("#name").value), nameIn($("#room").value)).catch((err) => {
     write($("#why"), `It did not work: ${err.message}`);
     if (framed) setTimeout(() => loadNodes().then(() => $("#enter").requestSubmit()), 2000);
   });
@@ -108,6 +110,7 @@ on("#leave", "click", async () => {
   if (unsent.length > 0 && !confirm("Some messages are not sent. Log out and lose them?")) return;
   for (const message of unsent) client.inbox.thread(message.with).cancel(message.key);
   open(null);
+  conversations.drafts.clear();
   conversations = null;
   history.replaceState(null, "");
   $("#chat").inert = true;
@@ -125,20 +128,31 @@ on("#say", "submit", () => {
     return report("The message was not sent")(err);
   }
   $("#text").value = "";
+  conversations.saveDraft();
   $("#text").focus();
   room.typedAt = 0;
   scrollToEnd();
 });
 
-on("#text", "input", () => $("#text").value && conversations.current.room.typing());
+on("#text", "input", () => {
+  conversations.saveDraft();
+  if ($("#text").value) conversations.current.room.typing();
+});
+// Enter sends, and Shift+Enter begins a line. Some on-screen keyboards report no key, but only the line break.
+on("#text", "beforeinput", (e) => {
+  if (e.inputType !== "insertLineBreak" || shiftIsDown) return;
+  e.preventDefault();
+  $("#say").requestSubmit();
+});
 on("#text", "keydown", (e) => {
+  shiftIsDown = e.shiftKey;
   if (e.key !== "ArrowUp" || $("#text").value) return;
   e.preventDefault();
   [...document.querySelectorAll(".edit")].findLast((button) => button.checkVisibility())?.click();
 });
 
 on("#find", "submit", () => {
-  goTo($("#whom").value.trim());
+  goTo(nameIn($("#whom").value));
   $("#whom").value = "";
 });
 

@@ -3,7 +3,7 @@
 
 /** @import { Client } from "imroute" */
 /** @import { Conversations } from "./conversations.js" */
-import { $, write } from "./dom.js";
+import { $, dismissTemporary, write } from "./dom.js";
 
 /** @type {{name: string, addr: string, up: boolean, here: boolean}[]} */
 export let nodes = [];
@@ -43,6 +43,7 @@ export function followConnection(client, conversations) {
       const before = here.node;
       here = { node: s.node, addr: new URL(s.addr).host };
       lost = "";
+      dismissTemporary();
       showStatus("connected", `connected to ${s.node} (${here.addr}) · epoch ${s.epoch}`);
       conversations.note(before === s.node ? `You are back at ${s.node}` : `You moved from ${before} to ${s.node}`, "moved");
       conversations.current?.room.announce("move", before);

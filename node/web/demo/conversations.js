@@ -6,6 +6,7 @@
 /** @import { Row } from "./dom.js" */
 /** @typedef {{with: Conversation, last: Message | null, unread: number, time: Date}} Entry */
 import { $, drawFace, report, show, write } from "./dom.js";
+import { Drafts } from "./drafts.js";
 import { liveLine } from "./line.js";
 import { showLog } from "./log.js";
 import { Room, signalOf, textOf } from "./room.js";
@@ -25,8 +26,7 @@ export class Conversations {
   /** @type {(Row & Entry & {time: Date})[]} */
   #unstored = [];
   #added = 0;
-  /** @type {Map<Thread, string>} the input of each thread that was opened, so that none goes to another conversation */
-  #drafts = new Map();
+  drafts;
   #client;
   #choose;
 
@@ -37,6 +37,7 @@ export class Conversations {
   constructor(client, choose) {
     this.#client = client;
     this.#choose = choose;
+    this.drafts = new Drafts(client.user);
     client.inbox.subscribe(() => this.#showList());
     client.on("message", (m) => this.#hear(m));
     client.on("resume", (gap) => gap && this.note("You may have missed messages that are not stored", "moved"));
@@ -44,18 +45,22 @@ export class Conversations {
 
   /** @param {Conversation | null} c */
   open(c) {
-    if (this.current) this.#drafts.set(this.current.thread, $("#text").value);
+    this.saveDraft();
     this.current?.unsubscribe();
     this.current?.room.leave();
     this.current = null;
     $("#log").replaceChildren();
     if (c) {
       const thread = this.#client.inbox.thread(c);
-      $("#text").value = this.#drafts.get(thread) ?? "";
+      $("#text").value = this.drafts.get(keyOf(c));
       const room = new Room(this.#client, c, (text, kind) => this.note(text, kind));
       this.current = { key: keyOf(c), thread, room, unsubscribe: thread.subscribe(() => this.show()) };
     }
     this.show();
+  }
+
+  saveDraft() {
+    if (this.current) this.drafts.set(this.current.key, $("#text").value);
   }
 
   /** @param {Conversation} group one that the user is no longer in */
@@ -106,7 +111,7 @@ export class Conversations {
     showLog(this.#client, thread, unstored, (user, time) => room.nodeOf(user, time));
     if (!document.hidden) {
       for (const line of unstored) line.unread = 0;
-      thread.markRead().catch(() => {}); // the next change repeats it
+      thread.markRead().catch(() => {}); // the next change retries it
     }
     this.#showList();
   }

@@ -60,9 +60,18 @@ export function drawFace(e, name) {
   e.style.setProperty("--hue", String((hash * 137.5) % 360)); // the golden angle keeps neighbours apart
 }
 
+let isTemporary = false; // the error that is shown
+
 /**
  * Returns a handler that shows an error above both screens.
- * @type {(what: string) => (err: Error) => void}
+ * @type {(what: string) => (err: Error & {class?: string}) => void}
  */
-export const report = (what) => (err) => write($("#alert span"), `${what}: ${err.message}`);
+export const report = (what) => (err) => {
+  isTemporary = err.class?.startsWith("retry") ?? false;
+  write($("#alert span"), `${what}: ${err.message}`);
+};
+
 export const dismiss = () => write($("#alert span"), "");
+
+/** Removes an error such as a missing quorum, which a new connection has made obsolete. */
+export const dismissTemporary = () => isTemporary && dismiss();

@@ -8,6 +8,9 @@ import { textOf } from "./room.js";
 
 const CHOICES = ["👍", "❤️", "😂", "🎉", "😮", "😢"];
 const MAX_NAMES = 10; // of those who reacted, in a tooltip
+const MAX_QUOTED = 80; // characters of a message in a question
+
+const quoted = (/** @type {string} */ text) => `“${text.slice(0, MAX_QUOTED)}${text.length > MAX_QUOTED ? "…" : ""}”`;
 
 /** @type {WeakMap<HTMLElement, Message>} what each line shows */
 const drawn = new WeakMap();
@@ -36,7 +39,10 @@ export const outgoingLine = (thread, { key, text, status, error, waiting }) => (
   if (isNew) {
     writeWithLinks($(".bubble", line), text);
     $(".retry", line).addEventListener("click", () => thread.retry(key));
-    $(".discard", line).addEventListener("click", () => thread.cancel(key) || report("Discarded")(new Error("it may have been stored already")));
+    $(".discard", line).addEventListener("click", () => {
+      if (!confirm(`Discard ${quoted(text)}?`)) return;
+      if (!thread.cancel(key)) report("Discarded")(new Error("it may have been stored already"));
+    });
   }
   const outcome = error?.reason === "unknown" ? "perhaps stored" : "not sent";
   write($(".fate", line), status === "failed" ? outcome : waiting ? `waiting: ${waiting.reason}` : "sending…");
@@ -66,7 +72,7 @@ function drawContent(line, m) {
   line.hidden = m.imported && m.text === ""; // such as the long parts of an answer
   writeWithLinks($(".bubble", line), textOf(m));
   write($(".mark", line), m.recalled ? "" : marks.filter(Boolean).join(", "));
-  write($(".failure", line), m.incomplete ? `Failed: ${typeof why === "string" ? why : "the message broke off."}` : "");
+  write($(".failure", line), m.incomplete ? `Failed: ${typeof why === "string" ? why : "the message was interrupted."}` : "");
   showReactions($(".counts", line), m.reactions);
   if (m.recalled) $(".editor", line)?.remove();
   if (focused && m.recalled) $("#text").focus();
@@ -112,7 +118,9 @@ function addActions(line, client, thread, message) {
   $(".counts", line).addEventListener("pointerenter", nameReactors, { capture: true });
   if (!mine) return $(".actions", line).replaceChildren(opener);
   $(".edit", line).addEventListener("click", () => edit(line, thread, message));
-  $(".recall", line).addEventListener("click", () => thread.recall(seq).catch(report("The message was not recalled")));
+  $(".recall", line).addEventListener("click", () => {
+    if (confirm(`Recall ${quoted(textOf(message()))} for everybody?`)) thread.recall(seq).catch(report("The message was not recalled"));
+  });
 }
 
 /**

@@ -96,6 +96,7 @@ func TestBrowserConsoleApplication(t *testing.T) {
 	p.sees("#ban-list", markup)
 	p.pictures("bans")
 	p.click("#ban-list button")
+	p.confirm("may log in again", "Lift the ban of "+markup)
 	p.sees("#bans-note", "none")
 
 	p.click(`nav a[href="#keys"]`)

@@ -230,7 +230,7 @@ func TestBrowserAssistant(t *testing.T) {
 	second.do(chromedp.Reload())
 	second.holds(question, upTo(200), "Go on.", "And then")
 	second.sees(`[data-seq="4"] .mark`, "incomplete")
-	second.sees(`[data-seq="4"] .failure`, "Failed: the message broke off.")
+	second.sees(`[data-seq="4"] .failure`, "Failed: the message was interrupted.")
 
 	// A worker gives the reason. On a phone, no number of conversations pushes a field out of view.
 	backend := others[0].Admin()

@@ -42,6 +42,7 @@ func TestBrowserChatPage(t *testing.T) {
 	p.survivesAnOutage()
 	p.showsLinksAndDirections()
 	p.hasTwoScreensOnAPhone()
+	p.keepsDraftsOverAReload()
 
 	must(t, p.api.RemoveMember(t.Context(), lobby, wire.ClientID{ID: "ann"}))
 	p.sees("#alert", "You are no longer in lobby")
@@ -96,7 +97,7 @@ func (p chatPage) keepsLiveMessagesApart() {
 
 func (p chatPage) keepsTextAsTyped() {
 	p.goTo("#notes", "notes")
-	texts := []string{strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`}
+	texts := []string{strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`, "Milk\n  Eggs\n\nBread"}
 	for _, text := range texts {
 		p.do(chromedp.Focus(chromedp.CSS("#text")), chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
 			_, err := cdp.Call(ctx, target, input.InsertText, input.InsertTextParams{Text: text}) // like a paste
@@ -104,6 +105,29 @@ func (p chatPage) keepsTextAsTyped() {
 		}), chromedp.KeyEvent("\r"))
 	}
 	p.holds(texts...)
+	p.gives(all("#text", "e.value"), "")
+
+	p.eval(`window.confirm = (question) => ((window.asked = question), false), ""`)
+	p.click(`[data-seq="4"] .recall`)
+	p.gives("asked", "Recall “Milk\n  Eggs\n\nBread” for everybody?")
+	p.holds(texts...)
+}
+
+func (p chatPage) keepsDraftsOverAReload() {
+	p.typeInto("#text", "First line")
+	p.do(chromedp.KeyEvent("\r", chromedp.KeyModifiers(chromedp.ModifierShift)))
+	p.typeInto("#text", "Second line")
+	p.pictures("draft")
+	p.do(chromedp.Reload())
+	p.gives(all("#text", "e.value"), "First line\nSecond line")
+	p.goTo(" “bob” ", "bob")
+	p.gives(all("#text", "e.value"), "A private draft")
+	p.goTo("#lobby", "lobby")
+	p.typeInto("#text", "\r")
+	p.sees("#log", "First line\nSecond line")
+	p.do(chromedp.Reload())
+	p.sees("#log", "Second line")
+	p.gives(all("#text", "e.value"), "")
 }
 
 func (p chatPage) asksBeforeLeaving() {
@@ -179,7 +203,7 @@ func (p chatPage) showsLinksAndDirections() {
 
 func (p chatPage) hasTwoScreensOnAPhone() {
 	screens := all("aside, .talk", "e.checkVisibility()")
-	const tooSmall = `[...document.querySelectorAll("button, input, select")]
+	const tooSmall = `[...document.querySelectorAll("button, input, select, textarea")]
 		.filter((e) => e.checkVisibility() && (Math.min(e.offsetWidth, e.offsetHeight) < 44 || !e.checkVisibility({ opacityProperty: true })))
 		.map((e) => e.outerHTML)`
 	p.gives(screens, "true|true")

@@ -26,6 +26,11 @@ var hostile = `<img src=x onerror=alert(1)>&"'` + strings.Repeat("long", 40) + "
 // connect logs clients in at a node and disconnects them at the end of the test.
 func connect(t *testing.T, n *faults.Node, ids ...string) {
 	t.Helper()
+	connectIn(t, n.ClientTCP, "", ids...)
+}
+
+func connectIn(t *testing.T, addr, tenant string, ids ...string) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -34,7 +39,7 @@ func connect(t *testing.T, n *faults.Node, ids ...string) {
 		wg.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			c, err := client.Dial(ctx, client.Config{Addrs: []string{n.ClientTCP}, Client: id, OnMessage: func(client.Message) {}})
+			c, err := client.Dial(ctx, client.Config{Addrs: []string{addr}, Tenant: tenant, Client: id, OnMessage: func(client.Message) {}})
 			if err != nil {
 				t.Errorf("%s: %v", id, err)
 				return
@@ -110,12 +115,12 @@ func TestBrowserConsole(t *testing.T) {
 	// A client whose id looks like markup is found by its beginning, and has a page.
 	p.click(`nav a[href="#clients"]`)
 	p.sees("#online-list", hostile)
-	if since := p.text("#online-list td:nth-child(3)"); !regexp.MustCompile(`\d\d:\d\d:\d\d$`).MatchString(since) {
+	if since := p.text("#online-list td:nth-child(4)"); !regexp.MustCompile(`\d\d:\d\d:\d\d$`).MatchString(since) {
 		t.Errorf("a client that came before the page was opened is connected since %q", since)
 	}
 	p.pictures("online")
 	p.typeInto("#client", "<img")
-	p.sees("#online-note", "1")
+	p.sees("#online-note", "1 in all")
 	p.click("#online-list a")
 	p.sees("#one-name", hostile)
 	p.sees("#one-facts", "127.0.0.1:")
@@ -139,8 +144,8 @@ func TestBrowserConsole(t *testing.T) {
 	p.sees("#one-facts", "until")
 	p.sees("#one-state", "Offline")
 	p.pictures("banned")
-	p.click("#unban")
-	p.sees("#said", "bob may log in again.")
+	p.click("#lifts button")
+	p.confirm("bob may log in again.", "Lift the ban of bob")
 
 	t.Run("thousand", func(t *testing.T) { thousandMove(t, p, c) })
 
@@ -211,8 +216,11 @@ func thousandMove(t *testing.T, p *tab, c *faults.Cluster) {
 	p.pictures("thousand")
 
 	p.click(`nav a[href="#clients"]`)
+	p.sees("#online-note", "1–50 of 1,001 in all tenants, unsorted") // more than one request returns
+	p.turn("online", "Next page")
+	p.sees("#online-note", "51–100 of 1,001")
 	p.find("user-")
-	p.sees("#online-note", "50 of many")
+	p.sees("#online-note", "1–50 of 1,000")
 	p.eval(`(() => {
 		window.most = 0; // elements of the page at any time
 		new MutationObserver(() => (window.most = Math.max(window.most, document.querySelectorAll("*").length)))
@@ -232,7 +240,7 @@ func thousandMove(t *testing.T, p *tab, c *faults.Cluster) {
 	})
 	// The list shows where the clients are now, and goes on.
 	wait.Until(t, "the list shows no client at n2", func() bool {
-		at := p.eval(`[...new Set([...document.querySelectorAll("#online-list td:nth-child(2)")].map((td) => td.textContent))].sort().join(" ")`)
+		at := p.eval(`[...new Set([...document.querySelectorAll("#online-list td:nth-child(3)")].map((td) => td.textContent))].sort().join(" ")`)
 		return at != "" && !strings.Contains(at, "n2")
 	})
 	p.find("user-last")
@@ -240,8 +248,8 @@ func thousandMove(t *testing.T, p *tab, c *faults.Cluster) {
 	connect(t, c.Nodes[0], "user-last")
 	p.sees("#online-list", "user-last")
 	most := 0
-	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 1010 {
-		t.Errorf("the page had %d elements, want at most 1010", most)
+	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 1200 {
+		t.Errorf("the page had %d elements, want at most 1200", most)
 	}
 
 	p.click(`nav a[href="#cluster"]`)

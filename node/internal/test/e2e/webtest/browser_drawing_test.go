@@ -125,9 +125,10 @@ func dial(t *testing.T, cfg client.Config) *client.Client {
 }
 
 // startDev runs "imctl dev" until stop is called or the test ends, and returns the address of its page.
-func startDev(t *testing.T, portBase int) (url string, stop func()) {
+func startDev(t *testing.T, portBase int, args ...string) (url string, stop func()) {
 	t.Helper()
 	cmd := exec.Command(faults.Binary(t), "dev", "--no-context", "--output", "json", "--port-base", fmt.Sprint(portBase))
+	cmd.Args = append(cmd.Args, args...)
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	must(t, err)

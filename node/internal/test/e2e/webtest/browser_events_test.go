@@ -15,10 +15,11 @@ const eventOf = `import("/console/events.js").then(({ Events }) => {
 	%s.forEach(([states, table, many], turn) => {
 		const routes = [...table.matchAll(/(\w+)@(\w+)#(\d+)/g)].map(([, client, node, epoch]) => ({ client, node, epoch, incarnation: "1" }));
 		const nodes = states.split(" ").map((state, i) => ({ name: "n" + (i + 1), state, incarnation: "1" }));
+		nodes[0].leader = nodes.filter((n) => n.state === "up").length > 1;
 		for (const n of nodes) n.ids = routes.filter((r) => r.node === n.name).length;
 		events.observe(nodes, many ? null : routes, 2500 * turn);
 	});
-	return events.lines.at(-1).text;
+	return events.lines.at(-1)?.text ?? "";
 })`
 
 func TestBrowserEvents(t *testing.T) {
@@ -37,6 +38,23 @@ func TestBrowserEvents(t *testing.T) {
 			`[["up up up", "ann@n1#1 bob@n2#2"], ["up stopped stopped", "ann@n1#1 bob@n2#2"], ["up up stopped", "ann@n2#3 bob@n1#4"]]`,
 			"n2 stopped and n3 stopped. 1 id moved to n1 within 5.0 s.",
 		},
+		{
+			"a login that bob has given up is committed after the outage, before he returns",
+			`[["up up up", "bob@n2#2"], ["up stopped stopped", "bob@n2#2"], ["up up stopped", "bob@n1#3"], ["up up stopped", ""], ["up up stopped", "bob@n2#4"]]`,
+			"n2 stopped and n3 stopped. 1 id returned to n2 within 10.0 s.",
+		},
+		{
+			"the majority is missing for minutes",
+			`[["up up up", "bob@n2#2"], ...Array(60).fill(["up stopped stopped", "bob@n2#2"]), ["up stopped up", "bob@n3#3"]]`,
+			"n2 stopped and n3 stopped. 1 id moved to n3 within 152.5 s.",
+		},
+		{
+			"a later logout and a much later move are not part of the failover",
+			`[["up up up", "bob@n3#1"], ["up up down", "bob@n1#2"], ...Array(20).fill(["up up down", ""]), ["up up down", "bob@n2#3"]]`,
+			"n3 was declared down. 1 id moved to n1 within 2.5 s.",
+		},
+		{"a drained node dies", `[["up up draining", ""], ["up up down", ""]]`, "n3 was declared down."},
+		{"a paused node is killed", `[["up up paused", ""], ["up up stopped", ""]]`, "n3 stopped."},
 		{
 			"another client logs in",
 			`[["up up up", "bob@n3#1"], ["up up down", "cat@n1#2"]]`,

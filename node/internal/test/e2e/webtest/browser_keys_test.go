@@ -108,6 +108,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 		t.Errorf("a key for the clients of a tenant does not see %s", got)
 	}
 	hasTabs("Clients Bans")
+	p.gives(all("#tenant", "[e.value, e.disabled]"), "=acme,true")
 	if p.eval(`String(document.querySelector("#talks").checkVisibility())`) != "false" {
 		t.Error("a key without the scope history sees conversations")
 	}
@@ -180,7 +181,7 @@ func addBan(t *testing.T, p *tab, operator *admin.Client) {
 	for _, try := range [][2]string{{"a/b/c", "want USER or USER/DEVICE"}, {"eve/" + markup, "is banned"}} {
 		p.fill("ban-client", try[0])
 		p.click("#add-ban button")
-		p.sees("#ask", "Ban "+try[0])
+		p.sees("#ask[open]", "Ban "+try[0]+" in tenant acme?")
 		p.fill("ask-reason", "spam")
 		p.click("#ask-yes")
 		p.sees("#said", try[1])

@@ -45,13 +45,13 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 	p.matches(".caption", "(?:→ "+owner+"|no hop between nodes)[,;]")
 
 	enter := func(text string) {
-		p.click(`nav a[href="#clients"]`)
+		p.open("clients")
 		p.fill("client", "")
 		p.typeInto("#client", text+"\r")
 	}
 	enter("bo")
 	p.gives(all("#online-list a", "e.textContent"), "bob/phone")
-	p.gives("location.hash", "#clients")
+	p.gives("location.hash", "#clients=&search=bo")
 	p.click("#exact")
 	p.sees("#one-state", "Offline")
 	for text, want := range map[string]string{"ann ": "Online", "bob": "Online with the devices below", "nobody": "Offline"} {
@@ -70,8 +70,7 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 	p.sees("#one-state", "Last known state, before the quorum was lost: Online")
 	p.sees("#one-facts", others[0].Name)
 	p.click("#ban")
-	p.click("#ask-yes")
-	p.sees("#said", "no majority")
+	p.confirm("no majority", "Ban ann")
 }
 
 // traceWhile traces an id or a group in the drawing, and sends messages until the caption has a text.

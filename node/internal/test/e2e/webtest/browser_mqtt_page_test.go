@@ -72,7 +72,7 @@ func operateSessions(t *testing.T, p *tab, c *testcluster.Cluster, plant *mqttte
 	p.search("pump")
 	p.sees("#sessions-note", "1")
 	p.click(pumpRow + " button")
-	p.sees("#ask", "Delete the session of pump?")
+	p.sees("#ask", "Delete the session of pump in the default tenant?")
 	p.click("#ask-yes")
 	p.sees("#sessions-note", "none")
 	left, err := c.Admin.MQTTSessions(t.Context(), admin.GroupQuery{})

@@ -112,6 +112,7 @@ func TestBrowserRevisions(t *testing.T) {
 	bob.gives(reactions, markup+" 1 false")
 	bob.gives(focus, "react")
 
+	ann.eval(`window.confirm = () => true, ""`)
 	ann.tabTo(".recall")
 	ann.press("\r")
 	for _, p := range []*tab{ann, bob} {

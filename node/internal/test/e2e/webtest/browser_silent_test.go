@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"imroute/node/client"
 	"imroute/node/internal/test/faults"
 	"imroute/testdata/kit/tier"
 )
@@ -19,19 +20,19 @@ func TestBrowserConsoleNoticesSilence(t *testing.T) {
 	browser := startBrowser(t)
 	c := faults.Start(t, faults.Options{Nodes: 1, Timings: faults.DefaultTimings()})
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.Nodes[0].AdminAddr})
-	var watches atomic.Int32
+	var traces atomic.Int32
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/routes/watch" || watches.Add(1) > 1 {
+		if r.URL.Path != "/v1/trace" || traces.Add(1) > 1 {
 			node.ServeHTTP(w, r)
 			return
 		}
-		_, _ = w.Write([]byte("{\"event\":\"resync\"}\n"))
+		_, _ = w.Write([]byte("{\"event\":\"began\"}\n"))
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	}))
 	t.Cleanup(front.Close)
-	p := openTab(t, browser, "silent", front.URL+"/#clients")
-	p.sees("#online-note", "nobody")
-	connect(t, c.Nodes[0], "late")
-	p.sees("#online-list", "late")
+	p := openTab(t, browser, "silent", front.URL+"/")
+	ann := dial(t, client.Config{Addrs: []string{c.Nodes[0].ClientTCP}, Client: "ann"})
+	connect(t, c.Nodes[0], "bob")
+	p.traceWhile("bob", "ann to bob", func() error { return failure(ann.Send(t.Context(), "bob", []byte("hi"))) })
 }

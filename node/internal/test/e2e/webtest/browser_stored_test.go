@@ -66,6 +66,7 @@ func TestBrowserConversations(t *testing.T) {
 	bob.sees("#log", "who has the kettle?")
 	bob.sees(`[data-key="client ann"] .latest`, "wrong window")
 	bob.sees(`[data-key="client ann"] .unread`, "41")
+	ann.eval(`window.confirm = () => true, ""`)
 	ann.eval(`[...document.querySelectorAll("#log .recall")].at(-2).click(); ""`)
 	bob.sees(`[data-key="client ann"] .unread`, "40")
 	bob.choose("client ann")

@@ -100,6 +100,7 @@ type tab struct {
 
 	mu       sync.Mutex
 	problems []string
+	unloaded []string // scripts, which explain an empty page when the test fails
 }
 
 func openTab(t *testing.T, browser context.Context, name, url string) *tab {
@@ -124,6 +125,9 @@ func openTab(t *testing.T, browser context.Context, name, url string) *tab {
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		if t.Failed() && len(p.unloaded) > 0 {
+			t.Logf("%s could not load %q", name, p.unloaded)
+		}
 		for _, s := range p.problems {
 			t.Errorf("%s: %s", name, s)
 		}
@@ -137,6 +141,11 @@ func (p *tab) hear(ev any) {
 	case *cdpruntime.EventExceptionThrown:
 		problem = fmt.Sprintf("exception: %+v", ev.ExceptionDetails)
 	case *cdplog.EventEntryAdded:
+		if ev.Entry.Source == "network" && strings.HasSuffix(ev.Entry.URL, ".js") {
+			p.mu.Lock()
+			p.unloaded = append(p.unloaded, ev.Entry.URL+": "+ev.Entry.Text)
+			p.mu.Unlock()
+		}
 		if ev.Entry.Source == "security" || strings.Contains(ev.Entry.Text, "Content Security Policy") {
 			problem = ev.Entry.Text
 		}

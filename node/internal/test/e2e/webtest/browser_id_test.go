@@ -1,0 +1,71 @@
+package webtest_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/client"
+	"imroute/node/internal/test/kit/testcluster"
+)
+
+// TestBrowserConsoleID opens the pages of a durable id, and of a client whose message was refused.
+func TestBrowserConsoleID(t *testing.T) {
+	browser := startBrowser(t)
+	c := testcluster.Start(t, 1)
+	ctx, n := t.Context(), c.Nodes[0]
+	attempts := make(chan string, 8)
+	must(t, n.Declare(ctx, node.Kind{
+		Pattern: "order-*", Sync: &node.Sync{MaxAttempts: 1},
+		Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+			refuse := func(m node.Message) {
+				attempts <- string(m.Payload)
+				m.Refuse(errors.New("no such article: " + markup))
+			}
+			return node.Handler{Description: "an open order", Message: refuse}, h.Save(ctx, make([]byte, 2048))
+		},
+	}))
+	for _, text := range []string{"first", "second"} {
+		must(t, failure(c.Admin.Send(ctx, admin.SendRequest{From: "shop", To: "order-7", Payload: &text, Keep: true, TimeoutMS: 60_000})))
+	}
+	due := time.Now().Add(48 * time.Hour).Truncate(time.Second)
+	must(t, failure(c.Admin.Send(ctx, admin.SendRequest{To: "order-7", Payload: new("remind"), Schedule: "reminder", Due: due, TimeoutMS: 60_000})))
+
+	p := openTab(t, browser, "console", "http://"+n.Addrs().Admin+"/#client=order-7")
+	fact := func(name string) string { return `#one-facts [data-key="` + name + `"] dd` }
+	p.sees(fact("Saved state"), "2.0 KiB")
+	p.sees(fact("Next due"), due.Format(time.DateTime))
+	p.sees(fact("Set aside"), "2 stored messages")
+	p.sees(fact("Description"), "an open order")
+	p.sees(fact("Known by"), "confirmed by leader n1")
+	p.gives(all(`#failed-list [data-label="Error"]`, "e.textContent"), "no such article: "+markup+"|no such article: "+markup)
+	p.pictures("id")
+
+	p.click("#failed-list tr:last-child button:last-child")
+	p.confirm("The message is discarded.", "Discard message 2 from shop to order-7 in the default tenant?")
+	p.sees(fact("Set aside"), "1 stored message")
+	p.gives(all(`#failed-list [data-label="No."]`, "e.textContent"), "1")
+	p.click("#failed-list button")
+	p.confirm("The message is retried.", "Retry message 1 from shop")
+	for _, want := range []string{"first", "second", "first"} {
+		if got := <-attempts; got != want {
+			t.Fatalf("the id got %q, want %q", got, want)
+		}
+	}
+
+	ann := dial(t, client.Config{Addrs: []string{n.Addrs().ClientTCP}, Client: "ann", Groups: []string{"news"}})
+	must(t, c.Admin.SetMuted(ctx, "", "news", "ann", true))
+	if r, err := ann.SendTo(ctx, client.ToGroup("news"), []byte("hi")); err == nil {
+		t.Fatalf("a muted user has sent a message: %+v", r)
+	}
+	p.eval(`location.hash = "client=ann"`)
+	p.matches("#incident-list", `(?s)message refused.*n1.*ann.*forbidden: .*muted`)
+	p.click("#kick")
+	p.fill("ask-reason", "too loud")
+	p.confirm("ann was kicked from n1.", "Kick ann in the default tenant?")
+	p.matches("#incident-list", `(?s)session ended.*kicked: .*too loud`)
+	p.pictures("refusals")
+}

@@ -1,0 +1,171 @@
+// @ts-check
+// The page of one id. It shows all that "imctl route get" shows, and kicks and bans.
+
+import { askBan, askLift, banText } from "./bans.js";
+import { may } from "./caller.js";
+import { drawPages, pageOf } from "./lists.js";
+import { $, Refusal, address, ask, bytes, call, cells, change, clock, facts, field, moment, number, plural, query, rowLink, show, span, write } from "./page.js";
+import { covers, inTenant, tenantLabel, tenantQuery } from "./tenants.js";
+
+/**
+ * @import { Ban } from "./bans.js"
+ * @typedef {Record<string, any>} Found a Route of the API, or a Presence if the key may not read routes
+ * @typedef {{client: string, node: string, incarnation?: string, epoch: string, session?: string}} Device
+ * @typedef {{what: string, at: string, node: string, client: string, addr?: string, to?: string, reason: string, text?: string, holder?: {client: string}}} Incident
+ */
+
+/** @type {Record<string, string>} */
+let one = {};
+
+/** @param {Record<string, string>} who */
+export function openClient(who) {
+  one = who;
+  write($("one-name"), who.client);
+  write($("one-state"), "");
+  $("lifts").replaceChildren();
+  $("one-acts").hidden = !may("kick");
+  $("trace").hidden = !may("trace");
+  for (const id of ["devices", "incidents", "failed", "blocks"]) $(id).hidden = true;
+}
+
+/**
+ * Shows a client, as far as the caller may see it.
+ * @param {Record<string, string>} who
+ * @param {() => boolean} current
+ */
+export async function refreshClient({ client, tenant }, current) {
+  /** @type {Found} */
+  let found = {};
+  if (may("read")) found = await routeOf(client, tenant);
+  else if (may("presence")) found = await call(query("/v1/presence", { client, tenant }));
+  const isLastKnown = found.consistency === "local";
+  /** @type {Ban[]} */
+  const bans = may("kick") && !isLastKnown ? await call(tenantQuery("/v1/bans", {}, tenant)) : [];
+  if (!current()) return;
+
+  const own = bans.filter((ban) => covers(ban.client, client));
+  write($("one-state"), isLastKnown ? `Last known state, before the quorum was lost: ${stateOf(found)}` : stateOf(found));
+  $("one-state").dataset.online = !isLastKnown && (found.node || found.devices?.length) ? "yes" : "no";
+  facts($("one-facts"), [
+    ["Tenant", tenantLabel(tenant)],
+    ...own.map((ban) => [ban.client === client ? "Banned" : "User is banned", banText(ban), "bad"]),
+    ...sessionFacts(found),
+    ...(found.mqtt ? connectionFacts(found.mqtt) : []),
+    ...storedFacts(found),
+    ...routeFacts(found),
+  ]);
+  field("kick").disabled = found.node === "" && !found.devices?.length;
+  $("ban").hidden = own.some((ban) => ban.client === client);
+  show($("lifts"), "button", own, (/** @type {Ban} */ ban) => ban.client, (/** @type {HTMLElement} */ button, /** @type {Ban} */ ban) => {
+    Object.assign(button, { type: "button", className: "quiet", onclick: () => askLift(ban, bans) });
+    write(button, ban.client === client ? "Lift the ban…" : "Lift the user’s ban…");
+  });
+  drawDevices(found.devices ?? [], tenant);
+  drawIncidents(found.incidents ?? []);
+}
+
+/**
+ * Without a quorum, the answer comes from the node's own table.
+ * @type {(client: string, tenant: string) => Promise<Found>}
+ */
+async function routeOf(client, tenant) {
+  try {
+    return await call(query("/v1/route", { client, tenant }), { needsQuorum: true });
+  } catch (err) {
+    if (!(err instanceof Refusal && err.status === 503)) throw err;
+    return call(query("/v1/route", { client, tenant, consistency: "local" }));
+  }
+}
+
+/** @param {Found} found */
+function stateOf(found) {
+  if (found.node === undefined) return "";
+  if (!found.node) return found.devices?.length ? "Online with the devices below" : "Offline";
+  if (found.owner_check === "denied") return "Moving to another node";
+  if (found.owner_check === "unreachable") return `Online at ${found.node}, which does not answer`;
+  return "Online";
+}
+
+/** @param {Found} found */
+const sessionFacts = ({ node, node_state: state, since, addr, description, transport, holder, slot, slots, latest }) => [
+  ["Node", node && (state ? `${node} (${state})` : node)],
+  ["Since", since && `${moment(since)}, for ${span((Date.now() - Date.parse(since)) / 1000)}`],
+  ["Address", addr],
+  ["Description", description],
+  ["Transport", transport],
+  ["Holder", holder && `${holder.client}, slot ${slot}`],
+  ["Slots", slots ? number(slots) : ""],
+  ["Last messages", latest?.map((/** @type {Found} */ m) => `${clock(m.at)} from ${m.from}, ${bytes(m.size)}`).join(" · ")],
+];
+
+/** The options of an MQTT client's CONNECT. @param {Found} connection */
+function connectionFacts({ user_name: name, version, keep_alive_seconds: keepAlive, will }) {
+  const how = will && [`QoS ${will.qos}`, bytes(will.size), will.retain && "retained", will.delay_seconds && `after ${will.delay_seconds} s`];
+  return [
+    ["User name", name],
+    ["Version", `MQTT ${version}`],
+    ["Keep-alive", keepAlive ? `${keepAlive} s` : "none"],
+    ["Will", will ? `${will.topic} (${how.filter(Boolean).join(", ")})` : "none"],
+  ];
+}
+
+/** What the store has for an id. Each part is absent if there is nothing, and has an error if the store failed. @param {Found} found */
+function storedFacts(found) {
+  const { stored, state, waiting, scheduled } = found;
+  /** @type {(name: string, part: Found | undefined, describe: () => string) => unknown[]} */
+  const fact = (name, part, describe) => (part?.error ? [name, `unknown: ${part.error}`, "bad"] : [name, part && describe()]);
+  return [
+    ["Subscribed to", subscriptionsOf(found)],
+    ["Persistent session", stored && `${number(stored.queued)} waiting, ${bytes(stored.bytes)}, ${number(stored.dropped)} dropped`],
+    fact("Saved state", state, () => bytes(state.bytes)),
+    fact("Waiting", waiting, () => plural(waiting.count, "stored message") + (waiting.more ? " or more" : "")),
+    ["Set aside", waiting?.set_aside ? plural(waiting.set_aside, "stored message") : "", "bad"],
+    fact("Next due", scheduled, () => `${moment(scheduled.next_due)}, in ${span((Date.parse(scheduled.next_due) - Date.now()) / 1000)}`),
+  ];
+}
+
+/** The subscriptions of a connected client, or those in its persistent session. @param {Found} found */
+function subscriptionsOf({ subscriptions = [], subscribed = 0, stored, stored_subscriptions: waiting }) {
+  const [names, count] = waiting ? [waiting, stored.subscriptions] : [subscriptions, subscribed];
+  return names.join(" · ") + (count > names.length ? ` and ${count - names.length} more` : "");
+}
+
+/** The row of the routing table, and how reliable it is. @param {Found} found */
+function routeFacts({ node, epoch, incarnation, session, consistency, index, leader, owner_check: check }) {
+  if (!node) return [];
+  const source = consistency === "local" ? `this node’s table at index ${index}` : `linearizable read at index ${index}, confirmed by leader ${leader}`;
+  return [["Epoch", epoch], ["Incarnation", incarnation], ["Session", session], ["Known by", consistency && source], ["Owner check", check]];
+}
+
+/** @type {(devices: Device[], tenant: string) => void} */
+function drawDevices(devices, tenant) {
+  const page = pageOf("devices", devices);
+  $("devices").hidden = devices.length === 0;
+  drawPages("devices", page);
+  show($("device-list"), "tr", page.rows, (/** @type {Device} */ d) => d.client, (/** @type {HTMLElement} */ tr, /** @type {Device} */ d) => {
+    const link = rowLink(tr, d.client, address({ client: d.client, tenant }));
+    cells(tr, [link, d.node, d.incarnation ?? "", d.epoch, d.session ?? ""], ["Client", "Node", "Incarnation", "Epoch", "Session"]);
+  });
+}
+
+/** @param {Incident[]} incidents the last one of each kind */
+function drawIncidents(incidents) {
+  $("incidents").hidden = incidents.length === 0;
+  show($("incident-list"), "tr", incidents, (/** @type {Incident} */ i) => i.what, (/** @type {HTMLElement} */ tr, /** @type {Incident} */ i) => {
+    const what = i.what === "session" ? "session ended" : `${i.what} refused`;
+    const who = [i.client, i.addr && `from ${i.addr}`, i.holder && `in a slot of ${i.holder.client}`, i.to && `to ${i.to}`].filter(Boolean).join(" ");
+    cells(tr, [moment(i.at), what, i.node, who, [i.reason, i.text].filter(Boolean).join(": ")], ["Time", "What", "Node", "Client", "Reason"]);
+  });
+}
+
+$("kick").addEventListener("click", () => {
+  const { client, tenant } = one;
+  const what = client.includes("/") ? "This device is disconnected" : "All devices of this user are disconnected";
+  const done = (/** @type {Found} */ k) => (k.count > 1 ? `${client} was kicked from ${k.count} sessions.` : `${client} was kicked from ${k.node}.`);
+  ask(
+    { title: `Kick ${client} ${inTenant(tenant)}?`, text: `${what}. Only a ban prevents the next login.`, button: "Kick", why: true },
+    (/** @type {{reason: string}} */ { reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
+  );
+});
+
+$("ban").addEventListener("click", () => askBan(one.client, one.tenant));
