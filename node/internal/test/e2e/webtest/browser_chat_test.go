@@ -114,6 +114,7 @@ func (p chatPage) keepsTextAsTyped() {
 }
 
 func (p chatPage) keepsDraftsOverAReload() {
+	p.do(chromedp.EmulateViewport(1200, 780)) // a phone hides the list of conversations
 	p.typeInto("#text", "First line")
 	p.do(chromedp.KeyEvent("\r", chromedp.KeyModifiers(chromedp.ModifierShift)))
 	p.typeInto("#text", "Second line")

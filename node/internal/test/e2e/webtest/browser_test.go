@@ -141,7 +141,7 @@ func (p *tab) hear(ev any) {
 	case *cdpruntime.EventExceptionThrown:
 		problem = fmt.Sprintf("exception: %+v", ev.ExceptionDetails)
 	case *cdplog.EventEntryAdded:
-		if ev.Entry.Source == "network" && strings.HasSuffix(ev.Entry.URL, ".js") {
+		if strings.HasPrefix(ev.Entry.Text, "Failed to load") && strings.HasSuffix(ev.Entry.URL, ".js") {
 			p.mu.Lock()
 			p.unloaded = append(p.unloaded, ev.Entry.URL+": "+ev.Entry.Text)
 			p.mu.Unlock()
