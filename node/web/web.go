@@ -57,7 +57,7 @@ func Handler(cfg Config) http.Handler {
 			page(w, r)
 		}))
 		mux.Handle("GET /demo/chat.css", local(static("text/css; charset=utf-8", "shared.css", "demo/chat.css")))
-		scripts, _ := fs.Glob(files, "demo/*.js") // only a wrong pattern fails
+		scripts, _ := fs.Glob(files, "demo/*.js")                  // only a wrong pattern fails
 		for _, name := range append(scripts, "console/names.js") { // both pages read names alike
 			mux.Handle("GET /"+name, local(static("text/javascript; charset=utf-8", name)))
 		}
