@@ -102,7 +102,7 @@ func answers() map[string]any {
 		"GET /v1/routes":           admin.RoutePage{Routes: []admin.RouteRow{{Client: "bob", Node: "n1", Incarnation: 3, Session: "aa.2", Epoch: 17}, {Client: "x", Tenant: "acme", Node: "n1"}}, Index: 121},
 		"GET /v1/routes/stats":     admin.RouteStats{Routes: 2, Void: 1, ByNode: map[string]uint32{"n1": 2}, Pages: 1, Bytes: 65536, Index: 121},
 		"POST /v1/routes/bob/kick": admin.KickResult{Client: "bob", Node: "n1", Epoch: 17},
-		"PUT /v1/bans/bob":         admin.Ban{Client: "bob", Ends: &expires, Reason: "spam", Connected: []string{"bob/tv"}},
+		"PUT /v1/bans/bob":         admin.Ban{Client: "bob", Ends: &expires, Reason: "spam", Ended: []string{"bob/phone"}, Connected: []string{"bob/tv"}},
 		"DELETE /v1/bans/bob":      map[string]string{},
 		"GET /v1/bans":             []admin.Ban{{Client: "bob", Ends: &expires, Reason: "spam"}, {Client: "x/tv", Tenant: "acme"}},
 		"POST /v1/client-tokens":   admin.ClientToken{Client: "bob", Token: "ey.J.x", Expires: expires},
@@ -274,6 +274,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{"route get lost", kit.ExitNoQuorum, "", "imctl: unavailable: no quorum\nhint: start enough voters: see imctl cluster status\n"},
 		{"route ban bob --for 1h", kit.ExitOK, "bob is banned until 2030-01-02T03:04:05Z", "bob/tv is still connected"},
+		{"route ban bob", kit.ExitOK, "bob is banned", "disconnected: bob/phone"},
 		{"route ban bob --for 1ms", kit.ExitError, "", "--for must be at least 1s"},
 		{"route get lost -o json", kit.ExitNoQuorum, "", `{"error":{"code":"unavailable","message":"unavailable: no quorum","hint":"start enough voters: see imctl cluster status","exit":4}}`},
 		{"node show n9", kit.ExitNotFound, "", "imctl: no node n9\n"},

@@ -471,6 +471,9 @@ the same client replaces the first one.`,
 			return c.Ban(ctx, id, ttl, reason)
 		}, func(b admin.Ban) {
 			a.Printf("%s is banned %s\n", id, banEnd(b))
+			if len(b.Ended) > 0 {
+				a.Note("disconnected: %s", strings.Join(b.Ended, ", "))
+			}
 			if len(b.Connected) > 0 {
 				a.Note("%s is still connected to a node that does not answer. The session ends with that node's lease at the latest", strings.Join(b.Connected, ", "))
 			}

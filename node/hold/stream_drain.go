@@ -68,13 +68,13 @@ type waitingDrain struct {
 
 func (d *waitingDrain) lastsAt(now time.Time) bool { return d != nil && now.Sub(d.asked) < drainLease }
 
-// noteEnd learns from a stream or a response that has ended. One that was too long for this drain tells nothing about
-// those that the drain can save.
+// noteEnd learns from a stream or a response that has ended. New streams may have to wait for the usual time, so a long
+// one, such as a WebSocket, must not count: it would make the id unavailable for most of the drain.
 func (d *waitingDrain) noteEnd(s *servedStream) {
 	if d == nil {
 		return
 	}
-	if took := time.Since(s.since); took < d.deadline.Sub(d.began) {
+	if took := time.Since(s.since); took < d.deadline.Sub(d.began)/4 {
 		d.usual = max(d.usual, took*3/2)
 	}
 }

@@ -100,7 +100,7 @@ func (s *servedStream) serve(c net.Conn, handle func()) {
 		if s.phase != phaseIdle {
 			h.active = time.Now()
 		}
-		if !s.http {
+		if !s.http || s.phase == phaseRequest { // a response may end with its connection
 			h.waiting.noteEnd(s)
 		}
 		if delete(h.streams, s); len(h.streams) == 0 {

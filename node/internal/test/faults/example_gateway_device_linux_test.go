@@ -58,7 +58,7 @@ type gatewayConnection struct {
 func (c *gatewayConnection) mayBeOvertaken() bool {
 	const slowLogin = 5 * time.Second
 	for older := c.previous; older != nil && c.closed.Sub(older.opened) < slowLogin; older = older.previous {
-		if !older.commanded {
+		if older.TCPConn != nil && !older.commanded {
 			return true
 		}
 	}

@@ -282,6 +282,26 @@ func (s *site) drainBusyIDs(leaving hold.Instance) {
 	callers.Wait()
 }
 
+// Sockets of different ages keep the id at its node. The end of an old one must not make new ones wait.
+func TestDrainAdmitsStreamsBesideAnEndlessOne(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.hold(s.nodes[1], "room", node.Handler{Stream: echoStream})
+		old := s.dial(s.nodes[0], "room")
+		time.Sleep(40 * time.Second)
+		s.dial(s.nodes[0], "room")
+		_, err := s.Admin.DrainWithin(s.Ctx, "n2", time.Minute)
+		s.Must(err)
+		time.Sleep(2 * time.Second)
+		s.Must(old.Close())
+		time.Sleep(2 * time.Second)
+
+		began := time.Now()
+		if s.dial(s.nodes[0], "room"); time.Since(began) > time.Second {
+			t.Errorf("a new stream has waited for %v", time.Since(began))
+		}
+	})
+}
+
 // The handler has long returned, but the end of the holder's process would still cut the stream. So would the end of
 // the process that has opened a stream.
 func TestStopWaitsForSlowReaders(t *testing.T) {
