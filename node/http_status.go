@@ -13,7 +13,7 @@ import (
 //	200  err is nil
 //	400  an argument is invalid, such as the id
 //	403  the call is not allowed
-//	404  nobody holds the id, so nothing was delivered
+//	404  nobody holds the id, so nothing was delivered; or there is no such stored message
 //	413  the payload is too large, also for an http.MaxBytesReader
 //	503  the call was not begun, and may be retried
 //	502  any other failure: the call may have been carried out
@@ -28,7 +28,7 @@ func HTTPStatus(err error) int {
 		return http.StatusBadRequest
 	case errors.Is(err, ErrForbidden):
 		return http.StatusForbidden
-	case errors.Is(err, ErrOffline):
+	case errors.Is(err, ErrOffline), errors.Is(err, &wire.Error{Code: wire.Gone}):
 		return http.StatusNotFound
 	case errors.Is(err, ErrTooLarge), bodyTooLarge:
 		return http.StatusRequestEntityTooLarge

@@ -16,7 +16,7 @@ func TestHTTPStatusInvitesOnlySafeRetries(t *testing.T) {
 		200: {nil},
 		400: {ErrBadRequest},
 		403: {ErrForbidden},
-		404: {fmt.Errorf("dial: %w", wire.Errorf(wire.Offline, "nobody"))},
+		404: {fmt.Errorf("dial: %w", wire.Errorf(wire.Offline, "nobody")), wire.Errorf(wire.Gone, "never stored")},
 		413: {ErrTooLarge, &http.MaxBytesError{}},
 		503: {ErrUnavailable, ErrOverloaded, wire.Errorf(wire.RateLimited, "wait")},
 		502: {ErrTimeout, errors.Join(ErrUnknown, ErrUnavailable), ErrCut, context.Canceled, &client.Fault{Code: 404}},

@@ -20,7 +20,8 @@ const MaxScheduleKey = 255
 // CheckScheduleKey tells why a text cannot be the key of a scheduled message.
 func CheckScheduleKey(key string) error {
 	if key == "" || len(key) > MaxScheduleKey || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl) {
-		return fmt.Errorf("the key of a scheduled message is %.40q: want 1 to %d bytes of UTF-8 without control characters", key, MaxScheduleKey)
+		return fmt.Errorf("the key of a scheduled message is %.40q, of %d bytes: want 1 to %d bytes of UTF-8 without control characters",
+			key, len(key), MaxScheduleKey)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (c *Client) checkRequestOptions(o *sendOptions) error {
 		name = "Schedule or Unschedule"
 	case o.terms.Data != "":
 		name = "WithData"
-	case o.keep != 0 && o.key == 0:
+	case o.keep != 0 && !o.keyed:
 		name = "Keep"
 	case len(o.refs) > 0:
 		name = "PassOn"

@@ -88,6 +88,19 @@ func TestEachOptionWithEachCall(t *testing.T) {
 	}
 }
 
+// Programs pass on the Idempotency-Key of an HTTP request, which may have none.
+func TestRequestTakesAnEmptyKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		option := optionCase{option: KeepOnce(""), inFrame: func(f *wire.Frame) bool { return f.Keep == 0 && f.ReInstance == 0 }}
+		request := func(ctx context.Context, c *Client, o SendOption) error {
+			return errOf(c.Request(ctx, ToClient("bob"), nil, o))
+		}
+		if got := outcomeOf(t, option, request); got != 'F' {
+			t.Errorf("the outcome is %c, want a request without a key", got)
+		}
+	})
+}
+
 // outcomeOf makes one call at a fake node, and returns its letter.
 func outcomeOf(t *testing.T, o optionCase, call func(context.Context, *Client, SendOption) error) byte {
 	var log bytes.Buffer

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/client"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
@@ -59,6 +60,11 @@ type Instance interface {
 	List(ctx context.Context, prefix string) iter.Seq2[Holder, error]
 	// Watch reports those ids, and then each change, until ctx ends: see node.Node.Watch.
 	Watch(ctx context.Context, prefix string, report func(Event)) error
+
+	// MessageStatus tells what has become of a message that Send has stored with this key: see node.Node.MessageStatus.
+	MessageStatus(ctx context.Context, to, key string) (client.MessageStatus, error)
+	// CancelMessage cancels such a message unless a handler has started it: see node.Node.CancelMessage.
+	CancelMessage(ctx context.Context, to, key string) error
 
 	// Readiness returns the handler for a readiness probe: see node.Node.Readiness.
 	Readiness() http.Handler

@@ -16,8 +16,8 @@ const StoredSender = handover.StoredSender
 
 // Sync delivers the stored messages that have waited for an id to Handler.Message. All of them arrive, in the order in
 // which they were stored, and before later messages and requests to the id. Later messages and requests wait within
-// their time-outs, also while the store is unavailable. The id's own messages, recalled ones and those that are marked
-// as read are left out.
+// their time-outs, also while the store is unavailable. Recalled messages, those that are marked as read, and the id's
+// own messages to others are left out. A message that the id stores for itself arrives from StoredSender.
 //
 // A message is done when the handler has returned without refusing it, and the cluster then marks it as read. An orderly
 // move causes no duplicates. After a crash, the last few messages may come again, with the same Message.ID.

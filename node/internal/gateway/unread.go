@@ -22,6 +22,13 @@ func (h *move) AboutUnread(f *wire.Frame) bool {
 	return f.Handover == handover.Unread && h.OffersUnread() || f.Type == wire.TypeSync && h.AsksForWork(f)
 }
 
+// MaySyncUnread reports whether the session syncs from its read marks, or is still opening and may do so.
+func (h *move) MaySyncUnread() bool {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+	return h.unread != withoutSync || h.isPaused()
+}
+
 // beginCatchingUp follows a login with keep, and the sync of an id that was started on demand. That sync precedes
 // the step Ready, so no live message slips in between. The stored messages that such an id has held back would pass older
 // ones. It gets them again, by sync or from its predecessor's list.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/hold"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/store"
 	"imroute/node/internal/telemetry/refusal"
@@ -21,9 +20,6 @@ func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f
 		return
 	}
 	scheduling.Key, scheduling.Due, scheduling.FromSession = strings.Clone(f.Schedule), int64(f.Due), true
-	if s.OfServer() && f.Kind != wire.ToGroup && f.To == s.Client().User() {
-		m.From = hold.StoredSender // an alarm must count as unread, which an id's own messages never do
-	}
 	c.Coordinator.Schedule(s, m, storedID(s, sender, f), scheduling, timeout)
 }
 

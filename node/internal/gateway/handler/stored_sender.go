@@ -18,6 +18,18 @@ func senderOf(s *gateway.Session, f *wire.Frame) wire.ClientID {
 	return sharedName(s)
 }
 
+// isWorkForItself reports whether a server's id stores an alarm for itself, or a job for its own handler. An id without
+// a sync from its read marks may be a user who writes notes to themselves.
+func isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
+	switch {
+	case !s.OfServer() || f.Kind == wire.ToGroup || f.To != s.Client().User():
+		return false
+	case f.Schedule != "":
+		return true
+	}
+	return !f.Schedules() && f.Open == 0 && f.To == s.Client().ID && s.MaySyncUnread()
+}
+
 // sharedName returns the id of a session, or the name of all instances if it is that of a program.
 func sharedName(s *gateway.Session) wire.ClientID {
 	id := s.Client()

@@ -116,3 +116,46 @@ func TestKindThatCannotOpenIsTriedSlowly(t *testing.T) {
 		s.AwaitHealthy(s.nodes[0])
 	})
 }
+
+func TestIDQueuesItsOwnNextStep(t *testing.T) {
+	for _, placement := range []string{"node", "guest"} {
+		t.Run(placement, func(t *testing.T) {
+			withSite(t, func(t *testing.T, s *site) {
+				var worker node.Instance = s.nodes[1]
+				if placement == "guest" {
+					worker = s.guestAt(s.nodes[1])
+				}
+				s.queueOwnSteps(worker)
+			})
+		})
+	}
+}
+
+// queueOwnSteps lets an id store one job while it opens, and another one in its handler.
+func (s *site) queueOwnSteps(worker node.Instance) {
+	handled := make(chan string, 8)
+	open := func(ctx context.Context, h *node.Held) (node.Handler, error) {
+		_, err := h.Send(ctx, h.ID().ID, []byte("opened"), client.KeepOnce("opened"))
+		return node.Handler{Message: func(m node.Message) {
+			if handled <- string(m.Payload); string(m.Payload) != "first" {
+				return
+			}
+			if _, err := h.Send(m.Context(), h.ID().ID, []byte("next"), client.KeepOnce("next")); err != nil {
+				m.Refuse(err)
+			}
+		}}, err
+	}
+	s.Must(worker.Declare(s.Ctx, node.Kind{Pattern: "steps-*", Sync: &node.Sync{}, Open: open}))
+	_, err := worker.Send(s.Ctx, "steps-1", []byte("first"), client.KeepOnce("first"))
+	s.Must(err)
+	for _, want := range []string{"first", "opened", "next"} {
+		select {
+		case got := <-handled:
+			if got != want {
+				s.T.Errorf("the job %s has run, want %s", got, want)
+			}
+		case <-time.After(time.Minute):
+			s.T.Fatalf("the job %s has not run", want)
+		}
+	}
+}
