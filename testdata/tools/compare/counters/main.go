@@ -125,17 +125,29 @@ func fillShare(ctx context.Context, n *node.Node, ids, instances int) error {
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(512)
 	for i := *index; i < ids && ctx.Err() == nil; i += instances {
-		calls.Go(func() error {
-			id, due := "closed-"+strconv.Itoa(i), time.Now().Add(24*time.Hour)
-			h, err := n.Hold(ctx, id, node.Handler{Message: func(node.Message) {}})
-			if err != nil {
-				return err
+		calls.Go(func() (err error) {
+			for range fillAttempts {
+				if err = fillID(ctx, n, "closed-"+strconv.Itoa(i)); err == nil {
+					break
+				}
 			}
-			_, err = n.Send(ctx, id, nil, client.Schedule("alarm", due), client.WithTimeout(time.Minute))
-			return errors.Join(err, h.Save(ctx, []byte(id)), h.Release())
+			return err
 		})
 	}
 	return calls.Wait()
+}
+
+// fillAttempts lets the preparation, which takes minutes, outlast a stall of the machine.
+const fillAttempts = 3
+
+// fillID gives an id a state and a scheduled message. A retry replaces both.
+func fillID(ctx context.Context, n *node.Node, id string) error {
+	h, err := n.Hold(ctx, id, node.Handler{Message: func(node.Message) {}})
+	if err != nil {
+		return err
+	}
+	_, err = n.Send(ctx, id, nil, client.Schedule("alarm", time.Now().Add(24*time.Hour)), client.WithTimeout(time.Minute))
+	return errors.Join(err, h.Save(ctx, []byte(id)), h.Release())
 }
 
 func (l load) measure(ctx context.Context, n *node.Node) (all report, err error) {
