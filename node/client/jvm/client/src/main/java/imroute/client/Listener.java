@@ -26,8 +26,8 @@ public interface Listener {
 
   /**
    * The id is back after a lost connection, a rest or a move, or its node had to drop a message.
-   * Without a gap, the missed broadcasts follow. With a gap, some may be lost, so reload what
-   * they keep current. By default, a gap is a warning of the logger {@code imroute}.
+   * Without a gap, the missed broadcasts follow. With a gap, some may be lost, so reload what they
+   * keep current. By default, a gap is a warning of the logger {@code imroute}.
    */
   default void onResume(boolean gap) {
     if (gap) {
