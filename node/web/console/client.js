@@ -7,8 +7,9 @@ import { drawPages, pageOf } from "./lists.js";
 import { $, Refusal, address, ask, bytes, call, cells, change, clock, facts, field, moment, number, plural, query, rowLink, show, span, write } from "./page.js";
 import { covers, inTenant, tenantLabel, tenantQuery } from "./tenants.js";
 
+/** @import { Ban } from "./bans.js" */
+
 /**
- * @import { Ban } from "./bans.js"
  * @typedef {Record<string, any>} Found a Route of the API, or a Presence if the key may not read routes
  * @typedef {{client: string, node: string, incarnation?: string, epoch: string, session?: string}} Device
  * @typedef {{what: string, at: string, node: string, client: string, addr?: string, to?: string, reason: string, text?: string, holder?: {client: string}}} Incident
