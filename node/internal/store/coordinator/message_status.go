@@ -35,7 +35,7 @@ const (
 var (
 	errNotStored = wire.Errorf(wire.Gone, "this sender has no stored message with that key for this recipient: "+
 		"it was never stored, has been deleted, or is scheduled and not due yet")
-	errBegun     = wire.Errorf(wire.Refused, "the message cannot be cancelled: its recipient has started to handle it, or may have")
+	errBegun = wire.Errorf(wire.Refused, "the message cannot be cancelled: its recipient has started to handle it, or may have")
 )
 
 // find returns an op of the sender on the message, and the message's position. Only a transaction can look a message up
