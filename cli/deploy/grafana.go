@@ -75,7 +75,10 @@ var panels = []panel{
 		"ops", perCluster("sum", "rate(imroute_drops_total[$__rate_interval])", "reason"), "{{reason}} {{raft_cluster}}",
 	},
 
-	{"Traffic between nodes", "Bytes per second that each node sends.", "Bps", `sum without (peer) (rate(imroute_mesh_sent_bytes_total[$__rate_interval]))`, "{{instance}}"},
+	{
+		"Traffic between nodes", "Bytes per second that each node sends.", "Bps",
+		`sum without (peer) (rate(imroute_mesh_sent_bytes_total[$__rate_interval]))`, "{{instance}}",
+	},
 	{"Waiting between nodes", "Bytes that a node has not confirmed. A line that stays up means a broken connection.", "bytes", `imroute_lane_queue_bytes`, "{{instance}} to {{peer}}"},
 	{"Writes to disk, slowest 1%", "Logins wait for these writes on a majority of the voters.", "s", `histogram_quantile(0.99, rate(imroute_fsync_seconds_bucket[$__rate_interval]))`, "{{instance}}"},
 

@@ -12,7 +12,8 @@ import (
 )
 
 func newRaftCmd(a *kit.App) *cobra.Command {
-	return kit.Group("raft", "Inspect Raft, the consensus protocol of the nodes", newRaftPeersCmd(a), newRaftTransferCmd(a), newRaftVerifyCmd(a), newRaftSnapshotCmd(a), newRaftRecoverCmd(a))
+	return kit.Group("raft", "Inspect Raft, the consensus protocol of the nodes",
+		newRaftPeersCmd(a), newRaftTransferCmd(a), newRaftVerifyCmd(a), newRaftSnapshotCmd(a), newRaftRecoverCmd(a))
 }
 
 func newRaftPeersCmd(a *kit.App) *cobra.Command {

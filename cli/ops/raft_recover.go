@@ -195,7 +195,8 @@ func names(nodes []member.RecoverNode) string {
 	return strings.Join(list, ", ")
 }
 
-const peersHint = "write one node name or id per line, with \"non-voter\" after a node without a vote; or use the output of \"raft peers --output json\" without the lost nodes"
+const peersHint = "write one node name or id per line, with \"non-voter\" after a node without a vote; " +
+	"or use the output of \"raft peers --output json\" without the lost nodes"
 
 // readPeers reads the file with the remaining nodes.
 func readPeers(path string) ([]member.RecoverPeer, error) {

@@ -317,7 +317,8 @@ func newRouteListCmd(a *kit.App) *cobra.Command {
 	var q admin.RouteListQuery
 	var tenant string
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, SuggestFor: []string{"clients", "sessions", "connections", "routes"}, Short: "List the connected clients, as the queried node knows them", Args: kit.Args(0),
+		Use: "list", Aliases: []string{"ls"}, SuggestFor: []string{"clients", "sessions", "connections", "routes"},
+		Short: "List the connected clients, as the queried node knows them", Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q.Tenant = kit.Given(cmd, "tenant", &tenant)
 			if q.Limit < 0 {

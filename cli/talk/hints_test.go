@@ -28,7 +28,8 @@ func TestSendHintNamesTheTenant(t *testing.T) {
 func TestFullStoreIsNamed(t *testing.T) {
 	o := &sendOptions{App: newWorld(t).App(nil, nil), to: "bob"}
 	var f *kit.Failure
-	if err := o.show(client.Result{Code: wire.Full}, nil); !errors.As(err, &f) || !strings.Contains(f.Text, "the store has no free space") || !strings.Contains(f.Hint, "cluster health") {
+	if err := o.show(client.Result{Code: wire.Full}, nil); !errors.As(err, &f) ||
+		!strings.Contains(f.Text, "the store has no free space") || !strings.Contains(f.Hint, "cluster health") {
 		t.Errorf("%v", f)
 	}
 }

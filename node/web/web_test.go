@@ -94,7 +94,10 @@ func TestPageKeepsToItself(t *testing.T) {
 		b = bytes.ReplaceAll(b, []byte("http://www.w3.org/2000/svg"), nil)
 		// types in a comment, not the rule of CSS
 		b = bytes.ReplaceAll(b, []byte("/** @import {"), nil)
-		for _, word := range []string{"http://", "https://", "//cdn", "innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "Function(", "@import", "url(", "style=", "onclick=", "<script>"} {
+		for _, word := range []string{
+			"http://", "https://", "//cdn", "innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "Function(",
+			"@import", "url(", "style=", "onclick=", "<script>",
+		} {
 			if bytes.Contains(b, []byte(word)) {
 				t.Errorf("%s contains %q", name, word)
 			}
