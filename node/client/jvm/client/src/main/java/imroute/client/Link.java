@@ -40,6 +40,7 @@ final class Link {
   private static final int MAX_MESSAGE = 8 << 20;
 
   private static final long MAX_OVERFLOW = 32 << 20;
+  private static final int NORMAL_CLOSURE = 1000;
 
   final HttpUrl url;
   final HostAddresses.Lookup lookup;
@@ -336,8 +337,10 @@ final class Link {
       loop.dispatch(() -> receive(frame));
     }
 
+    /** OkHttp releases the connection only once both sides have closed it. A cancel does not. */
     @Override
     public void onClosing(WebSocket webSocket, int code, String reason) {
+      webSocket.close(NORMAL_CLOSURE, null);
       if (code >= 4100 && code < 4200) {
         fail(new ImrouteException(new Frame().putInt("code", code - 4000)));
       } else {

@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.File;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -400,6 +401,23 @@ final class PhoneTest {
     assertEquals(Code.BYE, Await.failure(client.send("bob", "late")).getCode());
     assertEquals(
         Code.BYE, Await.failure(client.inbox().thread(user("bob")).enqueue("x")).getCode());
+  }
+
+  @Test
+  void aConnectionThatTheNodeClosesKeepsNoMemory() throws Exception {
+    Imroute client = ann().start();
+    node.accept().cut();
+    node.accept();
+    client.close();
+
+    WeakReference<Imroute> closed = new WeakReference<>(client);
+    client = null;
+    Await.until(
+        "the collection of the client",
+        () -> {
+          System.gc();
+          return closed.get() == null;
+        });
   }
 
   @Test
