@@ -67,7 +67,8 @@ func (p *Parts) clients(v *Values) {
 	CounterBy(v, "imroute_registrations_total", "Answered registrations of this node, by result.", "result", p.Registrations.Read())
 	CounterBy(v, "imroute_logins_total", "Logins at this node, by result.", "result", sessions.Logins.Read())
 	CounterBy(v, "imroute_closes_total", "Sessions of this node that ended, by reason.", "reason", sessions.Closes.Read())
-	CounterBy(v, "imroute_drops_total", "Messages, answers and connections of clients that this node did not take or did not write, by reason.", "reason", sessions.Drops())
+	CounterBy(v, "imroute_drops_total",
+		"Messages, answers and connections of clients that this node did not take or did not write, by reason.", "reason", sessions.Drops())
 	Counter(v, "imroute_held_up_total", "How often the node stopped reading from a client until the client had read its answers.", sessions.HeldUp.Load())
 	Counter(v, "imroute_paced_total", "How often the node delayed new clients because the processor was busy.", sessions.Paced.Load())
 	shedding := 0
@@ -105,7 +106,8 @@ func (p *Parts) transports() (counts map[string]int, holders int) {
 func (p *Parts) messages(v *Values) {
 	router, topics, events := p.Router.Stats(), p.Host.Topics().Stats(), p.Backends.Events()
 	CounterBy(v, "imroute_sends_total", "Messages sent by clients and API of this node, by result.", "result", router.Outcomes.Read())
-	HistogramBy(v, "imroute_delivery_seconds", "Time from a message to one client to its outcome, by result. Only messages whose sender wants the outcome count.", "result", router.Took.Read())
+	HistogramBy(v, "imroute_delivery_seconds",
+		"Time from a message to one client to its outcome, by result. Only messages whose sender wants the outcome count.", "result", router.Took.Read())
 	CounterBy(v, "imroute_nacks_total", "Messages of peers that this node refused, by reason.", "reason", router.Refusals.Read())
 	Gauge(v, "imroute_topics", "Groups, services, filters and shared subscriptions with members on this node.", topics.Topics)
 	Gauge(v, "imroute_memberships", "Memberships of this node's sessions in groups and services, and their subscriptions.", topics.Memberships)
@@ -173,7 +175,8 @@ func (p *Parts) cluster(v *Values) {
 	for _, other := range p.Secrets.Foreign() {
 		foreign[other.Cluster] = true
 	}
-	Gauge(v, "imroute_discovery_foreign_clusters", "Other clusters that announce themselves under this one's name and secret; more than 0 means that the network was split when they were bootstrapped.", len(foreign))
+	Gauge(v, "imroute_discovery_foreign_clusters", "Other clusters that announce themselves under this one's name and secret; "+
+		"more than 0 means that the network was split when they were bootstrapped.", len(foreign))
 	free, _ := p.Host.FreeDisk()
 	Gauge(v, "imroute_free_disk_bytes", "Free space on the disk of the data folder.", free)
 	Gauge(v, "imroute_store_bytes", "Size of the Raft store.", raft.StoreBytes)
@@ -188,7 +191,8 @@ func (p *Parts) history(v *Values) {
 	Gauge(v, "imroute_history_changes", "Changes in this node's replica of the stored conversations.", st.Changes)
 	Gauge(v, "imroute_history_lag", "Changes that the sessions of this node have received and its replica has not.", st.Lag)
 	Gauge(v, "imroute_history_bytes", "Size of this node's replica of the stored conversations.", st.Bytes)
-	Gauge(v, "imroute_history_fsync_p99_seconds", "99th percentile of the time that a durable write to the log of stored conversations took, since the start.", st.Fsync.Seconds())
+	Gauge(v, "imroute_history_fsync_p99_seconds",
+		"99th percentile of the time that a durable write to the log of stored conversations took, since the start.", st.Fsync.Seconds())
 	Gauge(v, "imroute_history_waiting", "Messages of this node's clients that wait until they are stored.", st.Waiting)
 	Gauge(v, "imroute_history_set_aside",
 		"Stored messages that have failed too often and wait for an operator, up to 10,000. Only the writer counts them.", st.SetAside)

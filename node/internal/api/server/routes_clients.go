@@ -27,8 +27,9 @@ func clientRoutes() []route {
 		{
 			endpoint: "GET /v1/trace", query: "!client tenant seconds:integer",
 			scope: wire.ScopeTrace, action: "trace", handler: traceClient((*api.Service).Trace),
-			id:       "traceClient",
-			summary:  "What happens to a client's messages, logins and sessions: one TraceStep per line, for some seconds. The last line, event end, reports why the trace ends",
+			id: "traceClient",
+			summary: "What happens to a client's messages, logins and sessions: one TraceStep per line, for some seconds. " +
+				"The last line, event end, reports why the trace ends",
 			statuses: eventStatuses, example: "?client=bob",
 		},
 		{

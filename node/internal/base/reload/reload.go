@@ -232,7 +232,8 @@ func (f *Files) Problems() (out []string) {
 			out = append(out, fmt.Sprintf("%s is wrong, and its old content stays in force until you fix it: %v", s.flags, s.err))
 		}
 		if c := s.cert.Load(); c != nil && time.Now().After(c.Leaf.NotAfter) {
-			out = append(out, fmt.Sprintf("the certificate of %s expired on %s: replace the files, and the node reads them by itself", s.flags, c.Leaf.NotAfter.Format(time.DateOnly)))
+			out = append(out, fmt.Sprintf("the certificate of %s expired on %s: replace the files, and the node reads them by itself",
+				s.flags, c.Leaf.NotAfter.Format(time.DateOnly)))
 		}
 	}
 	return out

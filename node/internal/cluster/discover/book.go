@@ -275,7 +275,8 @@ type decision struct {
 func (b *book) decide(now time.Duration) decision {
 	b.expire(now)
 	if b.twin != "" {
-		return decision{err: fmt.Errorf("another process announces this node's id %s, from %s: was the data folder copied? Give each node a folder of its own", b.self.Node, b.twin)}
+		return decision{err: fmt.Errorf("another process announces this node's id %s, from %s: was the data folder copied? "+
+			"Give each node a folder of its own", b.self.Node, b.twin)}
 	}
 	switch members, conflict := b.members(); {
 	case conflict != "":
@@ -331,7 +332,8 @@ func (b *book) decide(now time.Duration) decision {
 	}
 	for _, p := range b.peers {
 		if slices.Contains(view, p.seen()) && !slices.Equal(p.View, view) {
-			return decision{why: fmt.Sprintf("node %s does not see the same nodes as this one; if this lasts, some nodes cannot reach each other: bootstrap the cluster with --bootstrap and join it with --join", b.describe(p.Node))}
+			return decision{why: fmt.Sprintf("node %s does not see the same nodes as this one; if this lasts, some nodes cannot reach each other: "+
+				"bootstrap the cluster with --bootstrap and join it with --join", b.describe(p.Node))}
 		}
 	}
 	b.state = Founding
@@ -362,7 +364,8 @@ func alienError(a alien) error {
 	if errors.Is(a.why, errVersion) {
 		return fmt.Errorf("%s announces this cluster in another version of the protocol: install the same version everywhere", a.from)
 	}
-	return fmt.Errorf("%s announces a cluster of this name with another secret: check --secret, which must be the same on every node (or choose another --cluster name for another cluster)", a.from)
+	return fmt.Errorf("%s announces a cluster of this name with another secret: check --secret, which must be the same on every node "+
+		"(or choose another --cluster name for another cluster)", a.from)
 }
 
 func (b *book) become(cluster uint64, caHash [32]byte, mesh string) {

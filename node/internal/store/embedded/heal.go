@@ -424,7 +424,8 @@ func (h *driver) Problem(context.Context) string {
 	case now.phase != sound:
 		return fmt.Sprintf("its replica is damaged (%s), and is being replaced. Check its disk", now.cause)
 	case h.short.Load() && h.spared.Load():
-		return fmt.Sprintf("its disk has less than %d MiB left, so only the other replicas count. Free disk space there, or delete messages", h.Capacity.Reserve()>>20)
+		return fmt.Sprintf("its disk has less than %d MiB left, so only the other replicas count. Free disk space there, or delete messages",
+			h.Capacity.Reserve()>>20)
 	case c != nil && c.machine.refusedCopy.Load() && c.Last() < h.Position():
 		writer, _ := c.Leader()
 		return fmt.Sprintf("it cannot catch up, because the replica that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))
