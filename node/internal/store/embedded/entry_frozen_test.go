@@ -93,3 +93,25 @@ func TestFrozenPrune(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+// Rows, entries of the log and schedules all hold a change in this form.
+func TestFrozenChangeWithRelay(t *testing.T) {
+	row, err := os.ReadFile("../../../../testdata/formats/10/self-made/relayed-change")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got store.Change
+	if err := store.DecodeChange(&got, row); err != nil {
+		t.Fatal(err)
+	}
+	want := store.Op{
+		Kind: store.Send, From: "eve", To: store.Address{Name: "lock"}, Sender: 7, ID: 1, Payload: []byte("open"),
+		Uninvited: true, Relay: 0xf1f2f3f4f5f6f7f8,
+	}
+	if diff := cmp.Diff(want, got.Op, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if written := store.AppendRow(nil, &got); !slices.Equal(written, row) {
+		t.Errorf("it is now written as %x", written)
+	}
+}
