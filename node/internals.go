@@ -40,6 +40,8 @@ type internalConfig struct {
 type internalCalls struct {
 	Parts        func() parts          // of an open node
 	BindProblems func() map[int]string // see Node.bindProblems
+
+	MissingProtections func() string // see Node.missingProtections
 }
 
 // parts names the parts of a running node.

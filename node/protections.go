@@ -60,11 +60,18 @@ func (n *Node) runProtections(ctx context.Context) {
 	}
 }
 
-// lacksProtection reports whether this node lacks a recorded flag, and logs when that begins.
+// missingProtections returns which recorded flags an open node lacks, with the remedy, or "".
+func (n *Node) missingProtections() string { return n.api.Protections.Obstacle() }
+
+// lacksProtection reports whether this node lacks a recorded flag, and logs when that begins. It also logs that the node
+// is ready, the first time that the node has had a lease and lacks none. Each renewal of the lease calls it.
 func (n *Node) lacksProtection() bool {
-	obstacle := n.api.Protections.Obstacle()
+	obstacle := n.missingProtections()
 	if was := n.unprotected.Swap(obstacle != ""); obstacle != "" && !was {
 		n.log.Error("this node admits no client: " + obstacle)
+	}
+	if obstacle == "" && n.readyUnlogged.CompareAndSwap(true, false) {
+		n.log.Info("ready", "mesh", n.Addrs().Mesh, "client_tcp", n.Addrs().ClientTCP, "client_ws", n.Addrs().ClientWS, "admin", n.Addrs().Admin)
 	}
 	return obstacle != ""
 }

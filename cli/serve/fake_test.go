@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -46,6 +47,7 @@ func reserveDefaultBinds(t *testing.T) {
 // fakeServer is a node with only an admin API.
 type fakeServer struct {
 	stepDownErr error
+	unprotected atomic.Bool
 
 	set   settings
 	log   *slog.Logger
@@ -109,6 +111,13 @@ var errReloaded = errors.New("asked to read its files anew")
 func (f *fakeServer) Ready() <-chan struct{} { return f.ready }
 
 func (f *fakeServer) BindProblems() map[int]string { return f.set.bindProblems() }
+
+func (f *fakeServer) MissingProtections() string {
+	if f.unprotected.Load() {
+		return "it lacks --login-webhook"
+	}
+	return ""
+}
 
 func (f *fakeServer) ClusterID() string { return "c1" }
 

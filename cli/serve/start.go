@@ -200,6 +200,7 @@ func (o *startOptions) serve(ctx context.Context, n server, log *slog.Logger, ha
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }() // ends after Close at the latest
 
+	var recheck <-chan time.Time // ticks while the node lacks a protection, which an operator may remove
 	for ready := n.Ready(); ; {
 		select {
 		case <-ready:
@@ -208,7 +209,23 @@ func (o *startOptions) serve(ctx context.Context, n server, log *slog.Logger, ha
 				keepBinds()
 			}
 			becameReady()
-			if err := o.announce(n, log); err != nil {
+			o.tellPrivate(n.Bound(), log)
+			if !o.noContext && o.ContextPath() != "" {
+				o.remember(n, log)
+			}
+			missing := n.MissingProtections()
+			if missing != "" {
+				recheck = time.Tick(time.Second)
+			}
+			if err := o.announce(n, missing); err != nil {
+				return err
+			}
+		case <-recheck:
+			if n.MissingProtections() != "" {
+				continue
+			}
+			recheck = nil
+			if err := o.announce(n, ""); err != nil {
 				return err
 			}
 		case <-hangup:
@@ -295,19 +312,19 @@ func (o *startOptions) close(n server, why error) error {
 	return nil
 }
 
-// announce prints the line that says the node is ready, and remembers the cluster.
-func (o *startOptions) announce(n server, log *slog.Logger) error {
+// announce prints the line that says the node is ready, or else the obstacle.
+func (o *startOptions) announce(n server, obstacle string) error {
 	addrs := n.Addrs()
-	o.tellPrivate(n.Bound(), log)
-	if !o.noContext && o.ContextPath() != "" {
-		o.remember(n, log)
-	}
 	fields, mqtt := map[string]any{
 		"event": "ready", "name": n.Name(), "cluster": n.ClusterID(), "pid": os.Getpid(),
 		"mesh": addrs.Mesh, "client_tcp": addrs.ClientTCP, "client_ws": addrs.ClientWS, "admin": addrs.Admin,
 	}, ""
 	if addrs.MQTT != "" {
 		fields["mqtt"], mqtt = addrs.MQTT, ", mqtt "+addrs.MQTT
+	}
+	if obstacle != "" {
+		fields["event"], fields["reason"] = "not_ready", obstacle
+		return o.Event(fields, "node %s is not ready: %s\n", n.Name(), obstacle)
 	}
 	return o.Event(fields, "node %s is ready: mesh %s, client %s, websocket %s%s, admin %s\n",
 		n.Name(), addrs.Mesh, addrs.ClientTCP, addrs.ClientWS, mqtt, addrs.Admin)

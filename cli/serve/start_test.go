@@ -164,6 +164,36 @@ func TestNodeStartLife(t *testing.T) {
 	}
 }
 
+// TestNodeStartWithoutProtection: a node that admits no client says why, and is ready only once that has ended.
+func TestNodeStartWithoutProtection(t *testing.T) {
+	servers := make(chan *fakeServer, 1)
+	w := newWorld(t, func(s settings, log *slog.Logger) (server, error) {
+		f := newFakeServer(s, log)
+		f.unprotected.Store(true)
+		servers <- f
+		return f, nil
+	})
+	out, code := &clitest.Buffer{}, make(chan int, 1)
+	a := w.App(out, &clitest.Buffer{})
+	go func() {
+		code <- w.Execute(a, "node", "start", "--data", filepath.Join(w.Dir, "d"), "--name", "n1", "--bootstrap")
+	}()
+	f := <-servers
+	wait.Until(t, "a line", func() bool { return out.String() != "" })
+	if got := out.String(); got != "node n1 is not ready: it lacks --login-webhook\n" {
+		t.Errorf("it prints %q", got)
+	}
+	if _, ok := w.Current(t); !ok {
+		t.Error("the command that removes the protection would not find the cluster")
+	}
+	f.unprotected.Store(false)
+	wait.Until(t, "ready", func() bool { return strings.Contains(out.String(), "node n1 is ready: mesh") })
+	f.end(nil)
+	if c := <-code; c != kit.ExitOK {
+		t.Fatalf("exit code %d", c)
+	}
+}
+
 // TestNodeStartElsewhere: a node prints a note if it cannot use its former addresses.
 func TestNodeStartElsewhere(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,6 +102,30 @@ func TestAHookIsChangedNodeByNode(t *testing.T) {
 		}
 		roll()
 		awaitProtections(c, c.Named("n1"))
+	})
+}
+
+func TestANodeIsReadyOnlyWithItsProtections(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		var readyLines atomic.Int32
+		c.OnLog = func(line string) {
+			if strings.Contains(line, "msg=ready ") {
+				readyLines.Add(1)
+			}
+		}
+		awaitProtections(c, c.Found("n1", inProduction, withLoginHook(c)), "login-webhook")
+		n := restartWith(c, "n1")
+		missing, reasons := n.MissingProtections(), n.Parts().Ready().Reasons
+		if readyLines.Load() != 1 || !strings.Contains(missing, "--login-webhook") || !slices.Contains(reasons, missing) {
+			t.Errorf("two starts have logged ready %d times. The node misses %q, and its probe says %q", readyLines.Load(), missing, reasons)
+		}
+		c.Must(n.Parts().Unprotect(c.Ctx, "login-webhook"))
+		c.Until("the second line", func() error {
+			if lines := readyLines.Load(); lines != 2 {
+				return fmt.Errorf("%d lines say ready", lines)
+			}
+			return nil
+		})
 	})
 }
 
