@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/access"
 	"imroute/node/internal/store"
 )
 
@@ -23,7 +24,10 @@ func (s *Service) SetPreferences(ctx context.Context, of admin.ConversationRef, 
 
 // Unread returns a user's total of unread messages.
 func (s *Service) Unread(ctx context.Context, user wire.ClientID) (admin.UnreadCount, error) {
-	r, err := s.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
+	rules, q := access.TableRules{Table: s.Table}, store.BadgeQuery(user.Tenant, user.ID)
+	q.SelfMade = rules.Protects()
+	r, err := s.read(ctx, q)
+	store.ClearLapsed(r.Heads, user.Tenant, r.SelfMade, rules.ForMembersOnly)
 	return admin.UnreadCount{User: user.ID, Tenant: user.Tenant, Unread: uint32(store.Badge(r.Heads))}, err
 }
 

@@ -45,6 +45,11 @@ func checkGrants(t *testing.T, s withMQTTState) {
 	if r, err := ask(sync); err != nil || !slices.Equal(r.SelfMade, []string{"room"}) {
 		t.Errorf("the sync of bob has the self-made groups %v: %v", r.SelfMade, err)
 	}
+	badge := store.BadgeQuery("t", "bob")
+	badge.SelfMade = true
+	if r, err := ask(badge); err != nil || !slices.Equal(r.SelfMade, []string{"room"}) {
+		t.Errorf("the badge of bob has the self-made groups %v: %v", r.SelfMade, err)
+	}
 	if got, err := store.SelfMadeGroups(ask, "t", "bob"); err != nil || !slices.Equal(got, []string{"room"}) {
 		t.Errorf("bob has joined %q: %v", got, err)
 	}

@@ -45,6 +45,8 @@ type pusher struct {
 	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
 	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
 
+	forMembersOnly func(tenant, group string) bool // see store.ClearLapsed
+
 	at          store.At                       // the last change that follow has handled
 	unconfirmed map[wire.ClientID]*unconfirmed // of users who are connected, or were a moment ago
 	events      []webhook.Event                // wait for flush
@@ -97,7 +99,7 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 	p := pusher{
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Clock,
+		mayNotify: k.rules().MayNotify, forMembersOnly: k.rules().ForMembersOnly, hidden: k.inBackground, wall: k.cfg.Clock,
 		at: noted, unconfirmed: map[wire.ClientID]*unconfirmed{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -278,7 +280,7 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed)
 // notify adds an event for each message that a user has not read, unless its conversation is muted. That includes
 // the user's part of the backlog.
 func (p *pusher) notify(ctx context.Context, user wire.ClientID, messages []*store.Change) error {
-	b, err := readBadge(ctx, p.store, user)
+	b, err := p.readBadge(ctx, user)
 	if err != nil {
 		return err
 	}

@@ -19,11 +19,16 @@ type badge struct {
 	summed  bool // unread also covers the conversations that heads lacks
 	partial bool // heads may lack some
 	asked   int  // for single heads
+
+	selfMade       []string // see store.ClearLapsed
+	forMembersOnly func(tenant, group string) bool
 }
 
-func readBadge(ctx context.Context, from store.Reading, user wire.ClientID) (*badge, error) {
-	b := &badge{store: from, user: user, heads: map[store.Address]store.Head{}}
-	heads, err := b.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
+func (p *pusher) readBadge(ctx context.Context, user wire.ClientID) (*badge, error) {
+	b := &badge{store: p.store, user: user, heads: map[store.Address]store.Head{}, forMembersOnly: p.forMembersOnly}
+	q := store.BadgeQuery(user.Tenant, user.ID)
+	q.SelfMade = true
+	heads, err := b.read(ctx, q)
 	_, b.summed = b.heads[store.Address{}]
 	b.unread, b.partial = store.Badge(heads), b.summed || len(heads) == store.BadgeHeads
 	return b, err
@@ -31,6 +36,8 @@ func readBadge(ctx context.Context, from store.Reading, user wire.ClientID) (*ba
 
 func (b *badge) read(ctx context.Context, q store.Query) ([]store.Head, error) {
 	r, err := b.store.Ask(ctx, q, 0)
+	b.selfMade = append(b.selfMade, r.SelfMade...) // only the first query asks for them
+	store.ClearLapsed(r.Heads, b.user.Tenant, b.selfMade, b.forMembersOnly)
 	for _, h := range r.Heads {
 		b.heads[h.To] = h
 	}
