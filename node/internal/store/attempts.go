@@ -176,6 +176,9 @@ func ReadPendingWork(ask Asking, id wire.ClientID) (w Work, pending bool, err er
 
 // expiryOfAttempts returns what is to become of an expired record. If a holder reserves a message after this read, the
 // record gets another index entry, and the op changes nothing.
+//
+// The store knows of no unread messages in a group that the id has only joined, and need not. Such a message reaches the
+// next holder only through a replay list, which keeps it for about a minute, and each attempt renews the record.
 func expiryOfAttempts(ask Asking, entry IndexEntry) (expiring, error) {
 	id := wire.ClientID{Tenant: entry.ID.Tenant, ID: entry.ID.ID + string(entry.Key[1:])}
 	_, pending, err := ReadPendingWork(ask, id)

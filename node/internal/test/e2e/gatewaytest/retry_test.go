@@ -80,3 +80,38 @@ func TestMessageToAVisitedGroupIsRetried(t *testing.T) {
 		log.wants("bad", "bad", "bad", "1", "2", "3")
 	})
 }
+
+// The store deletes the record of attempts after an hour, although such a message may be unfinished. That is sound only
+// because the message cannot come again by then.
+func TestMessageToAVisitedGroupDoesNotOutlastItsCount(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		shop := s.shops()[0]
+		send := func(text string) {
+			_, err := shop.SendTo(s.Ctx, client.ToGroup("visited"), []byte(text), client.Keep(), storeTimeout)
+			s.Must(err)
+		}
+		takeOver := func(at *node.Node, handle func(node.Message)) *commandLog {
+			log := &commandLog{site: s}
+			handler := log.handler(handle)
+			handler.Groups = []string{"visited"}
+			s.hold(at, "tracker", handler)
+			return log
+		}
+		first := takeOver(s.nodes[1], refuseBad)
+		send("bad")
+		first.await(1)
+		attempt := make(chan int, 1)
+		takeOver(s.nodes[2], func(m node.Message) {
+			attempt <- m.Attempt
+			panic("on purpose")
+		}).wants("bad")
+		if got, want := <-attempt, len(first.await(1))+1; got != want {
+			t.Errorf("the second holder has made attempt %d, want %d", got, want)
+		}
+
+		time.Sleep(75 * time.Second) // in virtual time; a replay list keeps no message for longer
+		last := takeOver(s.nodes[2], nil)
+		send("later")
+		last.wants("later")
+	})
+}
