@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/routing/replay"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/coordinator"
+	"imroute/node/internal/transport/handover"
 )
 
 func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
@@ -72,6 +73,9 @@ func (c *Clients) messageStatus(s *gateway.Session, a *state, f *wire.Frame) {
 	}
 	send := &wire.Frame{Keep: 1, Instance: f.Instance, ID: f.ID}
 	m := coordinator.SentMessage{From: senderOf(s, send), To: strings.Clone(f.To), ID: storedID(s, a.sender, send)}
+	if isOwnUserOfServer(s, f) { // the session may have changed since isWorkForItself chose the message's sender
+		m.OrFrom = handover.StoredSender
+	}
 	c.Coordinator.AnswerStatus(s, f.ID, m, f.End != 0)
 }
 

@@ -22,12 +22,17 @@ func senderOf(s *gateway.Session, f *wire.Frame) wire.ClientID {
 // a sync from its read marks may be a user who writes notes to themselves.
 func isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
 	switch {
-	case !s.OfServer() || f.Kind == wire.ToGroup || f.To != s.Client().User():
+	case !isOwnUserOfServer(s, f):
 		return false
 	case f.Schedule != "":
 		return true
 	}
 	return !f.Schedules() && f.Open == 0 && f.To == s.Client().ID && s.MaySyncUnread()
+}
+
+// isOwnUserOfServer reports whether a frame of a server's id is addressed to that id's own user.
+func isOwnUserOfServer(s *gateway.Session, f *wire.Frame) bool {
+	return s.OfServer() && f.Kind != wire.ToGroup && f.To == s.Client().User()
 }
 
 // sharedName returns the id of a session, or the name of all instances if it is that of a program.

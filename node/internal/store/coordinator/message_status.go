@@ -16,6 +16,8 @@ type SentMessage struct {
 	From wire.ClientID
 	To   string
 	ID   wire.MessageID
+	// OrFrom is another name under which the sender may have stored the message with the same ID. It may be empty.
+	OrFrom string
 }
 
 // MessageStatus is what has become of a stored message.
@@ -60,12 +62,15 @@ func (k *Coordinator) find(ctx context.Context, m SentMessage) (store.Op, store.
 	if err != nil {
 		return op, 0, err
 	}
-	switch a := answers[0]; a.Code {
-	case wire.Stored:
+	switch a := answers[0]; {
+	case a.Code == wire.Stored:
 		op.Seq = a.Seq
 		return op, a.At, nil
-	case wire.Unknown, wire.Unavailable:
+	case a.Code == wire.Unknown, a.Code == wire.Unavailable:
 		return op, 0, wire.Errorf(wire.Unavailable, "the store could not look the message up")
+	case a.Code == wire.BadRequest && m.OrFrom != "": // the ID names a message of another conversation
+		m.From.ID, m.OrFrom = m.OrFrom, ""
+		return k.find(ctx, m)
 	}
 	return op, 0, errNotStored
 }
@@ -77,7 +82,7 @@ func (k *Coordinator) StatusOf(ctx context.Context, m SentMessage) (MessageStatu
 		return MessageStatus{}, err
 	}
 	// A message that is set aside counts as read, so the mark must be read before the verdict.
-	page, err := k.read(ctx, store.PageQuery{Tenant: op.Tenant, User: m.From.User(), With: op.To, After: op.Seq - 1, Forward: true, Limit: 1})
+	page, err := k.read(ctx, store.PageQuery{Tenant: op.Tenant, User: store.UserOf(op.From), With: op.To, After: op.Seq - 1, Forward: true, Limit: 1})
 	if err != nil {
 		return MessageStatus{}, err
 	}

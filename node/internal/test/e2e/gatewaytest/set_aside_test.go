@@ -134,3 +134,48 @@ func TestCancelOnlyWhatHasNotBegun(t *testing.T) {
 		}
 	})
 }
+
+func TestIDFindsWhatItHasStoredForItself(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		log, proceed := &commandLog{site: s}, make(chan struct{})
+		worker := s.hold(s.nodes[1], "worker", log.handler(func(node.Message) { <-proceed }))
+		notebook := s.hold(s.nodes[1], "notebook", node.Handler{Message: func(node.Message) {}})
+		store := func(h *node.Held, key string, opts ...client.SendOption) {
+			_, err := h.Send(s.Ctx, h.ID().ID, []byte(key), append(opts, client.KeepOnce(key), storeTimeout)...)
+			s.Must(err)
+		}
+		await := func(h *node.Held, key string, want client.MessageState) {
+			t.Helper()
+			s.Until("the status of "+key, func() error {
+				got, err := h.MessageStatus(s.Ctx, h.ID().ID, key)
+				if err == nil && got.State != want {
+					err = fmt.Errorf("it is %+v", got)
+				}
+				return err
+			})
+		}
+		for _, key := range []string{"running", "cancelled", "last"} {
+			store(worker, key)
+		}
+		log.wants("running")
+		await(worker, "last", client.MessageWaiting)
+		s.expect("cancelling a job that runs", resultCode(worker.CancelMessage(s.Ctx, "worker", "running")), wire.Refused)
+		s.expect("cancelling an unknown key", resultCode(worker.CancelMessage(s.Ctx, "worker", "unknown")), wire.Gone)
+		s.expect("cancelling the job of another id", resultCode(notebook.CancelMessage(s.Ctx, "worker", "last")), wire.Gone)
+		s.Must(worker.CancelMessage(s.Ctx, "worker", "cancelled"))
+		close(proceed)
+		log.wants("running", "last")
+		await(worker, "cancelled", client.MessageCancelled)
+		await(worker, "last", client.MessageDone)
+
+		// Without Sync, an id's notes come from the id itself, and only its alarms come from hold.StoredSender.
+		store(notebook, "note")
+		store(notebook, "alarm", client.Schedule("alarm", time.Now()))
+		await(notebook, "alarm", client.MessageWaiting)
+		s.Must(notebook.CancelMessage(s.Ctx, "notebook", "alarm"))
+		await(notebook, "alarm", client.MessageCancelled)
+		if got, err := notebook.MessageStatus(s.Ctx, "notebook", "note"); err != nil || got.State == client.MessageCancelled {
+			t.Errorf("the note is %+v, %v", got, err)
+		}
+	})
+}
