@@ -47,15 +47,27 @@ func allowed(s Sender, list []raftfsm.Device) []raftfsm.Device {
 	return slices.DeleteFunc(list, func(d raftfsm.Device) bool { return !limited.MaySendTo(d.Client.ID) })
 }
 
-// explained gives a text to the refusal of an uninvited message or a key, for which the recipient's node sends only the code.
+// explained gives a text to the refusal of an uninvited message, for which the recipient's node sends only the code.
 func explained(m *wire.Forward, o wire.Outcome) wire.Outcome {
 	if m.Uninvited && o.Code == wire.Forbidden {
 		o.Text = access.TextUninvited
 	}
-	if m.RequestKey() != 0 && o.Code == wire.Refused && o.Text == "" {
-		o.Text = handover.TextNoKeys
-	}
 	return o
+}
+
+const textNoHandler = "the holder of this id has no handler for messages and requests: it takes at most HTTP and streams"
+
+// textOfRefusal returns the cause if a session has answered wire.Refused instead of accepting a direct message. The
+// session returns only the code, and has only these two reasons for it. An application that refuses a message later
+// sends a text of its own.
+func textOfRefusal(m *wire.Forward, code wire.Code) string {
+	switch {
+	case code != wire.Refused || m.Kind != wire.ToClient:
+		return ""
+	case m.RequestKey() != 0:
+		return handover.TextNoKeys
+	}
+	return textNoHandler
 }
 
 // tell gives a sender the outcome of a message. s is nil if the sender has gone.

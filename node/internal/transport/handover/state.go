@@ -62,7 +62,8 @@ const (
 )
 
 // TextNoKeys explains why a request with a key is refused.
-const TextNoKeys = "a request with a key needs a recipient that commits its replies: an id of a Go program that has loaded its state"
+const TextNoKeys = "a request with a key needs a recipient that commits its replies: " +
+	"an id of a Go program that has a handler for messages, and has loaded its state"
 
 // ErrInDoubt marks a refusal of a message that may have taken effect. Its sender must not be told "refused".
 var ErrInDoubt = errors.New("it is not known whether the store has taken the write")

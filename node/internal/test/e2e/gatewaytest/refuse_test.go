@@ -3,6 +3,7 @@ package gatewaytest
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -80,6 +81,47 @@ func TestRefusalCarriesNoTextPastTheHook(t *testing.T) {
 		r, _ := c.Dial("ann", n).Send(c.Ctx, "screened", []byte("spam"), client.WithAck(wire.AckClient))
 		if r.Code != wire.Refused || strings.Contains(r.Text, "spam") {
 			t.Errorf("got %+v, want a refusal without the client's text", r)
+		}
+	})
+}
+
+func TestIDThatServesOnlyHTTPSaysWhyItRefuses(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		const want = "no handler for messages"
+		onlyHTTP := node.Handler{HTTP: http.NotFoundHandler()}
+		open := func(context.Context, *node.Held) (node.Handler, error) { return onlyHTTP, nil }
+		check := func(id string) {
+			for _, from := range s.nodes {
+				_, err := from.Request(s.Ctx, client.ToClient(id), nil)
+				s.Must(testcluster.IsError(err, want))
+				_, err = from.Request(s.Ctx, client.ToClient(id), nil, client.KeepOnce("key"))
+				s.Must(testcluster.IsError(err, "that has a handler for messages"))
+				for _, ack := range []wire.AckMode{wire.AckOwner, wire.AckClient} {
+					_, err = from.Send(s.Ctx, id, nil, client.WithAck(ack))
+					s.Must(testcluster.IsError(err, want))
+				}
+				if reply := s.askHTTP(s.API(from), admin.Request{To: id, Payload: new("")}); !strings.Contains(reply.Text, want) {
+					t.Errorf("over HTTP, %s answers %+v", id, reply)
+				}
+			}
+		}
+		s.placements(func(id string, holder hold.IDs) {
+			s.hold(holder, id, onlyHTTP)
+			check(id)
+		})
+		s.Must(s.nodes[0].Declare(s.Ctx, node.Kind{Pattern: "site-*", Open: open}))
+		check("site-1")
+
+		s.hold(s.nodes[0], "page", onlyHTTP)
+		for _, at := range s.nodes[:2] {
+			refused := make(chan client.Result, 1)
+			cfg, sender := testcluster.DialConfig("hasty", at)
+			cfg.OnRefused = func(r client.Result) { refused <- r }
+			s.Must(s.TryDial(cfg, sender))
+			_, err := sender.Send(s.Ctx, "page", nil, client.WithAck(wire.AckNone))
+			s.Must(err)
+			s.Must(testcluster.IsError((<-refused).Err(), want))
+			s.Must(sender.Close(s.Ctx))
 		}
 	})
 }
