@@ -26,8 +26,8 @@ func CheckScheduleKey(key string) error {
 	return nil
 }
 
-// DueOf returns Frame.Due for a time. It rounds up, so that no message is early. A time before 1970 becomes the first
-// millisecond, which a node refuses as too distant.
+// DueOf returns Frame.Due for a time. It rounds up, so that no message is early. The zero time and any other time
+// before 1970 become the first millisecond, which a node refuses.
 func DueOf(t time.Time) uint64 { return uint64(max(t.Add(time.Millisecond-1).UnixMilli(), 1)) }
 
 // Schedules reports whether a send frame schedules its message, or removes a scheduled one.

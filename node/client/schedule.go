@@ -8,7 +8,7 @@ import (
 
 // Schedule stores the message now, and sends it at due by the cluster's clock: never earlier, and only once. A time in the
 // past means at once. It implies Keep, and Send returns wire.Stored without a Seq. The payload has at most 64 KiB, and due
-// is at most ten years away.
+// is at most ten years away. The zero time is refused.
 //
 // The message replaces a waiting one with the same key and recipient. All Go programs, servers and back ends share
 // their keys, whereas each other user has their own. An id that schedules a message to itself has an alarm, which

@@ -2034,7 +2034,8 @@ function schedulingFields({ schedule, unschedule }) {
   if (typeof key !== "string" || key === "") throw new ImrouteError(codes.bad_request, "the key of a scheduled message: want a text that is not empty");
   if (!schedule) return { unschedule: key };
   const due = Math.ceil(schedule.due instanceof Date ? schedule.due.getTime() : schedule.due);
-  if (!Number.isSafeInteger(due) || due <= 0) throw new ImrouteError(codes.bad_request, "schedule.due: want a Date, or milliseconds since 1970");
+  if (!Number.isSafeInteger(due)) throw new ImrouteError(codes.bad_request, "schedule.due: want a valid Date, or milliseconds since 1970");
+  if (due <= 0) throw new ImrouteError(codes.bad_request, "schedule.due is zero, or before 1970: set it, or give the present time to send at once");
   return { schedule: key, due: String(due) };
 }
 

@@ -269,7 +269,9 @@ const tests = {
     w.last.say({ type: "result", id, code: m.codes.stored, count: 1 });
     const wrong = [{ schedule: { key: "k" } }, { schedule: { due: 1 } }, { unschedule: "" }, { ...later, keep: false }, { ...later, unschedule: "k" }];
     const refusals = wrong.map((options) => outcome(c.send("room-7", "", options)));
+    const zeros = [0, new Date(0)].map((due) => outcome(c.send("room-7", "", { schedule: { key: "k", due } })));
     await w.clock.settle();
+    equal(zeros.map((o) => o.error?.message.includes("schedule.due is zero")), [true, true]);
     equal([keep, unschedule, removal.value.count], [true, "close", 1]);
     equal(refusals.map((o) => o.error?.reason), wrong.map(() => "bad_request"));
 

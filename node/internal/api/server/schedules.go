@@ -25,7 +25,7 @@ func schedule(ctx context.Context, r *request, q *admin.SendRequest, m api.Messa
 	case when.Key == "":
 		return none, badRequest(`field "due" needs "schedule"`).WithHint("give a key, by which the message can be replaced or removed")
 	case q.Schedule != "" && q.Due.IsZero():
-		return none, badRequest(`field "schedule" needs "due"`).WithHint("give a time such as 2030-01-02T15:04:05Z")
+		return none, badRequest(`field "schedule" needs "due", which is missing or zero`).WithHint("give a time such as 2030-01-02T15:04:05Z")
 	}
 	if err := wire.CheckScheduleKey(when.Key); err != nil {
 		return none, badRequest("%v", err)

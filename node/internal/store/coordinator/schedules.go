@@ -22,6 +22,8 @@ func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id wire.Mess
 	switch due := time.UnixMilli(s.Due); {
 	case len(m.Payload) > store.MaxScheduledPayload:
 		answer(store.Answer{}, wire.Errorf(wire.TooLarge, "a scheduled message has at most %d bytes", store.MaxScheduledPayload))
+	case uint64(s.Due) == wire.DueOf(time.Time{}):
+		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time is zero, or before 1970: set it, or give the present time to send at once"))
 	case due.Sub(k.cfg.Clock.Now()).Abs() > store.MaxScheduleDistance:
 		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time %s is more than %d years from now",
 			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year))

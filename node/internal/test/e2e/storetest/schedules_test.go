@@ -279,7 +279,8 @@ func TestLimitsOfAScheduledMessage(t *testing.T) {
 		}{
 			{"at most 65536 bytes", 64<<10 + 1, []client.SendOption{client.Schedule("k", now)}},
 			{"more than 10 years", 0, []client.SendOption{client.Schedule("k", now.AddDate(10, 1, 0))}},
-			{"more than 10 years", 0, []client.SendOption{client.Schedule("k", time.Time{})}},
+			{"due time is zero", 0, []client.SendOption{client.Schedule("k", time.Time{})}},
+			{"due time is zero", 0, []client.SendOption{client.Schedule("k", time.Unix(0, 0))}},
 			{"want 1 to 255 bytes", 0, []client.SendOption{client.Schedule(longest+"k", now)}},
 			{"want 1 to 255 bytes", 0, []client.SendOption{client.Schedule("", now)}},
 			{"want 1 to 255 bytes", 0, []client.SendOption{client.Unschedule("")}},
@@ -290,7 +291,8 @@ func TestLimitsOfAScheduledMessage(t *testing.T) {
 			c.Must(testcluster.IsError(err, row.want))
 		}
 		for want, m := range map[string]admin.SendRequest{
-			`needs "due"`:           {To: "bob", Schedule: "k"},
+			"missing or zero":       {To: "bob", Schedule: "k"},
+			"due time is zero":      {To: "bob", Schedule: "k", Due: time.Unix(0, 0)},
 			`needs "schedule"`:      {To: "bob", Due: now},
 			`"unschedule" takes no`: {To: "bob", Unschedule: "k", Due: now},
 			"control characters":    {To: "bob", Schedule: "a\x00b", Due: now},
