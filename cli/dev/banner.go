@@ -3,6 +3,7 @@ package dev
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"imroute/cli/kit"
@@ -30,26 +31,28 @@ func (d *dev) announce() {
 	b.WriteString(t.String())
 	for _, n := range d.cluster.Nodes {
 		if n.drainedAtStart {
-			fmt.Fprintf(&b, "\n%[1]s is still draining, and takes no clients until:  %[2]s node drain %[1]s --cancel --addr %[3]s\n", n.Name, d.Program(), n.Admin)
+			fmt.Fprintf(&b, "\n%[1]s is still draining, and takes no clients until:  %[2]s node drain %[1]s --cancel --addr %[3]s\n",
+				n.Name, d.Program(), n.Admin)
 		}
 	}
 	b.WriteString("\nTry in other terminals:\n")
 	for _, c := range d.suggestions() {
 		fmt.Fprintf(&b, "  %s\n", c)
 	}
-	last := len(d.cluster.Nodes) - 1
-	fmt.Fprintf(&b, "\nOr chat in a browser:  http://%s/", d.cluster.Nodes[0].ClientWS)
-	if last > 0 {
-		fmt.Fprintf(&b, "  and in another tab  http://%s/", d.cluster.Nodes[last].ClientWS)
+	first, last := d.suggestedNodes()
+	fmt.Fprintf(&b, "\nOr chat in a browser:  http://%s/", first.ClientWS)
+	if last != first {
+		fmt.Fprintf(&b, "  and in another tab  http://%s/", last.ClientWS)
 	}
-	fmt.Fprintf(&b, "\nWatch the cluster there, too:  http://%s/\n", d.cluster.Nodes[0].Admin)
-	fmt.Fprintf(&b, "\nOr use any MQTT client:  mosquitto_sub -L mqtt://%s/demo", d.cluster.Nodes[last].MQTT)
-	fmt.Fprintf(&b, "  and  mosquitto_pub -L mqtt://%s/demo -m hello\n", d.cluster.Nodes[0].MQTT)
-	switch pid, name := d.cluster.Nodes[last].PID, d.cluster.Nodes[last].Name; {
-	case last >= 2:
-		fmt.Fprintf(&b, "\nKill a node and see its clients move:  kill -9 %d   (%s)\n", pid, name)
-	case last == 1: // a joining node becomes a voter only if there is a third
-		fmt.Fprintf(&b, "\nKill the node without a vote and see its clients move:  kill -9 %d   (%s; of three nodes, you may kill any)\n", pid, name)
+	fmt.Fprintf(&b, "\nWatch the cluster there, too:  http://%s/\n", first.Admin)
+	fmt.Fprintf(&b, "\nOr use any MQTT client:  mosquitto_sub -L mqtt://%s/demo", last.MQTT)
+	fmt.Fprintf(&b, "  and  mosquitto_pub -L mqtt://%s/demo -m hello\n", first.MQTT)
+	switch nodes := d.cluster.Nodes; {
+	case len(nodes) >= 3:
+		fmt.Fprintf(&b, "\nKill a node and see its clients move:  kill -9 %d   (%s)\n", last.PID, last.Name)
+	case len(nodes) == 2: // a joining node becomes a voter only if there is a third
+		fmt.Fprintf(&b, "\nKill the node without a vote and see its clients move:  kill -9 %d   (%s; of three nodes, you may kill any)\n",
+			nodes[1].PID, nodes[1].Name)
 	default:
 		b.WriteString("\nOne node survives no failure. Start three (without --nodes) to kill one and see its clients move.\n")
 	}
@@ -58,13 +61,21 @@ func (d *dev) announce() {
 	d.Print(b.String())
 }
 
+// suggestedNodes returns the first and the last node that takes clients. If all are draining, any will do once its drain ends.
+func (d *dev) suggestedNodes() (first, last *Node) {
+	nodes := slices.DeleteFunc(slices.Clone(d.cluster.Nodes), func(n *Node) bool { return n.drainedAtStart })
+	if len(nodes) == 0 {
+		nodes = d.cluster.Nodes
+	}
+	return nodes[0], nodes[len(nodes)-1]
+}
+
 // suggestions are commands that work when pasted.
 func (d *dev) suggestions() []string {
 	p, admin, first, last := d.Program(), "", "", ""
-	n := d.cluster.Nodes
 	if d.noContext || d.ContextPath() == "" { // imctl does not remember this cluster: name the nodes
-		admin = " --addr " + n[0].Admin
-		first, last = " --addr "+n[0].ClientTCP, " --addr "+n[len(n)-1].ClientTCP
+		one, other := d.suggestedNodes()
+		admin, first, last = " --addr "+one.Admin, " --addr "+one.ClientTCP, " --addr "+other.ClientTCP
 	}
 	return []string{
 		p + " client connect --as bob" + last,

@@ -196,7 +196,7 @@ func TestDevData(t *testing.T) {
 	}
 }
 
-// TestDevAfterDrainAndLeave: a drained node counts as started, and a node that has left is skipped.
+// TestDevAfterDrainAndLeave: a drained node counts as started but is not suggested to clients, and a node that has left is skipped.
 func TestDevAfterDrainAndLeave(t *testing.T) {
 	data := t.TempDir()
 	d := startDev(t, ports.Base(t), "ok", "--data", data)
@@ -206,7 +206,7 @@ func TestDevAfterDrainAndLeave(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	d = startDev(t, ports.Base(t), "draining:n1", "--data", data, "--nodes", "3")
+	d = startDev(t, ports.Base(t), "draining:n1", "--data", data, "--nodes", "3", "--no-context")
 	d.ready(t, data)
 	var names []string
 	for _, n := range d.cluster.Nodes {
@@ -214,6 +214,14 @@ func TestDevAfterDrainAndLeave(t *testing.T) {
 	}
 	if got := strings.Join(names, " "); got != "n1 n3 n4" || !strings.Contains(d.out.String(), "node drain n1 --cancel") {
 		t.Errorf("the nodes are %s:\n%s", got, d.out.String())
+	}
+	_, suggested, _ := strings.Cut(d.out.String(), "Try in other terminals:")
+	for _, n := range d.cluster.Nodes {
+		for _, addr := range []string{n.ClientTCP + "\n", n.ClientWS + "/", n.MQTT + "/"} {
+			if got, want := strings.Contains(suggested, addr), n.Name != "n1"; got != want {
+				t.Errorf("the address %q of %s is suggested: %v, want %v:%s", addr, n.Name, got, want, suggested)
+			}
+		}
 	}
 	d.end(t)
 }
