@@ -57,8 +57,9 @@ func Handler(cfg Config) http.Handler {
 			page(w, r)
 		}))
 		mux.Handle("GET /demo/chat.css", local(static("text/css; charset=utf-8", "shared.css", "demo/chat.css")))
-		scripts, _ := fs.Glob(files, "demo/*.js")                  // only a wrong pattern fails
-		for _, name := range append(scripts, "console/names.js") { // both pages read names alike
+		scripts, _ := fs.Glob(files, "demo/*.js") // only a wrong pattern fails
+		shared := []string{"console/names.js", "console/reload.js"}
+		for _, name := range slices.Concat(scripts, shared) {
 			mux.Handle("GET /"+name, local(static("text/javascript; charset=utf-8", name)))
 		}
 		mux.Handle("GET /demo/nodes.json", local(func(w http.ResponseWriter, r *http.Request) {

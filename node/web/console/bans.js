@@ -3,7 +3,7 @@
 
 import { may } from "./caller.js";
 import { drawPages, pageOf, searchField } from "./lists.js";
-import { $, address, ask, call, cells, change, moment, nameOf, plural, query, rowButton, rowLink, sayFailure, show, someOf } from "./page.js";
+import { $, Refusal, address, ask, call, cells, change, moment, nameOf, plural, query, rowButton, rowLink, say, show, someOf } from "./page.js";
 import { chosenTenant, noteTenants } from "./tenant_choice.js";
 import { covers, findSessions, inTenant, inTenantsOf, onlyTenant, tenantLabel, tenantQuery } from "./tenants.js";
 
@@ -40,8 +40,17 @@ export async function refreshBans({ search: part = "" }, current) {
  * @param {string | undefined} chosen the tenant; undefined means the one where the client is connected
  */
 export async function askBan(client, chosen) {
-  const sessions = may("read") ? await findSessions(client, chosen) : [];
-  const tenant = chosen ?? onlyTenant(client, sessions);
+  const from = location.hash;
+  try {
+    const sessions = may("read") ? await findSessions(client, chosen) : [];
+    if (location.hash === from && may("kick")) confirmBan(client, chosen ?? onlyTenant(client, sessions), sessions);
+  } catch (err) {
+    say(`Nothing is banned. ${err instanceof Refusal ? err.message : "The node did not answer."}`, true);
+  }
+}
+
+/** @type {(client: string, tenant: string, sessions: import("./tenants.js").Session[]) => void} */
+function confirmBan(client, tenant, sessions) {
   const here = sessions.filter((s) => s.tenant === tenant).map((s) => `${s.client} on ${s.node}`);
   const text = [`${client.includes("/") ? "This device is" : "All devices of this user are"} disconnected, and every login is refused.`];
   if (here.length > 0) text.push(`Connected now: ${someOf(here)}.`);
@@ -80,5 +89,5 @@ export function askLift(ban, all) {
 
 $("add-ban").addEventListener("submit", (e) => {
   e.preventDefault();
-  if (nameOf("ban-client")) askBan(nameOf("ban-client"), chosenTenant()).catch(sayFailure);
+  if (nameOf("ban-client")) askBan(nameOf("ban-client"), chosenTenant());
 });

@@ -24,6 +24,7 @@ export function openClient(who) {
   write($("one-name"), who.client);
   write($("one-state"), "");
   $("lifts").replaceChildren();
+  field("kick").disabled = $("ban").hidden = false;
   $("one-acts").hidden = !may("kick");
   $("trace").hidden = !may("trace");
   for (const id of ["devices", "incidents", "failed", "blocks"]) $(id).hidden = true;

@@ -45,6 +45,7 @@ export async function refreshClients(params, current) {
     return online ? { total: online.clients } : countRows((cursor, limit) => read(cursor, limit, false));
   };
   const first = crowded === params ? null : await read("", MAX_PAGE);
+  if (!current()) return; // readPage would keep this view's count for the present address
   const all = first?.next === "" ? first.rows.sort((a, b) => byName(a.client, b.client) || byName(a.tenant, b.tenant)) : null;
   if (!all) crowded = params;
   const page = all ? pageOf("online", all) : await readPage("online", read, count);
@@ -70,7 +71,7 @@ async function lookUp() {
   const [client, chosen, from] = [nameOf("client"), chosenTenant(), location.hash];
   if (!client) return;
   const [sessions, begun] = await Promise.all([
-    may("read") ? findSessions(client, chosen) : [],
+    may("read") ? findSessions(client, chosen).catch(() => []) : [],
     may("read") && call(tenantQuery("/v1/routes", { prefix: client, limit: 1 }, chosen)).catch(() => null),
   ]);
   const tenants = tenantsOf(sessions).filter((tenant) => tenant === (chosen ?? tenant));

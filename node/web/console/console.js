@@ -79,7 +79,7 @@ function turnTo(next) {
 
 /** Removes the cluster's data from a part of the page. */
 function empty(part) {
-  for (const list of part.querySelectorAll("tbody, dl, small, .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
+  for (const list of part.querySelectorAll("tbody, dl, small[id], .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
   for (const list of part.querySelectorAll(".none")) list.classList.remove("none");
 }
 
@@ -110,6 +110,7 @@ async function tick() {
 
 /** Says what is wrong with the page itself. Without parts all is well. */
 function banner(...parts) {
+  $("loading").hidden = true;
   $("trouble").replaceChildren(...parts);
   $("trouble").hidden = parts.length === 0;
   document.body.classList.toggle("stale", parts.length > 0);
@@ -132,22 +133,30 @@ function trouble(err) {
 /** Logs in with the stored key. In development mode none is needed. */
 async function enter() {
   clearTimeout(timer);
-  try {
-    setCaller(await call("/v1/caller"));
-  } catch (err) {
-    if (err instanceof Refusal) return leave(token() && (err.status === 401 ? `${notAKey} ${err.message}` : err.message));
-    trouble(err);
-    timer = setTimeout(enter, every);
-    return;
-  }
+  const key = token();
+  const [answer] = await Promise.allSettled([call("/v1/caller")]);
+  if (key !== token()) return; // the user has entered another key, or has logged out
+  if (answer.status === "rejected") return failedToEnter(answer.reason);
+  setCaller(answer.value);
   if (tabs().length === 0) {
-    return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. The console needs read, presence, kick, trace, history, groups or send.`);
+    const needed = "The console needs read, presence, kick, trace, history, groups or send.";
+    return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. ${needed}`);
   }
   banner();
   $("nav").hidden = false;
   for (const a of $("nav").children) a.hidden = !mayView(tabOf(a));
   $("leave").hidden = !token();
   turnTo(chosen());
+}
+
+/** Asks for another key if this one is refused. An overloaded or unavailable node has not judged the key, and is asked again. */
+function failedToEnter(err) {
+  if (err instanceof Refusal && err.status === 401) return leave(token() && `${notAKey} ${err.message}`);
+  if (err instanceof Refusal && err.status < 500 && err.status !== 429) return leave(err.message);
+  trouble(err);
+  $("leave").hidden = !token(); // without a quorum, only the node's own token gets in
+  clearTimeout(timer);
+  timer = setTimeout(enter, every);
 }
 
 function leave(why = "") {

@@ -35,9 +35,9 @@ export async function refreshGroups({ tenant }, current) {
   // The store may be down.
   const page = await read(true).catch(() => {
     stored = false;
-    return read(false);
+    return current() ? read(false) : null; // readPage would keep this view's count for the present address
   });
-  if (!current()) return;
+  if (!page || !current()) return;
   drawPages("groups", page, { where: inTenant(tenant) + (stored ? "" : ", of those with connected members") });
   show($("group-list"), "tr", page.rows, (/** @type {Group} */ g) => g.group, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {
     cells(tr, [rowLink(tr, g.group, address({ group: g.group, tenant })), number(g.members), g.nodes.join(", "), stored ? number(g.lasting ?? 0) : ""]);

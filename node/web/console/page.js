@@ -244,6 +244,7 @@ export async function change(path, options, done) {
 
 /** Asks before a change. yes gets the chosen duration in seconds and the reason. */
 export function ask({ title, text, button, why = false, ttl = false }, yes) {
+  if ($("ask").open) return; // a question that waited for a lookup must not replace the one that the user is answering
   write($("ask-title"), title);
   write($("ask-text"), text);
   write($("ask-yes"), button);

@@ -25,7 +25,7 @@ $("send-form").addEventListener("submit", async (e) => {
   field("send-go").disabled = true;
   try {
     const result = await call("/v1/messages", { method: "POST", body: { kind, to, from, tenant, payload, keep: field("send-keep").checked } });
-    const sessions = result.result === "offline" && kind === "client" && may("read") ? await findSessions(to, tenant) : [];
+    const sessions = result.result === "offline" && kind === "client" && may("read") ? await findSessions(to, tenant).catch(() => []) : [];
     showResult(result, inTenantsOf(sessions.filter((s) => s.tenant !== tenant)));
   } catch (err) {
     facts($("send-result"), [["Result", err instanceof Refusal ? err.message : "The node did not answer. The message may have been sent.", "bad"]]);

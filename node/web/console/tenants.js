@@ -27,13 +27,17 @@ export const covers = (name, id) => id === name || id.split("/")[0] === name;
 
 /**
  * Returns the sessions of an id or a user that this node knows. They are complete for the given tenant. In other tenants,
- * some can be missing if very many ids begin with that name. Needs the scope read.
+ * some can be missing if very many ids begin with that name. Needs the scope read, and fails if the node does.
  * @type {(client: string, tenant?: string) => Promise<Session[]>}
  */
 export async function findSessions(client, tenant = "") {
+  const noneIfInvalid = (/** @type {unknown} */ err) => {
+    if (err instanceof Refusal && err.status === 400) return { routes: [] }; // the name may be no valid id
+    throw err;
+  };
   const [exact, page] = await Promise.all([
-    call(query("/v1/route", { client, tenant, consistency: "local" })).catch(() => ({})), // the name may be no valid id
-    call(query("/v1/routes", { prefix: client, limit: MAX_PAGE })).catch(() => ({ routes: [] })),
+    call(query("/v1/route", { client, tenant, consistency: "local" })).catch(noneIfInvalid),
+    call(query("/v1/routes", { prefix: client, limit: MAX_PAGE })).catch(noneIfInvalid),
   ]);
   const elsewhere = page.routes.filter((/** @type {Session} */ s) => s.tenant !== tenant && covers(client, s.client));
   return [...(exact.found ? [exact] : []), ...(exact.devices ?? []), ...elsewhere];

@@ -1,0 +1,13 @@
+// @ts-check
+// Reloads a page whose scripts did not all arrive. A browser never asks for a failed module again, so one lost request
+// would leave the page empty. This is a classic script that follows the page's module, and runs before that module's error.
+
+document.querySelector('script[type="module"]')?.addEventListener("error", async () => {
+  const pause = 2_000; // milliseconds
+  // While the server is away, a reload would end at the browser's own error page.
+  const isServed = () => fetch(location.href, { signal: AbortSignal.timeout(15_000) }).then((answer) => answer.ok, () => false);
+  do {
+    await new Promise((resolve) => setTimeout(resolve, pause));
+  } while (!(await isServed()));
+  location.reload();
+});
