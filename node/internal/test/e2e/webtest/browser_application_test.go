@@ -58,7 +58,9 @@ func TestBrowserConsoleApplication(t *testing.T) {
 		failure(api.CreateAPIKey(ctx, admin.APIKeyRequest{Name: markup, Scopes: []string{"send", "history"}})),
 		failure(api.Send(ctx, admin.SendRequest{From: "bob", To: "ann", Payload: new(markup), Keep: true, TimeoutMS: 60_000})),
 		failure(api.Send(ctx, admin.SendRequest{From: "ann", To: "bob", PayloadB64: new("/wA="), Keep: true, TimeoutMS: 60_000})),
-		failure(api.Send(ctx, admin.SendRequest{From: "bob", To: "ann", Payload: new(""), Keep: true, Refs: []admin.MessageRef{{Kind: wire.ToUser, With: "ann", Seq: 99}}})),
+		failure(api.Send(ctx, admin.SendRequest{
+			From: "bob", To: "ann", Payload: new(""), Keep: true, Refs: []admin.MessageRef{{Kind: wire.ToUser, With: "ann", Seq: 99}},
+		})),
 	)
 	member := openTab(t, browser, "member", "http://"+c.Nodes[1].ClientWS+"/")
 	member.eval(fmt.Sprintf(`import("/v1/imroute.js").then(async ({ Client }) => {

@@ -81,7 +81,10 @@ func asksStory(t *testing.T, open opener) {
 				if (q.text === "fault") throw new t.m.Fault(5, "stopped");
 				return q.service + " for " + q.from + ": " + q.text;
 			}, { capacity: 1 });
-			const out = [await t.outcome(t.ann.request("clock", "now?", { kind: "service" })), await t.outcome(t.ann.request("clock", "fault", { kind: "service" }))];
+			const out = [
+				await t.outcome(t.ann.request("clock", "now?", { kind: "service" })),
+				await t.outcome(t.ann.request("clock", "fault", { kind: "service" })),
+			];
 			const slow = t.outcome(t.ann.request("clock", "slow", { kind: "service" }));
 			await t.until("it is busy", () => t.finish);
 			// A page that is slow to read the refusal reports a time-out.
@@ -152,12 +155,15 @@ func asksStory(t *testing.T, open opener) {
 	c.Nodes[1].Kill(t)
 	got := p.eval(`(async () => {
 		const before = t.bob.state.kind === "connected" ? t.bob.state.epoch : "0";
-		await t.until("bob is elsewhere", () => t.bob.state.kind === "connected" && t.bob.state.node !== "n2" && t.last("bob/web")?.online && t.last("bob/web").epoch === t.bob.state.epoch);
-		await t.until("the clock is served again", async () => (await t.outcome(t.ann.request("clock", "still?", { kind: "service", timeout: 1000 }))) === "clock for ann: still?");
+		await t.until("bob is elsewhere", () => t.bob.state.kind === "connected" && t.bob.state.node !== "n2" &&
+			t.last("bob/web")?.online && t.last("bob/web").epoch === t.bob.state.epoch);
+		await t.until("the clock is served again", async () =>
+			(await t.outcome(t.ann.request("clock", "still?", { kind: "service", timeout: 1000 }))) === "clock for ann: still?");
 		await t.until("flo is elsewhere", () => t.flo.state.kind === "connected" && t.flo.state.node !== "n2");
 		t.carl = await t.at(0, "carl");
 		await t.until("flo sees carl log in", () => t.floSaw.at(-1) === true);
-		const falls = ["bob", "bob/web", "carl"].some((id) => t.seen.filter((p) => p.client === id).some((p, i, all) => i > 0 && BigInt(p.epoch) < BigInt(all[i - 1].epoch)));
+		const falls = ["bob", "bob/web", "carl"].some((id) =>
+			t.seen.filter((p) => p.client === id).some((p, i, all) => i > 0 && BigInt(p.epoch) < BigInt(all[i - 1].epoch)));
 		await t.until("ann sees carl", () => t.last("carl")?.online);
 		t.ann.unwatch(["carl"]);
 		const n = t.seen.length;

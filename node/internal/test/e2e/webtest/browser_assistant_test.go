@@ -119,10 +119,11 @@ func (p *tab) holds(texts ...string) {
 func (p *tab) gives(js, want string) {
 	p.t.Helper()
 	wait.For(p.t, p.name+": "+js, func() error {
-		if got := p.eval("String(" + js + ")"); got != want {
+		got, err := p.tryEval("String(" + js + ")")
+		if err == nil && got != want {
 			return fmt.Errorf("got %q, want %q", got, want)
 		}
-		return nil
+		return err
 	})
 }
 

@@ -97,7 +97,9 @@ func (p chatPage) keepsLiveMessagesApart() {
 
 func (p chatPage) keepsTextAsTyped() {
 	p.goTo("#notes", "notes")
-	texts := []string{strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`, "Milk\n  Eggs\n\nBread"}
+	texts := []string{
+		strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`, "Milk\n  Eggs\n\nBread",
+	}
 	for _, text := range texts {
 		p.do(chromedp.Focus(chromedp.CSS("#text")), chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
 			_, err := cdp.Call(ctx, target, input.InsertText, input.InsertTextParams{Text: text}) // like a paste

@@ -66,7 +66,8 @@ const arrowsInCards = `import("/console/path.js").then(({ drawArrows, newArrows 
 	const origin = layer.getBoundingClientRect();
 	const boxes = cards.map((card) => card.getBoundingClientRect());
 	const inCard = ({ x, y }) => boxes.some((r) => x + origin.x > r.left && x + origin.x < r.right && y + origin.y > r.top + 1 && y + origin.y < r.bottom);
-	const enters = (arrow) => !(arrow.getTotalLength() > 20) || Array.from({ length: 200 }, (_, i) => arrow.getPointAtLength((arrow.getTotalLength() * i) / 200)).some(inCard);
+	const enters = (arrow) => !(arrow.getTotalLength() > 20) ||
+		Array.from({ length: 200 }, (_, i) => arrow.getPointAtLength((arrow.getTotalLength() * i) / 200)).some(inCard);
 	const bad = pairs.filter((_, i) => enters(layer.children[i])).map((pair) => pair.map((card) => card.dataset.key).join(" to "));
 	layer.remove();
 	return bad.join(", ");

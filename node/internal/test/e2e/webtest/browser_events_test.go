@@ -40,7 +40,8 @@ func TestBrowserEvents(t *testing.T) {
 		},
 		{
 			"a login that bob has given up is committed after the outage, before he returns",
-			`[["up up up", "bob@n2#2"], ["up stopped stopped", "bob@n2#2"], ["up up stopped", "bob@n1#3"], ["up up stopped", ""], ["up up stopped", "bob@n2#4"]]`,
+			`[["up up up", "bob@n2#2"], ["up stopped stopped", "bob@n2#2"], ["up up stopped", "bob@n1#3"],
+				["up up stopped", ""], ["up up stopped", "bob@n2#4"]]`,
 			"n2 stopped and n3 stopped. 1 id returned to n2 within 10.0 s.",
 		},
 		{

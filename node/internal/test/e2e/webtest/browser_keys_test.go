@@ -24,7 +24,9 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operator, err := admin.NewClient(admin.ClientConfig{Addrs: []string{"https://" + n.Addrs().Admin}, TLS: &tls.Config{InsecureSkipVerify: true}, Token: strings.TrimSpace(string(token))})
+	operator, err := admin.NewClient(admin.ClientConfig{
+		Addrs: []string{"https://" + n.Addrs().Admin}, TLS: &tls.Config{InsecureSkipVerify: true}, Token: strings.TrimSpace(string(token)),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,8 @@ func frozenTabStory(a *savedApp) {
 	a.await(writer, `client.state.kind`, "connected") // so that no login is on its way
 	a.goOffline(writer)
 	key := "imroute.outbox.:" + writer.eval(`client.id`)
-	frozen.eval(fmt.Sprintf(`client.close().then(() => (navigator.locks.request(%q, { mode: "shared" }, () => new Promise(() => {})).catch(() => {}), ""))`, key))
+	frozen.eval(fmt.Sprintf(`client.close().then(() =>
+		(navigator.locks.request(%q, { mode: "shared" }, () => new Promise(() => {})).catch(() => {}), ""))`, key))
 	writer.eval(`write("bob", "hello")`)
 	writer.close()
 	a.await(frozen, `saved().includes("hello")`, "true")

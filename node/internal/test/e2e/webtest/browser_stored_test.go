@@ -41,7 +41,14 @@ func TestBrowserConversations(t *testing.T) {
 	bob.sees("#conversations", "tea")
 	bob.do(chromedp.Click(chromedp.CSS("#leave")))
 	bob.sees("#enter", "Come in")
-	if got := bob.eval(`(() => { const n = document.querySelector("#name"); n.value = "x/y"; const ok = n.checkValidity(); n.value = "bob"; return String(ok); })()`); got != "false" {
+	const deviceIsValid = `(() => {
+		const n = document.querySelector("#name");
+		n.value = "x/y";
+		const ok = n.checkValidity();
+		n.value = "bob";
+		return String(ok);
+	})()`
+	if got := bob.eval(deviceIsValid); got != "false" {
 		t.Errorf("the name x/y, which is a device of x: valid is %s", got)
 	}
 

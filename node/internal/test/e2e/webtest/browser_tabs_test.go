@@ -98,7 +98,8 @@ const cachedPage = `<!doctype html><script type="module">
 import { Client } from "/v1/imroute.js";
 const report = (text) => fetch("/report", { method: "POST", body: text });
 const naming = %q, autoDevice = naming === "tabs";
-const client = new Client({ addrs: [%q], client: naming === "devices" ? "ann" + location.pathname : "ann", autoDevice, storage: localStorage, saveViews: true });
+const id = naming === "devices" ? "ann" + location.pathname : "ann";
+const client = new Client({ addrs: [%q], client: id, autoDevice, storage: localStorage, saveViews: true });
 const until = async (holds) => { while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 20)); };
 const hasLock = async () => !autoDevice || (await navigator.locks.query()).held.some((lock) => lock.name.endsWith(client.id));
 const store = (text) => (client.inbox.thread("bob").enqueue(text), until(() => client.inbox.unsent.getSnapshot().length === 0));

@@ -53,7 +53,8 @@ func startBrowser(t *testing.T) context.Context {
 		t.Skip("no browser here: `make tools` installs chromium, or name one with IMROUTE_BROWSER")
 	}
 	dir := profileDir(t)
-	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.UserDataDir(dir), chromedp.WindowSize(1200, 780))
+	opts := append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.UserDataDir(dir), chromedp.WindowSize(1200, 780))
 	if os.Getuid() == 0 { // the sandbox does not run as root
 		opts = append(opts, chromedp.NoSandbox)
 	}
@@ -185,20 +186,23 @@ func (p *tab) typeInto(selector, text string) {
 // eval evaluates an expression that gives a string, or a promise of one.
 func (p *tab) eval(js string) string {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
-	defer cancel()
-	s, err := chromedp.Run(ctx, chromedp.Evaluate[string](js, chromedp.EvalAwaitPromise))
+	s, err := p.tryEval(js)
 	if err != nil {
 		p.t.Fatalf("%s: %s: %v", p.name, js, err)
 	}
 	return s
 }
 
-// text returns the visible text of an element.
-func (p *tab) text(selector string) string {
+// tryEval is eval for a caller that polls. An evaluation fails if the page reloads itself meanwhile.
+func (p *tab) tryEval(js string) (string, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
-	s, err := chromedp.Run(ctx, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector)))
+	return chromedp.Run(ctx, chromedp.Evaluate[string](js, chromedp.EvalAwaitPromise))
+}
+
+// text returns the visible text of an element.
+func (p *tab) text(selector string) string {
+	s, err := p.tryEval(fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector))
 	if err != nil {
 		return err.Error()
 	}
@@ -427,13 +431,15 @@ func clientInBrowser(t *testing.T, p *tab, c *faults.Cluster) {
 	want := strings.Join([]string{
 		// fred does not listen, so he acknowledges nothing
 		"delivered 0", "delivered 1", "delivered 1", "delivered 1", "offline final", "delivered 1",
-		"fred|client||0 255 128, fred|client||" + codes("to all devices") + ", fred|group|news|" + codes("group") + ", fred|prefix|ev|" + codes("prefix") + ", fred|group|news|" + codes("again"),
+		"fred|client||0 255 128, fred|client||" + codes("to all devices") + ", fred|group|news|" + codes("group") +
+			", fred|prefix|ev|" + codes("prefix") + ", fred|group|news|" + codes("again"),
 		"200", "ticks",
 	}, "\n")
 	if got := p.eval(program); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
-	if out, err := http.Post("http://"+c.Nodes[0].AdminAddr+"/v1/groups/news/close", "application/json", strings.NewReader("{}")); err != nil || out.StatusCode != http.StatusOK {
+	out, err := http.Post("http://"+c.Nodes[0].AdminAddr+"/v1/groups/news/close", "application/json", strings.NewReader("{}"))
+	if err != nil || out.StatusCode != http.StatusOK {
 		t.Fatalf("closing the group: %v, %v", out, err)
 	}
 	if got, want := p.eval("window.parted"), "news group_closed, bye closed"; got != want {

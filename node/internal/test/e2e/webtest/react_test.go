@@ -57,7 +57,9 @@ func runWithNode(t *testing.T, path string) {
 		case "import":
 			var empty admin.ImportRequest
 			for i := range 40 {
-				m := admin.ImportedMessage{Key: strconv.Itoa(i), From: "bot", Kind: wire.ToUser, To: "readsContinuations", Time: time.Unix(1, 0), Payload: new("")}
+				m := admin.ImportedMessage{
+					Key: strconv.Itoa(i), From: "bot", Kind: wire.ToUser, To: "readsContinuations", Time: time.Unix(1, 0), Payload: new(""),
+				}
 				empty.Messages = append(empty.Messages, m)
 			}
 			must(t, failure(n.Admin().Import(t.Context(), empty)))

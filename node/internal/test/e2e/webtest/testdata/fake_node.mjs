@@ -79,7 +79,10 @@ export class Line {
     const logins = this.take("login");
     for (const { slot, receipts, resume, handover } of logins) {
       this.#epochs.set(slot, String(++counter));
-      this.say({ type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5, receipts, handover, resume: resume && !handover, ...fields });
+      this.say({
+        type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5,
+        receipts, handover, resume: resume && !handover, ...fields,
+      });
     }
     await settle();
     return logins;

@@ -57,7 +57,8 @@ async function start(environment = {}) {
 }
 
 /** @type {(type: string, seq: number, more?: object) => object} */
-const fromBob = (type, seq, more) => ({ type, from: "bob", to: "ann", instance: "9", id: `${seq}`, epoch: "7", seq: `${seq}`, at: `${seq}`, payload: `m${seq}`, ...more });
+const fromBob = (type, seq, more) =>
+  ({ type, from: "bob", to: "ann", instance: "9", id: `${seq}`, epoch: "7", seq: `${seq}`, at: `${seq}`, payload: `m${seq}`, ...more });
 /** @type {(seq: number, unread: number) => object[]} */
 const listed = (seq, unread) => [{ type: "head", to: "bob", seq: `${seq}`, at: `${seq}`, count: unread }, fromBob("entry", seq)];
 
@@ -290,7 +291,10 @@ async function anOutboxKnowsItsMessagesByTheirKeys() {
     await settle();
     const node = Socket.last;
     node.onopen();
-    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann", node: "n1", revision: 5, receipts: true, resume: true });
+    await node.say({
+      type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann",
+      node: "n1", revision: 5, receipts: true, resume: true,
+    });
     assert.equal(node.sent[1].recount, true);
     for (let call; (call = node.sent.find((f) => f.id)); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
 
@@ -312,7 +316,11 @@ async function onlyLaterLoginsAskForAFreeID() {
     const logins = [];
     let node = Socket.last;
     client.connect();
-    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7", revision: 5, receipts: true, resume: true }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
+    for (const answers of [
+      [{ type: "kick", code: codes.busy }],
+      [{ type: "welcome", epoch: "7", revision: 5, receipts: true, resume: true }, { type: "kick", code: codes.idle_timeout }],
+      [{ type: "kick", code: codes.already_online }],
+    ]) {
       while (Socket.last === node) await settle();
       node = Socket.last;
       node.onopen();
