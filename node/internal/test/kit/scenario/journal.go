@@ -3,14 +3,13 @@ package scenario
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 )
 
-// shownEntries is how much of its journal a failed scenario shows.
-const shownEntries = 100
+// shownEntries is how much of its journal a failed scenario shows before its last step, and from that step on.
+const shownEntries = 60
 
 // journal records what happens in one scenario. Its lock guards all state of the scenario, so the
 // entries have the order in which the steps see things.
@@ -62,17 +61,21 @@ func (j *journal) note(format string, args ...any) {
 	j.entries = append(j.entries, entry{time.Since(j.began), format, args})
 }
 
-// last returns the last entries about the steps and one client, or all clients if who is empty.
+// last returns the entries around the start of the last step, because a long wait ends in nothing but pings. They are
+// those about the steps and one client, or all clients if who is empty.
 func (j *journal) last(who string) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var lines []string
-	for i := len(j.entries) - 1; i >= 0 && len(lines) < shownEntries; i-- {
-		e := j.entries[i]
-		if text := fmt.Sprintf(e.format, e.args...); strings.HasPrefix(text, who) || strings.HasPrefix(text, "line ") {
-			lines = append(lines, fmt.Sprintf("%7.3f  %.1000s", e.after.Seconds(), text))
+	lastStep := 0
+	for _, e := range j.entries {
+		text := fmt.Sprintf(e.format, e.args...)
+		if strings.HasPrefix(text, "line ") {
+			lastStep = len(lines)
+		} else if !strings.HasPrefix(text, who) {
+			continue
 		}
+		lines = append(lines, fmt.Sprintf("%7.3f  %.1000s", e.after.Seconds(), text))
 	}
-	slices.Reverse(lines)
-	return strings.Join(lines, "\n")
+	return strings.Join(lines[max(0, lastStep-shownEntries):min(len(lines), lastStep+shownEntries)], "\n")
 }
