@@ -35,7 +35,7 @@ func (p *Policy) CountsSelfMade(c Client, group string, consented bool) bool {
 // group's setting and the join hook can tell. If the hook fails, the push must wait, because it has the message's text.
 func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error) {
 	mode := p.ModeOf(user.Tenant, group)
-	if mode == Members || p.hooks == nil || !p.hooks.WantsJoins() {
+	if mode == Members || !p.hasJoinHook() {
 		return mode != Members, nil
 	}
 	switch consent, why := p.hooks.Join(ctx, PendingJoin{Client: user, Group: group, Keep: true}); {
@@ -48,6 +48,13 @@ func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, grou
 	}
 	return true, nil
 }
+
+// GrantsByTokenOnly reports whether only a token can tell that a self-made membership in a group still counts.
+func (p *Policy) GrantsByTokenOnly(tenant, group string) bool {
+	return p.ModeOf(tenant, group) != Open && !p.hasJoinHook()
+}
+
+func (p *Policy) hasJoinHook() bool { return p.hooks != nil && p.hooks.WantsJoins() }
 
 // visitorHasGrant is HasGrant for a fence. A session whose client is away is asked when the client returns.
 func (p *Policy) visitorHasGrant(v Visitor, group string) bool {

@@ -115,6 +115,11 @@ func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, gro
 	return c.Policy.MayNotifySelfMade(ctx, user, group)
 }
 
+// GrantsByTokenOnly implements coordinator.Clients.
+func (c *Clients) GrantsByTokenOnly(tenant, group string) bool {
+	return c.Policy.GrantsByTokenOnly(tenant, group)
+}
+
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
 	if why := g.c.Policy.MayFollow(g.s, t.Name); why != nil {
 		answered(why)

@@ -211,6 +211,7 @@ func (k *Coordinator) withoutLapsed(ctx context.Context, q store.RosterQuery, re
 }
 
 // withoutLapsedPushes drops the events of self-made memberships that cause no push any more, after the change last.
+// If only a token can tell, the node does not know whether the absent user may read the message, and leaves it out.
 func (k *Coordinator) withoutLapsedPushes(ctx context.Context, events []webhook.Event, last store.At) ([]webhook.Event, error) {
 	membershipOf := func(e *webhook.Event) mqttstate.Membership {
 		return mqttstate.Membership{Tenant: e.Tenant, Group: e.Group, User: e.Client}
@@ -223,14 +224,15 @@ func (k *Coordinator) withoutLapsedPushes(ctx context.Context, events []webhook.
 			indexes[m], memberships = len(memberships), append(memberships, m)
 		}
 	}
-	lapsed, err := store.AreSelfMade(k.askingAfter(ctx, last), memberships)
+	selfMade, err := store.AreSelfMade(k.askingAfter(ctx, last), memberships)
 	if err != nil {
 		return nil, err
 	}
+	lapsed := make([]bool, len(memberships))
 	var asking errgroup.Group
 	asking.SetLimit(consentsAtOnce)
 	for i, m := range memberships {
-		if lapsed[i] {
+		if selfMade[i] {
 			asking.Go(func() error {
 				may, err := k.clients.MayNotifySelfMade(ctx, wire.ClientID{Tenant: m.Tenant, ID: m.User}, m.Group)
 				lapsed[i] = !may
@@ -241,8 +243,17 @@ func (k *Coordinator) withoutLapsedPushes(ctx context.Context, events []webhook.
 	if err := asking.Wait(); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(events, func(e webhook.Event) bool {
+	var due []webhook.Event
+	for _, e := range events {
 		i, asked := indexes[membershipOf(&e)]
-		return asked && lapsed[i]
-	}), nil
+		if asked && lapsed[i] {
+			continue
+		}
+		e.Unverified = asked && selfMade[i] && k.clients.GrantsByTokenOnly(e.Tenant, e.Group)
+		if e.Unverified {
+			e.Text, e.Payload, e.Truncated = "", nil, false
+		}
+		due = append(due, e)
+	}
+	return due, nil
 }
