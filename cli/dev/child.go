@@ -17,7 +17,7 @@ type child struct {
 	out    io.Reader     // the log
 	exited chan struct{} // closed when the process has ended and its output was read
 	err    error         // how the process ended; valid once exited is closed
-	ready  writeNotice   // a node's only output is the line that says it is ready
+	ready  writeNotice   // a node's first output is the line that says whether it is ready
 
 	killedByButton bool // belongs to the goroutine of run
 

@@ -55,11 +55,11 @@ func explained(m *wire.Forward, o wire.Outcome) wire.Outcome {
 	return o
 }
 
-const textNoHandler = "the holder of this id has no handler for messages and requests: it takes at most HTTP and streams"
+const textNoHandler = "the recipient has no handler for messages and requests, like an id that serves only HTTP, or has already refused this message"
 
 // textOfRefusal returns the cause if a session has answered wire.Refused instead of accepting a direct message. The
-// session returns only the code, and has only these two reasons for it. An application that refuses a message later
-// sends a text of its own.
+// session returns only the code, also for the retry of a message that its application has refused. That first refusal
+// has a text of its own.
 func textOfRefusal(m *wire.Forward, code wire.Code) string {
 	switch {
 	case code != wire.Refused || m.Kind != wire.ToClient:
