@@ -47,6 +47,23 @@ func TestSimultaneousDialSettles(t *testing.T) {
 	}
 }
 
+// A peer that starts during a dial must not be told of voters that have left since the dial began.
+func TestDialTellsThePresentStanding(t *testing.T) {
+	c := newCluster(t)
+	var present, heard atomic.Uint32
+	a := c.start(1, configure(func(cfg *Config) {
+		stubOf(cfg).standing = func(wire.NodeID) Standing { return Standing{Lineage: present.Load()} }
+	}))
+	c.start(2, configure(func(cfg *Config) {
+		stubOf(cfg).heard = func(theirs Standing) { heard.Store(theirs.Lineage) }
+	}))
+	mine := a.hello(2, true)
+	present.Store(7)
+	if _, err := a.greet(testContext(t), 2, mine); err != nil || heard.Load() != 7 {
+		t.Errorf("the peer has heard of lineage %d: %v", heard.Load(), err)
+	}
+}
+
 // The higher node's dial begins first, but reaches the lower node only when that has its own connection.
 func TestLateDialReplacesNothing(t *testing.T) {
 	c := newCluster(t)

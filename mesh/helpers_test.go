@@ -69,16 +69,22 @@ type stub struct {
 	alternatives []string
 	join         func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error)
 	standing     func(wire.NodeID) Standing
+	heard        func(Standing)
 	rejected     func(error)
 }
 
 func newStub(dir *directory) *stub {
 	return &stub{
-		dir: dir, standing: func(wire.NodeID) Standing { return Standing{} }, rejected: func(error) {},
+		dir: dir, standing: func(wire.NodeID) Standing { return Standing{} }, heard: func(Standing) {}, rejected: func(error) {},
 		join: func(context.Context, *JoinRequest, net.Addr) (*JoinReply, error) {
 			return nil, wire.Errorf(wire.Refused, "this node takes no join requests")
 		},
 	}
+}
+
+func (s *stub) OnHello(_ wire.NodeID, _ string, theirs Standing) error {
+	s.heard(theirs)
+	return nil
 }
 
 func stubOf(cfg *Config) *stub { return cfg.Membership.(*stub) }
@@ -87,7 +93,6 @@ func (s *stub) Addr(id wire.NodeID) (string, bool)                 { return s.di
 func (s *stub) Alternatives(wire.NodeID) []string                  { return slices.Clone(s.alternatives) }
 func (*stub) Found(wire.NodeID, string)                            {}
 func (s *stub) Standing(to wire.NodeID) Standing                   { return s.standing(to) }
-func (*stub) OnHello(wire.NodeID, string, Standing) error          { return nil }
 func (*stub) VerifyPeer(Standing) error                            { return nil }
 func (s *stub) OnRejected(err error)                               { s.rejected(err) }
 func (*stub) Refused(wire.NodeID)                                  {}
