@@ -77,7 +77,7 @@ func TestDetour(t *testing.T) {
 		}
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(time.Minute))
-		_, _ = conn.Write([]byte(large))
+		go func() { _, _ = conn.Write([]byte(large)) }() // the echo takes no more until it is read
 		got, err := io.ReadAll(io.LimitReader(conn, int64(len(large))))
 		return err == nil && string(got) == large
 	})
