@@ -21,13 +21,13 @@ import (
 // ErrCrashed is the Err of a node after Cluster.Crash.
 var ErrCrashed = errors.New("the test has crashed this node")
 
-// timings have the shortest lease with which guests keep theirs on a busy machine.
+// timings are short, but let nodes and guests keep their leases on a busy machine and under the race detector.
 var timings = node.Timings{
-	Heartbeat: 100 * time.Millisecond, Election: 100 * time.Millisecond, Renew: 50 * time.Millisecond,
-	Margin: 25 * time.Millisecond, Lease: 1250 * time.Millisecond, Quiet: 1250 * time.Millisecond,
+	Heartbeat: 250 * time.Millisecond, Election: 250 * time.Millisecond, Renew: 100 * time.Millisecond,
+	Margin: 25 * time.Millisecond, Lease: 2500 * time.Millisecond, Quiet: 2500 * time.Millisecond,
 }
 
-// Cluster is three nodes on loopback. It survives the failure of any one, whose ids are free about 1.5 s later.
+// Cluster is three nodes on loopback. It survives the failure of any one, whose ids are free about 3 s later.
 // Call its methods from the test's goroutine.
 type Cluster struct {
 	// Nodes are named n1, n2 and n3. Restart replaces one.

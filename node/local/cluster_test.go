@@ -41,7 +41,7 @@ func TestClusterSurvivesACrashAndACut(t *testing.T) {
 	lap("restart")
 
 	c.CutOff(c.Nodes[1])
-	mustHold(t, c.Nodes[0], "room", node.Handler{Message: func(node.Message) {}})
+	third := mustHold(t, c.Nodes[0], "room", node.Handler{Message: func(node.Message) {}})
 	lap("takeover after a cut")
 	if why := context.Cause(second.Context()); !errors.Is(why, node.ErrLeaseLost) {
 		t.Errorf("the former holder: %v", why)
@@ -52,7 +52,7 @@ func TestClusterSurvivesACrashAndACut(t *testing.T) {
 	}
 	lap("heal")
 	if _, err := Join(t, c.Nodes[2]).Send(t.Context(), "room", nil); err != nil {
-		t.Error(err)
+		t.Errorf("%v; the holder: %v", err, context.Cause(third.Context()))
 	}
 	lap("guest")
 }
