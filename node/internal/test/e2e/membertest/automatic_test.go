@@ -71,6 +71,17 @@ func sigterm(c *testcluster.Cluster, nodes ...*node.Node) (left []string) {
 	return left
 }
 
+// awaitMetric waits for a line, because a node surveys the margins in the background.
+func awaitMetric(c *testcluster.Cluster, n *node.Node, line string) {
+	c.T.Helper()
+	c.Until(line, func() error {
+		if !strings.Contains(metricsOf(c, n), "\n"+line+"\n") {
+			return fmt.Errorf("the metrics of %s lack it", n.Name())
+		}
+		return nil
+	})
+}
+
 func TestVotesFollowTheZones(t *testing.T) {
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		a1 := c.Found("a1", inZone, func(cfg *node.Config) { cfg.Voters = 3 })
@@ -82,9 +93,8 @@ func TestVotesFollowTheZones(t *testing.T) {
 		if s.ZoneMayFail || !slices.Equal(s.Zones, want) || !strings.Contains(hints, "loss of zone a, which has 2 of 3 voters: run nodes in three zones") {
 			t.Errorf("in two zones: %+v", s)
 		}
-		if text := metricsOf(c, b1); !strings.Contains(text, "\nimroute_nodes_may_fail 1\n") || !strings.Contains(text, "\nimroute_zone_may_fail 0\n") {
-			t.Errorf("the metrics lack the margins:\n%s", text)
-		}
+		awaitMetric(c, b1, "imroute_nodes_may_fail 1")
+		awaitMetric(c, b1, "imroute_zone_may_fail 0")
 
 		c1 := c.Join("c1", a1, inZone)
 		awaitStatus(c, b1, "a vote in each zone", func(s admin.ClusterStatus) bool { return s.ZoneMayFail && s.Voters == 3 })
@@ -94,9 +104,7 @@ func TestVotesFollowTheZones(t *testing.T) {
 		awaitStatus(c, c1, "a quorum without zone a", func(s admin.ClusterStatus) bool { return s.Health == admin.HealthDegraded && s.NodesDown == 2 })
 		c.Dial("bob", c1).Stores(client.ToClient("carol"), "after")
 		c.Reads("carol", 0, c1).Gets("alice:before", "bob:after")
-		if text := metricsOf(c, b1); !strings.Contains(text, "\nimroute_nodes_may_fail 0\n") {
-			t.Errorf("the metrics miss the dead voter:\n%s", text)
-		}
+		awaitMetric(c, b1, "imroute_nodes_may_fail 0")
 	})
 }
 

@@ -2,6 +2,7 @@ package membertest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,6 +32,11 @@ func askForRole(c *testcluster.Cluster, at, n *node.Node, role raftfsm.Role) {
 // Two of five voters die, and so does the node that would be the best successor of a third.
 func TestStoppingVoterGetsALiveSuccessor(t *testing.T) {
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		c.OnLog = func(line string) {
+			if strings.Contains(line, "stops without leaving") {
+				t.Log(line)
+			}
+		}
 		b1 := c.Found("b1", inZone)
 		a1, c1, c2 := c.Join("a1", b1, inZone, leavesOnStop), c.Join("c1", b1, inZone), c.Join("c2", b1, inZone)
 		c.Join("b2", b1, inZone)
