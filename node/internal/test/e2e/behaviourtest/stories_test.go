@@ -21,6 +21,10 @@ var outdated = map[string]string{
 	"^TestListHasInstancesAndDescriptions$":    "without `Handler.Message` refuses messages",
 	"^TestHandlersHaveMetrics$":                "go to its next holder",
 	"^TestNewConnectionWinsAtOnce$":            "go to its next holder",
+	"^TestCauseSaysWhyAnIDWasLost$":            "guests keep their ids when their node drains",
+	"^TestDrainSpreadsIDsOverItsTime$":         "guests keep their ids when their node drains",
+	"^TestUndoneMessagesWaitForNextHolder$":    "retries a stored message that fails",
+	"^TestSyncOutlastsOutageOfStore$":          "starts no further stored message",
 }
 
 // shellStories are those in testdata/script that are about clients and back ends.
