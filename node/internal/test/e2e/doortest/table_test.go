@@ -363,6 +363,7 @@ var noDoors = map[string]string{
 	"MayNotifySelfMade GrantsByTokenOnly Unsubscribed":     "pushes, and the end of a filter's grant: see TestGrants and package access",
 	"IsUninvited MayDevicePublish MayPublishWillOfAccount": "they have tables of their own: see TestGrants",
 	"RoomsAreUnknown":             "see TestDevicesWithoutTheStore",
+	"MaySendDue":                  "see TestAccessIsCheckedAgainWhenAMessageIsDue",
 	"Protects":                    "it tells whether the feature level has these rules",
 	"QueueGrant SendsAsMember":    "the ledger applies their answers to queues and wills",
 	"Epoch Release Discard Purge": "they only delete",
