@@ -211,7 +211,7 @@ func mutations() []mutation {
 		},
 		{
 			name: "hook-401-refuses", rule: "a webhook's 401 is a failure",
-			standIn: [2]string{"./node/internal/hooks/admission", "TestMeaningOf401"},
+			standIn: [2]string{"./node/internal/hooks/admission", "TestStatusesThatRefuse"},
 			why:     "the workloads of the mutations have no hooks",
 		},
 		{
