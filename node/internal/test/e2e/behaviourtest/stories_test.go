@@ -15,17 +15,7 @@ import (
 
 // outdated has the stories that expect something that has changed on purpose, each with words of its
 // line in the changelog. A key is a pattern for "go test -skip".
-var outdated = map[string]string{
-	"^TestRooms$/./^members_list_the_members$": "The list of members has `self_made`",
-	"^TestProxyAnswersForTheHook$":             "a 404 without a reason",
-	"^TestListHasInstancesAndDescriptions$":    "without `Handler.Message` refuses messages",
-	"^TestHandlersHaveMetrics$":                "go to its next holder",
-	"^TestNewConnectionWinsAtOnce$":            "go to its next holder",
-	"^TestCauseSaysWhyAnIDWasLost$":            "guests keep their ids when their node drains",
-	"^TestDrainSpreadsIDsOverItsTime$":         "guests keep their ids when their node drains",
-	"^TestUndoneMessagesWaitForNextHolder$":    "retries a stored message that fails",
-	"^TestSyncOutlastsOutageOfStore$":          "starts no further stored message",
-}
+var outdated = map[string]string{}
 
 // shellStories are those in testdata/script that are about clients and back ends.
 const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
@@ -54,7 +44,6 @@ func TestStoriesOfTheLastRelease(t *testing.T) {
 	stories("the old JavaScript SDK", e2e+"webtest", sdkStories)
 	beside.Wait() // no build may see the file change
 	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))
-	confirmReceipts(t, filepath.Join(dir, e2e, "webtest/testdata"))
 	stories("today's JavaScript SDK", e2e+"webtest", sdkStories)
 }
 

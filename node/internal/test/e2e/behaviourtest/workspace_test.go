@@ -59,7 +59,6 @@ func workspace(t *testing.T, commit string) string {
 		return os.WriteFile(path, releasedImport.ReplaceAllFunc(source, redirect), 0o644)
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
-	useTodaysWords(t, filepath.Join(dir, "testdata/script"))
 	check(t, os.Remove(filepath.Join(dir, "node/internal/test/e2e/webtest/browser_hints_test.go"))) // no story; it sets an internal part of a node
 	for _, args := range [][]string{{"mod", "edit", "-module", releasedModule}, {"work", "init", ".", root}} {
 		cmd := exec.Command("go", args...)
@@ -89,32 +88,4 @@ func useTodaysImctl(t *testing.T, dir string) {
 	}
 	source := "package cli; import today " + todaysImport + `cli"; var Main = today.Main`
 	check(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o644))
-}
-
-// reworded has the texts for people that a release's shell stories expect. No promise covers them.
-var reworded = strings.NewReplacer(
-	"lasting member of", "persistent member of",
-	"nobody can say who is online", "the cluster cannot determine who is online",
-)
-
-func useTodaysWords(t *testing.T, dir string) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "*.txtar"))
-	check(t, err)
-	for _, file := range files {
-		script, err := os.ReadFile(file)
-		check(t, err)
-		check(t, os.WriteFile(file, []byte(reworded.Replace(string(script))), 0o644))
-	}
-}
-
-// confirmReceipts makes the nodes that a release's scripts imitate confirm receipts, as its real nodes do.
-func confirmReceipts(t *testing.T, dir string) {
-	t.Helper()
-	for _, name := range []string{"fake_node.mjs", "races.mjs"} {
-		script, err := os.ReadFile(filepath.Join(dir, name))
-		check(t, err)
-		confirming := strings.ReplaceAll(string(script), "revision: 5,", "revision: 5, receipts: true,")
-		check(t, os.WriteFile(filepath.Join(dir, name), []byte(confirming), 0o644))
-	}
 }
