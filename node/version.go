@@ -15,7 +15,7 @@ func init() {
 }
 
 // untagged begins the version of a build that is no release. The Makefile reads this line.
-const untagged = "v0.10.0-dev"
+const untagged = "v0.11.0-dev"
 
 // pseudoVersion matches what the go command records for a commit without a tag: its time and hash.
 var pseudoVersion = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})(\+dirty)?$`)

@@ -331,7 +331,7 @@ func TestExitCodes(t *testing.T) {
 		{"node remove gone --yes", kit.ExitOK, "login tokens are now revoked", ""},
 		{"node remove node-two", kit.ExitError, "", "the input is no terminal"},
 		{"node demote n1", kit.ExitError, "", "add --yes to continue"},
-		{"version", kit.ExitOK, "imctl v0.10.0-dev (", ""},
+		{"version", kit.ExitOK, "imctl v0.11.0-dev (", ""},
 		{"version --server", kit.ExitOK, "node n1: v1", ""},
 		{"__complete node show ", kit.ExitOK, "n1\tleader, up", ""},
 		{"__complete route get b", kit.ExitOK, "bob\ton n1", ""},

@@ -13,7 +13,7 @@ compare: build ## measure in turns with etcd, NATS, Redis and Mosquitto, or with
 costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows
 	$(GO) run -C testdata/tools/compare . -costs $(ARGS)
 
-RELEASE ?= 1b6d03e1
+RELEASE ?= 9e48e7aa
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

@@ -16,9 +16,9 @@ func TestNPMVersion(t *testing.T) {
 		"v2026.01.00":              "2026.1.0",
 		"v1.2.3-rc.1":              "1.2.3-rc.1",
 		"v1.2.3-14-g0123abc-dirty": "1.2.3-14.g0123abc.dirty",
-		"b6daa84":                  "0.10.0-dev.b6daa84",
-		"0123456":                  "0.10.0-dev.g0123456",
-		"v1.2.3+build..7":          "0.10.0-dev.v1.2.3.build.7",
+		"b6daa84":                  "0.11.0-dev.b6daa84",
+		"0123456":                  "0.11.0-dev.g0123456",
+		"v1.2.3+build..7":          "0.11.0-dev.v1.2.3.build.7",
 		"v0.8.0-dev.20261227070800.g0123456-dirty": "0.8.0-dev.20261227070800.g0123456.dirty",
 	} {
 		if got := npmVersion(numbered(described)); got != want {

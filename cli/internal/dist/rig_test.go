@@ -21,7 +21,7 @@ import (
 
 const (
 	checkout = "../../.."
-	tag      = "v0.10.0"
+	tag      = "v0.11.0"
 )
 
 var scratch string // for what several tests share

@@ -1,6 +1,6 @@
 name: imroute
 description: The imroute client for Flutter and Dart, with messages, presence and stored conversations.
-version: 0.10.0-dev
+version: 0.11.0-dev
 publish_to: none
 
 environment:

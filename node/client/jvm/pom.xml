@@ -15,7 +15,7 @@
 
   <properties>
     <!-- "make dist" sets the version of the release. -->
-    <revision>0.10.0-SNAPSHOT</revision>
+    <revision>0.11.0-SNAPSHOT</revision>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- OkHttp 4 has one artifact for servers and for Android. An app may raise it to 5. -->
