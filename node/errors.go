@@ -28,6 +28,24 @@ var (
 	ErrRefused = client.ErrRefused
 	// ErrAlreadyOnline means that another client or program holds an id that was to be taken only if it is free.
 	ErrAlreadyOnline = client.ErrAlreadyOnline
+	// ErrRateLimited means that the client or its tenant is over its limit. Nothing was delivered, so try again later.
+	ErrRateLimited = client.ErrRateLimited
+	// ErrOutOfOrder means that a later message of the sender has already arrived. Nothing was delivered, so send it again.
+	ErrOutOfOrder = client.ErrOutOfOrder
+	// ErrFull means that the store has no free space, or a quota is used up. Nothing was stored.
+	ErrFull = client.ErrFull
+	// ErrGone means that the stored message was recalled, has expired or was never stored.
+	ErrGone = client.ErrGone
+	// ErrVersionMismatch means that the message has changed since the version that the edit names.
+	ErrVersionMismatch = client.ErrVersionMismatch
+	// ErrNotAuthor means that another author has the streamed message, or may take it.
+	ErrNotAuthor = client.ErrNotAuthor
+	// ErrStopped means that a reader or a back end has stopped the streamed message.
+	ErrStopped = client.ErrStopped
+	// ErrGroupClosed means that an operator has closed the group, and removed all members.
+	ErrGroupClosed = client.ErrGroupClosed
+	// ErrInternal means that a node has failed. Its log has the cause.
+	ErrInternal = client.ErrInternal
 )
 
 // ErrCut is the error of a stream, or of an HTTP request to an id, that has ended before it was complete.

@@ -3,8 +3,6 @@ package node
 import (
 	"errors"
 	"net/http"
-
-	"imroute/mesh/wire"
 )
 
 // HTTPStatus returns the status with which a web server should report the error of a call such as Request, Send or Dial,
@@ -28,11 +26,11 @@ func HTTPStatus(err error) int {
 		return http.StatusBadRequest
 	case errors.Is(err, ErrForbidden):
 		return http.StatusForbidden
-	case errors.Is(err, ErrOffline), errors.Is(err, &wire.Error{Code: wire.Gone}):
+	case errors.Is(err, ErrOffline), errors.Is(err, ErrGone):
 		return http.StatusNotFound
 	case errors.Is(err, ErrTooLarge), bodyTooLarge:
 		return http.StatusRequestEntityTooLarge
-	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrOverloaded), errors.Is(err, &wire.Error{Code: wire.RateLimited}):
+	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrOverloaded), errors.Is(err, ErrRateLimited):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadGateway
