@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/guest"
-	"imroute/node/hold"
+	"imroute/node/internal/program"
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/transport/handover"
+	"imroute/node/internal/wiring"
 	"imroute/raftfsm"
 )
 
-// programHost implements hold.Host for the program around the node, and guest.Host for the others. Users must not see
-// its methods on a Node.
+// programHost implements wiring.Host for the program around the node, and program.GuestHost for the others. Users must
+// not see its methods on a Node.
 type programHost struct{ *Node }
 
-func (n programHost) Program() *hold.Program   { return n.program }
+func (n programHost) Program() program.Program { return n.program }
 func (n programHost) CloseAll()                { n.gateway.ClosePrograms() }
 func (n programHost) LeaseLeft() time.Duration { return n.sessions.LeaseLeft() }
 func (n programHost) NoteGuests() error        { return n.own.NoteGuests() }
@@ -46,7 +46,7 @@ func (n programHost) Connect(ctx context.Context, ended func(wire.Code)) (net.Co
 	return n.gateway.ConnectSlot(ctx, ended)
 }
 
-func (n programHost) TakeSlots(conn net.Conn, owner *guest.GuestConn, lost func(uint32, wire.Code)) {
+func (n programHost) TakeSlots(conn net.Conn, owner program.Guest, lost func(uint32, wire.Code)) {
 	n.gateway.TakeSlots(conn, owner, lost)
 }
 
@@ -63,17 +63,17 @@ func (n programHost) OpenStream(ctx context.Context, to wire.NodeID, req []byte)
 }
 
 // Other finds who holds an id here, if the program does not.
-func (n programHost) Other(q hold.Opening) (func(net.Conn), error) {
+func (n programHost) Other(q wiring.Opening) (func(net.Conn), error) {
 	if q.To.ID == "" {
 		return n.tellMembers(q)
 	}
 	if l := n.own.Current(); l != nil {
 		if s := l.Find(q.To, q.Epoch); s != nil {
-			owner, program := s.Program()
+			owner, isProgram := s.Program()
 			if owner != nil {
-				return owner.(*guest.GuestConn).Open(q)
+				return owner.(program.Guest).Open(q)
 			}
-			if !program { // otherwise the program is just getting or losing the id
+			if !isProgram { // otherwise the program is just getting or losing the id
 				return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients accept no streams")
 			}
 		}

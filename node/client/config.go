@@ -142,10 +142,14 @@ type Config struct {
 	// Propagator takes the trace of a call from its context, and gives a handler the trace of its message.
 	Propagator tracing.Propagator
 
-	// Holder is set by package hold. Leave it nil.
-	Holder *handover.Link
+	internalConfig
 
 	random func() float64 // uniform in [0,1); nil: rand.Float64
+}
+
+// internalConfig has the fields that package hold sets. They are reachable, but not in the documentation of Config.
+type internalConfig struct {
+	Holder *handover.Link
 }
 
 // Sync specifies where a Client continues with stored messages.

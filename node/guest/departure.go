@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"imroute/node/hold"
 	"imroute/node/internal/base/work"
+	"imroute/node/internal/wiring"
 )
 
 // This file has what a guest does when its host drains or stops. node/hold/DESIGN.md explains the steps.
@@ -36,7 +36,7 @@ func (v *visit) leave(paced bool) {
 
 // depart relocates the ids if another node is found. The remaining ones finish their work and are lost: at the host's
 // pace, or all at once if it sets none.
-func (v *visit) depart(move *hold.Departure, found, failed <-chan struct{}) {
+func (v *visit) depart(move wiring.Departure, found, failed <-chan struct{}) {
 	if v.relocates.Load() {
 		select {
 		case <-found:

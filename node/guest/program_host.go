@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/hold"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/wiring"
 )
 
-// programHost implements hold.Host. Users must not see its methods on a Guest.
+// programHost implements wiring.Host. Users must not see its methods on a Guest.
 type programHost struct{ *Guest }
 
 // Connect opens a session at the host's gateway.
@@ -77,6 +77,6 @@ func (g programHost) Declared(ctx context.Context, prefix string, rebalance bool
 	}
 }
 
-func (programHost) Other(hold.Opening) (func(net.Conn), error) {
+func (programHost) Other(wiring.Opening) (func(net.Conn), error) {
 	return nil, wire.Errorf(wire.NotOwner, "this program does not hold the id any more")
 }

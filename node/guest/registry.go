@@ -54,7 +54,7 @@ func (r hostRegistry) Follow(ctx context.Context, prefix string, emit func(regis
 
 // sendUpdates serves Follow until the guest ends the stream. A guest that does not read blocks only this goroutine,
 // and later gets the whole list in place of the changes that it has missed.
-func (v *GuestConn) sendUpdates(c net.Conn, prefix string) {
+func (v *guestConn) sendUpdates(c net.Conn, prefix string) {
 	ctx, cancel := context.WithCancel(v.conn.Context())
 	go func() {
 		defer cancel()

@@ -13,7 +13,7 @@ import (
 
 // spliced joins the caller's stream with there, the stream to the holder. If the holder cannot be
 // reached, the caller gets NotOwner and looks the id up again.
-func (v *GuestConn) spliced(there net.Conn, err error) (func(net.Conn), error) {
+func (v *guestConn) spliced(there net.Conn, err error) (func(net.Conn), error) {
 	if err != nil {
 		return nil, wire.ErrorOf(err, wire.NotOwner)
 	}

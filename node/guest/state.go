@@ -67,7 +67,7 @@ func (v *visit) callState(ctx context.Context, call *handover.StateCall, a *stat
 	return true, readWhole(conn, a)
 }
 
-func (v *GuestConn) serveState(conn net.Conn) {
+func (v *guestConn) serveState(conn net.Conn) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(stateWait))
 	var call handover.StateCall

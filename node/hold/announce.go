@@ -14,7 +14,7 @@ const announceTime = 15 * time.Second
 // Announce is for the node around the program. When a client of the node has declared a kind, Announce makes that
 // instance known to the cluster. It returns when ctx ends or the announcement is lost, and with an error if it was
 // never known.
-func (p *Program) Announce(ctx context.Context, in ondemand.Instance) error {
+func (p *program) Announce(ctx context.Context, in ondemand.Instance) error {
 	soon, cancel := context.WithTimeout(ctx, announceTime)
 	defer cancel()
 	serve := func(_ context.Context, c net.Conn) { ondemand.Serve(c, in.Answer) }

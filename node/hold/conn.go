@@ -83,11 +83,11 @@ func (h *Held) yieldLocked() {
 }
 
 // HoldsConns reports whether an id has a Handler.Conn, so that it would outlast the lease.
-func (p *Program) HoldsConns() bool { return p.conns.Load() > 0 }
+func (p *program) HoldsConns() bool { return p.conns.Load() > 0 }
 
 // endWithLease gives up the ids that cannot wait for a lease which has been missing since then. It returns their
 // number.
-func (p *Program) endWithLease(since time.Duration) int {
+func (p *program) endWithLease(since time.Duration) int {
 	waits := p.HoldsConns() && clock.Now()-since < maxOutage && p.cfg.Host.LeaseMayReturn()
 	outlast := waits || p.isGuest() // a guest takes them to another node
 	lost := p.heldIf(func(h *Held) bool { return h.ctx.Err() == nil && !(outlast && h.hasConn.Load()) })

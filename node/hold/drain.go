@@ -16,7 +16,7 @@ const usualDrain = 16 * time.Second
 // Drain is for a guest that is about to call Shutdown with the same context. It withdraws the kinds, refuses new ids,
 // and gives up the present ones at the pace of a node's drain. Open streams may finish meanwhile. It takes up to two thirds
 // of the time that ctx has left.
-func (p *Program) Drain(ctx context.Context) {
+func (p *program) Drain(ctx context.Context) {
 	p.draining.Store(true)
 	p.stopAccepting()
 	p.noteStop()

@@ -82,7 +82,7 @@ func (h *Held) handlerContext() context.Context {
 }
 
 // calledByHandler reports whether the caller is a handler that Shutdown waits for.
-func (p *Program) calledByHandler() bool {
+func (p *program) calledByHandler() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, h := range p.held {

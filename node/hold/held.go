@@ -105,7 +105,7 @@ type Held struct {
 
 // state is what a Held knows of its handlers.
 type state struct {
-	program *Program
+	program *program
 	name    string
 	link    handover.Link
 	sender  bool // it is the program's own id
@@ -138,7 +138,7 @@ type state struct {
 
 	streams     map[*servedStream]struct{}
 	waiting     *waitingDrain   // nil: no drain has asked about the streams
-	slowMoveBy  time.Time       // see Program.StepDown; zero: no such move is due
+	slowMoveBy  time.Time       // see program.StepDown; zero: no such move is due
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc
 

@@ -14,15 +14,16 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
+	"imroute/node/internal/wiring"
 	"imroute/node/tracing"
 )
 
 // Transport implements Instance.
-func (p *Program) Transport() http.RoundTripper { return transport{p} }
+func (p *program) Transport() http.RoundTripper { return transport{p} }
 
 // transport sends HTTP/1.1 over streams. An http.Transport would not do: it takes ids for host names, and it cannot know
 // that a request which met a moving id has not begun, so every move would fail some requests.
-type transport struct{ program *Program }
+type transport struct{ program *program }
 
 // CloseIdleConnections is called by the method of http.Client with that name.
 func (t transport) CloseIdleConnections() { t.program.pool.closeIdle() }
@@ -83,7 +84,9 @@ func (t transport) connect(ctx context.Context, id string, mayReuse bool) (c *cl
 			return c, true, nil
 		}
 	}
-	c, err = p.pool.dial(id, func() (netconn.Stream, error) { return p.dial(ctx, Opening{To: wire.ClientID{ID: id}, HTTP: true}) })
+	c, err = p.pool.dial(id, func() (netconn.Stream, error) {
+		return p.dial(ctx, wiring.Opening{To: wire.ClientID{ID: id}, HTTP: true})
+	})
 	return c, false, err
 }
 

@@ -83,9 +83,9 @@ const (
 // kind is a Kind that this program has declared.
 type kind struct {
 	Kind
-	program *Program
+	program *program
 	prefix  string
-	moved   chan struct{} // capacity 1: see Program.Move
+	moved   chan struct{} // capacity 1: see program.Move
 	opening chan struct{} // one place for each running start; nil: there is no limit
 	counts  kindCounts
 
@@ -95,7 +95,7 @@ type kind struct {
 }
 
 // Declare implements Instance.
-func (p *Program) Declare(ctx context.Context, declared Kind) error {
+func (p *program) Declare(ctx context.Context, declared Kind) error {
 	k, err := p.addKind(declared)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (p *Program) Declare(ctx context.Context, declared Kind) error {
 	return nil
 }
 
-func (p *Program) addKind(declared Kind) (*kind, error) {
+func (p *program) addKind(declared Kind) (*kind, error) {
 	prefix, err := ondemand.Prefix(declared.Pattern)
 	p.mu.Lock()
 	defer p.mu.Unlock()

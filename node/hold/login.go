@@ -29,7 +29,7 @@ var errDrained = fmt.Errorf("%w: %w", client.ErrUnavailable,
 
 // holdForUser is hold for Hold and HoldIfFree. While the program shuts down, it delays its error until the other
 // ids have finished, because a loop that holds a lost id again may exit the process over it.
-func (p *Program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
+func (p *program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
 	h, err := p.hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
 	if errors.Is(err, errEnded) && p.draining.Load() && p.ctx.Err() == nil {
 		return nil, fmt.Errorf("holding %q: %w", id, errDrained)
@@ -44,7 +44,7 @@ func (p *Program) holdForUser(ctx context.Context, id string, handler Handler, i
 }
 
 // hold takes an id. After a paused login, the caller must call leave when it has opened the id.
-func (p *Program) hold(ctx context.Context, id string, handler Handler, how login) (*Held, error) {
+func (p *program) hold(ctx context.Context, id string, handler Handler, how login) (*Held, error) {
 	if err := cmp.Or(check(id), handler.complete()); err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (p *Program) hold(ctx context.Context, id string, handler Handler, how logi
 }
 
 // newHeld returns a Held that is busy with its login, so that no move ends before it.
-func (p *Program) newHeld(id string, handler Handler, how login) *Held {
+func (p *program) newHeld(id string, handler Handler, how login) *Held {
 	h := &Held{state: &state{
 		program: p, name: id, handler: handler, sender: how.sender, opening: how.step == handover.Paused, busy: 1,
 	}}
@@ -157,7 +157,7 @@ func (a *attempt) onState(s client.State) {
 }
 
 // track lists an id until it is lost.
-func (p *Program) track(h *Held) {
+func (p *program) track(h *Held) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if former := p.held[h.ID()]; former == nil || former.Epoch() < h.Epoch() {

@@ -7,7 +7,7 @@ import (
 )
 
 // MessageStatus is client.Client.MessageStatus for the messages of Send.
-func (p *Program) MessageStatus(ctx context.Context, to, key string) (client.MessageStatus, error) {
+func (p *program) MessageStatus(ctx context.Context, to, key string) (client.MessageStatus, error) {
 	self, _, err := p.itselfFor(ctx, nil, nil)
 	if err != nil {
 		return client.MessageStatus{}, err
@@ -17,7 +17,7 @@ func (p *Program) MessageStatus(ctx context.Context, to, key string) (client.Mes
 }
 
 // CancelMessage is client.Client.CancelMessage for the messages of Send.
-func (p *Program) CancelMessage(ctx context.Context, to, key string) error {
+func (p *program) CancelMessage(ctx context.Context, to, key string) error {
 	self, _, err := p.itselfFor(ctx, nil, nil)
 	if err != nil {
 		return err

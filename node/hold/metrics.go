@@ -60,9 +60,9 @@ var kindMetrics = []metric[KindStats]{
 }
 
 // Metrics returns the values of Handlers and Kinds for Prometheus.
-func (p *Program) Metrics() prometheus.Collector { return collector{p} }
+func (p *program) Metrics() prometheus.Collector { return collector{p} }
 
-type collector struct{ program *Program }
+type collector struct{ program *program }
 
 func (collector) Describe(to chan<- *prometheus.Desc) {
 	for _, m := range handlerMetrics {

@@ -56,7 +56,7 @@ func (o *ownID) retireLocked() (former *Held) {
 	return former
 }
 
-func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...client.SendOption) (client.Result, error) {
+func (p *program) Send(ctx context.Context, to string, payload []byte, opts ...client.SendOption) (client.Result, error) {
 	self, opts, err := p.itselfFor(ctx, payload, opts)
 	if err != nil {
 		return client.Result{Code: wire.ErrorOf(err, wire.Unavailable).Code}, err
@@ -65,7 +65,7 @@ func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...c
 	return self.Send(ctx, to, payload, opts...)
 }
 
-func (p *Program) Request(ctx context.Context, to client.Address, payload []byte, opts ...client.SendOption) (client.Reply, error) {
+func (p *program) Request(ctx context.Context, to client.Address, payload []byte, opts ...client.SendOption) (client.Reply, error) {
 	self, opts, err := p.itselfFor(ctx, payload, opts)
 	if err != nil {
 		return client.Reply{}, err
@@ -80,7 +80,7 @@ const callTimeout = 5 * time.Second
 var errNoLogin = wire.Errorf(wire.Unavailable, "this program could not log in within the time-out: its node may have no quorum")
 
 // itselfFor is itself within the time-out of a call. It returns the call's options, with the time that is left.
-func (p *Program) itselfFor(ctx context.Context, payload []byte, opts []client.SendOption) (*Held, []client.SendOption, error) {
+func (p *program) itselfFor(ctx context.Context, payload []byte, opts []client.SendOption) (*Held, []client.SendOption, error) {
 	if self := p.self.enterUsual(); self != nil {
 		return self, opts, nil
 	}
@@ -100,7 +100,7 @@ func (p *Program) itselfFor(ctx context.Context, payload []byte, opts []client.S
 }
 
 // itself returns the program's own id for one call, which ends with leave. The first call logs it in.
-func (p *Program) itself(ctx context.Context) (*Held, error) {
+func (p *program) itself(ctx context.Context) (*Held, error) {
 	o := &p.self
 	o.callers.Add(1)
 	defer func() {
@@ -154,7 +154,7 @@ func (o *ownID) nameFreeLocked() bool { return o.named == nil || o.named.ctx.Err
 
 // logInAndUnlock makes one attempt, which outlasts its caller. Otherwise calls with short time-outs would never
 // get a login. An attempt that has run out of time is no error, because callers with more time try again.
-func (p *Program) logInAndUnlock() <-chan error {
+func (p *program) logInAndUnlock() <-chan error {
 	result := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	p.self.endLogin.Store(&cancel)
@@ -175,7 +175,7 @@ func (p *Program) logInAndUnlock() <-chan error {
 	return result
 }
 
-func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {
+func (p *program) logInLocked(ctx context.Context, nameFree bool) (err error) {
 	o, name := &p.self, p.cfg.Name
 	if o.closed {
 		return errEnded
@@ -195,7 +195,7 @@ func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {
 
 // closeOwnID refuses further calls. It returns the id of those that are running, or nil. It waits for a login only
 // while a call does.
-func (p *Program) closeOwnID(ctx context.Context) *Held {
+func (p *program) closeOwnID(ctx context.Context) *Held {
 	p.self.closing.Store(true)
 	p.self.endUnneededLogin()
 	if !p.self.lock(ctx) {

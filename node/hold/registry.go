@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/registry"
+	"imroute/node/internal/wiring"
 )
 
 // Holder is an id that is online, as List yields it.
@@ -35,17 +36,11 @@ type Event struct {
 	Epoch    wire.Epoch // likewise
 }
 
-// Registry is the routing table of the program's node: see registry.Registry.
-type Registry interface {
-	Page(ctx context.Context, q registry.Query) (registry.Page, error)
-	Follow(ctx context.Context, prefix string, emit func(registry.Update) error) error
-}
-
 // Registry returns that of Config.
-func (p *Program) Registry() Registry { return p.cfg.Registry }
+func (p *program) Registry() wiring.Registry { return p.cfg.Registry }
 
 // List implements Instance.
-func (p *Program) List(ctx context.Context, prefix string) iter.Seq2[Holder, error] {
+func (p *program) List(ctx context.Context, prefix string) iter.Seq2[Holder, error] {
 	return func(yield func(Holder, error) bool) {
 		for q := (registry.Query{Prefix: prefix}); ; {
 			page, err := p.page(ctx, q)
@@ -66,7 +61,7 @@ func (p *Program) List(ctx context.Context, prefix string) iter.Seq2[Holder, err
 	}
 }
 
-func (p *Program) page(ctx context.Context, q registry.Query) (registry.Page, error) {
+func (p *program) page(ctx context.Context, q registry.Query) (registry.Page, error) {
 	if err := checkPrefix(q.Prefix); err != nil {
 		return registry.Page{}, err
 	}
@@ -94,7 +89,7 @@ func checkPrefix(prefix string) error {
 }
 
 // Watch implements Instance.
-func (p *Program) Watch(ctx context.Context, prefix string, report func(Event)) error {
+func (p *program) Watch(ctx context.Context, prefix string, report func(Event)) error {
 	if err := checkPrefix(prefix); err != nil {
 		return err
 	}

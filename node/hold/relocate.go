@@ -17,6 +17,7 @@ import (
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/transport/handover"
 	"imroute/node/internal/transport/slotmux"
+	"imroute/node/internal/wiring"
 )
 
 // This file takes the ids of a guest to another node without losing them. DESIGN.md has the rules.
@@ -36,7 +37,7 @@ var errMoving = errors.New("the id is being given up")
 // slot is one login of an id at a node. Its flags are guarded by place.mu.
 type slot struct {
 	conn   net.Conn
-	moves  uint64 // Program.moves before it was opened
+	moves  uint64 // program.moves before it was opened
 	counts bool   // its end is the loss of the id
 	ended  bool
 }
@@ -262,17 +263,17 @@ func (h *Held) followMove() {
 	}
 }
 
-// Departure has the ids that a guest holds through a node which it is leaving. It is not for users.
-type Departure struct {
+// departure implements wiring.Departure.
+type departure struct {
 	move uint64
 	ids  []*Held
 }
 
 // Move is for a guest whose node is about to stop, once Host.Connect leads there no more. It does not wait. The ids
 // stay at that node until it seals them, or until a call of the Departure. relocates says that the node lets them relocate.
-func (p *Program) Move(relocates bool) *Departure {
+func (p *program) Move(relocates bool) wiring.Departure {
 	p.relocates.Store(relocates)
-	d := &Departure{move: p.moves.Add(1)}
+	d := &departure{move: p.moves.Add(1)}
 	d.ids = p.heldIf(func(h *Held) bool { return h.link.Login != 0 })
 	p.mu.Lock()
 	for _, k := range p.kinds {
@@ -292,12 +293,11 @@ func (p *Program) Move(relocates bool) *Departure {
 	return d
 }
 
-func (d *Departure) remaining() []*Held {
+func (d *departure) remaining() []*Held {
 	return slices.DeleteFunc(slices.Clone(d.ids), func(h *Held) bool { return !h.place.isBefore(d.move) })
 }
 
-// Relocate takes the ids to the guest's present host, as far as it can before ctx ends.
-func (d *Departure) Relocate(ctx context.Context) {
+func (d *departure) Relocate(ctx context.Context) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range min(relocationsAtOnce, len(d.ids)) {
@@ -310,8 +310,7 @@ func (d *Departure) Relocate(ctx context.Context) {
 	workers.Wait()
 }
 
-// Release gives up the ids that have not relocated, gracefully. It does not wait.
-func (d *Departure) Release() {
+func (d *departure) Release() {
 	for _, h := range d.remaining() {
 		if !h.place.detached.Load() {
 			h.letGo(handover.Move, wire.Draining)

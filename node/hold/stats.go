@@ -53,7 +53,7 @@ func (h *Held) countHandled(took time.Duration) {
 }
 
 // Handlers describes the program's ids.
-func (p *Program) Handlers() HandlerStats {
+func (p *program) Handlers() HandlerStats {
 	c := &p.counts
 	s := HandlerStats{
 		Handled: c.handled.Load(), Refused: c.outcomes.Refused.Load(), Skipped: c.outcomes.Skipped.Load(), Panics: c.panics.Load(),
@@ -67,7 +67,7 @@ func (p *Program) Handlers() HandlerStats {
 }
 
 // Kinds describes the declared kinds, by their patterns.
-func (p *Program) Kinds() map[string]KindStats {
+func (p *program) Kinds() map[string]KindStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := map[string]KindStats{}

@@ -23,14 +23,14 @@ func allowedBy(ctx context.Context) time.Duration {
 }
 
 // ReleaseAll gives up all ids.
-func (p *Program) ReleaseAll() {
+func (p *program) ReleaseAll() {
 	awaitLost(context.Background(), p.letGoOf(stopTimeout, wire.Bye, func(*Held) bool { return true }))
 }
 
 // StepDown is for a node that is about to drain itself. The drain would cut short the ids whose Finish needs
 // longer than it allows, so they begin their moves themselves, with the time that ctx gives: here, or once their streams
 // have ended. wait returns when they are lost, or ctx ends.
-func (p *Program) StepDown(ctx context.Context) (wait func()) {
+func (p *program) StepDown(ctx context.Context) (wait func()) {
 	p.noteStop()
 	allowed := allowedBy(ctx)
 	var beginning sync.WaitGroup
@@ -67,7 +67,7 @@ func (h *Held) isSlowToFinish(allowed time.Duration) bool {
 }
 
 // noteStop remembers the ids that are held at a step of the program's stop, for Unfinished.
-func (p *Program) noteStop() {
+func (p *program) noteStop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.atStop == nil {
@@ -76,7 +76,7 @@ func (p *Program) noteStop() {
 	maps.Copy(p.atStop, p.held)
 }
 
-func (p *Program) isStopping() bool {
+func (p *program) isStopping() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.atStop != nil
@@ -84,7 +84,7 @@ func (p *Program) isStopping() bool {
 
 // Unfinished returns the sorted ids that were held when the program began to stop, and whose Handler.Finish has
 // not returned in time.
-func (p *Program) Unfinished() (ids []string) {
+func (p *program) Unfinished() (ids []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, h := range p.atStop {
@@ -100,7 +100,7 @@ func (p *Program) Unfinished() (ids []string) {
 
 // Shutdown is for a node or guest that closes. It takes no more ids, gives up the present ones gracefully,
 // and waits for the program's running calls, all until ctx ends.
-func (p *Program) Shutdown(ctx context.Context) {
+func (p *program) Shutdown(ctx context.Context) {
 	p.stopAccepting()
 	p.noteStop()
 	code := wire.ShuttingDown
@@ -114,10 +114,10 @@ func (p *Program) Shutdown(ctx context.Context) {
 	awaitLost(ctx, p.letGoOf(stopTimeout, code, func(*Held) bool { return true }))
 }
 
-func (p *Program) isGuest() bool { return p.cfg.Self == 0 }
+func (p *program) isGuest() bool { return p.cfg.Self == 0 }
 
 // letGoOf begins the orderly move of some ids, and returns them.
-func (p *Program) letGoOf(allowed time.Duration, code wire.Code, chosen func(*Held) bool) []*Held {
+func (p *program) letGoOf(allowed time.Duration, code wire.Code, chosen func(*Held) bool) []*Held {
 	moving := p.heldIf(chosen)
 	for _, h := range moving {
 		h.letGoWithin(allowed, handover.Move, code)
@@ -125,7 +125,7 @@ func (p *Program) letGoOf(allowed time.Duration, code wire.Code, chosen func(*He
 	return moving
 }
 
-func (p *Program) heldIf(chosen func(*Held) bool) (some []*Held) {
+func (p *program) heldIf(chosen func(*Held) bool) (some []*Held) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, h := range p.held {

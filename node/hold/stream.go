@@ -1,7 +1,6 @@
 package hold
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
+	"imroute/node/internal/wiring"
 )
 
 // This file opens streams, and finds who serves them. The holder's side is in stream_served.go.
@@ -20,36 +20,15 @@ import (
 // handler has panicked, the other end has aborted, or a connection on the way has broken. Test for it with errors.Is.
 var ErrCut = mesh.ErrCut
 
-// Opening asks a node for a stream to an id that is held there.
-type Opening struct {
-	To    wire.ClientID `cbor:"1,keyasint"`
-	Epoch wire.Epoch    `cbor:"2,keyasint"`
-	Trace string        `cbor:"3,keyasint,omitempty"` // the caller's traceparent; over HTTP, each request has its own
-	HTTP  bool          `cbor:"-"`                    // the stream is for Handler.HTTP
-}
-
-// httpPrefix precedes an Opening for HTTP. No CBOR begins with it, so 0.9.0 refuses the stream. It would ignore a new
-// field, and give the stream to Handler.Stream.
-const httpPrefix = "\xff"
-
-// Marshal returns the request that Take expects.
-func (q Opening) Marshal() ([]byte, error) {
-	req, err := wire.Marshal(q)
-	if q.HTTP {
-		req = append([]byte(httpPrefix), req...)
-	}
-	return req, err
-}
-
 // dialRetry is the time between two looks for an id that is just changing hands.
 const dialRetry = 20 * time.Millisecond
 
-func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
-	return p.dial(ctx, Opening{To: wire.ClientID{ID: id}, Trace: p.cfg.Propagator.Inject(ctx)})
+func (p *program) Dial(ctx context.Context, id string) (net.Conn, error) {
+	return p.dial(ctx, wiring.Opening{To: wire.ClientID{ID: id}, Trace: p.cfg.Propagator.Inject(ctx)})
 }
 
 // dial completes q with the epoch of the holder.
-func (p *Program) dial(ctx context.Context, q Opening) (netconn.Stream, error) {
+func (p *program) dial(ctx context.Context, q wiring.Opening) (netconn.Stream, error) {
 	id := q.To.ID
 	if err := check(id); err != nil {
 		return nil, err
@@ -69,7 +48,7 @@ func (p *Program) dial(ctx context.Context, q Opening) (netconn.Stream, error) {
 }
 
 // dialOnce reports whether another attempt may succeed. Without an error, that attempt needs no pause.
-func (p *Program) dialOnce(ctx context.Context, q Opening) (_ net.Conn, again bool, err error) {
+func (p *program) dialOnce(ctx context.Context, q wiring.Opening) (_ net.Conn, again bool, err error) {
 	at, err := p.cfg.Host.Locate(ctx, q.To)
 	if err != nil {
 		return nil, false, err
@@ -96,7 +75,7 @@ func (p *Program) dialOnce(ctx context.Context, q Opening) (_ net.Conn, again bo
 }
 
 // DialAt opens a stream to an id that is held through a node. req is an encoded Opening.
-func (p *Program) DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error) {
+func (p *program) DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error) {
 	if at != p.cfg.Self {
 		return p.cfg.Host.OpenStream(ctx, at, req)
 	}
@@ -111,10 +90,9 @@ func (p *Program) DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.C
 
 // Take answers another node that wants a stream to an id here. See mesh.Config.Stream. Unless Take fails, the caller
 // must call the result.
-func (p *Program) Take(req []byte) (func(net.Conn), error) {
-	var q Opening
-	req, q.HTTP = bytes.CutPrefix(req, []byte(httpPrefix))
-	if err := wire.Unmarshal(req, &q); err != nil {
+func (p *program) Take(req []byte) (func(net.Conn), error) {
+	var q wiring.Opening
+	if err := q.Unmarshal(req); err != nil {
 		return nil, wire.Errorf(wire.BadRequest, "%v", err)
 	}
 	p.mu.Lock()
@@ -137,7 +115,7 @@ func (p *Program) Take(req []byte) (func(net.Conn), error) {
 }
 
 // serve runs f on a goroutine that Run waits for, and closes c afterwards.
-func (p *Program) serve(c net.Conn, f func(net.Conn)) {
+func (p *program) serve(c net.Conn, f func(net.Conn)) {
 	began := p.goTask(func() {
 		defer c.Close()
 		defer context.AfterFunc(p.ctx, func() { netconn.Abort(c) })()

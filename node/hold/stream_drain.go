@@ -25,7 +25,7 @@ const (
 )
 
 // WaitsForStreams is waitsForStreams for the node that drains.
-func (p *Program) WaitsForStreams(id wire.ClientID, left time.Duration) bool {
+func (p *program) WaitsForStreams(id wire.ClientID, left time.Duration) bool {
 	p.mu.Lock()
 	h := p.held[id]
 	p.mu.Unlock()
@@ -114,7 +114,7 @@ type openStreams struct {
 }
 
 // Track notes a stream for AwaitStreams.
-func (p *Program) Track(stream net.Conn) {
+func (p *program) Track(stream net.Conn) {
 	o, ended := &p.open, stream.(netconn.Stream).Ended()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -131,7 +131,7 @@ func (p *Program) Track(stream net.Conn) {
 
 // AwaitStreams returns when the streams that are open now have ended, or when ctx has. It covers those that the program
 // has served, has opened, and relays for guests. A stream whose handler has returned counts until its caller has read it.
-func (p *Program) AwaitStreams(ctx context.Context) {
+func (p *program) AwaitStreams(ctx context.Context) {
 	p.open.mu.Lock()
 	open := slices.Collect(maps.Keys(p.open.all))
 	p.open.mu.Unlock()
@@ -147,7 +147,7 @@ func (p *Program) AwaitStreams(ctx context.Context) {
 
 // RetireConnections closes the present HTTP connections from and to this program: idle ones at once, and the others
 // after their responses.
-func (p *Program) RetireConnections() {
+func (p *program) RetireConnections() {
 	p.pool.retire()
 	for _, h := range p.heldIf(func(*Held) bool { return true }) {
 		h.retireConnections()

@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/base/work"
+	"imroute/node/internal/wiring"
 )
 
 // servedStream is the holder's end of a stream, as a handler or an HTTP server sees it.
@@ -42,7 +43,7 @@ const (
 var errChangingHands = wire.Errorf(wire.NotOwner, "the id is changing hands")
 
 // admitStream counts a stream as open from now on, so that the id does not move or close as idle before it begins.
-func (h *Held) admitStream(q Opening) (serve func(net.Conn), err error) {
+func (h *Held) admitStream(q wiring.Opening) (serve func(net.Conn), err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {

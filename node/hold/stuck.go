@@ -10,7 +10,7 @@ import (
 
 // watchHandlers reports the ids whose handler of messages does not return, until the program ends. The log names
 // each such call once. The node hears of it again and again, and forgets it by itself.
-func (p *Program) watchHandlers() {
+func (p *program) watchHandlers() {
 	for clock.Sleep(p.ctx, handover.StuckEvery) {
 		now := clock.Now()
 		for _, h := range p.heldIf(func(h *Held) bool { return h.handledFor(now) >= handover.StuckAfter }) {

@@ -13,7 +13,7 @@ import (
 // A stream cannot follow its id to another node, and ends with any process that it passes through. So a drain moves the
 // ids with open streams last, and then waits for the node's other streams, both for as long as its time allows.
 
-// Streams are those of the Go program around this node, and those that it relays; *hold.Program implements it.
+// Streams are those of the Go program around this node, and those that it relays; program.Program implements it.
 type Streams interface {
 	// WaitsForStreams reports whether an id should stay for its open streams, in a drain that has so much time left.
 	WaitsForStreams(id wire.ClientID, left time.Duration) bool

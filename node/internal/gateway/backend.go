@@ -112,7 +112,7 @@ type Services struct {
 	Blocks  Blocks
 }
 
-// Program is the Go program around this node; *hold.Program implements it.
+// Program is the Go program around this node; program.Program implements it.
 type Program interface {
 	// Announce makes a client's kind known to the cluster until ctx ends.
 	Announce(context.Context, ondemand.Instance) error

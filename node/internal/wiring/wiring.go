@@ -1,6 +1,9 @@
-package hold
+// Package wiring has what package hold needs from the node or the guest around it. These types are here so that the
+// documentation of package hold shows only what users call. Package program has the other direction.
+package wiring
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"net"
@@ -8,11 +11,12 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/quorum"
+	"imroute/node/internal/routing/registry"
 	"imroute/node/internal/transport/handover"
 	"imroute/node/tracing"
 )
 
-// Config is what a Program works with. It is not for users.
+// Config is what a program works with.
 type Config struct {
 	Name     string      // the program's own id: the sender for IDs.Send and IDs.Request
 	Self     wire.NodeID // of the node around which the program runs; 0: none
@@ -23,7 +27,7 @@ type Config struct {
 	Propagator tracing.Propagator
 }
 
-// Host is the node or the guest around a Program. It is not for users.
+// Host is the node or the guest around a program.
 type Host interface {
 	// Connect opens a login of this program at a node. ended is called before the cluster can give
 	// the id to another holder.
@@ -55,3 +59,46 @@ type Host interface {
 	// Declared waits until the nodes know a new instance of a kind: see Kind.Rebalance.
 	Declared(ctx context.Context, prefix string, rebalance bool)
 }
+
+// Registry is the routing table of the program's node: see registry.Registry.
+type Registry interface {
+	Page(ctx context.Context, q registry.Query) (registry.Page, error)
+	Follow(ctx context.Context, prefix string, emit func(registry.Update) error) error
+}
+
+// Opening asks a node for a stream to an id that is held there.
+type Opening struct {
+	To    wire.ClientID `cbor:"1,keyasint"`
+	Epoch wire.Epoch    `cbor:"2,keyasint"`
+	Trace string        `cbor:"3,keyasint,omitempty"` // the caller's traceparent; over HTTP, each request has its own
+	HTTP  bool          `cbor:"-"`                    // the stream is for Handler.HTTP
+}
+
+// httpPrefix precedes an Opening for HTTP. No CBOR begins with it.
+const httpPrefix = "\xff"
+
+// Marshal returns the request for a stream.
+func (q Opening) Marshal() ([]byte, error) {
+	req, err := wire.Marshal(q)
+	if q.HTTP {
+		req = append([]byte(httpPrefix), req...)
+	}
+	return req, err
+}
+
+// Unmarshal reads what Marshal has written.
+func (q *Opening) Unmarshal(req []byte) error {
+	req, q.HTTP = bytes.CutPrefix(req, []byte(httpPrefix))
+	return wire.Unmarshal(req, q)
+}
+
+// Departure has the ids that a guest holds through a node which it is leaving.
+type Departure interface {
+	// Relocate takes the ids to the guest's present host, as far as it can before ctx ends.
+	Relocate(ctx context.Context)
+	// Release gives up the ids that have not relocated, gracefully. It does not wait.
+	Release()
+}
+
+// NewProgram is set by package hold. Call program.New, which gives the result its type.
+var NewProgram func(Config) any

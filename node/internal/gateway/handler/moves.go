@@ -24,7 +24,7 @@ import (
 // before it ends leaves none of them in doubt.
 const staleRoutes = 250 * time.Millisecond
 
-// Program is the node's own program, as hold.Program offers it.
+// Program is the node's own program, as program.Program offers it.
 type Program interface {
 	Shutdown(context.Context)
 }
