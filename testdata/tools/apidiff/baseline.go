@@ -212,6 +212,7 @@ func (s *stub) underlying(named *types.Named) string {
 	var fields []string
 	for f := range st.Fields() {
 		switch {
+		case f.Embedded() && s.all.omits(s.pkg, f.Name()):
 		case f.Embedded():
 			fields = append(fields, s.text(f.Type()))
 		case f.Exported() && !s.all.omits(s.pkg, named.Obj().Name()+"."+f.Name()):

@@ -18,7 +18,8 @@ const Share, Separator = 0.25, '/'
 var Version string
 type Code int
 type ID struct { Name string; hash int }
-type Node struct { inner; Limits q.Limits; Link *q.Link; stop func() }
+type wiring struct{ Probe func() }
+type Node struct { wiring; inner; Limits q.Limits; Link *q.Link; stop func() }
 type inner struct{}
 func (*inner) Close() error
 func (*Node) Send(to ID, payload []byte) error
@@ -39,7 +40,7 @@ func Helper()
 
 var offered = offer{
 	packages: map[string][]string{"./p": nil},
-	plumbing: map[string][]string{"./p": {"Wire", "Node.Parts", "Node.Link"}},
+	plumbing: map[string][]string{"./p": {"Wire", "wiring", "Node.Parts", "Node.Link"}},
 }
 
 type packages map[string]*types.Package
@@ -84,6 +85,7 @@ func TestBreaks(t *testing.T) {
 		{"unexported type", "type inner struct{}", "type inner struct{ all []int }", ""},
 		{"function that is plumbing", "func Wire()", "", ""},
 		{"method that is plumbing", "Parts() int", "Parts() string", ""},
+		{"embedded type that is plumbing", "Probe func()", "Probe func() int", ""},
 		{"type that only plumbing mentions", "Up bool", "", ""},
 		{"function of another package", "func Helper()", "", ""},
 		{"constant of a mentioned type", "Mode = 1", "Mode = 2", "Strict: value changed"},

@@ -3,7 +3,7 @@ package main
 // offer says which names of a module are for its users. Packages have their relative paths.
 type offer struct {
 	packages map[string][]string // the offered names; nil: all exported ones that are not plumbing
-	plumbing map[string][]string // exported only for other parts of the module: Name or Type.Member
+	plumbing map[string][]string // reachable only for other parts of the module: Name or Type.Member
 }
 
 var imroute = offer{
@@ -21,15 +21,12 @@ var imroute = offer{
 		"./node/member":  {"ErrDisk", "ErrRemoved", "ErrRestart", "ErrStartOver"},
 	},
 	plumbing: map[string][]string{
-		"./node": {
-			"Parts", "Node.Parts", "Node.BindProblems", "Host", "Config.Host", "Config.FeatureLevel", "Config.CertValidity", "Config.Journal",
-			"Config.StoreLog", "Config.BindProblems", "Config.BackupHints", "Config.RestoreHints",
-		},
+		"./node":                          {"internalCalls", "internalConfig"},
 		"./node/internal/cluster":         {"Discover.Listen", "Discover.Choose", "Discover.Seeks", "Discover.Validate", "Timings.OrDefaults", "Timings.Validate"},
 		"./node/internal/gateway":         {"Limiting.Validate", "Limits.Validate"},
 		"./node/internal/telemetry/trace": {"Export.CertificateFiles"},
 		"./node/client":                   {"Config.Holder", "TimeoutOf"},
 		"./node/guest":                    {"Admit", "Host", "GuestConn"},
-		"./node/hold":                     {"Config", "Host", "New", "Opening", "Program"},
+		"./node/hold":                     {"Config", "Departure", "Host", "New", "Opening", "Program", "Registry"},
 	},
 }
