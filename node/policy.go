@@ -22,6 +22,7 @@ func (n *Node) newPolicy() *access.Policy {
 		Wait: min(handler.DefaultTimeout, n.cfg.Idle/3),
 	})
 	n.mesh.Handle(wire.CallFenceGroups, wire.Answer(p.Guard.HandleFence))
+	n.mesh.Handle(wire.CallGrant, wire.Answer(p.HandleGrant))
 	return p
 }
 

@@ -42,7 +42,8 @@ const (
 	CallApplied CallKind = 40 // node → node: answer once your table has applied this index
 	CallRecent  CallKind = 41 // node → node: what were your numbers during the last hour?
 
-	CallFenceGroups CallKind = 42 // node → node: take excluded users out of these groups
+	CallFenceGroups CallKind = 42  // node → node: take excluded users out of these groups
+	CallGrant       CallKind = 180 // node → owner: does the token of this session grant this group?
 
 	CallBackground CallKind = 45 // writer → owner: which of these sessions are in the background?
 	CallClock      CallKind = 46 // node → voter: what time is it?

@@ -5053,9 +5053,6 @@ components:
         unread:
           description: Messages that the user has not read, for the badge.
           type: integer
-        unverified:
-          description: The user has joined the group with a token whose grant may have ended, so the event has no Text or Payload.
-          type: boolean
       required:
         - client
         - event

@@ -54,8 +54,6 @@ type Event struct {
 	Payload []byte `json:"payload_b64,omitempty"` // in place of Text, if that is no text
 	// Text or Payload has only the start of the message.
 	Truncated bool `json:"truncated,omitempty"`
-	// The user has joined the group with a token whose grant may have ended, so the event has no Text or Payload.
-	Unverified bool `json:"unverified,omitempty"`
 	// Messages that the user has not read, for the badge.
 	Unread int `json:"unread,omitempty"`
 

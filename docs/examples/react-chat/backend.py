@@ -94,8 +94,6 @@ def check_message(message: Json) -> None:
 
 def push(event: Json) -> None:
     """Call Web Push, APNs or FCM here."""
-    if event.get("unverified"):  # the user has joined with a token, and may have lost that right
-        return
     text = event.get("text", "")
     print(f"push to {event.get('client')}: {text!r}, badge {event.get('unread')}", flush=True)
 

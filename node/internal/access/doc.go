@@ -11,6 +11,7 @@
 //	acl.go     may an MQTT account write or get a topic? ACL file
 //	mode.go    is a group open, or private?              its setting, the defaults, the feature level
 //	grant.go   may it be there without being a member?   token, join hook, a server, a device
+//	absent.go  may the back end act for a member?        private group, hook, the tokens of connected devices
 //	table.go   is it banned, or blocked by a recipient?  ban, block
 //	store.go   may the store take this?                  private group, quota, space on the disk
 //
@@ -19,7 +20,8 @@
 // caller screens first, and asks the May method when the action is about to take effect.
 //
 // Back ends that use the HTTP API have no token and pass no hook or rule of a group. Blocks and the
-// limits of the store apply to them too, because the router and the writer ask about those.
+// limits of the store apply to them too, because the router and the writer ask about those. What they read on a user's
+// behalf needs MayActFor, which asks the hook itself.
 //
 // A session is checked when it enters a group: whoever is among a group's sessions gets its messages.
 // Guard enforces a change of access on all nodes, and DESIGN.md says why no excluded user slips

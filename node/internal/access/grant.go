@@ -31,29 +31,6 @@ func (p *Policy) CountsSelfMade(c Client, group string, consented bool) bool {
 	}
 }
 
-// MayNotifySelfMade reports whether a self-made membership causes pushes. An absent user has no token, so only the
-// group's setting and the join hook can tell. If the hook fails, the push must wait, because it has the message's text.
-func (p *Policy) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error) {
-	mode := p.ModeOf(user.Tenant, group)
-	if mode == Members || !p.hasJoinHook() {
-		return mode != Members, nil
-	}
-	switch consent, why := p.hooks.Join(ctx, PendingJoin{Client: user, Group: group, Keep: true}); {
-	case why != nil && why.Code == wire.Forbidden:
-		return false, nil
-	case why != nil:
-		return false, why
-	case consent == NoConsent && mode != Open:
-		return false, wire.Errorf(wire.Busy, "the join hook did not answer whether %s is still in group %q", user, group)
-	}
-	return true, nil
-}
-
-// GrantsByTokenOnly reports whether only a token can tell that a self-made membership in a group still counts.
-func (p *Policy) GrantsByTokenOnly(tenant, group string) bool {
-	return p.ModeOf(tenant, group) != Open && !p.hasJoinHook()
-}
-
 func (p *Policy) hasJoinHook() bool { return p.hooks != nil && p.hooks.WantsJoins() }
 
 // visitorHasGrant is HasGrant for a fence. A session whose client is away is asked when the client returns.

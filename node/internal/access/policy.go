@@ -35,6 +35,8 @@ type Host interface {
 	// Has reports whether a session is in a topic.
 	Has(topic wire.Topic) bool
 
+	// Session returns the session that has an id with this epoch, or nil.
+	Session(id wire.ClientID, epoch wire.Epoch) Client
 	// Groups returns the groups that sessions are in, or watch. They may repeat.
 	Groups() []wire.Topic
 	// Visitors returns the sessions that are in a group, or watch it.
@@ -85,7 +87,8 @@ type Roster interface {
 type Quorum interface {
 	// Refresh returns once the table has every change that was acknowledged before the call.
 	Refresh(ctx context.Context) error
-	// Ask makes a call to a node, which may be this one. Guard.HandleFence must answer wire.CallFenceGroups there.
+	// Ask makes a call to a node, which may be this one. There, Guard.HandleFence must answer wire.CallFenceGroups,
+	// and Policy.HandleGrant wire.CallGrant.
 	Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, req, reply any) error
 }
 

@@ -12,7 +12,7 @@ import (
 // Conversations lists what changed after since. It includes everything that was stored before the call.
 func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
 	out := admin.ConversationList{User: user.ID, Tenant: user.Tenant}
-	r, err := s.read(ctx, store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: store.At(since), Groups: since > 0})
+	r, err := s.read(ctx, store.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: store.At(since), Groups: since > 0, SelfMade: true})
 	if err == nil && uint64(r.At) < since { // a caller that ignores Reset must not skip what is there
 		out, err = s.Conversations(ctx, user, 0)
 		out.Reset = true
@@ -20,6 +20,9 @@ func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since u
 	}
 	if err == nil {
 		err = s.describeHeads(ctx, user, store.At(since), &r)
+	}
+	if err == nil {
+		err = s.dropLapsed(ctx, user, &r)
 	}
 	out.At, out.Reset = uint64(r.At), r.Void
 	for _, h := range r.Heads {
@@ -35,6 +38,9 @@ func (s *Service) Conversations(ctx context.Context, user wire.ClientID, since u
 // Messages includes everything that was stored before the call.
 func (s *Service) Messages(ctx context.Context, of admin.ConversationRef, q admin.MessageQuery) (admin.MessagePage, error) {
 	out := admin.MessagePage{User: of.User, Tenant: of.Tenant, Kind: of.Kind, With: of.With}
+	if err := s.checkGrant(ctx, of); err != nil {
+		return out, err
+	}
 	if q.Former {
 		err := s.addFormer(ctx, &out, q)
 		return out, err
@@ -76,6 +82,9 @@ func (s *Service) Recall(ctx context.Context, of admin.ConversationRef, seq uint
 
 // MarkRead notes that of.User has read everything up to a message. The call may be repeated.
 func (s *Service) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64) error {
+	if err := s.checkGrant(ctx, of); err != nil {
+		return err
+	}
 	return s.doAll(ctx, store.Op{Kind: store.Read, Tenant: of.Tenant, From: of.User, To: store.AddressOf(of.Kind, of.With), Seq: store.Seq(seq)})
 }
 

@@ -14,6 +14,9 @@ import (
 func (s *Service) SetReaction(ctx context.Context, of admin.ConversationRef, seq uint64, key string, set bool) error {
 	kind := store.Unreact
 	if set {
+		if err := s.checkGrant(ctx, of); err != nil {
+			return err
+		}
 		kind = store.React
 	}
 	return s.revise(ctx, revisionOf(kind, of, seq, []byte(key)))
@@ -25,6 +28,9 @@ func (s *Service) Reactions(ctx context.Context, of admin.ConversationRef, seq u
 	cursor, err := base64.RawURLEncoding.DecodeString(q.Cursor)
 	if err != nil {
 		return out, admin.Errorf(admin.StatusBadRequest, `parameter "cursor" is not the "next" of an earlier page`)
+	}
+	if err := s.checkGrant(ctx, of); err != nil {
+		return out, err
 	}
 	ask := store.ReactorsQuery{
 		Namespace: store.Namespace{Tenant: of.Tenant, User: of.User, With: store.AddressOf(of.Kind, of.With)},

@@ -36,6 +36,9 @@ func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *
 		s.Router.Send(one.end, nil, &one.forward, m.Timeout)
 		return s.awaitResult(ctx, one), nil
 	}
+	if err := s.checkForwarding(ctx, wire.ClientID{Tenant: m.To.Tenant, ID: one.forward.From}, m.Refs); err != nil {
+		return admin.SendResult{}, err
+	}
 	sender := s.Router.FollowStored(one.end, &one.forward, one.seenID)
 	sender = s.Router.RememberStored(sender, one.forward.From, &one.forward)
 	if left, why := s.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {

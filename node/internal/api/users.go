@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/access"
 	"imroute/node/internal/store"
 )
 
@@ -24,11 +23,8 @@ func (s *Service) SetPreferences(ctx context.Context, of admin.ConversationRef, 
 
 // Unread returns a user's total of unread messages.
 func (s *Service) Unread(ctx context.Context, user wire.ClientID) (admin.UnreadCount, error) {
-	rules, q := access.TableRules{Table: s.Table}, store.BadgeQuery(user.Tenant, user.ID)
-	q.SelfMade = rules.Protects()
-	r, err := s.read(ctx, q)
-	store.ClearLapsed(r.Heads, user.Tenant, r.SelfMade, rules.ForMembersOnly)
-	return admin.UnreadCount{User: user.ID, Tenant: user.Tenant, Unread: uint32(store.Badge(r.Heads))}, err
+	unread, err := s.Coordinator.Unread(ctx, user)
+	return admin.UnreadCount{User: user.ID, Tenant: user.Tenant, Unread: uint32(unread)}, err
 }
 
 // AddLastSeen completes the users who are offline.

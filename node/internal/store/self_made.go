@@ -43,11 +43,19 @@ func MarkedGroups(marks []Attribute) (groups []string) {
 }
 
 // SelfMadeGroups returns the groups in which a user's membership is self-made.
-func SelfMadeGroups(ask Asking, tenant, user string) (groups []string, err error) {
+func SelfMadeGroups(ask Asking, tenant, user string) ([]string, error) {
+	groups, err := SelfMadeGroupsOfEach(ask, []wire.ClientID{{Tenant: tenant, ID: user}})
+	return groups[0], err
+}
+
+// SelfMadeGroupsOfEach is SelfMadeGroups for several users, in one query.
+func SelfMadeGroupsOfEach(ask Asking, users []wire.ClientID) ([][]string, error) {
 	var l lookups
-	l.addRange(SelfMadeMarks(tenant, user), func(found []Attribute) { groups = MarkedGroups(found) })
-	err = l.ask(ask)
-	return groups, err
+	groups := make([][]string, len(users))
+	for i, user := range users {
+		l.addRange(SelfMadeMarks(user.Tenant, user.ID), func(found []Attribute) { groups[i] = MarkedGroups(found) })
+	}
+	return groups, l.ask(ask)
 }
 
 // AreSelfMade reports for each membership whether it exists and is self-made.

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
+	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing"
 	"imroute/node/internal/routing/presence"
 	"imroute/node/internal/store/coordinator"
@@ -27,6 +28,15 @@ func (h GroupHost) HasCapacity(topic wire.Topic, most int) bool {
 func (h GroupHost) Has(topic wire.Topic) bool {
 	l := h.Present.Load()
 	return l != nil && l.Routed.Topics.Count(topic) > 0
+}
+
+func (h GroupHost) Session(id wire.ClientID, epoch wire.Epoch) access.Client {
+	if l := h.Present.Load(); l != nil {
+		if s, found := l.Routed.Find(id, epoch).(*gateway.Session); found {
+			return s
+		}
+	}
+	return nil
 }
 
 func (h GroupHost) Groups() []wire.Topic {

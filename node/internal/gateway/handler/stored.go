@@ -110,14 +110,9 @@ func (c *Clients) AnnounceRoom(group wire.Topic, done func(error)) {
 	c.Policy.Guard.AnnounceRoom(group, done)
 }
 
-// MayNotifySelfMade implements coordinator.Clients.
-func (c *Clients) MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error) {
-	return c.Policy.MayNotifySelfMade(ctx, user, group)
-}
-
-// GrantsByTokenOnly implements coordinator.Clients.
-func (c *Clients) GrantsByTokenOnly(tenant, group string) bool {
-	return c.Policy.GrantsByTokenOnly(tenant, group)
+// MayActFor implements coordinator.Clients.
+func (c *Clients) MayActFor(ctx context.Context, user wire.ClientID, group string) *wire.Error {
+	return c.Policy.MayActFor(ctx, user, group)
 }
 
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {

@@ -45,8 +45,6 @@ type pusher struct {
 	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
 	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
 
-	forMembersOnly func(tenant, group string) bool // see store.ClearLapsed
-
 	at          store.At                       // the last change that follow has handled
 	unconfirmed map[wire.ClientID]*unconfirmed // of users who are connected, or were a moment ago
 	events      []webhook.Event                // wait for flush
@@ -99,7 +97,7 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 	p := pusher{
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		mayNotify: k.rules().MayNotify, forMembersOnly: k.rules().ForMembersOnly, hidden: k.inBackground, wall: k.cfg.Clock,
+		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Clock,
 		at: noted, unconfirmed: map[wire.ClientID]*unconfirmed{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.

@@ -10,7 +10,7 @@ import (
 // fewHeads is how many heads cost less one by one than store.BadgeHeads do at once.
 const fewHeads = 8
 
-// badge is what the events of one user need from the store.
+// badge is what the events of one user need from the store. withoutLapsedPushes corrects the number later.
 type badge struct {
 	store   store.Reading
 	user    wire.ClientID
@@ -19,16 +19,11 @@ type badge struct {
 	summed  bool // unread also covers the conversations that heads lacks
 	partial bool // heads may lack some
 	asked   int  // for single heads
-
-	selfMade       []string // see store.ClearLapsed
-	forMembersOnly func(tenant, group string) bool
 }
 
 func (p *pusher) readBadge(ctx context.Context, user wire.ClientID) (*badge, error) {
-	b := &badge{store: p.store, user: user, heads: map[store.Address]store.Head{}, forMembersOnly: p.forMembersOnly}
-	q := store.BadgeQuery(user.Tenant, user.ID)
-	q.SelfMade = true
-	heads, err := b.read(ctx, q)
+	b := &badge{store: p.store, user: user, heads: map[store.Address]store.Head{}}
+	heads, err := b.read(ctx, store.BadgeQuery(user.Tenant, user.ID))
 	_, b.summed = b.heads[store.Address{}]
 	b.unread, b.partial = store.Badge(heads), b.summed || len(heads) == store.BadgeHeads
 	return b, err
@@ -36,8 +31,6 @@ func (p *pusher) readBadge(ctx context.Context, user wire.ClientID) (*badge, err
 
 func (b *badge) read(ctx context.Context, q store.Query) ([]store.Head, error) {
 	r, err := b.store.Ask(ctx, q, 0)
-	b.selfMade = append(b.selfMade, r.SelfMade...) // only the first query asks for them
-	store.ClearLapsed(r.Heads, b.user.Tenant, b.selfMade, b.forMembersOnly)
 	for _, h := range r.Heads {
 		b.heads[h.To] = h
 	}

@@ -170,20 +170,6 @@ func TestPushToGroups(t *testing.T) {
 	p.after(0, p.state.Last(), " hello 0")
 }
 
-func TestBadgeLeavesOutLapsedMemberships(t *testing.T) {
-	p := newPhones(t)
-	p.pusher.forMembersOnly = func(_, group string) bool { return group != "lobby" }
-	p.do(store.Op{Kind: store.Upgrade})
-	for group, selfMade := range map[string]bool{"board": true, "lobby": true, "team": false} {
-		to := store.AddressOf(wire.ToGroup, group)
-		p.do(store.Op{Kind: store.Join, From: "bob", To: to, SelfMade: selfMade})
-		p.do(store.Op{Kind: store.Send, From: "alice", To: to})
-	}
-	p.pusher.at = p.state.Last()
-	p.say("alice", "bob", "hello")
-	p.after(0, p.state.Last(), "bob hello 3") // not the message in board
-}
-
 func TestLongTextIsCut(t *testing.T) {
 	p := newPhones(t)
 	p.say("alice", "bob", strings.Repeat("€", pushBytes))

@@ -11,12 +11,11 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/mqttstate"
-	"imroute/node/webhook"
 )
 
 // The store answers for every membership of a user. This file leaves out the self-made ones whose grant has ended.
 
-// consentsAtOnce bounds the questions to the join hook for one session, or for one request to the webhook.
+// consentsAtOnce bounds the questions to the join hook for one session, one call of a back end, or one request to the webhook.
 const consentsAtOnce = 16
 
 // selfMadeGroups has the groups in which a session's user has a self-made membership. The zero value is ready.
@@ -208,52 +207,4 @@ func (k *Coordinator) withoutLapsed(ctx context.Context, q store.RosterQuery, re
 		}
 	}
 	return rows, err
-}
-
-// withoutLapsedPushes drops the events of self-made memberships that cause no push any more, after the change last.
-// If only a token can tell, the node does not know whether the absent user may read the message, and leaves it out.
-func (k *Coordinator) withoutLapsedPushes(ctx context.Context, events []webhook.Event, last store.At) ([]webhook.Event, error) {
-	membershipOf := func(e *webhook.Event) mqttstate.Membership {
-		return mqttstate.Membership{Tenant: e.Tenant, Group: e.Group, User: e.Client}
-	}
-	var memberships []mqttstate.Membership
-	indexes := map[mqttstate.Membership]int{}
-	for i := range events {
-		m := membershipOf(&events[i])
-		if _, known := indexes[m]; !known && m.Group != "" && m.User != "" {
-			indexes[m], memberships = len(memberships), append(memberships, m)
-		}
-	}
-	selfMade, err := store.AreSelfMade(k.askingAfter(ctx, last), memberships)
-	if err != nil {
-		return nil, err
-	}
-	lapsed := make([]bool, len(memberships))
-	var asking errgroup.Group
-	asking.SetLimit(consentsAtOnce)
-	for i, m := range memberships {
-		if selfMade[i] {
-			asking.Go(func() error {
-				may, err := k.clients.MayNotifySelfMade(ctx, wire.ClientID{Tenant: m.Tenant, ID: m.User}, m.Group)
-				lapsed[i] = !may
-				return err
-			})
-		}
-	}
-	if err := asking.Wait(); err != nil {
-		return nil, err
-	}
-	var due []webhook.Event
-	for _, e := range events {
-		i, asked := indexes[membershipOf(&e)]
-		if asked && lapsed[i] {
-			continue
-		}
-		e.Unverified = asked && selfMade[i] && k.clients.GrantsByTokenOnly(e.Tenant, e.Group)
-		if e.Unverified {
-			e.Text, e.Payload, e.Truncated = "", nil, false
-		}
-		due = append(due, e)
-	}
-	return due, nil
 }

@@ -45,10 +45,9 @@ type Clients interface {
 	Screens(s Session, kind wire.Kind) bool
 	// ReviewStop follows store.Unreviewed. It makes stop name the text that the hook allows, if any.
 	ReviewStop(ctx context.Context, stop *store.Op) *wire.Error
-	// AnnounceRoom is access.Guard.AnnounceRoom, and the next two are the policy's methods.
+	// AnnounceRoom is access.Guard.AnnounceRoom, and MayActFor is the policy's method.
 	AnnounceRoom(group wire.Topic, done func(error))
-	MayNotifySelfMade(ctx context.Context, user wire.ClientID, group string) (bool, error)
-	GrantsByTokenOnly(tenant, group string) bool
+	MayActFor(ctx context.Context, user wire.ClientID, group string) *wire.Error
 	// MaySendDue is the policy's method for the Send of a scheduled message. RefusedDue reports that one was not stored.
 	MaySendDue(ctx context.Context, op *store.Op) *wire.Error
 	RefusedDue(op *store.Op, why *wire.Error)

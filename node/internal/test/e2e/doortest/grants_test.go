@@ -135,32 +135,3 @@ func lapsedMemberGetsNoPush(s *scene, hook *testcluster.Hook) {
 	s.setAccess(room, admin.AccessMembers)
 	want("for members only", 0)
 }
-
-// An absent user has no token, so the node cannot tell whether the grant of a self-made membership has ended.
-func TestPushOfMemberByTokenHasNoText(t *testing.T) {
-	tier.Long(t, "a real node with a store")
-	hook := testcluster.New(t).NewHook()
-	s := newWorld(t, 1, "", withoutOptions, func(cfg *node.Config) {
-		cfg.Webhook.URL, cfg.Webhook.Secret, cfg.Webhook.Events = hook.URL, testcluster.HookSecret, []string{webhook.Kept}
-	}).newScene(t, "rita")
-	joinedByToken(s)
-	pushes := 0
-	want := func(when string, unverified bool, text string) {
-		s.keep("group", room, secret)
-		var events []webhook.Event
-		pushes++
-		wait.Until(t, "the push", func() bool {
-			events = hook.Find(func(e webhook.Event) bool { return e.Client == "rita" && e.Group == room })
-			return len(events) >= pushes
-		})
-		if e := events[pushes-1]; e.Unverified != unverified || e.Text != text {
-			t.Errorf("%s: got %+v", when, e)
-		}
-	}
-	want("with a token's grant", true, "")
-	s.setAccess(room, admin.AccessOpen)
-	want("in an open group", false, secret)
-	s.setAccess(room, admin.AccessDefault)
-	s.addMembers("rita")
-	want("as the back end's member", false, secret)
-}

@@ -360,7 +360,7 @@ var noDoors = map[string]string{
 	"Private ForMembers Restricts HasBlocks Fences":        "they tell whether a check is needed",
 	"ModeOf Unset UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":              "services, renewals, pushes and read marks: see package access",
-	"MayNotifySelfMade GrantsByTokenOnly Unsubscribed":     "pushes, and the end of a filter's grant: see TestGrants and package access",
+	"MayActFor HandleGrant Unsubscribed":                   "calls on a user's behalf, and the end of a filter's grant: see accesstest/lapsed_test.go and TestGrants",
 	"IsUninvited MayDevicePublish MayPublishWillOfAccount": "they have tables of their own: see TestGrants",
 	"RoomsAreUnknown":             "see TestDevicesWithoutTheStore",
 	"MaySendDue":                  "see TestAccessIsCheckedAgainWhenAMessageIsDue",
