@@ -34,7 +34,7 @@ type Directory interface {
 }
 
 // Membership decides who may connect, and learns what peers think of this node. Its methods are called from several
-// goroutines. Only AdmitJoiner, Dismiss and GuestKey may block.
+// goroutines. Only AdmitJoiner, Dismiss and GuestKeys may block.
 type Membership interface {
 	// Standing returns what this node tells a peer in its hello.
 	Standing(peer wire.NodeID) Standing
@@ -55,8 +55,9 @@ type Membership interface {
 	AdmitJoiner(ctx context.Context, req *JoinRequest, remote net.Addr) (*JoinReply, error)
 	// Dismiss answers a member's Resign.
 	Dismiss(ctx context.Context, member wire.NodeID) (floor uint64, err error)
-	// GuestKey returns the secret that this node shares with programs. Without one, the node refuses them.
-	GuestKey() []byte
+	// GuestKeys yields the secrets that this node shares with programs, the usual one first. Without any, the node
+	// refuses programs.
+	GuestKeys(yield func([]byte) bool)
 }
 
 // Config holds the settings of a Mesh. Its functions are called from several goroutines.
@@ -80,7 +81,7 @@ type Config struct {
 	// Stream decides about a member's request for a stream of bytes: see OpenStream. After the
 	// answer, serve gets the stream. Required.
 	Stream func(from wire.NodeID, req []byte) (serve func(net.Conn), err error)
-	// Guest is called for each program that connects and knows Membership.GuestKey. It must return at once.
+	// Guest is called for each program that connects and knows one of Membership.GuestKeys. It must return at once.
 	// Required with such a key.
 	Guest func(g *Guest) GuestAnswers
 

@@ -33,7 +33,7 @@ func TestWindowsStayWithinTheirSum(t *testing.T) {
 
 type admitsGuests struct{ Membership }
 
-func (admitsGuests) GuestKey() []byte { return []byte("key") }
+func (admitsGuests) GuestKeys(yield func([]byte) bool) { yield([]byte("key")) }
 
 // Without credit, only the connection's window bounds the memory of unread streams.
 func TestPeerWithoutCreditGetsABoundedWindow(t *testing.T) {

@@ -147,12 +147,19 @@ func dialGuest(ctx context.Context, s *socket, addr string, conf *quic.Config, k
 	return conn, err
 }
 
+// provenKey returns the key that a guest's proof was made with.
+func (m *Mesh) provenKey(conn *quic.Conn, proof []byte) ([]byte, error) {
+	var err error = refuse(identity.ErrRefused, "this node has no cluster secret, so it accepts no guests: start it with --cluster and --secret-file")
+	for key := range m.cfg.Membership.GuestKeys {
+		if err = checkProof(proof, conn, key, "program"); err == nil {
+			return key, nil
+		}
+	}
+	return nil, err
+}
+
 // admitGuest serves a guest that proves that it knows the key.
 func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
-	key := m.cfg.Membership.GuestKey()
-	if key == nil {
-		return refuse(identity.ErrRefused, "this node has no cluster secret, so it accepts no guests: start it with --cluster and --secret-file")
-	}
 	st, err := firstStream(ctx, conn.AcceptStream)
 	if err != nil {
 		return err
@@ -161,7 +168,8 @@ func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
 	if _, err := io.ReadFull(st, hello); err != nil {
 		return err
 	}
-	if err := checkProof(hello[:sha256.Size], conn, key, "program"); err != nil {
+	key, err := m.provenKey(conn, hello[:sha256.Size])
+	if err != nil {
 		return err
 	}
 	number, bulk := binary.BigEndian.Uint64(hello[sha256.Size:]), hello[guestHello-1] == 1

@@ -97,7 +97,7 @@ func (*stub) VerifyPeer(Standing) error                            { return nil 
 func (s *stub) OnRejected(err error)                               { s.rejected(err) }
 func (*stub) Refused(wire.NodeID)                                  {}
 func (*stub) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, nil }
-func (*stub) GuestKey() []byte                                     { return nil }
+func (*stub) GuestKeys(func([]byte) bool)                          {}
 
 func (s *stub) AdmitJoiner(ctx context.Context, q *JoinRequest, remote net.Addr) (*JoinReply, error) {
 	return s.join(ctx, q, remote)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"imroute/node/internal/base/nostore"
 )
 
 func TestConfigValidate(t *testing.T) {
@@ -70,5 +72,16 @@ func TestAdminNamesAreChecked(t *testing.T) {
 		if _, err := New(cfg, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
+	}
+}
+
+func TestSecretsAreReadAsSaved(t *testing.T) {
+	c := Config{Data: "d", Join: []string{"a:1"}, Token: "\uFEFFtoken\r\n", Store: "postgres://db/chat\n"}
+	c.Webhook.Secret = " a secret of the webhook\n"
+	if err := c.validate(); err != nil && !nostore.Built {
+		t.Fatal(err)
+	}
+	if c.Token != "token" || c.Store != "postgres://db/chat" || c.Webhook.Secret != "a secret of the webhook" {
+		t.Errorf("token %q, store %q, webhook's secret %q", c.Token, c.Store, c.Webhook.Secret)
 	}
 }

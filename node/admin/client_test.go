@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 )
@@ -41,5 +42,26 @@ func TestLongCallNeedsALivingNode(t *testing.T) {
 	defer c.Close()
 	if _, _, err := c.Backup(t.Context()); !is(err, StatusUnavailable) {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestTokenAsItsFileHasIt(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if got := r.Header.Get("Authorization"); got != "Bearer abc" {
+			t.Errorf("the header is %q", got)
+		}
+		_, _ = w.Write([]byte("{}"))
+	}))
+	defer server.Close()
+	c, err := NewClient(ClientConfig{Addrs: []string{server.URL}, Token: "\uFEFFabc\r\n"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.RouteStats(t.Context()); err != nil {
+		t.Error(err)
+	}
+	if _, err := NewClient(ClientConfig{Addrs: []string{server.URL}, Token: "abc\ndef"}); err == nil || !strings.Contains(err.Error(), "line break") {
+		t.Errorf("two lines: %v", err)
 	}
 }

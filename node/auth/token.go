@@ -13,6 +13,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"imroute/mesh/wire"
+	"imroute/node/textfile"
 )
 
 // ErrExpired is the error of a token that was valid once.
@@ -98,8 +99,9 @@ func (v *Verifier) SetOptions(o Options) { v.opts = o }
 // Verify checks a token at the time now. The token must be for client or for its user; an empty
 // client logs in as the token says. An error is written for the client and never contains the
 // token. The error that it wraps is for the node's log. An expired token gives ErrExpired.
+// White space around the token, and a byte order mark, are ignored.
 func (v *Verifier) Verify(token, client string, now time.Time) (Identity, error) {
-	if token == "" {
+	if token = textfile.Secret(token); token == "" {
 		return Identity{}, errors.New("token is missing: this node requires one in login")
 	}
 	v = v.verifierOf(token)
@@ -123,6 +125,7 @@ func (v *Verifier) Claimed(token string) wire.ClientID {
 	if len(token) > wire.MaxToken {
 		return wire.ClientID{}
 	}
+	token = textfile.Secret(token)
 	v = v.verifierOf(token)
 	c := &claims{userClaim: v.opts.UserClaim, tenantClaim: v.opts.TenantClaim}
 	if _, _, err := jwt.NewParser().ParseUnverified(token, c); err != nil {

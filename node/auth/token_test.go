@@ -36,6 +36,9 @@ func TestTokens(t *testing.T) {
 		if err != nil || id.Client.String() != "acme:bob" || id.Expires.Sub(now) < 59*time.Minute {
 			t.Errorf("%v: %v %v", k, id, err)
 		}
+		if _, err := a.Verify("\uFEFF"+token+" \r\n", "bob", now); err != nil {
+			t.Errorf("as a file has it: %v", err)
+		}
 		if _, err := a.Verify(token, "carol", now); err == nil {
 			t.Error("accepted for another client")
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"regexp"
-	"strings"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/work"
+	"imroute/node/textfile"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // the next login. If the node refuses the token, the error wraps a *wire.Error and the former token
 // stays in force.
 func (c *Client) Renew(ctx context.Context, token string) error {
-	if token == "" || len(token) > wire.MaxLoginToken {
+	if token = textfile.Secret(token); token == "" || len(token) > wire.MaxLoginToken {
 		return wire.Errorf(wire.BadToken, "token has %d bytes: want 1 to %d", len(token), wire.MaxLoginToken)
 	}
 	answer := make(chan error, 1)
@@ -88,7 +88,8 @@ func (c *Client) nextToken(ctx context.Context) (string, error) {
 	select {
 	case c.sourcing <- struct{}{}:
 		defer func() { <-c.sourcing }()
-		return c.cfg.TokenSource(ctx)
+		token, err := c.cfg.TokenSource(ctx)
+		return textfile.Secret(token), err
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
@@ -107,7 +108,7 @@ func sourceEnding(err error) *ending {
 // bearerToken has the characters that RFC 6750 allows.
 var bearerToken = regexp.MustCompile(`^[\w.~+/=-]+$`)
 
-func mayBeToken(text string) bool { return bearerToken.MatchString(strings.TrimSpace(text)) }
+func mayBeToken(text string) bool { return bearerToken.MatchString(text) }
 
 // maxFailedFetches ends a Client whose source keeps returning nothing, or an error page: its user may have been signed out.
 const maxFailedFetches = 15

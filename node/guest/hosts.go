@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"imroute/mesh"
+	"imroute/mesh/identity"
 	"imroute/node/dial"
 	"imroute/node/internal/cluster/discover"
 )
@@ -117,6 +119,19 @@ func (g *Guest) dialHost(ctx context.Context, addr string) (*visit, error) {
 		v.addr = addr
 	}
 	return v, err
+}
+
+// dialMesh connects to a node with the secret in the spelling that the node has: see discover.Key.Spellings.
+func (g *Guest) dialMesh(ctx context.Context, addr string, answers func(*mesh.Guest) mesh.GuestAnswers) (err error) {
+	for key := range g.key.Load().Spellings() {
+		if _, err = mesh.DialGuest(ctx, addr, key.Guests(), g.cfg.ListenPacket, answers); err == nil {
+			g.key.Store(key)
+		}
+		if !errors.Is(err, identity.ErrRefused) {
+			break
+		}
+	}
+	return err
 }
 
 func (g *Guest) first(ctx context.Context, addrs []string, connect func(context.Context, string) (*visit, error)) (*visit, error) {

@@ -17,12 +17,13 @@ import (
 	sse "github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"imroute/cli/kit"
+	"imroute/node/textfile"
 )
 
 // env returns the first of these variables that has a value. One from a file often ends in a newline.
 func (o Options) env(names ...string) (value string) {
 	for _, name := range names {
-		value = cmp.Or(value, strings.TrimSpace(o.Env(name)))
+		value = cmp.Or(value, textfile.Secret(o.Env(name)))
 	}
 	return value
 }

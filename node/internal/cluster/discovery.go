@@ -35,7 +35,7 @@ const (
 type Discover struct {
 	Mode       string        // DiscoverLAN, DiscoverJoin, DiscoverOff, or empty: as the data folder says, else off
 	Cluster    string        // the cluster's name; required unless the data folder has it
-	Secret     string        // shared by all nodes, at least discover.MinSecret characters; required like Cluster
+	Secret     string        // shared by all nodes, at least 16 characters; required like Cluster. White space at its ends is ignored
 	Expect     int           // found a cluster only when this many nodes are there; 0: all of Config.Join, or any on a LAN
 	Wait       time.Duration // how long to listen before founding; default 3 s
 	Interfaces []string      // by name; default: all
@@ -239,6 +239,9 @@ func (s *Self) discover(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
+		if err := s.adoptSpelling(members); err != nil {
+			return err
+		}
 		if len(members) == 0 {
 			s.cfg.Log.Info("no cluster was found; bootstrapping one", "cluster", d.Cluster)
 			return s.found()
@@ -259,13 +262,28 @@ func (s *Self) discover(ctx context.Context) (err error) {
 	}
 }
 
+// adoptSpelling takes the key that the members have for this node's secret. Without members, it takes the one that the
+// founding nodes have agreed on.
+func (s *Self) adoptSpelling(members []discover.Announcement) error {
+	key := s.lan.agent.Key()
+	if len(members) > 0 {
+		key = members[0].Key()
+		s.lan.agent.SetKey(key)
+	}
+	if key.Equal(s.lan.key) {
+		return nil
+	}
+	s.lan.key = key
+	return s.keepDiscovery(key)
+}
+
 // joinDiscovered joins the cluster of the members that were found.
 func (s *Self) joinDiscovered(ctx context.Context, members []discover.Announcement) error {
 	id, secret := s.lan.key.Token()
 	token := identity.Token{ID: id, Secret: secret, CAHash: members[0].CAHash}
 	var addrs []string
 	for _, m := range members {
-		if m.CAHash != token.CAHash {
+		if m.CAHash != token.CAHash || !m.Key().Equal(s.lan.key) {
 			continue // an old announcement: otherwise Seek would have reported two clusters
 		}
 		if s.cfg.Dev != m.Dev {
@@ -328,7 +346,7 @@ func (s *Self) loadDiscovery() error {
 		// Only the slow derivation shows whether the secret has changed, and the node's clients wait for this start.
 		s.lan.given = sync.OnceValue(func() *discover.Key {
 			key, _ := d.key() // checkKey has passed
-			return key
+			return key.SpelledAs(s.lan.key)
 		})
 		return nil
 	}
@@ -413,14 +431,18 @@ func (s *Self) announce() {
 	}
 }
 
-// GuestKey returns the secret that this node shares with guests, or nil. See package guest. The
-// first call may take a tenth of a second.
-func (s *Self) GuestKey() []byte {
-	if key := s.admissionKey(); key != nil {
-		return key.Guests()
+// GuestKeys yields the key that this node shares with guests, and then those of its secret's other spellings. A node
+// without a secret has none. See package guest. Each key may take a tenth of a second the first time.
+func (s *Self) GuestKeys(yield func([]byte) bool) {
+	key := s.admissionKey()
+	if key == nil {
+		key, _ = s.cfg.Discover.key() // nil without name and secret
 	}
-	key, _ := s.cfg.Discover.key() // nil without name and secret
-	return key.Guests()
+	for spelled := range key.Spellings() {
+		if !yield(spelled.Guests()) {
+			return
+		}
+	}
 }
 
 // RejectedAnnouncements counts announcements that were not accepted, by reason.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,7 +70,7 @@ func TestRestartUsesTheGivenSecret(t *testing.T) {
 				_, err := m.checkJoinToken(identity.Token{ID: id, Secret: secret})
 				return err == nil
 			}
-			if !admits(given) || changed && admits(stored) || !bytes.Equal(m.self.GuestKey(), given.Guests()) || !given.Equal(m.self.NewestKey()) {
+			if !admits(given) || changed && admits(stored) || !bytes.Equal(slices.Collect(m.self.GuestKeys)[0], given.Guests()) || !given.Equal(m.self.NewestKey()) {
 				t.Error("before the check, joiners or guests need another secret than the given one")
 			}
 

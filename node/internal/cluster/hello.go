@@ -47,5 +47,5 @@ func (m *Member) Dismiss(ctx context.Context, id wire.NodeID) (floor uint64, err
 	return m.Store.Dismiss(ctx, id)
 }
 
-// GuestKey is Self.GuestKey.
-func (m *Member) GuestKey() []byte { return m.self.GuestKey() }
+// GuestKeys is Self.GuestKeys.
+func (m *Member) GuestKeys(yield func([]byte) bool) { m.self.GuestKeys(yield) }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"os"
-	"strings"
 	"sync"
 
 	"imroute/node/internal/cluster/discover"
@@ -31,11 +30,11 @@ func (s *Self) currentKey() *discover.Key {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if secret := strings.TrimSpace(string(text)); secret != f.secret {
+	if secret := string(text); secret != f.secret {
 		f.secret = secret
 		if f.key, err = discover.NewKey(s.lan.key.Cluster(), secret); err != nil {
 			s.cfg.Log.Warn("--secret-file has changed, and is not valid", "err", err)
-		} else if !f.key.Equal(s.admissionKey()) {
+		} else if f.key = f.key.SpelledAs(s.admissionKey()); !f.key.Equal(s.admissionKey()) {
 			s.cfg.Log.Info("--secret-file has changed: until it restarts, this node admits nodes with the former secret and with the new one")
 		}
 	}

@@ -142,11 +142,11 @@ func (s *Self) whereToInquire(ctx context.Context, f former) (addrs []string, to
 	}
 	first := members[max(slices.IndexFunc(members, func(m discover.Announcement) bool { return m.Cluster == f.Cluster }), 0)]
 	for _, m := range members {
-		if m.CAHash == first.CAHash {
+		if m.CAHash == first.CAHash && m.Key().Equal(first.Key()) {
 			addrs = append(addrs, m.Mesh)
 		}
 	}
 	token.CAHash = first.CAHash
-	token.ID, token.Secret = s.lan.key.Token()
+	token.ID, token.Secret = first.Key().Token()
 	return addrs, token, nil
 }

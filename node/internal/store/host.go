@@ -56,8 +56,8 @@ type Lineage interface {
 
 // Identity says which cluster the node belongs to. *cluster.Self implements it.
 type Identity interface {
-	// GuestKey returns a key that is derived from the cluster's name and secret, or nil.
-	GuestKey() []byte
+	// GuestKeys yields the key of the cluster's name and secret, if any, and then those of the secret's other spellings.
+	GuestKeys(yield func([]byte) bool)
 	// Superseded reports whether the cluster has stopped serving in favour of another one. It stays true.
 	Superseded() bool
 }
@@ -110,10 +110,32 @@ type Owner struct {
 // Owner returns how this cluster is known to a database.
 func (h *Host) Owner() Owner {
 	owner := Owner{Cluster: h.Table.ClusterID(), Recovery: h.Lineage.Generation()}
-	if key := h.Identity.GuestKey(); key != nil { // the hash does not reveal it
-		owner.Secret = fmt.Sprintf("%x", sha256.Sum256(append([]byte("imroute database\x00"), key...)))
+	for key := range h.Identity.GuestKeys {
+		owner.Secret = ownerSecret(key)
+		break
 	}
 	return owner
+}
+
+// OwnerAfter is Owner for a database that former has used. If that was another cluster, which had this one's secret in
+// another spelling, the result has that spelling too.
+func (h *Host) OwnerAfter(former Owner) Owner {
+	owner := h.Owner()
+	if former.Secret == "" || former.Cluster == owner.Cluster {
+		return owner
+	}
+	for key := range h.Identity.GuestKeys {
+		if ownerSecret(key) == former.Secret {
+			owner.Secret = former.Secret
+			break
+		}
+	}
+	return owner
+}
+
+// ownerSecret returns a hash, which does not reveal the key.
+func ownerSecret(key []byte) string {
+	return fmt.Sprintf("%x", sha256.Sum256(append([]byte("imroute database\x00"), key...)))
 }
 
 // Recoveries returns how often the cluster was recovered, even if the table lags behind.

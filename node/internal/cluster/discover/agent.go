@@ -85,8 +85,9 @@ type Agent struct {
 	once  sync.Once
 
 	mu       sync.Mutex
-	own      *Key // cfg.Key, or that of SetKey
+	own      *Key // cfg.Key, that of SetKey, or the spelling that a seeker has adopted
 	key      *Key // for announcements: own, or on a member that of the last seeker
+	adopted  bool // own has been chosen, so a seeker adopts no further spelling
 	book     *book
 	rejected map[string]uint64
 }
@@ -189,23 +190,40 @@ func (a *Agent) isMember() bool {
 	return a.book.state == Member
 }
 
-// newKey returns nil on a seeker, which joins or founds with the key that it started with.
-func (a *Agent) newKey() *Key {
-	if !a.isMember() {
-		return nil
+// openOther opens a packet that the agent's own key has not sealed. A member tries the key of a new secret. A seeker
+// keeps the secret that it started with, and tries its other spellings.
+func (a *Agent) openOther(packet []byte) (msg *Announcement, key *Key, err error) {
+	if a.isMember() {
+		key = cmp.Or(a.cfg.Host.NewestKey(), a.Key())
+		msg, err = key.open(packet)
+		return msg, key, err
 	}
-	return a.cfg.Host.NewestKey()
+	a.mu.Lock() // the sender may be a member, so Seek must not decide during the derivations
+	defer a.mu.Unlock()
+	for key = range a.own.Spellings() {
+		if msg, err = key.open(packet); !errors.Is(err, errSecret) {
+			break
+		}
+	}
+	// Nodes of 0.10.0 know only their own spelling. A seeker changes over once, so that all seekers come to agree.
+	if err == nil && a.book.state == Seeking && !a.adopted {
+		a.own, a.key, a.adopted = key, key, true
+	}
+	return msg, key, err
+}
+
+// Key returns the key with which this node bootstraps a cluster, or announces itself as a member.
+func (a *Agent) Key() *Key {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.own
 }
 
 func (a *Agent) take(packet []byte, from string) {
-	a.mu.Lock()
-	key := a.own
-	a.mu.Unlock()
+	key := a.Key()
 	msg, err := key.open(packet)
 	if errors.Is(err, errSecret) {
-		if key = a.newKey(); key != nil {
-			msg, err = key.open(packet)
-		}
+		msg, key, err = a.openOther(packet)
 	}
 	if err == nil && (msg.Summary.Serving || msg.Summary.Superseded || msg.Summary.Offer != 0) && a.isMember() {
 		msg.stranger = msg.Node == a.cfg.Node || !a.cfg.Host.IsMember(msg.Node, msg.Mesh)
@@ -224,7 +242,8 @@ func (a *Agent) take(packet []byte, from string) {
 		}
 		return
 	}
-	if msg.State == Seeking {
+	msg.key = key
+	if msg.State == Seeking && a.book.state == Member {
 		a.key = key
 	}
 	a.cfg.Conn.Heard(from, true)
@@ -327,10 +346,10 @@ func (a *Agent) Become(cluster uint64, caHash [32]byte, mesh string) {
 	work.Wake(a.kick)
 }
 
-// SetKey replaces Config.Key on a member. The new key must be for the same cluster name.
+// SetKey replaces Config.Key. The new key must be for the same cluster name.
 func (a *Agent) SetKey(key *Key) {
 	a.mu.Lock()
-	a.own, a.key = key, key
+	a.own, a.key, a.adopted = key, key, true
 	a.mu.Unlock()
 	work.Wake(a.kick)
 }

@@ -8,10 +8,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
+
+	"imroute/node/textfile"
 )
 
 const (
@@ -33,6 +36,8 @@ type Key struct {
 	announce []byte
 	token    []byte
 	guests   []byte
+
+	spellings []func() *Key // including this one; see spellings.go
 }
 
 // CheckCluster returns an error unless s can be a cluster name.
@@ -50,6 +55,14 @@ func CheckCluster(name string) error {
 
 // CheckSecret returns an error unless s can be a secret.
 func CheckSecret(secret string) error {
+	err := checkLength(textfile.Secret(secret))
+	if err != nil && strings.TrimSpace(secret) != "" && checkLength(secret) == nil {
+		return nil // an existing cluster may have counted the line end
+	}
+	return err
+}
+
+func checkLength(secret string) error {
 	if n := utf8.RuneCountInString(secret); n < MinSecret || len(secret) > maxSecret {
 		return fmt.Errorf("the secret has %d characters: want at least %d (at most %d bytes), because an attacker on the network can try secrets offline; `openssl rand -base64 24` makes a good one",
 			n, MinSecret, maxSecret)
@@ -58,7 +71,7 @@ func CheckSecret(secret string) error {
 }
 
 // NewKey derives the key from a cluster's name and secret. It takes about a tenth of a second and
-// 64 MiB on purpose.
+// 64 MiB on purpose. The secret is read by textfile.Secret.
 func NewKey(cluster, secret string) (*Key, error) {
 	if err := errors.Join(CheckCluster(cluster), CheckSecret(secret)); err != nil {
 		return nil, err
@@ -70,11 +83,14 @@ func NewKey(cluster, secret string) (*Key, error) {
 	if latest.key != nil && latest.key.cluster == cluster && latest.secret == secret {
 		return latest.key, nil
 	}
+	latest.key, latest.secret = spelledKeys(cluster, secret), secret
+	return latest.key, nil
+}
+
+func deriveKey(cluster, secret string) *Key {
 	// All nodes need the same salt before they have met, so it can only be the name.
 	salt := sha256.Sum256([]byte("imroute discovery\x001\x00" + cluster))
-	latest.key = makeKey(cluster, [32]byte(argon2.IDKey([]byte(secret), salt[:], 3, 64<<10, 4, 32)))
-	latest.secret = secret
-	return latest.key, nil
+	return makeKey(cluster, [32]byte(argon2.IDKey([]byte(secret), salt[:], 3, 64<<10, 4, 32)))
 }
 
 // latest is what NewKey returned last.
@@ -97,7 +113,7 @@ func makeKey(cluster string, master [32]byte) *Key {
 	}
 }
 
-// Guests returns the key by which nodes and guests recognise each other: see mesh.Membership.GuestKey.
+// Guests returns the key by which nodes and guests recognise each other: see mesh.Membership.GuestKeys.
 // A nil key has none.
 func (k *Key) Guests() []byte {
 	if k == nil {

@@ -77,7 +77,11 @@ type Announcement struct {
 	Introduces string `cbor:"13,keyasint,omitempty"`
 
 	stranger bool // set by the receiver, see Host.IsMember
+	key      *Key // set by the receiver
 }
+
+// Key returns the key that sealed a received announcement.
+func (a *Announcement) Key() *Key { return a.key }
 
 // Summary is what a member reports of its cluster. Keys 1, 5 and 160 were used by release 0.9.0.
 type Summary struct {
