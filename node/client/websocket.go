@@ -170,11 +170,7 @@ var errLargeMessage = fmt.Errorf("%w: a message of more than %d bytes", wire.Err
 
 // readLarge reads a message that is large or fragmented. Its memory grows with the bytes that arrive.
 func (t *wsTransport) readLarge() ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(t.conn, maxMessage+1))
-	if len(text) > maxMessage {
-		return nil, errLargeMessage
-	}
-	return text, err
+	return io.ReadAll(t.conn.AtMost(maxMessage))
 }
 
 // write sends one WebSocket message for each frame, with one system call.

@@ -22,6 +22,10 @@ const (
 
 	// slowGrowth is the size from which on that buffer doubles. A smaller one quadruples.
 	slowGrowth = 1 << 20
+
+	// minSkipped is the size up to which a message that is too large gets a result, whatever the limit is. It has space
+	// for the base64 of what the binary form skips.
+	minSkipped = 32 << 20
 )
 
 // message is the start of a WebSocket message in memory.
@@ -47,7 +51,7 @@ func (c *JSON) take(m wsconn.Message, f *wire.Frame) (err error) {
 	text, whole := m.Whole, true
 	if text == nil {
 		c.large = message{buf: wire.GetBuffer(1 << 10)}
-		whole, err = c.read(c.ws.ws, &c.large)
+		whole, err = c.read(c.rest(), &c.large)
 		text = c.large.bytes()
 	}
 	switch {
@@ -55,8 +59,6 @@ func (c *JSON) take(m wsconn.Message, f *wire.Frame) (err error) {
 		return c.ws.readFailed(err)
 	case !m.Text:
 		err = fmt.Errorf("%w: a binary message: frames are JSON text here", wire.ErrMalformed)
-	case len(text) > c.limit && c.most == 0:
-		err = fmt.Errorf("%w: a login of more than %d bytes", wire.ErrTooLarge, c.limit)
 	case len(text) > c.limit:
 		err = fmt.Errorf("%w: a message of more than %d bytes, the limit of a payload is %d", wire.ErrTooLarge, c.limit, c.most)
 	case !whole:
@@ -70,6 +72,15 @@ func (c *JSON) take(m wsconn.Message, f *wire.Frame) (err error) {
 	return c.skip(text, whole, f, err)
 }
 
+// rest returns a reader of what is left of the present message. A message that is not even worth skipping makes it
+// fail, which ends the connection.
+func (c *JSON) rest() io.Reader {
+	if c.most == 0 {
+		return c.ws.ws.AtMost(c.limit)
+	}
+	return c.ws.ws.AtMost(max(minSkipped, 2*c.limit))
+}
+
 // skip reads a refused message to its end, and leaves its type, slot and id in f. start is what has been
 // read already.
 func (c *JSON) skip(start []byte, whole bool, f *wire.Frame, why error) error {
@@ -77,7 +88,7 @@ func (c *JSON) skip(start []byte, whole bool, f *wire.Frame, why error) error {
 	_, _ = skim.Write(start)
 	c.Release()
 	if !whole {
-		if _, err := io.Copy(&skim, c.ws.ws); err != nil {
+		if _, err := io.Copy(&skim, c.rest()); err != nil {
 			return c.ws.readFailed(err)
 		}
 	}

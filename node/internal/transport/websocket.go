@@ -43,7 +43,7 @@ func Upgrade(w http.ResponseWriter, r *http.Request, subprotocol string) (*WebSo
 
 // readFailed notes an error of reading, and returns it as a codec reports it.
 func (t *WebSocket) readFailed(err error) error {
-	if !errors.Is(err, os.ErrDeadlineExceeded) {
+	if !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, wire.ErrTooLarge) { // the client still gets its kick
 		t.ended.Store(true)
 	}
 	if closed, ok := errors.AsType[*wsconn.CloseError](err); ok && closed.Normal() {

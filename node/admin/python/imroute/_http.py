@@ -24,6 +24,7 @@ from ._types import Fields
 _ANSWER_LIFETIME = 30  # of a name server's answer that came too late for its attempt
 _IDLE_TIMEOUT = 5  # shorter than that of nodes and balancers, which would close under a request
 _WRITE_BUFFER = 64 << 10  # aiohttp writes this much without waiting
+_MAX_RESPONSE = 64 << 20  # far more than a node's largest page
 _URL_CHARACTERS = "%/?&=:@!$'()*+,;"
 
 type _Name = tuple[str, int, socket.AddressFamily]
@@ -35,6 +36,18 @@ class Response:
     status: int
     headers: Mapping[str, str]
     body: bytes
+
+
+async def _read(response: aiohttp.ClientResponse) -> bytes:
+    """Refuses a body that no node sends, at once if its length is announced."""
+    body = bytearray()
+    size = response.content_length or 0
+    while size <= _MAX_RESPONSE:
+        if not (piece := await response.content.readany()):
+            return bytes(body)
+        body += piece
+        size = len(body)
+    raise aiohttp.ClientPayloadError(f"the response is larger than {_MAX_RESPONSE >> 20} MiB")
 
 
 def base_url(address: str) -> str:
@@ -244,7 +257,7 @@ class Connections:
                     timeout=aiohttp.ClientTimeout(connect=connect_seconds, sock_read=seconds),
                 ) as response,
             ):
-                return Response(url, response.status, response.headers, await response.read())
+                return Response(url, response.status, response.headers, await _read(response))
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
             raise UnavailableError("unreachable", f"{base}: {error}") from error
         except aiohttp.ClientHttpProxyError as error:  # its text has the proxy's password

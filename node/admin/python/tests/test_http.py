@@ -44,7 +44,11 @@ class Handler(BaseHTTPRequestHandler):
             return
         body = b'{"result": "delivered"}'
         self.send_response_only(403 if self.command == "CONNECT" else 200)
-        self.send_header("Content-Length", str(len(body)))
+        if self.path == "/endless":
+            self.end_headers()
+            while True:
+                self.wfile.write(b" " * (1 << 20))
+        self.send_header("Content-Length", str(1 << 40 if self.path == "/huge" else len(body)))
         self.end_headers()
         self.wfile.write(body)
 
@@ -101,6 +105,15 @@ def test_the_library_repeats_nothing(server):
         with pytest.raises(imroute.UnavailableError, match="unknown"):
             client.request("PUT", "/hang-up", {})
     assert [path for path, _, _ in server.requests] == ["/connect", "/hang-up"]
+
+
+@pytest.mark.parametrize("path", ["/huge", "/endless"])
+def test_a_response_has_a_limit(server, path):
+    with (
+        imroute.Client(server.address, timeout=120) as client,
+        pytest.raises(imroute.UnavailableError, match="larger than 64 MiB"),
+    ):
+        client.request("PUT", path, {})
 
 
 def test_upload_leaves_a_node_that_does_not_read(server):

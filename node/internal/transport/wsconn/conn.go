@@ -25,6 +25,7 @@ type Conn struct {
 	// Owned by the reader.
 	in     input
 	frame  ws.Header // the present data frame; Length counts the bytes that are left
+	size   int64     // what the frames of the present message have announced, unless it came in one piece
 	offset int       // into the mask of frame
 	failed error     // the peer has closed the WebSocket, or violated the protocol
 	head   bytes.Reader

@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/gobwas/ws"
 
+	"imroute/mesh/wire"
 	"imroute/testdata/kit/seed"
 )
 
@@ -229,5 +230,18 @@ func TestRepeatedOffersMeanTheFirst(t *testing.T) {
 	defer conn.Close()
 	if chosen, _, err := Request(conn, server.URL, "first", "second"); chosen != "first" || err != nil {
 		t.Errorf("got %q, %v", chosen, err)
+	}
+}
+
+func TestAtMostCountsEachMessage(t *testing.T) {
+	fragments := slices.Concat(frame(ws.OpText, false, "abc"), frame(ws.OpPing, true, "ping"), frame(ws.OpContinuation, true, "de"))
+	c := NewServer(bytes.NewReader(bytes.Repeat(fragments, 3)), io.Discard, nil)
+	for _, most := range []int{5, 5, 4} {
+		if _, err := c.Next(); err != nil {
+			t.Fatal(err)
+		}
+		if text, err := io.ReadAll(c.AtMost(most)); errors.Is(err, wire.ErrTooLarge) != (most < 5) {
+			t.Errorf("at most %d bytes: %q, %v", most, text, err)
+		}
 	}
 }

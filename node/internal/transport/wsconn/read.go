@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"unicode/utf8"
 
 	"github.com/gobwas/ws"
+
+	"imroute/mesh/wire"
 )
 
 // Message is the start of a message.
@@ -84,15 +87,23 @@ func (c *Conn) takeWhole() Message {
 	return Message{Text: op == ws.OpText, Whole: whole}
 }
 
-// Read reads the present message. Its end is io.EOF.
-func (c *Conn) Read(b []byte) (n int, err error) {
+// awaitData waits for a frame of the present message that has bytes left. It returns io.EOF at the message's end.
+func (c *Conn) awaitData() error {
 	for c.frame.Length == 0 {
 		if c.frame.Fin {
-			return 0, io.EOF
+			return io.EOF
 		}
 		if err := c.nextDataFrame(); err != nil {
-			return 0, unexpected(err)
+			return unexpected(err)
 		}
+	}
+	return nil
+}
+
+// Read reads the present message. Its end is io.EOF.
+func (c *Conn) Read(b []byte) (n int, err error) {
+	if err := c.awaitData(); err != nil {
+		return 0, err
 	}
 	b = b[:min(int64(len(b)), c.frame.Length)]
 	switch {
@@ -105,6 +116,25 @@ func (c *Conn) Read(b []byte) (n int, err error) {
 	}
 	c.consume(b[:n])
 	return n, unexpected(err)
+}
+
+// AtMost returns a reader of the present message. It fails with wire.ErrTooLarge as soon as the headers of the message's
+// frames have announced more than size bytes, without waiting for those.
+func (c *Conn) AtMost(size int) io.Reader { return bounded{c, int64(size)} }
+
+type bounded struct {
+	conn *Conn
+	most int64
+}
+
+func (r bounded) Read(b []byte) (int, error) {
+	if err := r.conn.awaitData(); err != nil {
+		return 0, err
+	}
+	if r.conn.size > r.most {
+		return 0, fmt.Errorf("%w: a message of at least %d bytes, the limit is %d", wire.ErrTooLarge, r.conn.size, r.most)
+	}
+	return r.conn.Read(b)
 }
 
 // AwaitClose drops messages until the peer's close frame arrives or reading fails.
@@ -134,6 +164,10 @@ func (c *Conn) nextDataFrame() error {
 		}
 		if !h.OpCode.IsControl() {
 			c.in.take(size)
+			if h.OpCode != ws.OpContinuation {
+				c.size = 0
+			}
+			c.size += min(h.Length, math.MaxInt64-c.size)
 			c.frame, c.offset = h, 0
 			return nil
 		}

@@ -318,6 +318,7 @@ final class Link {
     @Override
     public void onMessage(WebSocket webSocket, ByteString bytes) {
       heard();
+      sockets.messageDelivered();
       unread.write(bytes);
       try {
         for (Frame frame; (frame = BinaryForm.next(unread)) != null; ) {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
+import java.net.ProtocolException;
 import java.net.Socket;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 final class LinkSockets extends SocketFactory {
   private static final int BATCH_BYTES = 64 << 10;
 
+  /** OkHttp buffers a message of any length. Those of a node have 8 KiB. */
+  static final int MAX_UNDELIVERED = 64 << 20;
+
   private final SocketFactory sockets;
   private final Runnable onBytes;
   private volatile @Nullable WebSocket webSocket;
@@ -36,6 +40,9 @@ final class LinkSockets extends SocketFactory {
 
   /** OkHttp has at least so many bytes left to write, because framing and TLS only add some. */
   private final AtomicLong unwritten = new AtomicLong();
+
+  /** The bytes that were read since OkHttp last delivered a message. */
+  private final AtomicLong undelivered = new AtomicLong();
 
   private final List<Socket> made = new CopyOnWriteArrayList<>();
 
@@ -47,6 +54,10 @@ final class LinkSockets extends SocketFactory {
 
   boolean hasConnected() {
     return made.stream().anyMatch(Socket::isConnected);
+  }
+
+  void messageDelivered() {
+    undelivered.set(0);
   }
 
   /** Only one thread at a time may send. */
@@ -72,6 +83,9 @@ final class LinkSockets extends SocketFactory {
         @Override
         public int read(byte[] bytes, int offset, int length) throws IOException {
           int count = super.read(bytes, offset, length);
+          if (undelivered.addAndGet(Math.max(count, 0)) > MAX_UNDELIVERED) {
+            throw new ProtocolException("a message of more than " + MAX_UNDELIVERED + " bytes");
+          }
           onBytes.run();
           return count;
         }
