@@ -82,7 +82,7 @@ type SavedState struct {
 	Error string `json:"error,omitempty"` // why the store could not be asked
 }
 
-// WaitingMessages counts the stored messages that a user has not marked as read.
+// WaitingMessages counts the stored messages that a user has not marked as read, without those in muted conversations.
 type WaitingMessages struct {
 	Count uint32 `json:"count"`
 	// there may be more: at most 1,000 count in each of at most 5,000 conversations

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -10,10 +11,11 @@ import (
 )
 
 // waitingMessages counts the stored messages that a client's user has not read. It returns nil if there are none.
+// The store keeps that total for a user with many conversations, so none of the direct ones is read.
 func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.WaitingMessages {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the route matters more
 	defer cancel()
-	reply, err := s.Coordinator.Read(ctx, store.QuestionOf(store.SyncQuery{Tenant: c.Tenant, User: c.User(), Most: store.BadgeHeads}))
+	reply, err := s.Coordinator.Read(ctx, store.QuestionOf(store.BadgeQuery(c.Tenant, c.User())))
 	var setAside []store.IndexEntry
 	if err == nil {
 		setAside, err = store.ReadIndex(s.asking(ctx), store.SetAsideOf(c, 0), store.MaxPage)
@@ -21,11 +23,9 @@ func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.W
 	if err != nil {
 		return &admin.WaitingMessages{Error: err.Error()}
 	}
-	waiting := admin.WaitingMessages{More: len(reply.Heads) == store.BadgeHeads, SetAside: uint32(len(setAside))}
-	for _, h := range reply.Heads {
-		waiting.Count += uint32(h.Unread)
-		waiting.More = waiting.More || h.Unread == store.MaxUnread
-	}
+	waiting := admin.WaitingMessages{Count: uint32(store.Badge(reply.Heads)), SetAside: uint32(len(setAside))}
+	waiting.More = len(reply.Heads) >= store.BadgeHeads ||
+		slices.ContainsFunc(reply.Heads, func(h store.Head) bool { return !h.Muted && h.Unread >= store.MaxUnread })
 	if waiting == (admin.WaitingMessages{}) {
 		return nil
 	}
