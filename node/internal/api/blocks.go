@@ -12,8 +12,8 @@ import (
 // Blocks between users. Clients ask for them too, so errors are those of package wire.
 
 func (s *Service) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
-	if blocked && other == idempotency.DefaultFrom {
-		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
+	if name, own := OwnNameOf(other); blocked && own {
+		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: %s", other, name.Purpose)
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user, Blocked: []string{other}}}}
 	if blocked {

@@ -40,7 +40,7 @@ func kick(r *request, q *admin.KickRequest) (admin.KickResult, error) {
 func ban(r *request, q *admin.BanRequest) (admin.Ban, error) {
 	r.note("reason", q.Reason, "ttl_seconds", q.TTLSeconds)
 	id, err := r.client(r.in)
-	if err != nil {
+	if err := cmp.Or(err, checkIsUser(id)); err != nil {
 		return admin.Ban{}, err
 	}
 	return r.service.Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)

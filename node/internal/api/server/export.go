@@ -38,7 +38,7 @@ func (s *Server) writeExport(r *request, lines *eventLines) error {
 		return err
 	}
 	user, err := r.user()
-	if err != nil {
+	if err := cmp.Or(err, checkIsUser(user)); err != nil {
 		return err
 	}
 	if !s.exports.TryTake(r.who.holder(), 1) {

@@ -31,7 +31,19 @@ func (r *request) user() (wire.ClientID, error) {
 	if err == nil && id.User() != id.ID {
 		err = badRequest("path: %q names a device", id.ID).WithHint("conversations belong to users: %q", id.User())
 	}
+	if name, own := api.OwnNameOf(id.ID); err == nil && own && !name.Converses {
+		err = checkIsUser(id)
+	}
 	return id, err
+}
+
+// checkIsUser refuses the cluster's own names, for a call that concerns a user as a whole.
+func checkIsUser(id wire.ClientID) error {
+	if name, own := api.OwnNameOf(id.User()); own {
+		return badRequest("path: %q is no user: %s", id.User(), name.Purpose).
+			WithHint("no person can log in with this name, so an account that has it needs no ban, export or deletion here")
+	}
+	return nil
 }
 
 // conversation is the conversation in the path.
@@ -82,5 +94,8 @@ func ofMessage(f func(*api.Service, context.Context, admin.ConversationRef, uint
 }
 
 func forgetUser(r *request, user wire.ClientID) (admin.UserForgotten, error) {
+	if err := checkIsUser(user); err != nil {
+		return admin.UserForgotten{}, err
+	}
 	return r.service.ForgetUser(r.ctx, user)
 }

@@ -18,6 +18,20 @@ func TestBadInput(t *testing.T) {
 		code               int
 		want               string // in the message or the hint
 	}{
+		// The cluster's own names.
+		{"DELETE", "/v1/users/api/history", ``, 400, `"api" is no user: back ends send`},
+		{"DELETE", "/v1/users/api/history?tenant=acme", ``, 400, `"api" is no user`},
+		{"DELETE", "/v1/users/node:all/history", ``, 400, `"node:all" is no user: Go programs send`},
+		{"DELETE", "/v1/users/kind:room-/history", ``, 400, `is no user: servers announce a kind`},
+		{"DELETE", "/v1/users/$webhook/history", ``, 400, `is no user`},
+		{"GET", "/v1/users/api/export", ``, 400, `"api" is no user`},
+		{"GET", "/v1/users/guest:shop-1/export", ``, 400, `is no user`},
+		{"PUT", "/v1/bans/api", `{}`, 400, `"api" is no user`},
+		{"PUT", "/v1/bans/node:n1", `{}`, 400, `is no user`},
+		{"PUT", "/v1/bans/kind:room-%2F1", `{}`, 400, `"kind:room-" is no user`},
+		{"GET", "/v1/users/(deleted)/conversations", ``, 400, `is no user: it stands for all deleted users`},
+		{"PUT", "/v1/groups/lobby/members/(deleted)", ``, 400, `is no user`},
+
 		// Messages.
 		{"POST", "/v1/messages", ``, 400, `field "to" is missing`},
 		{"POST", "/v1/messages", `{}`, 400, `field "to" is missing`},
