@@ -4921,7 +4921,7 @@ components:
         - version
       type: object
     WaitingMessages:
-      description: WaitingMessages counts the stored messages that a user has not marked as read.
+      description: WaitingMessages counts the stored messages that a user has not marked as read, without those in muted conversations.
       properties:
         count:
           format: int64
