@@ -16,7 +16,7 @@ func TestFrozenContexts(t *testing.T) {
 	for _, name := range []string{
 		"1/folder-level3.zip", "2/folder-level7.zip", "3/folder-level9.zip", "4/folder-level11.zip",
 		"5/folder-level12.zip", "6/folder-level13.zip", "7/folder-level14.zip", "8/folder-level15.zip",
-		"9/folder-level16.zip",
+		"9/folder-level16.zip", "10/folder-level17.zip",
 	} {
 		archive, err := zip.OpenReader("../../testdata/formats/" + name)
 		if err != nil {

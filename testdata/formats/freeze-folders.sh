@@ -11,6 +11,7 @@
 #   testdata/formats/freeze-folders.sh a168224c 7 14
 #   testdata/formats/freeze-folders.sh ed10d6e5 8 15
 #   testdata/formats/freeze-folders.sh 1b6d03e1 9 16
+#   testdata/formats/freeze-folders.sh 9e48e7aa 10 17
 #
 # Run it once for a release, from the root of a clone. Never run it to make a test pass. The keys in
 # the samples protect nothing. It needs git, go, jq and zip. It builds the release's imctl, unless the

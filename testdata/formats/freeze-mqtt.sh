@@ -91,14 +91,12 @@ story() {
 	done
 }
 
-# The lock and the marks would tell, rightly, that the sample is a copy of a running node's folder.
 freeze() { # NAME
 	crash
 	kill -9 "$pump"
 	wait "$pump" 2>/dev/null || true
-	rm -f n1/lock n1/mark-* "$out/$1.zip"
-	zip -q -9 -X -r "$out/$1.zip" n1
-	rm -r n1 pump.out
+	zip_folder "$1"
+	rm pump.out
 }
 
 start n1 --mqtt "$mqtt"

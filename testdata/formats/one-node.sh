@@ -25,8 +25,10 @@ mesh=$(port) client=$(port) ws=$(port) admin=$(port)
 ctl() { "$imctl" --timeout 1m --addr "$admin" --yes "$@"; }
 say() { "$imctl" client send --keep --timeout 1m --addr "$client" "$@"; }
 
+founding=(--bootstrap)
+
 start() { # FOLDER [FLAG...]
-	"$imctl" node start --dev --name n1 --bootstrap --mesh "$mesh" --client "$client" --client-ws "$ws" --admin "$admin" --data "$@" >node.log 2>&1 &
+	"$imctl" node start --dev --name n1 "${founding[@]}" --mesh "$mesh" --client "$client" --client-ws "$ws" --admin "$admin" --data "$@" >node.log 2>&1 &
 	node=$!
 	for _ in $(seq 300); do
 		! grep -q 'is ready' node.log || return 0
@@ -40,6 +42,14 @@ crash() {
 	kill -9 "$node"
 	wait "$node" 2>/dev/null || true
 	node=
+}
+
+# Moves the folder n1 into the sample NAME.zip. Its lock and its marks would tell, rightly, that the sample is a
+# copy of a running node's folder.
+zip_folder() { # NAME
+	rm -f n1/lock n1/mark-* "$out/$1.zip"
+	zip -q -9 -X -r "$out/$1.zip" n1
+	rm -r n1
 }
 
 url="postgres://imroute@/postgres?host=$work"

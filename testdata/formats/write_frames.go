@@ -46,6 +46,8 @@ json {"type":"login","slot":1,"client":"bob","instance":"1","attempt":"1","versi
 json {"type":"kick","slot":2,"code":111,"retry_ms":1000,"full":true}
 json {"type":"deliver","to_slots":[1,2,5],"kind":"group","to":"lobby","from":"alice","id":"2","instance":"5501","ack":"client","payload":"hi"}
 json {"type":"ack","to_slots":[1,2,5],"id":"2","instance":"5501"}
+json {"type":"welcome","instance":"77","epoch":"1","node":"n1","idle_ms":1,"max_payload":1,"receipts":true}
+json {"type":"login","client":"room-7","instance":"1","attempt":"1","version":1,"description":"a room","hides_sender":true}
 `
 
 func main() {

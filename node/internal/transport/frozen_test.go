@@ -28,7 +28,7 @@ func (s *frozen) bytes(t testing.TB) []byte {
 }
 
 func readFrozen(t testing.TB) (all []frozen) {
-	b, err := os.ReadFile("../../../testdata/formats/9/client-frames.jsonl")
+	b, err := os.ReadFile("../../../testdata/formats/10/client-frames.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func streamOf(t testing.TB, b []byte) *Stream {
 // TestFrozenFrames: every frame of the last release is read with the same values, and written with
 // the same bytes. If this fails, released clients break: add a field instead of changing one.
 func TestFrozenFrames(t *testing.T) {
-	const fields = 101
+	const fields = 107
 	samples := readFrozen(t)
 	var all []byte
 	for _, s := range samples {

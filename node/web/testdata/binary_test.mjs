@@ -20,7 +20,7 @@ const bytesOf = (hex) => new Uint8Array(Buffer.from(hex.replaceAll(" ", ""), "he
 /** @type {{frame: Frame, bytes: Uint8Array}[]} */
 const samples = [
   ...[...read("wire/frames.txt").matchAll(/^json (.*)\ntcp +(.*)$/gm)].map(([, json, hex]) => ({ frame: JSON.parse(json), bytes: bytesOf(hex) })),
-  ...read("formats/9/client-frames.jsonl")
+  ...read("formats/10/client-frames.jsonl")
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line))

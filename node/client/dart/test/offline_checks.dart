@@ -16,6 +16,7 @@ final offlineChecks = <String, Future<void> Function()>{
   'a saved middle has newer messages': savedMiddle,
   'the storage of release 0.8.0 opens': () => sampleOfRelease('0.8.0'),
   'the storage of release 0.9.0 opens': () => sampleOfRelease('0.9.0'),
+  'the storage of release 0.10.0 opens': () => sampleOfRelease('0.10.0'),
   'a logout erases what 0.7.0 has saved under another device name': eraseOtherDevice,
   'after its storage was cleared, a client saves only new messages': clearedStorage,
   'damaged views never harm the outbox': fuzzViews,

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,11 @@ func eachSample(t *testing.T, test func(*testing.T, sample)) {
 	}
 }
 
+func (s sample) format() int {
+	format, _ := strconv.Atoi(filepath.Base(filepath.Dir(string(s)))) // the folders are numbered
+	return format
+}
+
 func (s sample) read(t *testing.T, name string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(string(s), name))
@@ -71,7 +77,7 @@ func (s sample) unzip(t *testing.T) string {
 func TestFrozenFolder(t *testing.T) {
 	eachSample(t, func(t *testing.T, s sample) {
 		for _, from := range []string{"state", "snapshot"} {
-			if from == "snapshot" && filepath.Base(filepath.Dir(string(s))) >= "6" {
+			if from == "snapshot" && s.format() >= 6 {
 				continue // since then, a restore's snapshot is only a mark, like all others
 			}
 			t.Run(from, func(t *testing.T) {

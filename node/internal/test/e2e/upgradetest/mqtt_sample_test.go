@@ -1,29 +1,23 @@
 package upgradetest
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"testing"
-
-	"github.com/jackc/pgx/v5"
 
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/tier"
 )
 
 // eachMQTTSample runs a test that opens the files in a folder of samples, and then checks the story
 // of testdata/formats/freeze-mqtt.sh.
 func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *running) {
-	for _, format := range []int{3, 4, 5, 6, 7, 8, 9} {
+	for _, format := range []int{3, 4, 5, 6, 7, 8, 9, 10} {
 		t.Run(fmt.Sprint("format", format), func(t *testing.T) {
 			t.Parallel()
 			r := open(t, fmt.Sprintf("%s%d/mqtt/", formats, format))
@@ -63,14 +57,7 @@ func TestFrozenMQTTDump(t *testing.T) {
 	t.Parallel()
 	eachMQTTSample(t, func(t *testing.T, samples string) *running {
 		cfg := mqttConfig(unzip(t, samples+"postgres.zip").data())
-		cfg.Store = pgrig.Start(t).URL("imroute")
-		dump, err := os.ReadFile(samples + "postgres.sql")
-		check(t, err)
-		conn, err := pgx.Connect(t.Context(), cfg.Store)
-		check(t, err)
-		_, err = conn.Exec(t.Context(), string(dump))
-		check(t, errors.Join(err, conn.Close(t.Context())))
-
+		cfg.Store = databaseWith(t, samples+"postgres.sql")
 		r := start(t, cfg)
 		r.sendsFrozenWill()
 		return r
@@ -80,13 +67,7 @@ func TestFrozenMQTTDump(t *testing.T) {
 func TestFrozenMQTTBackup(t *testing.T) {
 	t.Parallel()
 	eachMQTTSample(t, func(t *testing.T, samples string) *running {
-		backup, err := os.ReadFile(samples + "backup")
-		check(t, err)
-		cfg := mqttConfig(t.TempDir())
-		cfg.Bootstrap = true
-		r := start(t, cfg)
-		check(t, r.as("").Restore(t.Context(), bytes.NewReader(backup), int64(len(backup)), false))
-		return r
+		return startRestored(t, mqttConfig(t.TempDir()), samples+"backup")
 	})
 }
 

@@ -2,7 +2,9 @@ package upgradetest
 
 import (
 	"archive/zip"
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,8 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node"
 	"imroute/node/admin"
 	"imroute/raftfsm"
+	"imroute/testdata/kit/pgrig"
 )
 
 const formats = "../../../../../testdata/formats/"
@@ -33,7 +39,7 @@ type sample struct {
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 16
+const lastFrozenLevel = 17
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {
@@ -72,6 +78,30 @@ func unzip(t *testing.T, file string) *sample {
 	defer archive.Close()
 	check(t, os.CopyFS(s.dir, archive))
 	return s
+}
+
+// databaseWith returns the URL of a new database that has a dump's tables.
+func databaseWith(t *testing.T, file string) string {
+	t.Helper()
+	url := pgrig.Start(t).URL("imroute")
+	dump, err := os.ReadFile(file)
+	check(t, err)
+	conn, err := pgx.Connect(t.Context(), url)
+	check(t, err)
+	_, err = conn.Exec(t.Context(), string(dump))
+	check(t, errors.Join(err, conn.Close(t.Context())))
+	return url
+}
+
+// startRestored founds a cluster in development mode, and restores a backup into it.
+func startRestored(t *testing.T, cfg node.Config, file string) *running {
+	t.Helper()
+	backup, err := os.ReadFile(file)
+	check(t, err)
+	cfg.Bootstrap = true
+	r := start(t, cfg)
+	check(t, r.as("").Restore(t.Context(), bytes.NewReader(backup), int64(len(backup)), false))
+	return r
 }
 
 func (s *sample) data() string { return filepath.Join(s.dir, "n1") }

@@ -73,7 +73,7 @@ test("a refused message of version 1 stays refused, and the next one is sent", a
   assert.deepEqual([pending.key, pending.status], ["k2", "pending"]);
 });
 
-for (const release of ["0.8.0", "0.9.0"]) {
+for (const release of ["0.8.0", "0.9.0", "0.10.0"]) {
   test(`the sample of release ${release} opens in a new tab, with its views and the outbox of the closed tab`, async (t) => {
     playFreeLocks(t);
     const { client, bob, lines, login } = await start(t, { storage: sample(`storage-${release}.json`), client: "ann", autoDevice: true, saveViews: true });

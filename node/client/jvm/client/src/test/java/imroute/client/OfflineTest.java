@@ -126,7 +126,11 @@ final class OfflineTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"8/jvm-0.8.0, 1799171708728100", "9/jvm-0.9.0, 1799457498151100"})
+  @CsvSource({
+    "8/jvm-0.8.0, 1799171708728100",
+    "9/jvm-0.9.0, 1799457498151100",
+    "10/jvm-0.10.0, 1799544158731100"
+  })
   void opensTheStorageOfARelease(String sample, String position) throws Exception {
     useSample(sample);
     Imroute ann = start("ann/phone");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.messaging.MessageHeaders;
 
 /**
- * Compares the starter with what the releases 0.7.0 to 0.9.0 send in {@link StompStory}. If a test
+ * Compares the starter with what the releases 0.7.0 to 0.10.0 send in {@link StompStory}. If a test
  * fails, an app cannot be upgraded one instance at a time: change the code, never the sample.
  */
 final class FrozenStompTest {
