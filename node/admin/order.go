@@ -17,6 +17,9 @@ import (
 // Its value is CALLER:NUMBER. The number rises with each call, and stays the same in retries. Client sets it.
 const OrderHeader = "Imroute-Order"
 
+// IdempotencyKeyHeader may carry the "key" of a SendRequest or a Request in place of that field.
+const IdempotencyKeyHeader = "Idempotency-Key"
+
 // SupersededHeader is in the response to a change that was skipped. It has the caller's higher number.
 const SupersededHeader = "Imroute-Superseded-By"
 

@@ -5,6 +5,7 @@ import math
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Literal, Self
 
@@ -57,6 +58,23 @@ def _check_sent_again(outcome: Fields | Error) -> None:
     elif outcome.reason not in ("bad_request", "not_author", "stopped"):  # true of any attempt
         text = f"an attempt may have arrived, and the retry was refused ({outcome})"
         raise UnavailableError("unknown", text) from outcome
+
+
+def _check_asked(reply: Fields) -> None:
+    if reply["result"] in ("timeout", "unknown", "unavailable", "overloaded"):
+        raise UnavailableError(reply["result"], reply.get("text", ""))
+
+
+def _check_asked_again(outcome: Fields | Error) -> None:
+    """Only the recipient can tell what became of the attempt that got no answer."""
+    if isinstance(outcome, Error):
+        why = str(outcome)
+    elif outcome["result"] == "ok" or "fault" in outcome:
+        return
+    else:
+        why = f"{outcome['result']}: {outcome.get('text', '')}"
+    text = f"an attempt may have been handled, and the retry failed ({why})"
+    raise UnavailableError("unknown", text)
 
 
 def _check_room(settings: Fields) -> None:
@@ -186,9 +204,9 @@ class AsyncClient:
         The recipient has `timeout` seconds, at most 60, and sees `sender`, or else "api". With
         `once`, a failure never gives the request to the id's next holder. A handler's failure
         raises FaultError, and an absent recipient an Error with the reason "offline". After the
-        reasons "timeout" and "unknown", the request may have been handled, so it is not retried.
-        With a `key` you can retry it safely, if the id commits its replies. Cancelling the call
-        cancels the request.
+        reasons "timeout" and "unknown", the request may have been handled. It is then retried only
+        if it has a `key` and no `once`, until the client's own timeout. A key needs an id that
+        commits its replies. Cancelling the call cancels the request.
         """
         if not timeout > 0:
             raise ValueError(f"timeout is {timeout}: want a positive number of seconds")
@@ -205,6 +223,10 @@ class AsyncClient:
             repeatable=False,
             unsent=("unreachable", "unavailable", "overloaded"),
         )
+        if key and not once:
+            call = replace(
+                call, repeatable=True, check=_check_asked, check_repeat=_check_asked_again
+            )
         reply = await self._nodes.do(call)
         if "fault" in reply:
             raise FaultError(reply["fault"], reply.get("text", ""))

@@ -1,9 +1,11 @@
 import asyncio
 import base64
 import contextlib
+import json
 import pickle
 
 import aiohttp
+import httpx
 import pytest
 
 import imroute
@@ -73,3 +75,32 @@ async def test_ask_is_not_repeated(aclient, tenant, proxy, proxied):
         with pytest.raises(imroute.UnavailableError, match="unknown"):
             await asyncio.to_thread(proxied.ask, "pump", "who", timeout=60)
         assert received == ["who"]
+
+
+def answer_in_turn(proxy, *results):
+    """Lets the proxy answer requests itself. None loses a response. Returns what is left."""
+    left = list(results)
+
+    def handle(forward):
+        if (result := left.pop(0)) is None:
+            return None
+        reply = {"result": result, "code": 0, "id": "00000000000000a7.1", "rtt_us": 1}
+        return httpx.Response(200, content=json.dumps(reply | {"payload": "paid"}))
+
+    proxy.handle = handle
+    return left
+
+
+def test_ask_with_a_key_is_retried(proxy):
+    with imroute.Client(proxy.address, timeout=120) as client:
+        answer_in_turn(proxy, None, "timeout", "unknown", "unavailable", "ok")
+        assert client.ask("account", "pay", key="order-17") == b"paid"
+
+        answer_in_turn(proxy, "timeout", "offline")
+        with pytest.raises(imroute.UnavailableError, match="may have been handled"):
+            client.ask("account", "pay", key="order-17")
+
+        left = answer_in_turn(proxy, "unknown", "ok")
+        with pytest.raises(imroute.UnavailableError, match="unknown"):
+            client.ask("account", "pay", key="order-17", once=True)
+        assert left == ["ok"]

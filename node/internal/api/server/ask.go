@@ -25,6 +25,9 @@ func sendRequest(r *request, q *admin.Request) (admin.Reply, error) {
 	if err != nil {
 		return admin.Reply{}, err
 	}
+	if q.Key, err = r.idempotencyKey(q.Key); err != nil {
+		return admin.Reply{}, err
+	}
 	var key uint64
 	if q.Key != "" {
 		if key = keyNumber(q.Key); m.Kind == wire.ToService {

@@ -169,6 +169,10 @@ func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 	if q.Kind != "" {
 		r.note("kind", q.Kind)
 	}
+	var err error
+	if q.Key, err = r.idempotencyKey(q.Key); err != nil {
+		return admin.SendResult{}, err
+	}
 	m, err := checkMessage(r, q)
 	if err != nil {
 		return admin.SendResult{}, err
@@ -209,6 +213,9 @@ func sendMessage(r *request, q *admin.SendRequest) (admin.SendResult, error) {
 }
 
 func sendMany(r *request, q *admin.SendManyRequest) (admin.SendManyResult, error) {
+	if err := r.refuseIdempotencyKey(`retry with the same "id", or store a message for each recipient with POST /v1/messages`); err != nil {
+		return admin.SendManyResult{}, err
+	}
 	ids, err := clientIDs("to", r.in, q.To, admin.MaxRecipients)
 	if err != nil {
 		return admin.SendManyResult{}, err

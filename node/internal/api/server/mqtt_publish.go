@@ -12,6 +12,9 @@ import (
 
 func publish(r *request, q *admin.PublishRequest) (admin.PublishResult, error) {
 	r.note("from", q.From, "topic", q.Topic[:min(len(q.Topic), maxNotedTopic)], "retain", q.Retain)
+	if err := r.refuseIdempotencyKey("a retry publishes again: put an id into the payload, by which subscribers recognize it"); err != nil {
+		return admin.PublishResult{}, err
+	}
 	if q.Topic == "" {
 		return admin.PublishResult{}, badRequest(`field "topic" is missing`).WithHint(`name the topic, as in {"topic":"home/lamp","payload":"on"}`)
 	}

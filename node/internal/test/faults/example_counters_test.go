@@ -48,13 +48,14 @@ func TestGuidesQuoteTheirExamples(t *testing.T) {
 }
 
 // incrementAt calls the instances in turn, as a load balancer would.
-func incrementAt(addrs []string, name string) increment {
+func incrementAt(addrs []string, name, user string) increment {
 	var calls atomic.Int32
 	return func(ctx context.Context, key string) (int, error) {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the instance may be paused
 		defer cancel()
 		q, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addrs[int(calls.Add(1))%len(addrs)]+"/"+name, nil)
 		q.Header.Set("Idempotency-Key", key)
+		q.SetBasicAuth(user, "")
 		r, err := http.DefaultClient.Do(q)
 		if err != nil {
 			return 0, err
@@ -65,6 +66,21 @@ func incrementAt(addrs []string, name string) increment {
 			return 0, fmt.Errorf("%s: %s (%v)", r.Status, body, err)
 		}
 		return strconv.Atoi(strings.TrimSpace(string(body)))
+	}
+}
+
+// wantOwnKeys lets two users choose the same key.
+func wantOwnKeys(t *testing.T, addrs []string) {
+	t.Helper()
+	for i, user := range []string{"ann", "bob", "ann", "bob"} {
+		var got int
+		err := awaitErr(startWait, func(ctx context.Context) (err error) {
+			got, err = incrementAt(addrs, "shared", user)(ctx, "first")
+			return err
+		})
+		if want := i%2 + 1; err != nil || got != want {
+			t.Errorf("%s got the count %d, want %d: %v", user, got, want, err)
+		}
 	}
 }
 
@@ -95,6 +111,7 @@ func TestExampleCounters(t *testing.T) {
 	}
 	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
 	all := instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i]} })
+	wantOwnKeys(t, addrs)
 	var checker commits
 	var callers sync.WaitGroup
 	defer callers.Wait()
@@ -102,7 +119,7 @@ func TestExampleCounters(t *testing.T) {
 	defer stop()
 	names := []string{"a", "b", "c", "d", "e", "f"}
 	for _, name := range names {
-		callers.Go(func() { checker.withKeys(ctx, name, incrementAt(addrs, name)) })
+		callers.Go(func() { checker.withKeys(ctx, name, incrementAt(addrs, name, "ann")) })
 	}
 	awaitCounts := func(when string) {
 		t.Helper()
