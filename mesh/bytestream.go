@@ -133,7 +133,6 @@ func (p *peer) dialOnDemand(ctx context.Context, d *onDemand, kind connKind) (*l
 // dialLikeData dials a connection without slot, which takes the same way as the data connection.
 func (p *peer) dialLikeData(ctx context.Context, kind connKind) (*link, error) {
 	mine := p.m.hello(p.id, false)
-	mine.credit = p.usesCredit()
 	if relay := p.relay(); relay != 0 {
 		return p.m.dialThrough(ctx, kind, p.id, relay, mine)
 	}

@@ -242,7 +242,7 @@ func (s *byteStream) onWriteClosed() {
 		s.st.CancelWrite(0) // quic-go keeps a stream that the peer has stopped until its user has noticed that
 		s.endWrite()
 		s.checkRead()
-	} else if s.credits == nil { // this peer does not report when it has read the rest
+	} else if s.credits == nil { // without credit, the peer does not report when it has read the rest
 		s.endWrite()
 	}
 }

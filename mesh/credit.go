@@ -40,10 +40,11 @@ type credits struct {
 	spare   int64                         // of sharedWindow
 }
 
-// newCredits returns nil for a peer of 0.9.0, which allows no unidirectional stream and expects no credit.
+// newCredits ends the connection and returns nil if the peer takes no credit, because nothing else bounds its streams.
 func newCredits(conn *quic.Conn) *credits {
 	out, err := conn.OpenUniStream()
 	if err != nil {
+		_ = conn.CloseWithError(closeProtocol, "no stream for credit is allowed")
 		return nil
 	}
 	out.SetPriority(0, false)

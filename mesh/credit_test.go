@@ -2,10 +2,13 @@ package mesh
 
 import (
 	"bytes"
-	"net"
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/quic-go/quic-go"
+
+	"imroute/mesh/identity"
 )
 
 // Streams grow as far as they may, and then stall.
@@ -35,31 +38,22 @@ type admitsGuests struct{ Membership }
 
 func (admitsGuests) GuestKeys(yield func([]byte) bool) { yield([]byte("key")) }
 
-// Without credit, only the connection's window bounds the memory of unread streams.
-func TestPeerWithoutCreditGetsABoundedWindow(t *testing.T) {
+// Such a guest would wait for no credit, so nothing would bound the memory of its streams.
+func TestGuestThatIsTooOldIsRefused(t *testing.T) {
 	node := newCluster(t).start(1, configure(func(cfg *Config) {
-		cfg.Membership, cfg.MaxStreams = admitsGuests{cfg.Membership}, DefaultStreams
+		cfg.Membership = admitsGuests{cfg.Membership}
 		cfg.Guest = func(*Guest) GuestAnswers { return GuestAnswers{} }
 	}))
-	for number, credit := range []bool{false, true} {
-		s, err := dialSocket(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.close()
-		conf := defaultLimits.quicConfig()
-		if !credit { // as in 0.9.0
-			conf.MaxIncomingUniStreams, conf.EnableStreamResetPartialDelivery = -1, false
-		}
-		if _, err := dialGuest(testContext(t), s, node.Addr().String(), conf, []byte("key"), uint64(number), 0); err != nil {
-			t.Fatal(err)
-		}
-		from := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.conn.LocalAddr().(*net.UDPAddr).Port}
-		next, _ := node.configFor(&quic.ClientInfo{RemoteAddr: from})
-		want := map[bool]uint64{false: 256 << 20, true: bytesWindow}[credit]
-		if next.MaxConnectionReceiveWindow != want || (next.MaxIncomingStreams > DefaultStreams) != credit {
-			t.Errorf("credit %v: a window of %d for %d streams", credit, next.MaxConnectionReceiveWindow, next.MaxIncomingStreams)
-		}
+	s, err := dialSocket(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	conf := defaultLimits.quicConfig()
+	conf.MaxIncomingUniStreams, conf.EnableStreamResetPartialDelivery = -1, false // as in 0.9.0
+	_, err = dialGuest(testContext(t), s, node.Addr().String(), conf, []byte("key"), 1, 0)
+	if err = closedBecause(err); !errors.Is(err, identity.ErrRefused) || !strings.Contains(err.Error(), "imroute 0.10.0 or later") {
+		t.Errorf("the guest gets %v", err)
 	}
 }
 

@@ -83,7 +83,7 @@ func shakeHands(
 	tlsConf, check := clientTLS(id, kind.alpn(), want)
 	conf := defaultLimits.quicConfig()
 	if kind == kindBytes {
-		conf = forBytes(conf, 0, mine.credit) // only the dialler opens streams
+		conf = forBytes(conf, 0) // only the dialler opens streams
 	}
 	conn, err := from.Dial(ctx, to, tlsConf, conf)
 	if err != nil {

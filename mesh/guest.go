@@ -79,6 +79,11 @@ func checkProof(got []byte, conn *quic.Conn, key []byte, side string) error {
 	return err
 }
 
+// isTooOld reports whether the other side runs a release before 0.10.0, the first one with reliable resets and credit.
+func isTooOld(conn *quic.Conn) bool {
+	return !conn.ConnectionState().SupportsStreamResetPartialDelivery.Remote
+}
+
 // DialGuest connects a guest to the node at addr. Both must know the same key.
 func DialGuest(ctx context.Context, addr string, key []byte, listen PacketListener, answers func(*Guest) GuestAnswers) (*Guest, error) {
 	s, err := dialSocket(listen)
@@ -90,7 +95,7 @@ func DialGuest(ctx context.Context, addr string, key []byte, listen PacketListen
 	for i := range both {
 		conf := defaultLimits.quicConfig()
 		if i > 0 {
-			conf = forBytes(conf, guestStreams, usesCredit(both[0]))
+			conf = forBytes(conf, guestStreams)
 		}
 		if both[i], err = dialGuest(ctx, s, addr, conf, key, number, byte(i)); err != nil {
 			s.close() // and the other connection
@@ -141,6 +146,9 @@ func dialGuest(ctx context.Context, s *socket, addr string, conf *quic.Config, k
 	if err == nil {
 		err = checkProof(proof, conn, key, "node")
 	}
+	if err == nil && isTooOld(conn) {
+		err = refuse(identity.ErrRefused, "the node is too old for this guest: upgrade the cluster to 0.10.0 or later")
+	}
 	if err != nil {
 		closeWith(conn, err)
 	}
@@ -171,6 +179,9 @@ func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
 	key, err := m.provenKey(conn, hello[:sha256.Size])
 	if err != nil {
 		return err
+	}
+	if isTooOld(conn) {
+		return refuse(identity.ErrRefused, "this guest is too old for the cluster: build the program with imroute 0.10.0 or later")
 	}
 	number, bulk := binary.BigEndian.Uint64(hello[sha256.Size:]), hello[guestHello-1] == 1
 	proof, err := guestProof(conn, key, "node")
@@ -285,8 +296,7 @@ func (g *Guest) OpenStream(ctx context.Context, req []byte, bulk bool) (net.Conn
 	return s, nil
 }
 
-// OpenStreams counts the streams of both sides that were opened with bulk, and that Close would cut. It is 0 if the
-// other side runs 0.9.0.
+// OpenStreams counts the streams of both sides that were opened with bulk, and that Close would cut.
 func (g *Guest) OpenStreams() int {
 	if bulk := g.bulk.Load(); bulk != nil && bulk.credits != nil {
 		return bulk.credits.count()

@@ -36,41 +36,17 @@ func (l *limits) quicConfig() *quic.Config {
 	}
 }
 
-const (
-	// bytesWindow is so large that unread streams never use it up. Their credit bounds their memory: see credit.go.
-	bytesWindow = 1 << 40
-	// windowWithoutCredit bounds the memory of all streams of a peer that waits for no credit.
-	windowWithoutCredit = 256 << 20
-)
-
-// usesCredit reports whether the peer of a connection will wait for credit on its connection for streams. That one's
-// windows must be chosen before its handshake. Both credit and reliable resets are new since 0.9.0.
-func usesCredit(earlier *quic.Conn) bool {
-	return earlier.ConnectionState().SupportsStreamResetPartialDelivery.Remote
-}
+// bytesWindow is so large that unread streams never use it up. Their credit bounds their memory: see credit.go.
+const bytesWindow = 1 << 40
 
 // spareStreams are allowed beyond Config.MaxStreams, for the calls and watches of nodes and guests themselves.
 const spareStreams = 24
 
 // forBytes adapts settings to a connection on which the peer may open so many streams between programs.
-func forBytes(c *quic.Config, streams int, credit bool) *quic.Config {
-	if !credit {
-		c.InitialConnectionReceiveWindow, c.MaxConnectionReceiveWindow = windowWithoutCredit, windowWithoutCredit
-		return c
-	}
+func forBytes(c *quic.Config, streams int) *quic.Config {
 	c.InitialConnectionReceiveWindow, c.MaxConnectionReceiveWindow = bytesWindow, bytesWindow
 	c.MaxIncomingStreams = max(c.MaxIncomingStreams, int64(streams)+spareStreams)
 	return c
-}
-
-// usesCredit asks all connections, because one may still lead to the process before an upgrade.
-func (p *peer) usesCredit() bool {
-	for _, s := range p.slots {
-		if l := s.current(); l != nil && usesCredit(l.conn) {
-			return true
-		}
-	}
-	return false
 }
 
 // configFor returns the settings for an incoming connection. Its kind is not known yet. But a
@@ -81,7 +57,7 @@ func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
 	for _, p := range *m.peers.Load() {
 		for _, s := range p.slots {
 			if l := s.current(); l != nil && l.conn.RemoteAddr().String() == addr {
-				return forBytes(c, m.cfg.MaxStreams, p.usesCredit()), nil
+				return forBytes(c, m.cfg.MaxStreams), nil
 			}
 		}
 	}
@@ -89,7 +65,7 @@ func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
 	defer m.mu.Unlock()
 	for _, g := range m.guests {
 		if g.conn.RemoteAddr().String() == addr {
-			return forBytes(c, m.cfg.MaxStreams, usesCredit(g.conn)), nil
+			return forBytes(c, m.cfg.MaxStreams), nil
 		}
 	}
 	return c, nil

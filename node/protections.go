@@ -8,7 +8,6 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/api"
 	"imroute/node/internal/routing/ondemand"
-	"imroute/raftfsm"
 )
 
 // protectiveFlags sorts the flags without which a node would give clients more rights than the other nodes do. A hook
@@ -82,12 +81,6 @@ func (n *Node) mayAdmit() *wire.Error {
 		return wire.Errorf(wire.Draining, "this node lacks a setting of its cluster, which `imctl cluster health` names: try another node")
 	}
 	return nil
-}
-
-// serversNeedClaim is false in a cluster that has not raised its level since 0.9.0. Its nodes could not sign a
-// server's claim, so the operator needs time to give servers new tokens.
-func (n *Node) serversNeedClaim() bool {
-	return !n.cfg.Dev && n.fsm.FeatureLevel() >= raftfsm.ProtectionFeatureLevel
 }
 
 // noteProgramID records the kind that a program's id announces, if it announces one.

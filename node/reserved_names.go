@@ -46,7 +46,7 @@ func (n *Node) checkUserName(user wire.ClientID) error {
 
 // checkName implements gateway.Config.CheckName.
 func (n *Node) checkName(id wire.ClientID) *wire.Error {
-	if !n.serversNeedClaim() {
+	if n.cfg.Dev {
 		return nil
 	}
 	if err := n.checkUserName(wire.ClientID{Tenant: id.Tenant, ID: id.User()}); err != nil {

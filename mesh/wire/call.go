@@ -57,7 +57,7 @@ const (
 
 	CallGone    CallKind = 58 // node → node: the process of this member has ended
 	CallElected CallKind = 59 // writer → node without a replica: I write now
-	CallMoving  CallKind = 65 // node → node: expect a successor for this id
+	// 65 is reserved.
 
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?
 

@@ -123,10 +123,8 @@ const (
 const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
-	KeyRevision    = 6 // a request may have a key; a Go program says so in its login
-	MinRevision    = 5 // the lowest that the SDK accepts
-	ReturnRevision = 6 // a holder may send TypeDeliver
-	WorkRevision   = 6 // TypeStatus, and a holder may ask before each stored message
+	KeyRevision = 6 // a Go program sends it in its login, because nodes of 0.10.0 give it no request with a key otherwise
+	MinRevision = 6 // the lowest that the SDK accepts
 	NodeRevision   = 6 // that of this node
 )
 
@@ -301,7 +299,7 @@ type Frame struct {
 	StoppableBy string `cbor:"103,keyasint,omitempty"`
 	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded; of a status: see MessageWaiting
 
-	// Of a send with keep, from ScheduleRevision on.
+	// Of a send with keep.
 	Schedule   string `cbor:"220,keyasint,omitempty"` // the key under which the message waits until it is due
 	Due        uint64 `cbor:"221,keyasint,omitempty"` // in milliseconds since 1970
 	Unschedule string `cbor:"222,keyasint,omitempty"` // the key of a waiting message to remove; the frame is no message itself

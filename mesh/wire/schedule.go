@@ -10,10 +10,6 @@ import (
 	"unicode/utf8"
 )
 
-// ScheduleRevision is the first revision whose nodes know scheduled messages. An earlier node ignores the due time and
-// sends the message at once, so a client must check the welcome first.
-const ScheduleRevision = 6
-
 // MaxScheduleKey limits the key of a scheduled message, in bytes.
 const MaxScheduleKey = 255
 

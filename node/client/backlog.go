@@ -8,8 +8,7 @@ import (
 )
 
 // This file has what a held id does with the messages that wait for its handler. If it gives up the id first, a
-// request fails, and any other live message goes back to the node, which forwards it to the next holder. A node below
-// wire.ReturnRevision takes back only a message with ack client, whose sender still waits for the handler.
+// request fails, and any other live message goes back to the node, which forwards it to the next holder.
 //
 // The sender of a message that is neither has been told delivered, so the holder owes it a call of the handler. A move
 // gives these messages its whole time, because there may be no next holder.

@@ -25,8 +25,6 @@ type MessageStatus struct {
 	Error    string // of the last attempt, if that has failed
 }
 
-var errNoStatus = wire.Errorf(wire.Refused, "the node is too old to report the status of a message: upgrade the cluster to 0.10.0 or later")
-
 // MessageStatus returns the status of the message that this client id has stored for a recipient with KeepOnce(key).
 // The error has the code wire.Gone if that message was never stored, or has been deleted.
 func (c *Client) MessageStatus(ctx context.Context, to, key string) (MessageStatus, error) {

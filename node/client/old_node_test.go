@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"imroute/mesh/wire"
 )
@@ -19,9 +18,9 @@ func TestNodeThatIsTooOld(t *testing.T) {
 		}()
 		fc := n.nodes["a:1"].accept()
 		fc.want(wire.TypeLogin)
-		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "n1", Revision: wire.MinRevision})
+		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 1, Node: "n1", Revision: wire.MinRevision - 1, Receipts: 1})
 		why := wire.ErrorOf(<-dialled, wire.None)
-		if why.Code != wire.Refused || !strings.Contains(why.Text, "node n1 is too old for this SDK: upgrade the cluster") {
+		if why.Code != wire.Refused || !strings.Contains(why.Text, "node n1 is too old for this SDK: upgrade the cluster to 0.10.0") {
 			t.Errorf("Dial returns %v", why)
 		}
 	})
@@ -41,37 +40,5 @@ func TestWelcomeWithoutResumeIsTriedAgain(t *testing.T) {
 			fc.want(wire.TypeResume)
 		})
 		shut(t, c)
-	})
-}
-
-// A node of the last release would ignore the due time.
-func TestNodeWithoutSchedules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, "a:1")
-		dialled := make(chan *Client)
-		go func() {
-			c, _ := Dial(t.Context(), n.config("a:1"))
-			dialled <- c
-		}()
-		fc := n.nodes["a:1"].welcome(1)
-		c := <-dialled
-		defer c.Close(t.Context())
-		later := Schedule("close", time.Now().Add(time.Hour))
-		results := make(chan Result, 1)
-		if _, err := c.SendToAsync(ToClient("bob"), nil, wire.AckOwner, time.Minute, func(r Result) { results <- r }, later); err != nil {
-			t.Fatal(err)
-		}
-		fc.want(wire.TypeSend)
-		fc.kick(wire.Frame{Code: wire.ShuttingDown})
-
-		fc = n.nodes["a:1"].accept()
-		fc.want(wire.TypeLogin)
-		fc.send(wire.Frame{Type: wire.TypeWelcome, Epoch: 2, Node: "n1", Revision: wire.MinRevision, Receipts: 1})
-		if r := <-results; r.Code != wire.Unknown || !strings.Contains(r.Text, "too old for scheduled messages") {
-			t.Errorf("the repeat ends with %+v", r)
-		}
-		if r, err := c.Send(t.Context(), "bob", nil, later); r.Code != wire.Refused {
-			t.Errorf("a new message ends with %v", err)
-		}
 	})
 }

@@ -31,6 +31,3 @@ type scheduling struct {
 	key, removes string
 	due          uint64
 }
-
-// errNoSchedules refuses a scheduled message to a node that would send it at once.
-var errNoSchedules = wire.Errorf(wire.Refused, "the node is too old for scheduled messages: upgrade the cluster to 0.10.0 or later")

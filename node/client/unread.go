@@ -68,8 +68,6 @@ type round struct {
 	over   atomic.Bool
 }
 
-var errNoSync = wire.Errorf(wire.Refused, "Sync needs a node of 0.10.0 or later: upgrade the cluster before this program")
-
 // syncUnread implements handover.Session.Sync.
 func (c *Client) syncUnread(maxAge time.Duration, maxAttempts int) {
 	c.mu.Lock()
@@ -87,10 +85,6 @@ func (u *unread) syncLocked(s *session) {
 		return
 	}
 	u.begin(nil)
-	if !s.c.nodeSyncs.Load() {
-		s.cancel(&ending{code: errNoSync.Code, text: errNoSync.Text, final: true})
-		return
-	}
 	s.c.counter++
 	s.out.append(&wire.Frame{Type: wire.TypeSync, ID: s.c.counter, Handover: handover.Work, Limit: uint32(u.maxAttempts)})
 	s.kickLocked()

@@ -25,7 +25,7 @@ func (v *visit) leave(paced bool) {
 	was, found, failed := v.resignLocked(), g.found, g.failed
 	g.mu.Unlock()
 	if was {
-		move := g.program.Move(v.welcome != nil)
+		move := g.program.Move()
 		close(v.leaving)
 		g.group.Go(func() { v.depart(move, found, failed) })
 	}

@@ -22,9 +22,7 @@ func (g *Guest) visitOne() (served bool, err error) {
 		return false, err
 	}
 	g.lastAddr, g.lastLost = v.addr, false
-	if v.welcome != nil {
-		g.others = v.welcome.Others
-	}
+	g.others = v.welcome.Others
 	over := make(chan struct{})
 	g.group.Go(func() {
 		defer close(over)
@@ -89,13 +87,13 @@ func (g *Guest) choose(addrs []string) (*visit, error) {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, compareTime)
 	defer cancel()
-	for compared, last := 1, best; compared < mostCompared && best.guests() > 0; compared++ {
+	for compared, last := 1, best; compared < mostCompared && best.welcome.Guests > 0; compared++ {
 		addrs = slices.DeleteFunc(addrs, func(a string) bool { return a == last.addr })
 		if last, err = g.first(ctx, addrs, g.dialHost); err != nil {
 			break
 		}
 		worse := last
-		if last.guests() < best.guests() {
+		if last.welcome.Guests < best.welcome.Guests {
 			worse, best = best, last
 		}
 		worse.discard()

@@ -129,7 +129,7 @@ var errNoHandler = errors.New("the recipient has no handler for messages")
 
 func (h *Held) onMessage(m client.Message) {
 	if h.handler.Message == nil {
-		m.Refuse(errNoHandler) // the node refuses direct messages itself, unless it is too old
+		m.Refuse(errNoHandler) // the node refuses direct messages itself
 		return
 	}
 	began := clock.Now()

@@ -145,14 +145,7 @@ func (k *kind) announce(ctx context.Context) (*Held, error) {
 	if k.program.isGuest() {
 		how.step = 0 // it stays during a drain, until the guest has announced the kind at another node
 	}
-	instance, err := k.program.hold(ctx, ondemand.NewInstanceID(k.prefix, k.Sync != nil), Handler{Stream: k.serve}, how)
-	if err == nil && k.Sync != nil {
-		if err = instance.link.CanSync(); err != nil {
-			instance.letGo(handover.Release, wire.Bye)
-			return nil, err
-		}
-	}
-	return instance, err
+	return k.program.hold(ctx, ondemand.NewInstanceID(k.prefix, k.Sync != nil), Handler{Stream: k.serve}, how)
 }
 
 // stayAnnounced replaces that id whenever it is lost or the guest moves.

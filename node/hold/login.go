@@ -72,10 +72,7 @@ func (p *program) hold(ctx context.Context, id string, handler Handler, how logi
 		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
-	if err := h.beginSync(&handler); err != nil {
-		h.link.Abort(wire.Bye)
-		return nil, fmt.Errorf("holding %q: %w", id, err)
-	}
+	h.beginSync(&handler)
 	h.epoch.Store(uint64(h.State().Epoch))
 	h.adoptConn()
 	p.track(h)

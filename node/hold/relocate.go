@@ -255,9 +255,7 @@ func (h *Held) leaveNode(ctx context.Context, move uint64) {
 func (h *Held) followMove() {
 	p := h.program
 	move := p.moves.Load()
-	if p.relocates.Load() {
-		h.leaveNode(p.ctx, move)
-	}
+	h.leaveNode(p.ctx, move)
 	if h.place.isBefore(move) {
 		h.letGo(handover.Move, wire.Draining)
 	}
@@ -270,9 +268,8 @@ type departure struct {
 }
 
 // Move is for a guest whose node is about to stop, once Host.Connect leads there no more. It does not wait. The ids
-// stay at that node until it seals them, or until a call of the Departure. relocates says that the node lets them relocate.
-func (p *program) Move(relocates bool) wiring.Departure {
-	p.relocates.Store(relocates)
+// stay at that node until it seals them, or until a call of the Departure.
+func (p *program) Move() wiring.Departure {
 	d := &departure{move: p.moves.Add(1)}
 	d.ids = p.heldIf(func(h *Held) bool { return h.link.Login != 0 })
 	p.mu.Lock()

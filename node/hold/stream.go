@@ -68,8 +68,6 @@ func (p *program) dialOnce(ctx context.Context, q wiring.Opening) (_ net.Conn, a
 		return conn, true, err
 	case refusal.Code == wire.Overloaded: // pooled connections count for the limit
 		return nil, p.pool.closeIdle() > 0, err
-	case refusal.Code == wire.BadRequest && q.HTTP:
-		return nil, false, wire.Errorf(wire.Forbidden, "the holder of this id, or its node, is too old for HTTP: upgrade it to 0.10.0")
 	}
 	return nil, false, err
 }

@@ -49,19 +49,15 @@ func (s *Sync) validate() error {
 }
 
 // beginSync asks the node for the stored messages that have waited, if the handler wants them.
-func (h *Held) beginSync(handler *Handler) error {
+func (h *Held) beginSync(handler *Handler) {
 	if handler.Sync == nil {
-		return nil
-	}
-	if err := h.link.CanSync(); err != nil {
-		return err
+		return
 	}
 	maxAttempts := cmp.Or(handler.Sync.MaxAttempts, handover.DefaultAttempts)
 	if handler.Conn != nil { // the failure is probably that of the connection, which only the next holder can replace
 		maxAttempts = 0
 	}
 	h.link.Sync(handler.Sync.MaxAge, maxAttempts)
-	return nil
 }
 
 // firstWorkWait is how long an id that has handled nothing may still be waiting for its first stored message.

@@ -21,7 +21,7 @@ import (
 
 // keepsOutOfRooms reports whether a client is a device to which no list and no ACL file gives a group without a setting.
 func (p *Policy) keepsOutOfRooms(c Client, a *accounts.Account, topic string) bool {
-	if !c.IsDevice() || c.OfServer() || p.hasACL(a) || !p.Protects() || p.ModeOf(c.Client().Tenant, topic) != Granted {
+	if !c.IsDevice() || c.OfServer() || p.hasACL(a) || p.ModeOf(c.Client().Tenant, topic) != Granted {
 		return false
 	}
 	maySend, _, _ := c.Grants().Send(wire.ToGroup, topic)
@@ -174,7 +174,7 @@ func (g *Guard) AnnounceRoom(group wire.Topic, done func(error)) {
 func (g *Guard) clusterRemembersRanges() bool {
 	servesMQTT := func(n raftfsm.Node) bool { return n.Addrs.MQTT != "" }
 	_, hasACL := slices.BinarySearch(g.cfg.Table.Settings().Protections, ACLFlag)
-	return g.policy.PrivateByDefault() && g.policy.Protects() && !hasACL && slices.ContainsFunc(g.cfg.Table.Nodes(), servesMQTT)
+	return g.policy.PrivateByDefault() && !hasACL && slices.ContainsFunc(g.cfg.Table.Nodes(), servesMQTT)
 }
 
 // maxAnnounced bounds the rooms that a node remembers to have announced. Beyond it, the node forgets them all.

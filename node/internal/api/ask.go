@@ -12,7 +12,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/routing"
-	"imroute/raftfsm"
 )
 
 // Request sends a back end's request to a client or a service, and waits at most m.Timeout for the reply. With once,
@@ -21,11 +20,6 @@ import (
 func (s *Service) Request(ctx context.Context, m Message, once bool, key uint64) (admin.Reply, error) {
 	if err := s.caughtUp(); err != nil {
 		return admin.Reply{}, err
-	}
-	if level := s.Table.FeatureLevel(); level < raftfsm.AskFeatureLevel {
-		return admin.Reply{}, admin.Errorf(admin.StatusConflict,
-			"requests over HTTP need feature level %d, and the cluster has agreed on %d", raftfsm.AskFeatureLevel, level).
-			WithHint("upgrade all nodes, and run `imctl cluster upgrade`")
 	}
 	s.recent.sent.Add(1)
 	f := wire.Forward{

@@ -160,7 +160,7 @@ func (s *Service) DrainNode(ctx context.Context, ref string, q admin.DrainReques
 	if err != nil {
 		return admin.Node{}, err
 	}
-	if q.WithinMS > 0 && !q.Cancel { // a node that misses this call, or is too old for it, drains at its own pace
+	if q.WithinMS > 0 && !q.Cancel { // a node that misses this call drains at its own pace
 		_ = s.ask(ctx, node.ID, wire.CallDrainTime, drainTimeCall{q.WithinMS}, &nothing{})
 	}
 	_, err = s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: node.ID, Cancel: q.Cancel})

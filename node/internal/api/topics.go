@@ -90,7 +90,7 @@ func (s *Service) members(t wire.Topic) iter.Seq[*routing.Member] {
 //
 // The nodes answer at different moments, so a client that moves could be seen before its move and again after it. But
 // a session closes before its successor is registered. So of the sessions that were registered before the call, which
-// have an epoch of upTo or less, only one can still be open for each id. An older node gives no such limit.
+// have an epoch of upTo or less, only one can still be open for each id.
 func (s *Service) counted(t wire.Topic, upTo wire.Epoch) (n uint32) {
 	for m := range s.members(t) {
 		if epoch := m.Epoch(); epoch != 0 && (upTo == 0 || epoch <= upTo) && m.CloseCode() == wire.None {

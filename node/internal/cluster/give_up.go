@@ -46,8 +46,6 @@ func (m *Member) offerForOperator(ctx context.Context) (uint64, error) {
 	case !m.self.isCurrent():
 		return 0, wire.Errorf(wire.Unavailable, "this node has no quorum. If that lasts, stop it, "+
 			"run `imctl cluster backup FILE --data DIR`, start it, and give the cluster up with --no-backup")
-	case m.Table.FeatureLevel() < raftfsm.VersionsFeatureLevel:
-		return 0, wire.Errorf(wire.Refused, "nothing was changed: first run `imctl cluster upgrade` at this cluster")
 	case standing.ID != 0:
 		return standing.ID, nil
 	}

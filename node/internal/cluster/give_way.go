@@ -60,7 +60,7 @@ func (m *Member) acceptOffer(ctx context.Context) error {
 	offers := slices.DeleteFunc(m.self.Foreign(), func(a discover.Announcement) bool {
 		return a.Summary.Offer == 0 || a.Summary.Offer == m.self.lan.accepted.Load()
 	})
-	if len(offers) == 0 || m.Table.FeatureLevel() < raftfsm.VersionsFeatureLevel {
+	if len(offers) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
@@ -126,8 +126,8 @@ func (m *Member) findSuccessor(ctx context.Context, candidates []discover.Announ
 	return own, errors.New("this cluster has changes that the other one lacks")
 }
 
-// awaitAcceptance announces an offer, and returns the wanted rivals that have accepted it. A rival below the feature
-// level for offers counts at once, and so does one that a probe has found, because neither can give way.
+// awaitAcceptance announces an offer, and returns the wanted rivals that have accepted it. A rival without
+// Summary.Compares, such as one that a probe has found, counts at once, because it cannot give way.
 func (m *Member) awaitAcceptance(ctx context.Context, id uint64, wanted func(discover.Announcement) bool) ([]discover.Announcement, error) {
 	if !m.self.lan.offer.CompareAndSwap(0, id) {
 		return nil, errors.New("this node is already asking another cluster to accept its nodes")

@@ -77,7 +77,7 @@ func NewLineage(dir *datadir.Dir, streams raft.StreamLayer, log *slog.Logger, em
 }
 
 // checkRecovery hides a node that was recovered from an outdated state from its cluster, whose nodes would report the
-// recovery, or stop if they run release 0.9.0. A peer of an earlier lineage is spared if the recovery gave up none of
+// recovery. A peer of an earlier lineage is spared if the recovery gave up none of
 // its voters, and did not know some of them.
 func (l *Lineage) checkRecovery(theirs mesh.Standing, known func(wire.NodeID) bool) error {
 	if l.givenUp == "" || theirs.Lineage == 0 || theirs.Lineage >= l.Count() {

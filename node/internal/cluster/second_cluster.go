@@ -46,7 +46,7 @@ func (s *Self) Summary() discover.Summary {
 	sum := discover.Summary{
 		Nodes: max(len(table.Nodes()), len(s.Peers.Others())+1), Clients: table.Stats().Routes,
 		Serving: current && !s.Superseded(), Superseded: s.Superseded(),
-		Compares: current && table.FeatureLevel() >= raftfsm.VersionsFeatureLevel,
+		Compares: current,
 		Table:    table.Versions(), Store: s.lan.storeVersions(),
 		Epoch: table.LatestEpoch(), Offer: s.lan.offer.Load(), Accepted: s.lan.accepted.Load(),
 	}

@@ -15,14 +15,14 @@ func TestWhichClusterGivesWay(t *testing.T) {
 	has := func(cluster uint64, clients int, table, store versions) discover.Announcement {
 		return discover.Announcement{Cluster: cluster, Summary: discover.Summary{Compares: true, Clients: clients, Table: table, Store: store}}
 	}
-	unknown, release9 := raftfsm.UnknownVersions(), discover.Announcement{Cluster: 1}
+	unknown, probed := raftfsm.UnknownVersions(), discover.Announcement{Cluster: 1}
 	for name, c := range map[string]struct {
 		a, b     discover.Announcement
 		givesWay bool // a to b; b never does
 	}{
 		"empty, with clients":        {has(1, 9, nil, nil), has(2, 0, versions{5}, nil), true},
-		"empty, to release 0.9.0":    {has(2, 9, nil, nil), release9, true},
-		"data, to release 0.9.0":     {has(1, 0, versions{5}, nil), release9, false},
+		"empty, to a probed one":     {has(2, 9, nil, nil), probed, true},
+		"data, to a probed one":      {has(1, 0, versions{5}, nil), probed, false},
 		"both empty, fewer clients":  {has(2, 1, nil, nil), has(1, 2, nil, nil), true},
 		"both empty, a tie":          {has(1, 0, nil, nil), has(2, 0, nil, nil), true},
 		"an old folder":              {has(1, 9, versions{5}, versions{7}), has(1, 0, versions{5}, versions{8, 7}), true},

@@ -38,7 +38,7 @@ type supersession struct {
 	Joins bool `json:"joins,omitempty"`
 }
 
-// decision is the request of wire.CallSuperseded. One of release 0.9.0 has neither flag, and is ignored.
+// decision is the request of wire.CallSuperseded.
 type decision struct {
 	rival
 	Joins   bool `cbor:"220,keyasint,omitempty"`

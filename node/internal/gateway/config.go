@@ -51,8 +51,8 @@ type Config struct {
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
 	DrainTimeout time.Duration // the longest that a session stays after a drain's goaway, while others keep moving. Default 5 min
 
-	// RestrictsSlots reports whether only a token with the claim slots may ask for slots or a lease. Nil: any may.
-	RestrictsSlots func() bool
+	// RestrictsSlots says that only a token with the claim slots may ask for slots or a lease.
+	RestrictsSlots bool
 	// CheckName returns why a client that is no server may not have an id. It may be nil.
 	CheckName func(wire.ClientID) *wire.Error
 	// MayAdmit returns why only programs may log in at the moment. It may be nil.

@@ -53,7 +53,7 @@ func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership
 	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
 		return wire.Delivered
 	}
-	if m.RequestKey() != 0 && !s.move.takesKeys {
+	if m.RequestKey() != 0 && s.move.terms != programHandover {
 		return wire.Refused
 	}
 	if mqttmsg.IsForDevices(m.Props) && !s.IsDevice() {

@@ -19,8 +19,6 @@ import (
 type move struct {
 	s     *Session
 	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
-	// takesKeys is fixed too. It says that the holder is a Go program which knows wire.Forward.RequestKey.
-	takesKeys bool
 
 	// The other fields are guarded by Session.mu.
 	texts   *holderTexts
@@ -88,7 +86,6 @@ var (
 func (h *move) takeOffer(login *wire.Frame, terms *handoverTerms) {
 	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
 		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
-		h.takesKeys = terms == programHandover && login.Revision >= wire.KeyRevision
 		h.noteTexts(login.Description, "")
 		h.deaf = login.Code == wire.Refused
 		if login.Handover == handover.Paused {

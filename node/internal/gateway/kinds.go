@@ -112,7 +112,7 @@ func (c *carrier) announce(ctx context.Context, k *kind, id uint64, rebalance bo
 		Known: func() {
 			announced = true
 			accepted := wire.Outcome{Code: wire.OK}
-			if k.sync { // an older node would ignore keep
+			if k.sync { // SDKs of 0.10.0 require this
 				accepted.Count = 1
 			}
 			own.Answer(id, accepted)

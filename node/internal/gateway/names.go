@@ -13,7 +13,7 @@ var errNoSlotsClaim = wire.Errorf(wire.Forbidden, `only a server may hold other 
 
 // mayHold reports whether a connection with these grants may ask for slots or a lease.
 func (g *Gateway) mayHold(grants *auth.Grants) bool {
-	return grants.Slots() || g.cfg.RestrictsSlots == nil || !g.cfg.RestrictsSlots()
+	return grants.Slots() || !g.cfg.RestrictsSlots
 }
 
 // mayAdmit returns why this node admits no client, although it may hold the ids of programs, or nil.

@@ -28,7 +28,7 @@ func TestObsoleteSDKCanReadItsRefusal(t *testing.T) {
 		Text string    `cbor:"16,keyasint"`
 	}
 	err = wire.Unmarshal(answer[wire.LengthBytes:], &kick)
-	if err != nil || kick.Type != wire.TypeKick || kick.Code != wire.BadVersion || !strings.Contains(kick.Text, "0.9.0 or later") {
+	if err != nil || kick.Type != wire.TypeKick || kick.Code != wire.BadVersion || !strings.Contains(kick.Text, "0.10.0 or later") {
 		t.Errorf("the answer is %+v, %v", kick, err)
 	}
 }

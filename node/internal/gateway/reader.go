@@ -121,7 +121,7 @@ func (r *reader) handle(f *wire.Frame) *wire.Error {
 	}
 	if f.Type.QueriesStore() {
 		r.pace()
-		if f.Type == wire.TypeSync && s.AboutUnread(f) {
+		if f.Type == wire.TypeSync && s.AsksForWork(f) {
 			s.move.beginCatchingUp()
 		}
 		node.Stored(s, f)

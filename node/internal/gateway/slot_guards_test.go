@@ -14,7 +14,7 @@ import (
 func TestRestrictedSlotsNeedTheClaim(t *testing.T) {
 	r := newRig(t, func(c *Config, _ *fakeNode) {
 		checksTokens(t, c)
-		c.RestrictsSlots = func() bool { return true }
+		c.RestrictsSlots = true
 	})
 	t.Cleanup(func() {
 		if r.node.fenced.Load() {

@@ -1,9 +1,6 @@
 package gateway
 
-import (
-	"imroute/mesh/wire"
-	"imroute/node/internal/transport/handover"
-)
+import "imroute/mesh/wire"
 
 // unreadPhase is how far a program's id is with the stored messages that have waited for it: see node/hold/DESIGN.md.
 type unreadPhase uint8
@@ -16,11 +13,6 @@ const (
 
 // OffersUnread reports whether the session may sync from its read marks.
 func (h *move) OffersUnread() bool { return h.s.role.program != nil && h.HandsOver() }
-
-// AboutUnread reports whether f is the sync or a read mark of a held id that syncs from its read marks.
-func (h *move) AboutUnread(f *wire.Frame) bool {
-	return f.Handover == handover.Unread && h.OffersUnread() || f.Type == wire.TypeSync && h.AsksForWork(f)
-}
 
 // MaySyncUnread reports whether the session syncs from its read marks, or is still opening and may do so.
 func (h *move) MaySyncUnread() bool {

@@ -37,7 +37,7 @@ type Program interface {
 	Run(ctx context.Context)
 	LeaseLeft() time.Duration
 	HoldsConns() bool
-	Move(relocates bool) wiring.Departure
+	Move() wiring.Departure
 	Drain(ctx context.Context)
 	StepDown(ctx context.Context) (wait func())
 	ReleaseAll()

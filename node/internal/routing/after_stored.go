@@ -11,7 +11,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
-	"imroute/raftfsm"
 )
 
 // A stored message reaches its recipient's node from the store's writer, and a live one through a lane. So a live message
@@ -151,7 +150,7 @@ func (r *Router) HasStored(from string) bool {
 // OrderAfterStored precedes Send if the sender may have stored a message. It sets m.After.
 func (r *Router) OrderAfterStored(m *wire.Forward) {
 	l := &r.lastStored
-	if l.isEmpty() || r.Table.FeatureLevel() < raftfsm.StoredOrderFeatureLevel {
+	if l.isEmpty() {
 		return
 	}
 	toAnother := m.Kind == wire.ToClient && m.To != m.From // a session does not get its own stored messages

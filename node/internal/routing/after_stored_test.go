@@ -9,7 +9,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/ownership"
-	"imroute/raftfsm"
 	"imroute/testdata/kit/wait"
 )
 
@@ -43,13 +42,8 @@ func (r *Router) remember(from, to string, position uint64) {
 	r.RememberStored(make(outcomeChan, 1), from, &wire.Forward{To: to}).Ended(1, wire.Outcome{Code: wire.Stored, At: position})
 }
 
-// orderedTable is at the feature level from which live messages follow stored ones.
-type orderedTable struct{ Table }
-
-func (orderedTable) FeatureLevel() uint32 { return raftfsm.StoredOrderFeatureLevel }
-
 func newOrderingRouter() *Router {
-	r := &Router{Table: orderedTable{}}
+	r := &Router{}
 	r.lastStored.open()
 	return r
 }

@@ -76,7 +76,7 @@ func (a *asker) mayAnswer(m *wire.Forward) bool {
 const answerGrace = 250 * time.Millisecond
 
 // Ask sends a request of a caller without a session to a client or a service, and waits for the answer. It gives m
-// its id. If ctx ends first, the request is cancelled. All nodes must have raftfsm.AskFeatureLevel.
+// its id. If ctx ends first, the request is cancelled.
 func (r *Router) Ask(ctx context.Context, m *wire.Forward, timeout time.Duration) Answer {
 	m.Instance, m.Counter, m.Ack = wire.NewID(), askCounter(r.Self), wire.AckOwner
 	id := wire.MessageID{Instance: wire.MulticastSender(m.Instance, m.Kind, m.To), Counter: m.Counter}

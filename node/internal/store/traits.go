@@ -129,7 +129,7 @@ const (
 	// Format9 begins with the first op that is Uninvited or SelfMade, from raftfsm.ProtectionFeatureLevel on. It changes
 	// no existing row.
 	Format9 = 9
-	// Format10 begins with the first op for the rows of an id, or with a Trace, from raftfsm.DurableFeatureLevel on. It adds attributes,
+	// Format10 begins with the first op for the rows of an id, or with a Trace, from raftfsm.ProtectionFeatureLevel on. It adds attributes,
 	// and changes no existing row.
 	Format10 = 10
 

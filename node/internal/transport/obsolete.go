@@ -8,7 +8,7 @@ import (
 )
 
 // ErrObsoleteSDK is the error of Codec.Login for the Go SDK of 0.1.0.
-var ErrObsoleteSDK = errors.New("this SDK is too old for the cluster: build the program with imroute 0.9.0 or later")
+var ErrObsoleteSDK = errors.New("this SDK is too old for the cluster: build the program with imroute 0.10.0 or later")
 
 // obsolete writes the refusal of such a login in the only form that its SDK can read: a length, and one CBOR map.
 type obsolete struct{ *Binary }

@@ -192,7 +192,7 @@ func (p *Protections) Run(ctx context.Context) {
 		var look <-chan time.Time
 		if p.hasPending() {
 			look = time.After(lookEvery)
-			if p.cfg.Table.FeatureLevel() >= raftfsm.ProtectionFeatureLevel && clock.Now() >= nextTry {
+			if clock.Now() >= nextTry {
 				p.Record(ctx)
 				nextTry = clock.Now() + surveyPauses.Pause(tries)
 				tries++
@@ -236,7 +236,7 @@ func (p *Protections) dropRecorded() []string {
 func (p *Protections) Record(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recordWait)
 	defer cancel()
-	if p.cfg.Refresh(ctx) != nil || p.cfg.Table.FeatureLevel() < raftfsm.ProtectionFeatureLevel {
+	if p.cfg.Refresh(ctx) != nil {
 		return
 	}
 	names := p.agreed(ctx, p.dropRecorded())

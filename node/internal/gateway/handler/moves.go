@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/allnodes"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/gateway"
 	"imroute/node/internal/routing"
@@ -45,20 +44,19 @@ type MovesConfig struct {
 
 // Moves is safe for concurrent use.
 type Moves struct {
-	cfg         MovesConfig
-	ctx         context.Context
-	notices     notices
-	singleCalls chan struct{} // one place for each running announceAlone
-	closing     atomic.Bool
-	forwarding  atomic.Int64 // calls of Forward whose messages are under way
-	relocated   atomic.Bool  // a guest has taken an id away while the node closes
-	stuck       ondemand.StuckIDs
-	last        atomic.Int64 // when an id last left, on the clock of package clock
+	cfg        MovesConfig
+	ctx        context.Context
+	notices    notices
+	closing    atomic.Bool
+	forwarding atomic.Int64 // calls of Forward whose messages are under way
+	relocated  atomic.Bool  // a guest has taken an id away while the node closes
+	stuck      ondemand.StuckIDs
+	last       atomic.Int64 // when an id last left, on the clock of package clock
 }
 
 // NewMoves returns the Moves of a node that ends with ctx.
 func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
-	m := &Moves{cfg: cfg, ctx: ctx, singleCalls: make(chan struct{}, maxSingleCalls)}
+	m := &Moves{cfg: cfg, ctx: ctx}
 	m.notices = notices{
 		ctx: ctx, others: m.others, apply: m.apply, send: m.sendNotices, start: cfg.Go,
 		open: map[Notice]int{}, waiting: map[wire.NodeID]*noticeBatch{},
@@ -72,35 +70,14 @@ func (m *Moves) Announce(id wire.ClientID) {
 	if m.cfg.Starter.Declared(id) {
 		return
 	}
-	if m.cfg.Table.FeatureLevel() < raftfsm.NoticesFeatureLevel {
-		m.announceAlone(id)
-	} else {
-		m.notices.begin(Notice{Client: id})
-		m.notices.end(Notice{Client: id})
-	}
+	m.notices.begin(Notice{Client: id})
+	m.notices.end(Notice{Client: id})
 }
 
 // Relocated implements gateway.Moves.
 func (m *Moves) Relocated() {
 	m.last.Store(int64(clock.Now()))
 	m.relocated.Store(m.Closing())
-}
-
-const maxSingleCalls = 32
-
-// announceAlone is for nodes that know no batches. One that misses the call answers offline until the successor holds
-// the id.
-func (m *Moves) announceAlone(id wire.ClientID) {
-	m.cfg.Router.Expect(id)
-	ctx, cancel := context.WithTimeout(m.ctx, noticeWait)
-	defer cancel()
-	select {
-	case m.singleCalls <- struct{}{}:
-		defer func() { <-m.singleCalls }()
-	case <-ctx.Done():
-		return
-	}
-	allnodes.Each(m.others(), func(_ int, to wire.NodeID) { _ = m.cfg.Quorum.Ask(ctx, to, wire.CallMoving, id, &struct{}{}) })
 }
 
 func (m *Moves) others() (up []wire.NodeID) {
@@ -142,12 +119,6 @@ func (m *Moves) ReportStuck(id wire.ClientID) { m.stuck.Report(id) }
 
 // Hints tells operators of those ids.
 func (m *Moves) Hints() []string { return m.stuck.Hints() }
-
-// Handle answers wire.CallMoving, which another node's Announce sends.
-func (m *Moves) Handle(_ context.Context, _ wire.NodeID, id *wire.ClientID) (*struct{}, error) {
-	m.cfg.Router.Expect(*id)
-	return &struct{}{}, nil
-}
 
 // Finish lets the node's program, its guests and the holders of fenced slots give up their ids in good order. It
 // takes at most half of the time that ctx has left. Other processes get no more than limit, and so does the node's

@@ -39,22 +39,15 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		return
 	}
 	if f.Type == wire.TypeSync {
-		if s.AboutUnread(f) {
-			a.replay.UseLateSync(func() replay.Sync { return c.Coordinator.ExpectUnread(s, lastingGroups{a.member, c, s}) })
+		groups, works := lastingGroups{a.member, c, s}, s.AsksForWork(f)
+		if works {
+			a.replay.UseLateSync(func() replay.Sync { return c.Coordinator.ExpectUnread(s, groups) })
 		}
-		a.replay.UseSync(c.Coordinator.ReaderOf(s, lastingGroups{a.member, c, s}))
-	}
-	switch unread := s.AboutUnread(f); {
-	case unread && s.AsksForWork(f):
-		s.UseWorker(c.Coordinator.Work(s, lastingGroups{a.member, c, s}, int(min(f.Limit, math.MaxInt32))))
-		return
-	case unread && f.Type == wire.TypeSync:
-		c.Coordinator.SyncUnread(s, lastingGroups{a.member, c, s})
-		return
-	case unread && f.Kind == wire.ToGroup && !a.member.Lasting(groupOf(s, f.To)): // only members have a read mark
-		s.MarkVisitedRead(f.To, f.Seq)
-		s.Ended(f.ID, wire.Outcome{Code: wire.OK})
-		return
+		a.replay.UseSync(c.Coordinator.ReaderOf(s, groups))
+		if works {
+			s.UseWorker(c.Coordinator.Work(s, groups, int(min(f.Limit, math.MaxInt32))))
+			return
+		}
 	}
 	if f.Type.CarriesText() {
 		if why := c.maySpeak(s, a, f); why != nil {

@@ -6,7 +6,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/hold"
 	"imroute/node/internal/gateway"
-	"imroute/raftfsm"
 )
 
 // senderOf returns the name under which a session sends a message. An instance of a program has an id of its own,
@@ -44,14 +43,9 @@ func sharedName(s *gateway.Session) wire.ClientID {
 	return id
 }
 
-// scopeKey makes the key of a request depend on its sender, so that nobody gets the reply to another's request. A node
-// of an earlier release would deliver the request to a recipient that ignores the key.
-func (c *Clients) scopeKey(s *gateway.Session, m *wire.Forward) *wire.Error {
-	if level := c.Table.FeatureLevel(); level < raftfsm.DurableFeatureLevel {
-		return wire.Errorf(wire.Refused, "a request with a key needs feature level %d, and the cluster has %d", raftfsm.DurableFeatureLevel, level)
-	}
+// scopeKey makes the key of a request depend on its sender, so that nobody gets the reply to another's request.
+func scopeKey(s *gateway.Session, m *wire.Forward) {
 	m.ReInstance = wire.Sender(sharedName(s), m.ReInstance)
-	return nil
 }
 
 func isInstance(id string) bool {

@@ -106,7 +106,7 @@ func (k *Coordinator) keepExpiring() {
 		if c == nil || c.Timeline() != timeline { // another writer, or a restore, may have brought earlier entries
 			expiries = store.Expiries{}
 		}
-		if c == nil || !k.hasIDRows() {
+		if c == nil {
 			continue
 		}
 		timeline = c.Timeline()

@@ -33,7 +33,7 @@ func (r *Reader) read(ctx context.Context, answered func(), since store.At, limi
 	known := r.k.position.Load()
 	r.beginRead()
 	upsets, joins := r.upsets.Load(), r.selfMade.joinsSoFar()
-	reviews := (first || upsets != r.reviewed) && r.k.rules().Protects()
+	reviews := first || upsets != r.reviewed
 	reply, proven, err := r.ask(ctx, since, limit, reviews)
 	answered()
 	if err == nil && reviews {

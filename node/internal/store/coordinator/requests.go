@@ -42,7 +42,7 @@ func (k *Coordinator) handleChange(s Session, groups Groups, id uint64, op store
 	}
 	switch op.Kind {
 	case store.Join:
-		op.SelfMade = k.rules().Protects()
+		op.SelfMade = true
 		groups.Join(group, func(why *wire.Error) {
 			if why != nil {
 				answer(store.Answer{}, why)

@@ -145,7 +145,7 @@ func (k *Coordinator) keepSendingDue() {
 		}
 		scan.expect(k.writer.schedules.take())
 		var found store.DueWork
-		if now := k.cfg.Clock.Passed(); c != nil && !now.IsZero() && k.hasIDRows() {
+		if now := k.cfg.Clock.Passed(); c != nil && !now.IsZero() {
 			found = scan.look(askingWriter(k.ctx, c), now, k.writer.server.Full())
 		}
 		switch someLeft, err := k.sendDue(found); {

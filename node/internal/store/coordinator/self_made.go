@@ -123,9 +123,6 @@ func (r *Reader) recordJoin(c *store.Change) (mustAsk bool) {
 	if c.Sender == 0 { // a back end
 		return r.selfMade.takenOver(c.To.Name)
 	}
-	if !r.k.rules().Protects() {
-		return false
-	}
 	known := r.selfMade.joined(c.To.Name, c.Sender == r.sender)
 	return !r.counts(c.To.Name) || known > 2*wire.MaxGroups // a review drops the groups that the user has left
 }
@@ -134,9 +131,6 @@ func (r *Reader) recordJoin(c *store.Change) (mustAsk bool) {
 // about the user's groups: a leave deletes the mark, so a later review could take the membership in the reply for the back
 // end's. A session that keeps up with its sync needs no read, because it is offered every join.
 func (r *Reader) reviewSelfMade(only string) error {
-	if !r.k.rules().Protects() {
-		return nil
-	}
 	if r.keepsUp() {
 		return r.askConsents(only)
 	}

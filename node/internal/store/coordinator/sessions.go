@@ -13,7 +13,6 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/writerconn"
-	"imroute/raftfsm"
 )
 
 // Session is a client's connection. *gateway.Session implements it.
@@ -86,14 +85,14 @@ func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.
 	}
 }
 
+// maxIDRowsOp bounds the payload of an op for the rows of an id. The largest one has a state and a reply.
+const maxIDRowsOp = 2*writerconn.MaxPayload + 4<<10
+
 // messageOf returns the op for a message, with a copy of its content.
 func (k *Coordinator) messageOf(m *wire.Forward, id wire.MessageID) store.Op {
 	op := sendOf(m, id)
 	op.SetContent(m.Props, m.Payload)
-	op.Streamed, op.Uninvited, op.Relay = m.Open, m.Uninvited, m.Relay
-	if m.Trace != "" && k.cfg.Table.FeatureLevel() >= raftfsm.DurableFeatureLevel {
-		op.Trace = m.Trace
-	}
+	op.Streamed, op.Uninvited, op.Relay, op.Trace = m.Open, m.Uninvited, m.Relay, m.Trace
 	if t := m.Terms; t != nil {
 		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	}
@@ -147,8 +146,8 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	_, payload := op.Content()
 	tooLarge := len(payload) > writerconn.MaxPayload || len(op.Payload) > maxContent
 	if store.ConcernsIDRows(op.Kind) {
-		if why := k.refusalOfIDRows(&op); why != nil {
-			answer(store.Answer{}, why)
+		if len(op.Payload) > maxIDRowsOp {
+			answer(store.Answer{}, wire.Errorf(wire.TooLarge, "the store takes at most %d bytes in one value", writerconn.MaxPayload))
 			return
 		}
 	} else if tooLarge && op.Kind != store.Command { // a command has a limit of its own

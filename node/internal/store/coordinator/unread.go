@@ -2,11 +2,8 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"math"
 
-	"imroute/mesh/wire"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/store"
 )
 
@@ -14,50 +11,10 @@ import (
 // message that follows a read mark of its user, and leaves out the later ones that were read at that time.
 // node/hold/DESIGN.md has the program's part.
 
-// UnreadSession is a session whose sync begins at the read marks. *gateway.Session implements it.
-type UnreadSession interface {
-	Session
-	// CaughtUp is called when all messages that have waited are in the session's queue.
-	CaughtUp()
-}
-
-// ExpectUnread is Expect for a session that will use SyncUnread. The id may have had a holder whose replay is still
+// ExpectUnread is Expect for a session that will use Work. The id may have had a holder whose replay is still
 // to come, so Merge must follow.
 func (k *Coordinator) ExpectUnread(s Session, groups Groups) *Reader {
 	return k.expect(s, groups, true)
-}
-
-// SyncUnread serves the guests of 0.9.0, which mark messages themselves. Other holders use Work.
-//
-// It gives a session a reset frame, the unread messages of its user, and from then on what is new. It keeps
-// trying while the store is unavailable, and sends no result. SyncUnread does not block.
-//
-// It does not count as the session's one query: it lasts until the handler has worked through the backlog, and the
-// handler may read the history meanwhile.
-func (k *Coordinator) SyncUnread(s UnreadSession, groups Groups) {
-	r := k.ReaderOf(s, groups)
-	k.group.Go(func() {
-		if syncs, ok := r.beginAtMarks(); ok {
-			r.keepTrying(usualLimit, syncs)
-			s.CaughtUp()
-		}
-	})
-}
-
-// beginAtMarks sets the reader's position. It returns Reader.syncs, or false if the session has ended first.
-func (r *Reader) beginAtMarks() (syncs int, ok bool) {
-	r.turn <- struct{}{}
-	defer func() { <-r.turn }()
-	r.begin(&wire.Frame{After: 1}) // without a limit, also if the store is still empty
-	for err := r.sendReset(0); !errors.Is(err, errEnded); {
-		if err = r.moveToMarks(); err == nil {
-			return r.syncs, true
-		}
-		if err = r.recordFailure(err); !clock.Sleep(r.k.ctx, retryAfter) {
-			break
-		}
-	}
-	return 0, false
 }
 
 // moveToMarks puts the reader before the oldest unread message. The caller has the turn.
@@ -105,7 +62,7 @@ func (r *Reader) readMarks() (*readMarks, store.At, error) {
 		return nil, 0, err
 	}
 	joins := r.selfMade.joinsSoFar()
-	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User(), SelfMade: k.rules().Protects()})
+	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User(), SelfMade: true})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -52,13 +52,13 @@ func (k *Coordinator) CanWake() *wire.Error {
 	if nostore.Built {
 		return nostore.ErrRefused
 	}
-	return k.refusalOfIDRows(&store.Op{})
+	return nil
 }
 
 // keepWaking calls wakeKinds while this node writes.
 func (k *Coordinator) keepWaking() {
 	for clock.Tick(k.ctx, wakeTick) {
-		if c := k.elected(); c != nil && k.hasIDRows() {
+		if c := k.elected(); c != nil {
 			k.wakeKinds(c)
 		}
 	}

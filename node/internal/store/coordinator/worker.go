@@ -18,8 +18,10 @@ import (
 
 // WorkSession is a session whose holder asks before each stored message. *gateway.Session implements it.
 type WorkSession interface {
-	UnreadSession
+	Session
 	Epoch() wire.Epoch
+	// CaughtUp is called when all messages that have waited are in the session's queue.
+	CaughtUp()
 	// AnswerHolder sends the result of one of the holder's questions.
 	AnswerHolder(id uint64, code wire.Code, attempt int)
 	// MarkVisitedRead stands for the read mark in a group of which the user is no member.
@@ -172,8 +174,8 @@ func (w *Worker) decideLocked() {
 	}
 }
 
-// retries reports whether failed messages are tried again. Attempts are not recorded below the feature level.
-func (w *Worker) retries() bool { return w.maxAttempts > 0 && w.r.k.hasIDRows() }
+// retries reports whether failed messages are tried again.
+func (w *Worker) retries() bool { return w.maxAttempts > 0 }
 
 // pastLocked describes the attempts at a job that have ended.
 func (w *Worker) pastLocked(j job) store.Failed {

@@ -8,7 +8,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/store"
-	"imroute/raftfsm"
 )
 
 // workRecord is what a Worker has stored, and still has to. One batch is on its way at a time, and the next one collects
@@ -47,10 +46,6 @@ type reservation struct {
 // lastSaves is how often a batch is tried after the session has ended. If it fails, the next holder repeats more.
 const lastSaves = 3
 
-func (k *Coordinator) hasIDRows() bool {
-	return k.cfg.Table.FeatureLevel() >= raftfsm.DurableFeatureLevel
-}
-
 func (w *Worker) saveLocked() {
 	if k := w.r.k; !w.record.saving {
 		w.record.saving = true
@@ -69,7 +64,7 @@ func (w *Worker) save() {
 			break
 		}
 		ops := slices.Clip(outcomes)
-		if next != nil && k.hasIDRows() {
+		if next != nil {
 			ops = append(ops, store.ReserveOp(w.s.Client(), next.Attempts, w.record.former, refsOf(next.jobs)))
 		}
 		w.record.ops = nil

@@ -23,8 +23,10 @@ type nextRound struct {
 // errHalted ends the Reader's part of a round.
 var errHalted = errors.New("the round of stored messages is over")
 
-// Work is SyncUnread for a holder that asks before each message. With maxAttempts 0, a message that fails and all
-// later ones wait for the next holder. Work does not block.
+// Work gives a holder the unread messages of its user, and from then on what is new. The holder asks before each one.
+// With maxAttempts 0, a message that fails and all later ones wait for the next holder. Work does not block.
+//
+// It does not count as the session's one query, because the handler may read the history during its backlog.
 func (k *Coordinator) Work(s WorkSession, groups Groups, maxAttempts int) *Worker {
 	r := k.ReaderOf(s, groups)
 	r.mu.Lock()

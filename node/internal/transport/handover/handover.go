@@ -37,9 +37,7 @@ const (
 	// In a ping, every StuckEvery.
 	Stuck uint32 = 12 // a handler has been running for StuckAfter
 
-	// In a sync that begins at the read marks, and in the marks that follow. Guests of 0.9.0 send it in place of Work, if
-	// the welcome has keep.
-	Unread uint32 = 13
+	// 13 is reserved.
 
 	// In a pong that overtakes messages, and only to a Go program.
 	Contested uint32 = 14 // a taker waits, and a Sealed for it may come late or never

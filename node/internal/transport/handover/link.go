@@ -59,8 +59,6 @@ type Session interface {
 	Waiting() int
 	// Sync asks for the unread stored messages: see hold.Sync. It may be called once. Work explains maxAttempts.
 	Sync(maxAge time.Duration, maxAttempts int)
-	// CanSync returns an error if the node is too old for Sync.
-	CanSync() error
 	// Owed counts the live messages whose senders were told delivered: those that wait, and all that have begun.
 	Owed() (waiting int, begun uint64)
 	// Return gives back the live messages that wait, and lets none begin any more. told is closed when the callers

@@ -22,7 +22,6 @@ import (
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/raftfsm"
 	"imroute/testdata/kit/pgrig"
 	"imroute/testdata/kit/tier"
 )
@@ -95,20 +94,6 @@ func tryLogins(t *testing.T, store string) {
 	l.want("a node without the login webhook", "ann", isServer, "nnnnnnnnn")
 	l.Must(l.node.Parts().Unprotect(l.Ctx, "login-webhook"))
 	l.want("a login webhook that was given up", "ann", isServer, "yyyyynyyy")
-}
-
-// A cluster of 0.9.0 locks nobody out before its operator raises the level.
-func TestLoginsBeforeTheLevelIsRaised(t *testing.T) {
-	tier.Long(t, "a real node")
-	l := startLogins(t, "", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.PrivateFeatureLevel })
-	l.restart(func(cfg *node.Config) { cfg.FeatureLevel = 0 })
-	l.want("level 16", "api", nil, "yyyyyyyyy")
-	_, err := l.node.Parts().RaiseFeatureLevel(l.Ctx)
-	l.Must(err)
-	if got := l.node.Parts().Table.Settings().Protections; !slices.Contains(got, "login-webhook") {
-		t.Errorf("the upgrade has recorded %q", got)
-	}
-	l.want("level 17", "api", nil, "nnnynnnnn")
 }
 
 // logins is a node in production with the operator's key, a login webhook that takes any password, and a kind.

@@ -14,7 +14,6 @@ import (
 	"imroute/node/client"
 	"imroute/node/hold"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/raftfsm"
 )
 
 // echo replies with the sender and the payload, and fails for the payload "fail".
@@ -208,13 +207,5 @@ func TestHTTPRequestWithAKeyCountsOnce(t *testing.T) {
 		add.Kind = "service"
 		_, err := api.Request(s.Ctx, add)
 		s.Must(testcluster.IsError(err, "not for a service"))
-	})
-}
-
-func TestHTTPRequestNeedsItsFeatureLevel(t *testing.T) {
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		n := c.Found("n1", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.AskFeatureLevel - 1 })
-		_, err := c.API(n).Request(c.Ctx, admin.Request{To: "bob", Payload: new("hi")})
-		c.Must(testcluster.IsError(err, "feature level 17"))
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
@@ -16,7 +15,6 @@ import (
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/internal/test/kit/tracingtest"
 	"imroute/node/tracing"
-	"imroute/raftfsm"
 	"imroute/testdata/kit/wait"
 )
 
@@ -126,20 +124,6 @@ func TestTracePassesAProgramWithoutAPropagator(t *testing.T) {
 		_, err = bob.Send(c.Ctx, "relay", []byte("hi"), client.WithTrace(tracingtest.Parent))
 		c.Must(err)
 		if got := bob.Hears("hi").Trace; got != tracingtest.Parent {
-			t.Errorf("the trace is %q", got)
-		}
-	})
-}
-
-// Nodes of the former feature level could not read the stored message.
-func TestTraceIsNotStoredBelowItsFeatureLevel(t *testing.T) {
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		n := c.Found("n1", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.DurableFeatureLevel - 1 })
-		ann, bob := c.Dial("ann", n), c.Dial("bob", n)
-		if r := ann.Stores(client.ToClient("bob"), "hi", client.WithTrace(tracingtest.Parent)); r.Code != wire.Stored {
-			t.Fatal(r)
-		}
-		if got := bob.Hears("hi").Trace; got != "" {
 			t.Errorf("the trace is %q", got)
 		}
 	})

@@ -7,7 +7,6 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/raftfsm"
 )
 
 // bothServe returns two clusters that have met, and each have data of their own. b has two nodes.
@@ -84,23 +83,5 @@ func TestNothingIsStoredAfterTheLastBackup(t *testing.T) {
 		_, err = c.API(m.b.nodes[1]).GiveUpCluster(c.Ctx, prepared)
 		c.Must(err)
 		m.expectOne(&m.a, &m.b)
-	})
-}
-
-// Other clusters give way to such a cluster without its consent.
-func TestClusterWithoutOffersIsNotGivenUp(t *testing.T) {
-	testcluster.NeedsVirtualTime(t)
-	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		m := newMeeting(c, 0)
-		m.start(&m.a, "a1")
-		m.store(&m.a)
-		cfg := m.config("b1")
-		cfg.FeatureLevel = raftfsm.VersionsFeatureLevel - 1
-		old := c.StartNode(cfg)
-		c.Net.Paths.Heal()
-		c.AwaitProblem(old, "Both keep serving")
-		if _, err := c.API(old).GiveUpCluster(c.Ctx, admin.GiveUpOffer{}); testcluster.IsError(err, "imctl cluster upgrade") != nil {
-			t.Errorf("giving up: %v", err)
-		}
 	})
 }

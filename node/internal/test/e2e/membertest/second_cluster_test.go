@@ -20,7 +20,6 @@ import (
 	"imroute/node/internal/cluster"
 	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
-	"imroute/raftfsm"
 	"imroute/testdata/kit/wait"
 )
 
@@ -278,21 +277,6 @@ func TestOperatorDecidesForAStoppedCluster(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Below the feature level, a cluster has no record of its changes, like one of release 0.9.0.
-func TestClusterWithoutARecordNeverGivesWay(t *testing.T) {
-	testcluster.NeedsVirtualTime(t)
-	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
-		m := newMeeting(c, 0)
-		m.start(&m.a, "a1")
-		m.store(&m.a)
-		cfg := m.config("b1")
-		cfg.FeatureLevel = raftfsm.VersionsFeatureLevel - 1
-		m.b.nodes = c.StartAll(cfg)
-		c.Net.Paths.Heal()
-		m.expectBothServe()
-	})
 }
 
 // countedPlace counts the backups that it gets, and keeps none.
