@@ -114,7 +114,7 @@ const (
 	TypeResume Type = 49 // C → S  [ticket, received, count].  S → C  ticket, [gap]
 
 	// What has become of a direct message that this client has stored with the key in instance. With end, the node cancels
-	// the message. The result has claim, seq, [count, text]. Send this only after a welcome with revision 6.
+	// the message. The result has claim, seq, [count, text].
 	TypeStatus Type = 51 // C → S  id, to, instance, [end]
 )
 

@@ -2017,9 +2017,6 @@ function instanceOfKey({ tenant, grantedId }, key, id = grantedId) {
 // ---- schedule.js ----
 // The options of a send that schedule its message, or remove a scheduled one.
 
-/** An earlier node ignores the due time, and would send the message at once. */
-const SCHEDULE_REVISION = 6;
-
 /** @type {(frame: import("./types.js").Frame) => boolean} */
 const schedules = (frame) => "schedule" in frame || "unschedule" in frame;
 
@@ -3088,10 +3085,6 @@ class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
-      if (this.#core.nodeRevision < SCHEDULE_REVISION && schedules(p.frame)) {
-        this.#refuse(p, codes.refused, "the node is too old for scheduled messages: upgrade the cluster to 0.10.0 or later");
-        continue;
-      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
@@ -3378,7 +3371,7 @@ async function renewFromSource(core, s) {
 // ---- sessions.js ----
 // The succession of a client's sessions, its one timer, and its end.
 
-const MIN_REVISION = 5; // of the protocol
+const MIN_REVISION = 6; // of the protocol
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
 
 /**
@@ -3717,8 +3710,8 @@ const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.hea
  */
 function refusalOf(welcome, askedToResume) {
   const node = text(welcome.node);
-  if (number(welcome.revision) < MIN_REVISION || !welcome.receipts) {
-    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.9.0 or later`, { final: true });
+  if (number(welcome.revision) < MIN_REVISION) {
+    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.10.0 or later`, { final: true });
   }
   if (welcome.resume || !askedToResume || welcome.handover) return null;
   return ending(codes.unavailable, `node ${node} cannot resume sessions at present`, { final: false });
@@ -4734,7 +4727,6 @@ class Core {
   streams;
 
   #maxPayload = MAX_PAYLOAD;
-  nodeRevision = 0; // of the present session's node
   /** @type {Receiver | undefined} */
   #receiver;
   /** @type {Requests | undefined} */
@@ -4897,7 +4889,6 @@ class Core {
   /** @type {(s: AnySession, welcome: Frame) => void} restores all that the former session had */
   welcomed(s, welcome) {
     this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
-    this.nodeRevision = number(welcome.revision);
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;

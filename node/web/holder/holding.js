@@ -15,7 +15,6 @@ import { Mailbox } from "./mailbox.js";
 /** The steps of an orderly move, in the field handover. */
 const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12 };
 const NOT_BEGUN = 90; // the fault for a request that its caller may repeat
-const RETURN_REVISION = 6; // of the nodes that forward returned messages to the next holder
 
 const FINISH_TIMEOUT = 5_000;
 const MAX_FINISH_TIMEOUT = 60_000;
@@ -69,7 +68,6 @@ export class Holding {
   #opening;
   /** @type {Slot | undefined} of the latest welcome */
   #slot;
-  #takesReturns = false; // its node does
   #mailbox = new Mailbox(this);
   #requests = 0; // without an answer
   /** @type {"no" | "asked" | "sealed" | "stopped" | "finished"} how far the id is with leaving */
@@ -183,14 +181,13 @@ export class Holding {
     return { ...fields, wait_ms: Math.max(1, Math.floor(this.#heldAt + this.#holdTimeout - performance.now())) };
   }
 
-  /** @type {(slot: Slot, welcome: Frame) => void} */
-  welcomed(slot, welcome) {
+  /** @param {Slot} slot */
+  welcomed(slot) {
     clearTimeout(this.#timer);
     this.#first?.resolve();
     this.#timer = this.#first = undefined;
     this.#slot = slot;
     this.epoch = slot.epoch;
-    this.#takesReturns = Number(welcome.revision) >= RETURN_REVISION;
   }
 
   /** @param {Message} m */
@@ -333,7 +330,7 @@ export class Holding {
     }
     this.unfinished = true;
     this.#failure = new ImrouteError(codes.internal, "a handler failed", { cause: err });
-    const awaitsSeal = this.fenced && this.#takesReturns && (this.#leaving === "no" || this.#leaving === "asked");
+    const awaitsSeal = this.fenced && (this.#leaving === "no" || this.#leaving === "asked");
     if (awaitsSeal) this.#askToLeave(STEP.move);
     else this.#close(this.#failure);
   }
@@ -341,7 +338,7 @@ export class Holding {
   /** Fails the requests that will never begin, and lets the other live messages follow the id. */
   #returnWaiting() {
     for (const { message, deadline, frame } of this.#mailbox.clear()) {
-      if (frame && deadline === Infinity && !message.at && this.#takesReturns) {
+      if (frame && deadline === Infinity && !message.at) {
         const { from, instance, id, kind, to, traceparent, payload, payload_b64 } = frame;
         this.#slot?.write({ type: "deliver", epoch: this.epoch, from, instance, id, kind, to, traceparent, payload, payload_b64 });
       } else if (deadline !== Infinity || (message.wantsAck && this.#leaving === "stopped")) {

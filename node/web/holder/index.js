@@ -223,9 +223,6 @@ export class Holder {
   async #declare({ client }, frame) {
     const result = await client.exchange(frame, { timeout: 30_000 });
     if (result.code !== codes.ok) throw new ImrouteError(result.code, String(result.text ?? ""));
-    if (!frame.keep || frame.end || result.count) return;
-    await client.exchange({ ...frame, end: true });
-    throw new ImrouteError(codes.refused, "sync needs a node of 0.10.0 or later: upgrade the cluster");
   }
 
   /**

@@ -83,10 +83,10 @@ export class Logins {
     });
   }
 
-  /** @type {(slot: Slot, welcome: import("./types.js").Frame) => void} */
-  welcomed(slot, welcome) {
+  /** @param {Slot} slot */
+  welcomed(slot) {
     this.#hadBadToken = false;
-    this.#holding.welcomed(slot, welcome);
+    this.#holding.welcomed(slot);
   }
 
   /** @param {Slot} slot */

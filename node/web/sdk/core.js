@@ -56,7 +56,6 @@ export class Core {
   streams;
 
   #maxPayload = MAX_PAYLOAD;
-  nodeRevision = 0; // of the present session's node
   /** @type {Receiver | undefined} */
   #receiver;
   /** @type {Requests | undefined} */
@@ -219,7 +218,6 @@ export class Core {
   /** @type {(s: AnySession, welcome: Frame) => void} restores all that the former session had */
   welcomed(s, welcome) {
     this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
-    this.nodeRevision = number(welcome.revision);
     this.publicInstance = numeral(welcome, "instance") || "0";
     this.tenant = text(welcome.tenant);
     this.grantedId = text(welcome.client) || this.id;

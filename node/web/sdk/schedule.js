@@ -4,9 +4,6 @@
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 
-/** An earlier node ignores the due time, and would send the message at once. */
-export const SCHEDULE_REVISION = 6;
-
 /** @type {(frame: import("./types.js").Frame) => boolean} */
 export const schedules = (frame) => "schedule" in frame || "unschedule" in frame;
 

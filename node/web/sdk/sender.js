@@ -12,7 +12,7 @@ import { encodePayload, number, numeral, text, texts } from "./frames.js";
 import { Recent } from "./ids.js";
 import { keyNumber } from "./keys.js";
 import { ACKS, COST, HIGH_WATER, LARGE_UPLOAD, MAX_LATE, NEVER } from "./limits.js";
-import { SCHEDULE_REVISION, schedules, schedulingFields } from "./schedule.js";
+import { schedules, schedulingFields } from "./schedule.js";
 import { deadline } from "./session.js";
 import { byteLength } from "./utf8.js";
 
@@ -153,10 +153,6 @@ export class Sender {
       const now = this.#core.env.now();
       const left = p.deadline - now;
       if (left <= 0) continue; // its time-out follows
-      if (this.#core.nodeRevision < SCHEDULE_REVISION && schedules(p.frame)) {
-        this.#refuse(p, codes.refused, "the node is too old for scheduled messages: upgrade the cluster to 0.10.0 or later");
-        continue;
-      }
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session

@@ -11,7 +11,7 @@ import { DRAIN_OLD, DRAIN_POLL, LINGER_BYE, MAX_AFTER, MAX_FAILED_FETCHES, NEVER
 import { ending, kicked } from "./session.js";
 import { fetchToken, isFailedFetch, lacksToken, mayBeToken, renewFromSource } from "./tokens.js";
 
-const MIN_REVISION = 5; // of the protocol
+const MIN_REVISION = 6; // of the protocol
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
 
 /**
@@ -350,8 +350,8 @@ const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.hea
  */
 function refusalOf(welcome, askedToResume) {
   const node = text(welcome.node);
-  if (number(welcome.revision) < MIN_REVISION || !welcome.receipts) {
-    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.9.0 or later`, { final: true });
+  if (number(welcome.revision) < MIN_REVISION) {
+    return ending(codes.refused, `node ${node} is too old for this SDK: upgrade the cluster to 0.10.0 or later`, { final: true });
   }
   if (welcome.resume || !askedToResume || welcome.handover) return null;
   return ending(codes.unavailable, `node ${node} cannot resume sessions at present`, { final: false });

@@ -174,7 +174,7 @@ async function connect(protocol, environment = {}) {
   return { client, socket: sockets[0], connected };
 }
 
-const welcome = { type: "welcome", epoch: "1", instance: "9", node: "n1", revision: 5, receipts: true, resume: true };
+const welcome = { type: "welcome", epoch: "1", instance: "9", node: "n1", revision: 6, receipts: true, resume: true };
 /** @param {string} id two digits */
 const deliver = (id) => bytesOf(`00000023 0503000000010000000000000000${id} 0000000000000005 0000000000000001 61 00ff${id}`);
 

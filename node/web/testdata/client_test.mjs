@@ -62,7 +62,7 @@ class World {
         return this;
       }
       welcome(more) {
-        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, resume: true, receipts: true, idle_ms: 30000, max_payload: 1000, ...more });
+        return this.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 6, resume: true, receipts: true, idle_ms: 30000, max_payload: 1000, ...more });
       }
       drop(code = 1006, reason = "") {
         this.readyState = 3;
@@ -258,10 +258,10 @@ const tests = {
     equal(chat.view, "|");
   },
 
-  async "a message is scheduled only at a node that knows due times"(m, w) {
-    const c = await w.up(m, {}, { revision: 6 });
+  async "a message is scheduled and unscheduled"(m, w) {
+    const c = await w.up(m);
     const later = { schedule: { key: "close", due: new Date(1_700_000_060_000) } };
-    const first = outcome(c.send("room-7", "hi", later));
+    outcome(c.send("room-7", "hi", later));
     const sent = w.last.take("send");
     equal([sent.keep, sent.schedule, sent.due], [true, "close", "1700000060000"]);
     const removal = outcome(c.send("room-7", "", { unschedule: "close" }));
@@ -274,13 +274,6 @@ const tests = {
     equal(zeros.map((o) => o.error?.message.includes("schedule.due is zero")), [true, true]);
     equal([keep, unschedule, removal.value.count], [true, "close", 1]);
     equal(refusals.map((o) => o.error?.reason), wrong.map(() => "bad_request"));
-
-    w.last.drop();
-    await w.clock.advance(200);
-    w.last.accept().welcome({ revision: 5 });
-    const second = outcome(c.send("room-7", "hi", later));
-    await w.clock.settle();
-    equal([first.error?.reason, second.error?.reason, w.last.take("send")], ["unknown", "refused", undefined]);
   },
 
   async "an outbox is bounded, copies its input, and fails with its client"(m, w) {
@@ -922,13 +915,13 @@ const tests = {
     equal([first.take("ack").id, w.last.take("ack").id, c.got], ["1", "2", ["m1", "m2"]]);
   },
 
-  async "a node without receipts is too old, and the refusal names the remedy"(m, w) {
+  async "a node of 0.9.0 is too old, and the refusal names the remedy"(m, w) {
     const c = await w.up(m);
     outcome(c.move("n2:2"));
     await w.clock.advance(0);
-    w.last.accept().welcome({ epoch: "8", node: "n2", receipts: undefined });
+    w.last.accept().welcome({ epoch: "8", node: "n2", revision: 5 });
     await w.clock.advance(5000);
-    equal([c.error.code, c.error.text], [m.codes.refused, "node n2 is too old for this SDK: upgrade the cluster to 0.9.0 or later"]);
+    equal([c.error.code, c.error.text], [m.codes.refused, "node n2 is too old for this SDK: upgrade the cluster to 0.10.0 or later"]);
   },
 
   async "close says bye although its time for the queued messages is over"(m, w) {

@@ -26,7 +26,5 @@ var imroute = offer{
 		"./node/internal/gateway":         {"Limiting.Validate", "Limits.Validate"},
 		"./node/internal/telemetry/trace": {"Export.CertificateFiles"},
 		"./node/client":                   {"Config.Holder", "TimeoutOf"},
-		"./node/guest":                    {"Admit", "Host", "GuestConn"},
-		"./node/hold":                     {"Config", "Departure", "Host", "New", "Opening", "Program", "Registry"},
 	},
 }

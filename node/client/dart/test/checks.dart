@@ -405,9 +405,9 @@ Future<void> invalidText() async {
 Future<void> oldNode() async {
   final node = await FakeNode.start();
   final refusal = errorOf(connect('bob', at: node.url).connected);
-  node.takesReceipts = false;
+  node.revision = 5;
   await node.next('login');
-  const remedy = 'upgrade the cluster to 0.9.0 or later';
+  const remedy = 'upgrade the cluster to 0.10.0 or later';
   expect(await refusal, 'refused: node n1 is too old for this SDK: $remedy');
   await node.close();
 }

@@ -34,7 +34,7 @@ final class FakeNode {
   bool lacksKey = false;
   Duration latency = Duration.zero; // of a handshake
   int handshakes = 0;
-  bool takesReceipts = true;
+  int revision = 6;
   String tenant = '';
   String? firstStored;
 
@@ -50,9 +50,9 @@ final class FakeNode {
           'epoch': '1',
           'node': 'n1',
           'idle_ms': 36000000,
-          'revision': 5,
+          'revision': revision,
           'resume': _received.current['resume'],
-          'receipts': takesReceipts,
+          'receipts': true,
           'tenant': tenant,
           if (firstStored != null) 'first': firstStored,
         });

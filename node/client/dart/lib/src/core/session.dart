@@ -46,7 +46,7 @@ typedef Options =
       Duration restAfter,
     });
 
-const _minRevision = 5; // of the protocol
+const _minRevision = 6; // of the protocol
 
 /// The state of one client across its logins. It gives each frame to the part that handles it.
 final class Session implements ConnectorListener {
@@ -285,8 +285,8 @@ final class Session implements ConnectorListener {
   @override
   ImrouteException? refusalOf(Frame welcome) {
     final node = welcome.text('node');
-    if (welcome.integer('revision') < _minRevision || !welcome.flag('receipts')) {
-      const remedy = 'upgrade the cluster to 0.9.0 or later';
+    if (welcome.integer('revision') < _minRevision) {
+      const remedy = 'upgrade the cluster to 0.10.0 or later';
       return ImrouteException(Code.refused, 'node $node is too old for this SDK: $remedy');
     }
     if (resume == null || welcome.flag('resume')) return null;

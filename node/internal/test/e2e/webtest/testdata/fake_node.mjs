@@ -66,7 +66,7 @@ export class Line {
     this.readyState = 1;
     this.onopen();
     const [{ slots, bundles, fenced, receipts, resume }] = this.take("login");
-    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 5, slots, bundles, fenced, receipts, resume, ...fields });
+    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], revision: 6, slots, bundles, fenced, receipts, resume, ...fields });
     await settle();
   }
 
@@ -80,7 +80,7 @@ export class Line {
     for (const { slot, receipts, resume, handover } of logins) {
       this.#epochs.set(slot, String(++counter));
       this.say({
-        type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 5,
+        type: "welcome", slot, epoch: this.#epochs.get(slot), instance: "9", node: "n1", revision: 6,
         receipts, handover, resume: resume && !handover, ...fields,
       });
     }

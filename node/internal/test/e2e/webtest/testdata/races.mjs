@@ -50,7 +50,7 @@ async function start(environment = {}) {
   await settle();
   const node = Socket.last;
   node.onopen();
-  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 5, receipts: true, resume: true });
+  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision: 6, receipts: true, resume: true });
   assert.equal(node.sent.find((f) => f.type === "sync").from_now, true);
   await node.answer("sync");
   return { client, inbox, node };
@@ -293,7 +293,7 @@ async function anOutboxKnowsItsMessagesByTheirKeys() {
     node.onopen();
     await node.say({
       type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, client: id === "ann" ? undefined : "ann",
-      node: "n1", revision: 5, receipts: true, resume: true,
+      node: "n1", revision: 6, receipts: true, resume: true,
     });
     assert.equal(node.sent[1].recount, true);
     for (let call; (call = node.sent.find((f) => f.id)); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
@@ -318,7 +318,7 @@ async function onlyLaterLoginsAskForAFreeID() {
     client.connect();
     for (const answers of [
       [{ type: "kick", code: codes.busy }],
-      [{ type: "welcome", epoch: "7", revision: 5, receipts: true, resume: true }, { type: "kick", code: codes.idle_timeout }],
+      [{ type: "welcome", epoch: "7", revision: 6, receipts: true, resume: true }, { type: "kick", code: codes.idle_timeout }],
       [{ type: "kick", code: codes.already_online }],
     ]) {
       while (Socket.last === node) await settle();

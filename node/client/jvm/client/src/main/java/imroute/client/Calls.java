@@ -116,9 +116,6 @@ final class Calls {
       fail(call, new ImrouteException(Code.BYE, "the call was cancelled"));
     } else if (session.isTooLarge(call.frame)) {
       refuse(call, new ImrouteException(Code.TOO_LARGE, "the payload is over the node's limit"));
-    } else if (SendOptions.schedules(call.frame) && !session.knowsSchedules()) {
-      String why = "the node is too old for scheduled messages: upgrade the cluster to 0.10.0";
-      refuse(call, new ImrouteException(Code.REFUSED, why));
     } else {
       if (call.frame.type().equals("send")) {
         call.frame.putInt("timeout_ms", Math.min(left, MAX_NODE_TIMEOUT));

@@ -53,9 +53,9 @@ final class Connector implements Link.Events {
   }
 
   private static final long DIAL_MILLIS = 3000;
-  private static final int MIN_REVISION = 5;
+  private static final int MIN_REVISION = 6;
   private static final String TOO_OLD =
-      " is too old for this SDK: upgrade the cluster to 0.9.0 or later";
+      " is too old for this SDK: upgrade the cluster to 0.10.0 or later";
   private static final long LOGIN_MILLIS = 10_000;
   private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
@@ -418,7 +418,7 @@ final class Connector implements Link.Events {
 
   private void welcomed(Attempt begun, Link link, Frame welcome) {
     String node = welcome.getString("node");
-    if (welcome.getInt("revision") < MIN_REVISION || !welcome.getBoolean("receipts")) {
+    if (welcome.getInt("revision") < MIN_REVISION) {
       link.end(new ImrouteException(Code.REFUSED, "node " + node + TOO_OLD));
       return;
     }

@@ -34,7 +34,7 @@ final class DialErrors {
         show(url)
             + ": the server did not confirm the subprotocol "
             + BinaryForm.SUBPROTOCOL
-            + "; a proxy must forward the header Sec-WebSocket-Protocol, and the nodes need 0.9.0 or later");
+            + "; a proxy must forward the header Sec-WebSocket-Protocol, and the nodes need 0.10.0 or later");
   }
 
   private static String explain(HttpUrl url, int status) {

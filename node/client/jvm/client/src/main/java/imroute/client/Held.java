@@ -23,7 +23,6 @@ public final class Held extends Endpoint {
   private static final int STUCK = 12;
 
   /** Of the nodes that forward returned messages to the next holder. */
-  private static final int RETURN_REVISION = 6;
 
   /** How long a first login may take, and how long the node may take to confirm a release. */
   private static final long HOLD_MILLIS = 60_000;
@@ -269,8 +268,7 @@ public final class Held extends Endpoint {
     timer.cancel();
     failures = 0;
     lease = slot.connection().lease;
-    session.receiver.returnsMessages =
-        holder.fenced && welcome.getInt("revision") >= RETURN_REVISION;
+    session.receiver.returnsMessages = holder.fenced;
     session.open(slot, welcome);
     holder.welcomed(this, options.ifFree);
     announceConnected();

@@ -58,10 +58,6 @@ final class Kinds {
     call.onResult =
         result -> {
           answered();
-          if (declared.kind.maxAttempts > 0 && result.getInt("count") == 0) {
-            refuseOldNode(declared);
-            return;
-          }
           declared.accepted = true;
           loop.complete(declared.future, () -> loop.post(() -> withdraw(declared)));
         };
@@ -79,18 +75,6 @@ final class Kinds {
           }
         };
     connection.link.own.session.calls.start(call);
-  }
-
-  /** Such a node has ignored the kind's sync. */
-  private void refuseOldNode(Declared declared) {
-    withdraw(declared);
-    ImrouteException why =
-        new ImrouteException(Code.REFUSED, "sync needs a node of 0.10.0 or later: upgrade it");
-    if (declared.accepted) {
-      loop.report(why);
-    } else {
-      loop.fail(declared.future, why);
-    }
   }
 
   private void answered() {

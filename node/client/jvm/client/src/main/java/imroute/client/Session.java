@@ -19,7 +19,6 @@ final class Session {
   private static final long FORMER_SLOT_MILLIS = 60_000;
   private static final int MAX_DEFERRED = 10_000;
 
-  private static final int SCHEDULE_REVISION = 6;
 
   final Shared shared;
   final @Nullable TokenSource tokenSource;
@@ -47,7 +46,6 @@ final class Session {
   private long attempt;
   private long publicInstance;
   private int maxPayload;
-  private int nodeRevision;
 
   /** The epoch of the newest login whose frames are being handled. */
   private long handledEpoch;
@@ -109,11 +107,6 @@ final class Session {
   /** Returns the {@code instance} with which the message that has this key comes back. */
   long instanceOfKey(String key) {
     return Hashes.ofSender(Hashes.ofKey(key), tenant, id);
-  }
-
-  /** Returns false for a node that would ignore a due time, and send the message at once. */
-  boolean knowsSchedules() {
-    return nodeRevision >= SCHEDULE_REVISION;
   }
 
   boolean isTooLarge(Frame frame) {
@@ -199,7 +192,6 @@ final class Session {
     handledEpoch = former == null ? epoch : handledEpoch;
     publicInstance = welcome.getLong("instance");
     maxPayload = welcome.getInt("max_payload");
-    nodeRevision = welcome.getInt("revision");
     channel = opened;
     renewal.accepted(opened, welcome);
     if (memberships != null) {

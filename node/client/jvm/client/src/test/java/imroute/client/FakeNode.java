@@ -32,7 +32,7 @@ final class FakeNode implements AutoCloseable {
   volatile long firstStored;
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
-  volatile boolean confirmsReceipts = true;
+  volatile int revision = 6;
   volatile boolean answersSync = true;
   volatile boolean needsToken;
   volatile boolean lacksKey;
@@ -80,13 +80,13 @@ final class FakeNode implements AutoCloseable {
                     .put("type", "welcome")
                     .putLong("epoch", epochs.incrementAndGet())
                     .putInt("idle_ms", 3_600_000)
-                    .putInt("revision", 5)
+                    .putInt("revision", revision)
                     .putLong("first", firstStored)
                     .put("node", url())
                     .put("tenant", tenant)
                     .put("bundles", frame.getBoolean("bundles"))
                     .put("resume", resumes && frame.getBoolean("resume"))
-                    .put("receipts", confirmsReceipts && frame.getBoolean("receipts"))
+                    .put("receipts", frame.getBoolean("receipts"))
                     .put("slots", frame.getBoolean("slots"))
                     .put("fenced", frame.getBoolean("fenced")));
         case "ping" ->

@@ -180,11 +180,11 @@ final class ResumeTest {
 
   @Test
   void theRefusalOfAnOldNodeNamesTheRemedy() throws Exception {
-    node.confirmsReceipts = false;
+    node.revision = 5;
     try (Imroute client = builder().start()) {
       String text =
           assertThrows(Exception.class, () -> Await.result(client.connected())).toString();
-      String remedy = " is too old for this SDK: upgrade the cluster to 0.9.0 or later";
+      String remedy = " is too old for this SDK: upgrade the cluster to 0.10.0 or later";
       assertTrue(text.endsWith("refused: node " + node.url() + remedy), text);
     }
   }
