@@ -3,24 +3,14 @@ package admin
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"imroute/mesh/wire"
 )
 
-// lostAnswer tells whether a change of stored conversations, or a message, reached a node that
-// never answered. It may have taken effect.
+// lostAnswer tells whether a change, or a message, reached a node that never answered. It may have taken effect.
 func (k *call) lostAnswer(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	if !ok || e.Status != StatusUnreachable || e.unsent || k.asks() {
-		return false
-	}
-	for _, prefix := range []string{"/v1/messages", "/v1/users/", "/v1/groups/"} {
-		if strings.HasPrefix(k.path, prefix) {
-			return true
-		}
-	}
-	return false
+	return ok && e.Status == StatusUnreachable && !e.unsent && !k.asks()
 }
 
 const inDoubt = "the first attempt got no answer and may have taken effect; the retry failed: "

@@ -10,22 +10,44 @@ import (
 	"imroute/mesh/wire"
 )
 
+// answering returns the address of a node that gives each call the same answer. With status 0, it dies instead.
+func answering(t *testing.T, status int, answer string) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/healthz":
+		case status == 0:
+			panic(http.ErrAbortHandler)
+		default:
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, answer)
+		}
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestUnavailableNodeHidesNoOpenOutcome(t *testing.T) {
+	dies, unavailable := answering(t, 0, ""), answering(t, http.StatusServiceUnavailable, "")
+	for _, addrs := range [][]string{{unavailable, dies}, {dies, unavailable}, {unavailable, answering(t, http.StatusGatewayTimeout, "")}} {
+		c, err := NewClient(ClientConfig{Addrs: addrs})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		_, asked := c.Request(t.Context(), Request{To: "till-7", Payload: new("charge")})
+		_, sent := c.Send(t.Context(), SendRequest{To: "bob", Payload: new("hi")})
+		changed := c.do(t.Context(), call{method: http.MethodPut, path: "/v1/bans/bob"})
+		for name, err := range map[string]error{"a request": asked, "a message": sent, "a change": changed} {
+			if !is(err, StatusTimeout) && !is(err, StatusUnreachable) {
+				t.Errorf("%s that may have taken effect fails with %v", name, err)
+			}
+		}
+	}
+}
+
 // TestRefusalAfterLostAnswer: the first node takes the request and dies. The second one refuses it.
 func TestRefusalAfterLostAnswer(t *testing.T) {
-	node := func(status int, answer string) string {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.URL.Path == "/healthz":
-			case status == 0:
-				panic(http.ErrAbortHandler)
-			default:
-				w.WriteHeader(status)
-				_, _ = io.WriteString(w, answer)
-			}
-		}))
-		t.Cleanup(s.Close)
-		return s.URL
-	}
+	node := func(status int, answer string) string { return answering(t, status, answer) }
 	send := func(addrs ...string) (SendResult, error) {
 		c, err := NewClient(ClientConfig{Addrs: addrs})
 		if err != nil {

@@ -137,10 +137,11 @@ const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
  * Returns the error for an answer with a fault. Two faults answer in place of a handler.
  * @param {number} fault
  * @param {string} text
+ * @param {boolean} repeated more than one session has taken the request, so an earlier holder may have handled it
  * @returns {Error}
  */
-function errorOfFault(fault, text) {
-  if (fault === 90) return new ImrouteError(codes.unavailable, text);
+function errorOfFault(fault, text, repeated) {
+  if (fault === 90) return new ImrouteError(repeated ? codes.unknown : codes.unavailable, text);
   if (fault === 91) return new ImrouteError(codes.unknown, text);
   return new Fault(fault, text);
 }
@@ -1854,7 +1855,7 @@ class Requests {
       if (this.#asks.size >= this.#core.cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
       const start = this.#core.env.now();
       /** @type {Ask} */
-      const ask = { id: "", kind, to, start, timer: null, signal, onAbort: null, resolve, reject };
+      const ask = { id: "", kind, to, start, repeated: false, timer: null, signal, onAbort: null, resolve, reject };
       const had = () => {
         if (this.#asks.get(ask.id) !== ask) return; // the answer came first
         /** @type {(text: string, cause?: unknown) => void} */
@@ -1870,6 +1871,7 @@ class Requests {
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),
+        onRepeat: () => (ask.repeated = true),
         resolve: had,
         reject: (err) => this.#answerWith(ask, err),
       });
@@ -1906,7 +1908,7 @@ class Requests {
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#core.env.now() - ask.start }));
     const fault = number(f.fault);
     if (!fault) this.#answerWith(ask, reply);
-    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
+    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text, ask.repeated));
   }
 
   /** @param {Error} error why the client has ended */
@@ -3036,7 +3038,7 @@ class Sender {
    * Queues a message. Throws if the message can never be sent, or if the queue is full.
    * @param {Post} post
    */
-  post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, resolve, reject }) {
+  post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, onRepeat, resolve, reject }) {
     checkTo(kind, to);
     if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
     checkTimeout(timeout, payload.size);
@@ -3056,7 +3058,7 @@ class Sender {
     frame.payload = value;
     const now = this.#core.env.now();
     /** @type {Pending} */
-    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
+    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, onRepeat, resolve, reject, signal, onAbort: null };
     if (signal && ack !== "none") {
       p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
       signal.addEventListener("abort", p.onAbort, { once: true });
@@ -3088,7 +3090,7 @@ class Sender {
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
-      p.tries++;
+      if (++p.tries > 1) p.onRepeat?.();
       p.over = s;
       if (p.size >= LARGE_UPLOAD) s.large = p.id;
       if (p.ack === "none") this.#drop(p);

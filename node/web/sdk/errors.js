@@ -35,10 +35,11 @@ export const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
  * Returns the error for an answer with a fault. Two faults answer in place of a handler.
  * @param {number} fault
  * @param {string} text
+ * @param {boolean} repeated more than one session has taken the request, so an earlier holder may have handled it
  * @returns {Error}
  */
-export function errorOfFault(fault, text) {
-  if (fault === 90) return new ImrouteError(codes.unavailable, text);
+export function errorOfFault(fault, text, repeated) {
+  if (fault === 90) return new ImrouteError(repeated ? codes.unknown : codes.unavailable, text);
   if (fault === 91) return new ImrouteError(codes.unknown, text);
   return new Fault(fault, text);
 }

@@ -32,7 +32,7 @@ export class Requests {
       if (this.#asks.size >= this.#core.cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
       const start = this.#core.env.now();
       /** @type {Ask} */
-      const ask = { id: "", kind, to, start, timer: null, signal, onAbort: null, resolve, reject };
+      const ask = { id: "", kind, to, start, repeated: false, timer: null, signal, onAbort: null, resolve, reject };
       const had = () => {
         if (this.#asks.get(ask.id) !== ask) return; // the answer came first
         /** @type {(text: string, cause?: unknown) => void} */
@@ -48,6 +48,7 @@ export class Requests {
       this.#core.sender.post({
         kind, to, timeout, signal, payload: encodePayload(payload), more,
         numbered: (id) => this.#asks.set((ask.id = id), ask),
+        onRepeat: () => (ask.repeated = true),
         resolve: had,
         reject: (err) => this.#answerWith(ask, err),
       });
@@ -84,7 +85,7 @@ export class Requests {
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#core.env.now() - ask.start }));
     const fault = number(f.fault);
     if (!fault) this.#answerWith(ask, reply);
-    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
+    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text, ask.repeated));
   }
 
   /** @param {Error} error why the client has ended */

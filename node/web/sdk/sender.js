@@ -104,7 +104,7 @@ export class Sender {
    * Queues a message. Throws if the message can never be sent, or if the queue is full.
    * @param {Post} post
    */
-  post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, resolve, reject }) {
+  post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, onRepeat, resolve, reject }) {
     checkTo(kind, to);
     if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
     checkTimeout(timeout, payload.size);
@@ -124,7 +124,7 @@ export class Sender {
     frame.payload = value;
     const now = this.#core.env.now();
     /** @type {Pending} */
-    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
+    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, onRepeat, resolve, reject, signal, onAbort: null };
     if (signal && ack !== "none") {
       p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
       signal.addEventListener("abort", p.onAbort, { once: true });
@@ -156,7 +156,7 @@ export class Sender {
       // The node gives up a little sooner, so that its result arrives in time.
       this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
       if (s.ended) break; // the message waits for the next session
-      p.tries++;
+      if (++p.tries > 1) p.onRepeat?.();
       p.over = s;
       if (p.size >= LARGE_UPLOAD) s.large = p.id;
       if (p.ack === "none") this.#drop(p);

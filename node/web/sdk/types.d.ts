@@ -150,6 +150,8 @@ export interface Post extends Caller {
   more?: { data?: string; [field: string]: unknown };
   /** Learns its id before it is written. */
   numbered?(id: string): void;
+  /** Learns that a further session has taken it. */
+  onRepeat?(): void;
 }
 
 /** A message without a result. */
@@ -164,11 +166,12 @@ export interface Pending extends Caller {
   start: number;
   deadline: number;
   tries: number;
+  onRepeat: (() => void) | undefined;
   onAbort: (() => void) | null;
 }
 
 /** A request without an answer. */
-export type Ask = Caller & { id: string; kind: string; to: string; start: number; timer: unknown; onAbort: (() => void) | null };
+export type Ask = Caller & { id: string; kind: string; to: string; start: number; repeated: boolean; timer: unknown; onAbort: (() => void) | null };
 
 export interface Membership {
   name: string;

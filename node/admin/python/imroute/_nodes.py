@@ -78,9 +78,22 @@ def _parse(call: Call, response: Response) -> Any:
     raise Error("bad_response", f"{what}: is that a node's admin port?", status)
 
 
+def _is_open(failure: UnavailableError) -> bool:
+    return failure.reason in ("timeout", "unknown")
+
+
 def _check_repeat(call: Call, failures: list[UnavailableError], outcome: Fields | Error) -> None:
-    if call.check_repeat and any(error.reason in ("timeout", "unknown") for error in failures):
+    if call.check_repeat and any(map(_is_open, failures)):
         call.check_repeat(outcome)
+
+
+def _last_failure(call: Call, failures: list[UnavailableError]) -> UnavailableError:
+    """A retry that was not begun says nothing about an earlier attempt of a change."""
+    last = failures[-1]
+    if call.method == "GET" or _is_open(last) or not any(map(_is_open, failures)):
+        return last
+    text = f"an attempt may have arrived, and the retry failed ({last})"
+    return UnavailableError("unknown", text)
 
 
 def _was_slow(failure: UnavailableError) -> bool:
@@ -130,9 +143,7 @@ class Nodes:
                 return await self._in_order(call, failures)
         except TimeoutError:
             if failures:
-                if failures[-1].reason not in ("timeout", "unknown"):
-                    _check_repeat(call, failures, failures[-1])
-                raise failures[-1] from None
+                raise _last_failure(call, failures) from None
             raise UnavailableError("timeout", f"no answer within {self._timeout:g} s") from None
 
     async def _in_order(self, call: Call, failures: list[UnavailableError]) -> Any:
@@ -163,8 +174,9 @@ class Nodes:
                 _check_repeat(call, failures, refusal)
                 raise
             except asyncio.CancelledError:
-                if not call.repeatable:  # the earlier failures would say that nothing was sent
-                    failures.append(UnavailableError("timeout", "the last node did not answer"))
+                if call.method != "GET" and failures:  # they would say that nothing was sent
+                    text = f"the last attempt got no answer, and the one before {failures[-1]}"
+                    failures.append(UnavailableError("timeout", text))
                 raise
             await asyncio.sleep(min(0.1 * rounds, _MAX_PAUSE) * random.uniform(0.5, 1))
         _check_repeat(call, failures, result)

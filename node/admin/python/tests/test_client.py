@@ -229,6 +229,15 @@ def test_refusal_after_a_lost_answer_is_unknown(proxy, refusal):
     assert raised.value.reason == "unknown"
 
 
+def test_change_after_a_lost_answer_stays_open(proxy):
+    statuses = [504]
+    proxy.handle = lambda forward: httpx.Response(statuses.pop() if statuses else 503)
+    client = imroute.Client(proxy.address, KEY, timeout=1)
+    with client, pytest.raises(imroute.UnavailableError) as raised:
+        client.edit(SHOP, 1, "hello")
+    assert raised.value.reason in ("unknown", "timeout")
+
+
 def test_abandoned_attempt_does_not_follow_its_successor(client, proxied, proxy):
     seq, held = client.send(SHOP, "queued"), []
     proxy.handle = held.append
