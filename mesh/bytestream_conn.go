@@ -23,6 +23,7 @@ var ErrCut = errors.New("the stream was cut")
 var _ interface {
 	net.Conn
 	CloseWrite() error
+	CloseRead() error
 	Abort()
 	Ended() context.Context
 } = (*byteStream)(nil)
@@ -38,7 +39,7 @@ type byteStream struct {
 	head          int64 // bytes that arrive before offset 0
 
 	ended   context.Context
-	end     context.CancelFunc
+	end     context.CancelCauseFunc
 	writing sync.Mutex    // held during Write; guards written
 	written int64         // offset
 	wake    chan struct{} // capacity 1: the credit or the deadline has changed
@@ -65,7 +66,7 @@ func newByteStream(conn *quic.Conn, st *quic.Stream, c *credits, head int, local
 		st: st, credits: c, local: nodeAddr(local), remote: nodeAddr(remote), head: int64(head), wake: make(chan struct{}, 1),
 		writeLimit: math.MaxInt64, readLimit: baseWindow, window: baseWindow, granted: time.Now(),
 	}
-	s.ended, s.end = context.WithCancel(conn.Context())
+	s.ended, s.end = context.WithCancelCause(conn.Context())
 	if c != nil {
 		s.writeLimit = baseWindow
 		c.add(s)
@@ -81,6 +82,7 @@ func (s *byteStream) RemoteAddr() net.Addr { return s.remote }
 
 // Ended returns a context that ends when nothing is under way any more: each side has read all that the other has
 // written, or has closed the stream, or the stream was cut. Until then, the end of either process would cut it.
+// Only after a cut is its cause another than context.Canceled.
 func (s *byteStream) Ended() context.Context { return s.ended }
 
 func (s *byteStream) Read(p []byte) (int, error) {
@@ -176,7 +178,7 @@ func (s *byteStream) endRead(why error) error {
 		s.credits.grant(s.st.StreamID(), creditEnd)
 	}
 	if ended {
-		s.end()
+		s.end(s.cutCause())
 	}
 	return why
 }
@@ -253,8 +255,19 @@ func (s *byteStream) endWrite() {
 	ended := s.readErr != nil
 	s.mu.Unlock()
 	if ended {
-		s.end()
+		s.end(s.cutCause())
 	}
+}
+
+// cutCause returns ErrCut if a stream that has ended was cut, and otherwise nil.
+func (s *byteStream) cutCause() error {
+	s.mu.Lock()
+	readErr := s.readErr
+	s.mu.Unlock()
+	if errors.Is(readErr, ErrCut) || errors.Is(explain(context.Cause(s.st.Context()), nil), ErrCut) {
+		return ErrCut
+	}
+	return nil
 }
 
 // explain translates an error of quic-go. peerClosed is the result if the peer has called Close. That cancels a
@@ -284,6 +297,12 @@ func (s *byteStream) CloseWrite() error {
 	return nil
 }
 
+// CloseRead drops what is unread. The peer's writes fail as after Close.
+func (s *byteStream) CloseRead() error {
+	_ = s.endRead(net.ErrClosed)
+	return nil
+}
+
 // Close still sends what was written before. If a Write is blocked, Close cuts the stream instead.
 func (s *byteStream) Close() error {
 	if s.writing.TryLock() {
@@ -292,8 +311,7 @@ func (s *byteStream) Close() error {
 	} else {
 		s.st.CancelWrite(0)
 	}
-	_ = s.endRead(net.ErrClosed)
-	return nil
+	return s.CloseRead()
 }
 
 // Abort cuts both directions at once.

@@ -84,8 +84,12 @@ func (n *Node) Dial(ctx context.Context, id string) (net.Conn, error) { return n
 //
 // If the id moves while a request is on its way, the request goes to the new holder. A request that may have reached a
 // handler is retried only by the rule of http.Transport: it must be idempotent, and have failed on a reused connection
-// before its response began. The errors are those of Dial, and ErrCut. All transports of an instance share their
-// connections.
+// before its response began. The errors are those of Dial until a request may have reached a handler. From then on, they
+// match ErrUnknown and their cause, such as ErrCut. Only context.Canceled, context.DeadlineExceeded and the error of an
+// http.MaxBytesReader stay as they are.
+//
+// The limits of headers are the defaults of net/http. A request with "Expect: 100-continue" waits up to a second before
+// it sends its body. All transports of an instance share their connections.
 func (n *Node) Transport() http.RoundTripper { return n.program.Transport() }
 
 // List yields the ids with a prefix that are online anywhere in the cluster, in no particular order. It covers the

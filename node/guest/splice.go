@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -27,12 +28,25 @@ func (v *guestConn) spliced(there net.Conn, err error) (func(net.Conn), error) {
 // splice joins two streams, so that each end sees what the other one does. It returns when either end has closed, even if
 // the other one never does.
 func splice(a, b netconn.Stream) {
+	defer passCut(a, b)()
+	defer passCut(b, a)()
 	var both sync.WaitGroup
 	both.Go(func() { forward(a, b) })
 	forward(b, a)
 	both.Wait()
 	_, _ = a.Close(), b.Close()
 }
+
+// passCut cuts to when from is cut. Both calls of forward may be waiting for to at that moment.
+func passCut(to, from netconn.Stream) (stop func() bool) {
+	return context.AfterFunc(from.Ended(), func() {
+		if wasCut(from) {
+			to.Abort()
+		}
+	})
+}
+
+func wasCut(s netconn.Stream) bool { return context.Cause(s.Ended()) != context.Canceled }
 
 // forwardBuffer is small because a node may relay 10,000 streams for each guest, and most of them wait.
 const forwardBuffer = 8 << 10
@@ -43,14 +57,17 @@ func forward(to, from netconn.Stream) {
 	switch {
 	case err == nil:
 		_ = to.CloseWrite() // if to is cut, the other direction notices that
-		<-from.Ended().Done()
-		_ = to.Close()
+		if <-from.Ended().Done(); wasCut(from) {
+			to.Abort()
+		} else {
+			_ = to.Close()
+		}
 	case errors.Is(err, hold.ErrCut):
 		to.Abort()
 		from.Abort()
 	default:
-		// The reader has closed its stream, and the other direction closes from once it has forwarded the reader's last
-		// bytes. The writer might not read those before its write has returned.
-		_, _ = io.Copy(io.Discard, from)
+		// The reader has closed its stream, so the writer's calls must fail. The other direction closes from once it has
+		// forwarded the reader's last bytes.
+		_ = from.CloseRead()
 	}
 }

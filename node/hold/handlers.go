@@ -3,13 +3,11 @@ package hold
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"imroute/node/client"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
-	"imroute/node/internal/base/work"
 )
 
 // change runs f under the lock, and wakes those who await a change.
@@ -58,17 +56,10 @@ func (h *Held) leave() {
 // goHandlers runs the user's code for this id on a goroutine of its own.
 func (h *Held) goHandlers(handlers func()) {
 	h.enter()
-	h.program.workers.Go(func(goroutine uint64) {
+	h.program.workers.Go(func() {
 		defer h.leave()
-		h.asWorker(goroutine, handlers)
+		h.runHandlers(handlers)
 	})
-}
-
-// asWorker runs handlers so that calledByHandler recognises them.
-func (h *Held) asWorker(id uint64, handlers func()) {
-	h.change(func() { h.workers = append(h.workers, id) })
-	defer h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == id }) })
-	handlers()
 }
 
 // handlerContext is for Message and for services. It ends with the id, or when finish needs the time to save.
@@ -79,26 +70,6 @@ func (h *Held) handlerContext() context.Context {
 		h.handling, h.stopHandlers = context.WithCancelCause(h.ctx)
 	}
 	return h.handling
-}
-
-// calledByHandler reports whether the caller is a handler that Shutdown waits for.
-func (p *program) calledByHandler() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, h := range p.held {
-		if h.calledByHandler() {
-			return true
-		}
-	}
-	return false
-}
-
-// calledByHandler reports whether the caller would wait for itself, if it waited for the handlers of h. Release has
-// no argument that could say who calls it.
-func (h *Held) calledByHandler() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.workers) > 0 && slices.Contains(h.workers, work.GoroutineID())
 }
 
 // mayBegin decides whether a handler is called.

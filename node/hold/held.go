@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/base/work"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -113,6 +114,7 @@ type state struct {
 	lose context.CancelCauseFunc // ends Held.ctx
 
 	place place
+	mark  work.Mark // of the handlers, and of the goroutines that they start
 
 	hasConn   atomic.Bool // handler is fixed, and has a Conn
 	closeOnce sync.Once   // of that Conn
@@ -130,8 +132,10 @@ type state struct {
 	changed chan struct{} // closed at the next change; nil: nobody waits
 	opening bool          // Kind.Open has not succeeded yet
 	busy    int           // goroutines that run handlers, and calls of the program's own id
-	workers []uint64      // the ids of these goroutines
 	active  time.Time     // when a handler or a stream last ended
+
+	runs    []uint64 // the numbers of the running calls of runHandlers, in rising order
+	lastRun uint64
 
 	handling     context.Context // see handlerContext; nil before its first use
 	stopHandlers context.CancelCauseFunc
@@ -183,7 +187,10 @@ func (h *Held) Epoch() wire.Epoch { return wire.Epoch(h.epoch.Load()) }
 //
 // If Release is called from Message, HTTP, Finish, Kind.Open or a service's handler of the same id, it returns at once,
 // and the release continues after that function has returned. If the Handler has a Finish, the same applies to a call
-// from Stream.
+// from Stream. A goroutine that one of these functions has started, as http.TimeoutHandler does, waits at most 50 ms for
+// the handlers that are running. If one is still running then, Release returns as it does in that handler.
+//
+// Any other goroutine waits for the release. If a handler is waiting for that goroutine, write `go h.Release()`.
 func (h *Held) Release() error { return h.ReleaseWith("") }
 
 // ReleaseWith is Release with a reason for operators, such as "no heartbeat for 90 s". `imctl route get` shows it
@@ -191,7 +198,7 @@ func (h *Held) Release() error { return h.ReleaseWith("") }
 func (h *Held) ReleaseWith(reason string) error {
 	h.noteReason(reason)
 	deadline := h.letGo(handover.Release, wire.Bye)
-	if h.calledByHandler() {
+	if h.mayAwaitCaller() {
 		return nil
 	}
 	<-h.Lost()

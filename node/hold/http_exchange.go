@@ -3,178 +3,92 @@ package hold
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptrace"
-	"net/textproto"
 	"sync/atomic"
 	"time"
+
+	"imroute/node/internal/base/netconn"
 )
 
-// exchange is one request and its response on a connection. It is the response's body, and gives the connection back to
-// the pool at the end of that.
+// expectContinueTime is that of http.DefaultTransport.
+const expectContinueTime = time.Second
+
+// httpStream is a stream to the HTTP handler of an id, as an http.ClientConn sees it. That speaks the protocol, but
+// does not report how far a failed request has come. So httpStream notes what has passed.
+type httpStream struct {
+	netconn.Stream
+	exchange atomic.Pointer[exchange] // nil: the connection is idle, or has switched its protocol
+	sawEOF   atomic.Bool              // the holder has closed the stream regularly
+	open     context.Context          // until Close
+	close    context.CancelFunc
+}
+
+// exchange is one attempt of a request.
 type exchange struct {
-	pool *connPool
-	conn *clientConn
-
-	ctx      context.Context
-	stop     func() bool           // keeps the end of ctx from cutting the connection
-	written  chan struct{}         // closed when the request's body has been written; nil: it has none
-	writeErr atomic.Pointer[error] // a fault of the request, such as an error of its body
-
-	body      io.Reader
-	unread    atomic.Int64 // of the body; negative if its length is unknown
-	keepAlive bool
-	reading   atomic.Bool
-	end       atomic.Pointer[error] // what Read returns once the connection is no longer ours
+	stream         *httpStream
+	ctx            context.Context
+	sent, answered atomic.Bool // some bytes were written, or read. An informational response counts
 }
 
-// run sends a request, and waits for the head of its response. It closes the request's body.
-func (e *exchange) run(req *http.Request) (*http.Response, error) {
-	e.ctx = req.Context()
-	e.stop = context.AfterFunc(e.ctx, e.conn.Abort)
-	if req.Body == nil {
-		e.write(req)
-	} else { // the handler may answer before it has read the body
-		e.written = make(chan struct{})
-		go func() {
-			defer close(e.written)
-			e.write(req)
-		}()
+// newClientConn returns an HTTP/1.1 connection on a stream.
+func newClientConn(stream netconn.Stream) (*httpStream, *http.ClientConn, error) {
+	s := &httpStream{Stream: stream}
+	s.open, s.close = context.WithCancel(context.Background())
+	settings := http.Transport{
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return s, nil },
+		Protocols:   new(http.Protocols), ExpectContinueTimeout: expectContinueTime,
+		DisableCompression: true, // the handler sees only the caller's own Accept-Encoding
 	}
-	resp, err := e.readHead(req)
-	if err != nil {
-		return nil, e.finish(e.explain(err))
-	}
-	e.keepAlive = !resp.Close && !req.Close
-	switch {
-	case resp.StatusCode == http.StatusSwitchingProtocols:
-		e.stop()
-		resp.Body = upgraded{e.conn}
-	case resp.Body == http.NoBody:
-		_ = e.finish(io.EOF)
-	default:
-		e.unread.Store(resp.ContentLength)
-		e.body, resp.Body = resp.Body, e
-	}
-	return resp, nil
+	settings.Protocols.SetHTTP1(true)
+	conn, err := settings.NewClientConn(s.open, "http", idHost+":80")
+	return s, conn, err
 }
 
-// write leaves an error of the connection to the reader, which may still find a response.
-func (e *exchange) write(req *http.Request) {
-	c := e.conn
-	err := req.Write(c.out)
-	if err == nil {
-		err = c.out.Flush()
-	}
-	if err != nil && !c.broken {
-		e.writeErr.Store(&err)
-		c.Abort() // the handler must not take the body for complete
-	}
+// begin precedes a request.
+func (s *httpStream) begin(ctx context.Context) *exchange {
+	e := &exchange{stream: s, ctx: ctx}
+	s.exchange.Store(e)
+	return e
 }
 
-func (e *exchange) readHead(req *http.Request) (*http.Response, error) {
-	if _, err := e.conn.in.Peek(1); err == io.EOF {
-		return nil, errNotBegun
-	} else if err != nil {
-		return nil, err
-	}
-	for {
-		resp, err := http.ReadResponse(e.conn.in, req)
-		if err != nil || resp.StatusCode >= http.StatusOK || resp.StatusCode == http.StatusSwitchingProtocols {
-			return resp, err
-		}
-		if trace := httptrace.ContextClientTrace(e.ctx); trace != nil && trace.Got1xxResponse != nil { // a reverse proxy forwards it
-			if err := trace.Got1xxResponse(resp.StatusCode, textproto.MIMEHeader(resp.Header)); err != nil {
-				return nil, err
-			}
-		}
-	}
-}
+// wasDeclined reports whether the holder has closed the connection without calling its handler: see servedStream.incomplete.
+func (e *exchange) wasDeclined() bool { return e.stream.sawEOF.Load() && !e.answered.Load() }
 
-// explain replaces an error of the connection with the reason for which this side has cut it.
-func (e *exchange) explain(err error) error {
-	switch cause := e.writeErr.Load(); {
-	case err == io.EOF:
-		return err
-	case e.ctx.Err() != nil:
-		return context.Cause(e.ctx)
-	case cause != nil:
-		return *cause
-	}
-	return err
-}
+// mayHaveBegun reports whether the request of a failed exchange may have reached a handler.
+func (e *exchange) mayHaveBegun() bool { return e.sent.Load() && !e.wasDeclined() }
 
-func (e *exchange) Read(b []byte) (int, error) {
-	e.reading.Store(true)
-	defer e.reading.Store(false)
-	if end := e.end.Load(); end != nil {
-		return 0, *end
+func (s *httpStream) Read(b []byte) (int, error) {
+	n, err := s.Stream.Read(b)
+	if e := s.exchange.Load(); e != nil && n > 0 {
+		e.answered.Store(true)
 	}
-	n, err := e.body.Read(b)
-	e.unread.Add(-int64(n))
-	if err != nil {
-		err = e.finish(e.explain(err))
+	if err == io.EOF {
+		s.sawEOF.Store(true)
 	}
 	return n, err
 }
 
-// Close keeps the connection if the rest of the body has already arrived. Otherwise it cuts the connection, which ends
-// the handler's context. It may be called during a Read.
-func (e *exchange) Close() error {
-	closed := http.ErrBodyReadAfterClose
-	if !e.end.CompareAndSwap(nil, &closed) {
-		return nil
+// Write leaves a failure during a request to the reader. The connection would otherwise close at once, and lose an
+// early response, or the regular end which shows that the request has not begun.
+func (s *httpStream) Write(b []byte) (int, error) {
+	e := s.exchange.Load()
+	if e == nil || s.open.Err() != nil {
+		return s.Stream.Write(b)
 	}
-	complete := false
-	if !e.reading.Load() { // a later Read sees the end
-		if unread := e.unread.Load(); unread >= 0 && unread <= int64(e.conn.in.Buffered()) {
-			_, err := e.conn.in.Discard(int(unread))
-			complete = err == nil
-		}
+	e.sent.Store(true)
+	n, err := s.Stream.Write(b)
+	if err != nil {
+		<-s.open.Done()
 	}
-	e.release(complete)
-	return nil
+	return n, err
 }
 
-// finish ends the exchange with io.EOF or another error, unless it has ended. It returns the first reason.
-func (e *exchange) finish(why error) error {
-	if e.end.CompareAndSwap(nil, &why) {
-		e.release(why == io.EOF)
+// Close cuts the stream of a cancelled request. That ends the handler's context, even if it has not read the body.
+func (s *httpStream) Close() error {
+	defer s.close()
+	if e := s.exchange.Load(); e != nil && e.ctx.Err() != nil {
+		s.Abort()
 	}
-	return *e.end.Load()
+	return s.Stream.Close()
 }
-
-func (e *exchange) release(complete bool) {
-	switch uncut := e.stop(); {
-	case !uncut || !complete || !e.awaitWritten():
-		e.conn.Abort()
-	case e.keepAlive && !e.conn.broken && e.conn.in.Buffered() == 0:
-		e.pool.put(e.conn)
-	default:
-		_ = e.conn.Close()
-	}
-}
-
-// writerWait is how long a complete response waits for the goroutine that writes the request, which may just have
-// written its last byte.
-const writerWait = 50 * time.Millisecond
-
-func (e *exchange) awaitWritten() bool {
-	if e.written == nil {
-		return true
-	}
-	select {
-	case <-e.written:
-		return true
-	case <-time.After(writerWait):
-		return false
-	}
-}
-
-// upgraded is the body of a response with status 101: the stream itself, which the caller now owns.
-type upgraded struct{ conn *clientConn }
-
-func (u upgraded) Read(b []byte) (int, error)  { return u.conn.in.Read(b) }
-func (u upgraded) Write(b []byte) (int, error) { return u.conn.Stream.Write(b) }
-func (u upgraded) CloseWrite() error           { return u.conn.CloseWrite() }
-func (u upgraded) Close() error                { return u.conn.Close() }

@@ -1,9 +1,8 @@
 package hold
 
 import (
-	"bufio"
 	"container/list"
-	"context"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -16,24 +15,17 @@ const (
 	idleConnTime = 30 * time.Second
 )
 
-// clientConn is a stream to the HTTP handler of an id. It carries one request at a time, and has no goroutine.
+// clientConn is a connection to the HTTP handler of an id. It carries one request at a time. Only whoever has reserved it
+// may send a request, or close it.
 type clientConn struct {
-	netconn.Stream
+	*http.ClientConn
+	stream     *httpStream
 	id         string
 	generation uint64 // of the pool, before the dial
-	in         *bufio.Reader
-	out        *bufio.Writer
-	broken     bool // a write to the stream has failed; owned by the writer of a request
 
 	// Guarded by connPool.mu.
 	place  *list.Element // in connPool.order; nil: the connection is not idle
 	expiry *time.Timer   // nil before it was first idle
-}
-
-func (c *clientConn) Write(b []byte) (int, error) {
-	n, err := c.Stream.Write(b)
-	c.broken = c.broken || err != nil
-	return n, err
 }
 
 // connPool keeps connections between requests, because a new one costs a look-up and a round trip. A connection leads
@@ -45,22 +37,55 @@ type connPool struct {
 	order      list.List                // of all idle connections, likewise
 }
 
-// dial makes a connection that may later be put into the pool.
+// dial returns a reserved connection, which enters the pool whenever it is idle.
 func (p *connPool) dial(id string, open func() (netconn.Stream, error)) (*clientConn, error) {
 	p.mu.Lock()
 	c := &clientConn{id: id, generation: p.generation}
 	p.mu.Unlock()
-	var err error
-	if c.Stream, err = open(); err != nil {
+	stream, err := open()
+	if err != nil {
 		return nil, err
 	}
-	c.in, c.out = bufio.NewReader(c), bufio.NewWriter(c)
-	context.AfterFunc(c.Ended(), func() { p.closeIfIdle(c) })
+	if c.stream, c.ClientConn, err = newClientConn(stream); err != nil {
+		stream.Abort()
+		return nil, err
+	}
+	_ = c.Reserve() // if the holder has closed the connection already, the request fails before it is sent
+	c.SetStateHook(func(*http.ClientConn) { p.onChange(c) })
 	return c, nil
 }
 
-// take returns an idle connection to an id, or nil.
+// onChange follows the end of a response, and the end of the connection.
+func (p *connPool) onChange(c *clientConn) {
+	last := c.stream.exchange.Load() // first, so that it is not one that has just begun
+	if c.Available() == 0 {
+		if c.Err() != nil {
+			p.remove(c)
+		}
+		return
+	}
+	c.stream.exchange.CompareAndSwap(last, nil)
+	if surplus := p.add(c); surplus != nil {
+		surplus.closeUnlessUsed()
+	}
+}
+
+func (c *clientConn) closeUnlessUsed() {
+	if c.Reserve() == nil {
+		_ = c.Close()
+	}
+}
+
+// take returns a reserved connection to an id, or nil if none is idle.
 func (p *connPool) take(id string) *clientConn {
+	for {
+		if c := p.removeLast(id); c == nil || c.Reserve() == nil {
+			return c
+		}
+	}
+}
+
+func (p *connPool) removeLast(id string) *clientConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	idle := p.byID[id]
@@ -72,17 +97,14 @@ func (p *connPool) take(id string) *clientConn {
 	return c
 }
 
-// put keeps a connection for the next request, or closes it.
-func (p *connPool) put(c *clientConn) {
-	if surplus := p.add(c); surplus != nil {
-		_ = surplus.Close()
-	}
-}
-
+// add keeps a connection for the next request. It returns the one to close instead, if any.
 func (p *connPool) add(c *clientConn) (surplus *clientConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.generation != p.generation || c.Ended().Err() != nil {
+	if c.place != nil {
+		return nil
+	}
+	if c.generation != p.generation {
 		return c
 	}
 	if p.order.Len() == maxIdleConns {
@@ -115,15 +137,20 @@ func (p *connPool) removeLocked(c *clientConn) {
 	c.expiry.Stop()
 }
 
-func (p *connPool) closeIfIdle(c *clientConn) {
+// remove reports whether the connection was in the pool.
+func (p *connPool) remove(c *clientConn) bool {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	idle := c.place != nil
 	if idle {
 		p.removeLocked(c)
 	}
-	p.mu.Unlock()
-	if idle {
-		_ = c.Close()
+	return idle
+}
+
+func (p *connPool) closeIfIdle(c *clientConn) {
+	if p.remove(c) {
+		c.closeUnlessUsed()
 	}
 }
 

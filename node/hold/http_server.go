@@ -5,11 +5,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
 
-	"imroute/node/internal/base/work"
 	"imroute/node/tracing"
 )
 
@@ -21,13 +18,12 @@ type httpConn struct {
 	stream   *servedStream
 	accepted bool // owned by Serve
 
-	handling sync.Mutex // held while a handler runs; guards worker
-	worker   uint64     // the server's goroutine for the stream; 0: no request has begun
+	handling chan struct{} // capacity 1; full while a handler runs
 }
 
 // serveHTTP returns when the stream has ended and no handler runs.
 func (s *servedStream) serveHTTP() {
-	h, c := s.held, &httpConn{stream: s}
+	h, c := s.held, &httpConn{stream: s, handling: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(s.ctx)
 	server := http.Server{
 		Handler: c, ConnState: c.onState, BaseContext: func(net.Listener) context.Context { return ctx },
@@ -38,9 +34,8 @@ func (s *servedStream) serveHTTP() {
 	_ = server.Serve(c) // the error is that of Accept
 	_ = s.Close()
 	cancel()
-	c.handling.Lock()
-	defer c.handling.Unlock()
-	h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == c.worker }) })
+	c.handling <- struct{}{}
+	<-c.handling
 }
 
 // Accept returns the stream, and after that waits for its end.
@@ -61,15 +56,11 @@ func (c *httpConn) Addr() net.Addr { return idAddr{ID: c.stream.held.name} }
 
 func (c *httpConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s, h := c.stream, c.stream.held
-	c.handling.Lock()
-	defer c.handling.Unlock()
+	c.handling <- struct{}{}
+	defer func() { <-c.handling }()
 	if !s.beginRequest() {
 		_ = s.Close() // without a response, so the caller asks the next holder
 		return
-	}
-	if c.worker == 0 { // a move waits for the handler, so Release must recognize it
-		c.worker = work.GoroutineID()
-		h.change(func() { h.workers = append(h.workers, c.worker) })
 	}
 	if r.Host == idHost {
 		r.Host = h.name
@@ -86,7 +77,7 @@ func (c *httpConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			panic(http.ErrAbortHandler) // the server then neither completes the response nor logs
 		}
 	}()
-	h.handler.HTTP.ServeHTTP(w, r)
+	h.runHandlers(func() { h.handler.HTTP.ServeHTTP(w, r) })
 }
 
 // beginRequest decides whether a request reaches the handler. A connection may have waited in a pool for long, so each

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/netconn"
 )
 
 // Listener passes the streams that callers open to an id to a server, such as a gRPC server. Its Serve method is for
@@ -27,15 +28,23 @@ func NewListener(id string) *Listener {
 func (l *Listener) Serve(ctx context.Context, c net.Conn) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
+	var accepted net.Conn = &served{c, end}
+	stream, isStream := c.(netconn.Stream) // the program may have wrapped it
+	if isStream {
+		accepted = &servedWhole{stream, end}
+	}
 	select {
-	case l.streams <- &served{c, end}:
+	case l.streams <- accepted:
 		<-ctx.Done()
 	case <-l.open.Done():
+		if isStream { // no server has seen it, so it must not look like an empty answer
+			stream.Abort()
+		}
 	case <-ctx.Done():
 	}
 }
 
-// Accept returns the next stream.
+// Accept returns the next stream, which has CloseWrite and Abort as in Handler.Stream.
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.streams:
@@ -67,4 +76,20 @@ type served struct {
 func (s *served) Close() error {
 	defer s.end()
 	return s.Conn.Close()
+}
+
+// servedWhole is served with the further methods of a stream.
+type servedWhole struct {
+	netconn.Stream
+	end context.CancelFunc
+}
+
+func (s *servedWhole) Close() error {
+	defer s.end()
+	return s.Stream.Close()
+}
+
+func (s *servedWhole) Abort() {
+	defer s.end()
+	s.Stream.Abort()
 }

@@ -34,7 +34,7 @@ func (p *program) holdForUser(ctx context.Context, id string, handler Handler, i
 	if errors.Is(err, errEnded) && p.draining.Load() && p.ctx.Err() == nil {
 		return nil, fmt.Errorf("holding %q: %w", id, errDrained)
 	}
-	if errors.Is(err, errEnded) && !p.calledByHandler() {
+	if errors.Is(err, errEnded) && !p.mayAwaitCaller() {
 		select {
 		case <-p.ctx.Done():
 		case <-ctx.Done():

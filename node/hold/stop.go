@@ -136,10 +136,9 @@ func (p *program) heldIf(chosen func(*Held) bool) (some []*Held) {
 	return some
 }
 
-// awaitLost waits for the loss of ids, except for one whose handler is the caller. Handlers that end
-// only with the loss then get a moment to return, because the process may be about to exit.
+// awaitLost waits for the loss of ids. Handlers that end only with the loss then get a moment to return, because the
+// process may be about to exit.
 func awaitLost(ctx context.Context, all []*Held) {
-	all = slices.DeleteFunc(all, (*Held).calledByHandler)
 	for _, h := range all {
 		select {
 		case <-h.Lost():

@@ -33,12 +33,14 @@ func (p *program) dial(ctx context.Context, q wiring.Opening) (netconn.Stream, e
 	if err := check(id); err != nil {
 		return nil, err
 	}
+	from := p.nextAddr()
+	q.From = uint64(from)
 	for {
 		conn, again, err := p.dialOnce(ctx, q)
 		switch {
 		case conn != nil:
 			p.Track(conn)
-			return conn.(netconn.Stream), nil
+			return &endpoint{Stream: conn.(netconn.Stream), local: from, remote: holderAddr(id)}, nil
 		case !again:
 			return nil, fmt.Errorf("dial %q: %w", id, err)
 		case err != nil && !clock.Sleep(ctx, dialRetry):

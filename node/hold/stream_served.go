@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"sync/atomic"
@@ -17,12 +18,12 @@ import (
 // Invariant: the caller sees a regular end only if the handler has chosen it while the id was held. A handler that
 // notices the loss of the id, or that panics, usually closes its stream too, so Close itself checks for both.
 type servedStream struct {
-	netconn.Stream // nil until serve
+	netconn.Stream // an endpoint; nil until serve
 	held           *Held
 	http           bool
 	ctx            context.Context // ends when the holder cuts its streams
 	trace          string          // see Opening
-	answered       atomic.Bool     // some bytes were written; for HTTP, since the present request began
+	answered       atomic.Bool     // some bytes were written; for HTTP, of the final response to the present request
 	closed         chan struct{}
 
 	// Guarded by Held.mu.
@@ -68,7 +69,14 @@ func (h *Held) admitStream(q wiring.Opening) (serve func(net.Conn), err error) {
 		h.streams = map[*servedStream]struct{}{}
 	}
 	h.streams[s] = struct{}{}
-	return func(c net.Conn) { s.serve(c, handle) }, nil
+	from := streamAddr(q.From)
+	if from == 0 {
+		from = h.program.nextAddr()
+	}
+	return func(c net.Conn) {
+		s.Stream = &endpoint{Stream: c.(netconn.Stream), local: holderAddr(h.name), remote: from}
+		s.serve(handle)
+	}, nil
 }
 
 // leavingLocked reports whether new streams and requests should wait for the next holder.
@@ -94,9 +102,8 @@ func (h *Held) hasStreamLocked(matches func(*servedStream) bool) bool {
 	return false
 }
 
-func (s *servedStream) serve(c net.Conn, handle func()) {
+func (s *servedStream) serve(handle func()) {
 	h := s.held
-	s.Stream = c.(netconn.Stream)
 	defer h.change(func() {
 		if s.phase != phaseIdle {
 			h.active = time.Now()
@@ -133,7 +140,7 @@ func (s *servedStream) handleStream() {
 	case h.handler.Finish == nil: // a release does not wait for this handler
 		handle()
 	default:
-		h.asWorker(work.GoroutineID(), handle)
+		h.runHandlers(handle)
 	}
 }
 
@@ -145,15 +152,21 @@ func (s *servedStream) Write(b []byte) (int, error) {
 		return 0, ErrCut
 	}
 	n, err := s.Stream.Write(b)
-	if n > 0 {
+	if n > 0 && !s.answered.Load() && !(s.http && isInformational(b)) {
 		s.answered.Store(true)
 	}
 	return n, err
 }
 
+// isInformational reports whether b begins a response that precedes the final one, such as 100 Continue. The server
+// flushes each of those by itself.
+func isInformational(b []byte) bool {
+	return bytes.HasPrefix(b, []byte("HTTP/1.1 1")) && !bytes.HasPrefix(b, []byte("HTTP/1.1 101"))
+}
+
 // CloseWrite says that nothing more comes. The other direction stays open.
 func (s *servedStream) CloseWrite() error {
-	if s.incomplete() {
+	if !s.isClosed() && s.incomplete() {
 		s.Abort()
 		return ErrCut
 	}
@@ -166,7 +179,7 @@ func (s *servedStream) Close() error {
 	}
 	if s.incomplete() {
 		s.Stream.Abort()
-		return nil
+		return nil // the handler's calls go on failing with ErrCut
 	}
 	return s.Stream.Close()
 }

@@ -71,6 +71,7 @@ type Opening struct {
 	To    wire.ClientID `cbor:"1,keyasint"`
 	Epoch wire.Epoch    `cbor:"2,keyasint"`
 	Trace string        `cbor:"3,keyasint,omitempty"` // the caller's traceparent; over HTTP, each request has its own
+	From  uint64        `cbor:"4,keyasint,omitempty"` // the address of the caller's end; 0: a node of 0.10.0 is on the way
 	HTTP  bool          `cbor:"-"`                    // the stream is for Handler.HTTP
 }
 

@@ -10,10 +10,12 @@ import (
 type Stream interface {
 	net.Conn
 	HalfCloser
+	// CloseRead ends the other side's direction, and drops what is unread. That side's writes fail as after Close.
+	CloseRead() error
 	// Abort ends both directions at once. The other side gets an error.
 	Abort()
 	// Ended returns a context that ends when nothing is under way any more: each side has read all that the other has
-	// written or has closed the stream, or the stream was cut.
+	// written or has closed the stream, or the stream was cut. Only after a cut is its cause another than context.Canceled.
 	Ended() context.Context
 }
 

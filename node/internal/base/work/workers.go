@@ -1,10 +1,7 @@
 package work
 
 import (
-	"bytes"
-	"runtime"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 )
@@ -20,7 +17,7 @@ const idleFor = time.Second
 // a worker is on its way that has not begun one. That worker calls the next one before it begins.
 type Workers struct {
 	mu      sync.Mutex
-	tasks   []Task // those from next on are waiting
+	tasks   []func() // those from next on are waiting
 	next    int
 	called  bool            // a worker is on its way
 	idle    []chan struct{} // the one that has waited longest comes first
@@ -29,11 +26,8 @@ type Workers struct {
 	closed  bool
 }
 
-// Task is work for Workers. goroutine is the GoroutineID of its worker.
-type Task func(goroutine uint64)
-
 // Go runs a task on a goroutine that does nothing else meanwhile.
-func (w *Workers) Go(task Task) {
+func (w *Workers) Go(task func()) {
 	w.mu.Lock()
 	w.tasks = append(w.tasks, task)
 	w.unlockAndCall()
@@ -59,14 +53,14 @@ func (w *Workers) unlockAndCall() {
 }
 
 func (w *Workers) work() {
-	id, calls := GoroutineID(), make(chan struct{}, 1)
+	calls := make(chan struct{}, 1)
 	for goesOn := true; goesOn; _, goesOn = <-calls {
 		w.mu.Lock()
 		w.called = false
 		for w.next < len(w.tasks) {
 			task := w.takeLocked()
 			w.unlockAndCall()
-			task(id)
+			task()
 			w.mu.Lock()
 		}
 		w.restLocked(calls)
@@ -74,7 +68,7 @@ func (w *Workers) work() {
 	}
 }
 
-func (w *Workers) takeLocked() Task {
+func (w *Workers) takeLocked() func() {
 	task := w.tasks[w.next]
 	if w.next++; w.next > len(w.tasks)/2 { // one copy for many tasks
 		w.tasks, w.next = slices.Delete(w.tasks, 0, w.next), 0
@@ -121,13 +115,4 @@ func (w *Workers) Close() {
 	if w.sweeper != nil {
 		w.sweeper.Stop()
 	}
-}
-
-// GoroutineID identifies the caller. It costs microseconds.
-func GoroutineID() uint64 {
-	var buf [32]byte
-	head := bytes.TrimPrefix(buf[:runtime.Stack(buf[:], false)], []byte("goroutine "))
-	number, _, _ := bytes.Cut(head, []byte(" "))
-	id, _ := strconv.ParseUint(string(number), 10, 64)
-	return id
 }

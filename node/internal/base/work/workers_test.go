@@ -10,20 +10,18 @@ func TestWorkersStayWhileTasksCome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w Workers
 		defer w.Close()
-		run := func() (id uint64) {
-			w.Go(func(goroutine uint64) {
-				if id = goroutine; id != GoroutineID() {
-					t.Errorf("the task runs on goroutine %d, and was told %d", GoroutineID(), id)
-				}
-			})
+		run := func() (worker chan struct{}) {
+			w.Go(func() {})
 			synctest.Wait()
-			return id
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.idle[len(w.idle)-1]
 		}
 		first := run()
 		for range 10 {
 			time.Sleep(idleFor * 3 / 4)
-			if id := run(); id != first {
-				t.Fatalf("a task got goroutine %d, although %d was idle", id, first)
+			if run() != first {
+				t.Fatal("a task got a new worker, although one was idle")
 			}
 		}
 		time.Sleep(2*idleFor + time.Millisecond)
@@ -38,7 +36,7 @@ func TestNoTaskWaitsForAnother(t *testing.T) {
 		var w Workers
 		began, goOn := make(chan struct{}), make(chan struct{})
 		for range 100 {
-			w.Go(func(uint64) {
+			w.Go(func() {
 				began <- struct{}{}
 				<-goOn
 			})

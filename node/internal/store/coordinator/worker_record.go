@@ -49,7 +49,7 @@ const lastSaves = 3
 func (w *Worker) saveLocked() {
 	if k := w.r.k; !w.record.saving {
 		w.record.saving = true
-		k.savers.Go(func(uint64) { k.group.Run(w.save) })
+		k.savers.Go(func() { k.group.Run(w.save) })
 	}
 }
 
