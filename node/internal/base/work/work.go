@@ -3,6 +3,7 @@ package work
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -86,14 +87,25 @@ func (q *Queue[T]) run() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.waiting) > 0 {
-		n := min(len(q.waiting), q.Batch)
-		items := q.waiting[:n:n]
-		q.waiting = q.waiting[n:]
+		items := q.takeLocked()
 		q.mu.Unlock()
 		q.Do(items)
 		q.mu.Lock()
 	}
 	q.running, q.waiting = false, nil
+}
+
+// takeLocked returns the next batch. The waiting items share no array with it, or a queue that never runs empty would
+// keep the items of earlier batches in memory, with all their payloads.
+func (q *Queue[T]) takeLocked() []T {
+	items := q.waiting
+	if len(items) <= q.Batch {
+		q.waiting = nil
+		return slices.Clip(items)
+	}
+	q.waiting = items[q.Batch:]
+	defer clear(items[:q.Batch])
+	return slices.Clone(items[:q.Batch])
 }
 
 // Wake puts a token into c, which has capacity 1, unless one waits there already.

@@ -2,9 +2,11 @@ package work
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
+	"weak"
 )
 
 func TestQueue(t *testing.T) {
@@ -72,4 +74,32 @@ func TestQueueKeepsOrder(t *testing.T) {
 			t.Errorf("adder %d: %d of %d items arrived", a, n, each)
 		}
 	}
+}
+
+func TestBusyQueueForgetsDoneItems(t *testing.T) {
+	type payload = [1024]byte
+	const items = 100
+	var group Group
+	var done []weak.Pointer[payload]
+	kept := make(chan int)
+	q := &Queue[*payload]{Group: &group, Limit: 2 * items, Batch: 1}
+	q.Do = func(batch []*payload) {
+		if len(done) == 0 {
+			for range items {
+				_ = q.Add(new(payload))
+			}
+		}
+		if len(done) == items/2 {
+			runtime.GC()
+			kept <- len(slices.DeleteFunc(slices.Clone(done), func(p weak.Pointer[payload]) bool { return p.Value() == nil }))
+		}
+		done = append(done, weak.Make(batch[0]))
+	}
+	if err := q.Add(new(payload)); err != nil {
+		t.Fatal(err)
+	}
+	if n := <-kept; n > 0 {
+		t.Errorf("%d items are still in memory", n)
+	}
+	group.Wait()
 }
