@@ -127,12 +127,12 @@ func confirmReplace(ctx context.Context, a *kit.App, c *admin.Client) error {
 	if err != nil {
 		return err
 	}
-	most := uint64(0)
+	most, hasData := uint64(0), st.Database
 	for _, n := range st.Nodes {
-		most = max(most, n.Changes)
+		most, hasData = max(most, n.Changes), hasData || n.Changes > 0 || n.Content != ""
 	}
-	if !a.Yes && most > 0 {
-		a.Note("all stored conversations of this cluster, which had %d changes, will be permanently lost", most)
+	if !a.Yes && hasData {
+		a.Note("all stored conversations of this cluster, which had %d changes, will be permanently lost, and so will the state of ids and all schedules", most)
 	}
 	return a.Confirm(ctx, "replace what this cluster has by the backup?")
 }

@@ -28,7 +28,9 @@ how many of them the replica does not have yet, or else how many log entries it 
 MQTT. SIZE is without the log. Equal replicas may differ in size. FSYNC is how long a durable write
 takes (99th percentile). WAITING counts messages of the node's clients that are being stored.
 COPY is "spare" for a standby replica, which has no vote. A standby can replace a voter once it shows no LAG and
-no PROBLEM.`,
+no PROBLEM.
+The line "content" identifies what the embedded store has. It changes with every write, also with those of
+state and schedules, which CHANGES does not count.`,
 		RunE: kit.Ask(a, (*admin.Client).StoreStatus, func(s admin.StoreStatus) {
 			if s.Database {
 				a.Printf("the conversations are in a PostgreSQL database, whose own tools manage the replicas\n")
@@ -63,6 +65,11 @@ no PROBLEM.`,
 				t.Row(n.Name, role, n.Changes, n.Lag, bytesText(n.Bytes), kit.Short(time.Duration(n.FsyncP99US)*time.Microsecond), n.Waiting, problem)
 			}
 			a.Print(t.String())
+			for _, n := range s.Nodes {
+				if n.Name == s.Writer && n.Content != "" {
+					a.Printf("content: %s\n", n.Content)
+				}
+			}
 			if s.Writer == "" {
 				a.Printf("no node writes: messages cannot be stored until a majority of the replicas is up\n")
 			}

@@ -4346,6 +4346,9 @@ components:
           description: messages and other changes, deleted ones included
           pattern: ^[0-9]+$
           type: string
+        content:
+          description: Identifies the content of an embedded replica. It changes with everything that is stored, also with the state of ids and with schedules, which are no changes. Absent if nothing was ever stored, and with PostgreSQL.
+          type: string
         copy:
           description: the node has a replica; every voter should
           type: boolean

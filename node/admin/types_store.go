@@ -32,6 +32,9 @@ type StoreNode struct {
 	// The node keeps a standby replica, which has no vote, so that it can take over from a voter. The replica is
 	// complete unless it lags, is being received or has an error.
 	Spare bool `json:"spare,omitzero"`
+	// Identifies the content of an embedded replica. It changes with everything that is stored, also with the state of ids
+	// and with schedules, which are no changes. Absent if nothing was ever stored, and with PostgreSQL.
+	Content string `json:"content,omitzero"`
 }
 
 // StoreTransfer is the progress of a full replica on its way to a node.

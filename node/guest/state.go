@@ -25,10 +25,25 @@ type stateAnswer struct {
 // stateWait is longer than a node takes to answer or give up.
 const stateWait = 30 * time.Second
 
+// A node has each call and each answer in memory while its stream lasts. So a guest makes only some calls at a time that
+// may carry a large value.
+const (
+	smallCall        = 16 << 10
+	largeCallsAtOnce = 64
+)
+
 // State asks the next host if the guest leaves its host meanwhile. The store recognizes a save that it has taken.
 func (g programHost) State(ctx context.Context, call *handover.StateCall) (handover.StateResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateWait)
 	defer cancel()
+	if call.Step == handover.LoadState || len(call.Value)+len(call.Reply) > smallCall {
+		select {
+		case g.largeCalls <- struct{}{}:
+			defer func() { <-g.largeCalls }()
+		case <-ctx.Done():
+			return handover.StateResult{}, wire.Errorf(wire.Overloaded, "too many states of this program wait for its node")
+		}
+	}
 	for inDoubt := false; ; {
 		var a stateAnswer
 		host, err := g.await(ctx)

@@ -17,7 +17,7 @@ import (
 // loaded is what a holder knows of its state in the store. Its values never change.
 type loaded struct {
 	version uint64
-	empty   bool
+	size    int // of the value
 
 	// These say which messages without a key may be retries of committed ones.
 	at          uint64        // stored messages up to this one
@@ -121,11 +121,11 @@ func (h *Held) load(ctx context.Context) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		known := &loaded{version: r.Version, empty: len(r.Value) == 0, at: r.At}
+		known := &loaded{version: r.Version, size: len(r.Value), at: r.At}
 		if r.Recent {
 			known.recentUntil = clock.Now() + handover.RetryWindow
 		}
-		if h.loaded.Store(known); known.empty {
+		if h.loaded.Store(known); known.size == 0 {
 			return nil, nil
 		}
 		return r.Value, nil
@@ -134,7 +134,7 @@ func (h *Held) load(ctx context.Context) ([]byte, error) {
 
 // write carries out a save or a commit. done says that nothing has changed, because the message was committed before.
 func (h *Held) write(ctx context.Context, call *handover.StateCall) (done bool, err error) {
-	if most := wire.MaxPayload; max(len(call.Value), len(call.Reply)) > most { // a node may take less
+	if most := handover.MaxState; max(len(call.Value), len(call.Reply)) > most { // a node may take less
 		return false, wire.Errorf(wire.TooLarge, "a state or reply of %d bytes: the store takes %d at most", max(len(call.Value), len(call.Reply)), most)
 	}
 	err = h.withState(ctx, func(known *loaded) error {
@@ -144,7 +144,7 @@ func (h *Held) write(ctx context.Context, call *handover.StateCall) (done bool, 
 			}
 		}
 		done, err = h.writeOnce(ctx, call)
-		if hasCode(err, wire.Superseded) && h.loaded.Load().empty { // the store drops an empty state after a while
+		if hasCode(err, wire.Superseded) && h.loaded.Load().size == 0 { // the store drops an empty state after a while
 			if state, failed := h.load(ctx); failed == nil && state == nil {
 				done, err = h.writeOnce(ctx, call)
 			}
@@ -160,6 +160,7 @@ func (h *Held) write(ctx context.Context, call *handover.StateCall) (done bool, 
 func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bool, _ error) {
 	next := *h.loaded.Load()
 	call.Step, call.ID, call.Version, call.Next = handover.SaveState, h.name, next.version, wire.NewID()
+	call.Replaces = next.size
 	if m := call.Message; m != nil {
 		m.Suspect = next.suspects(m)
 		next.at = max(next.at, m.At)
@@ -169,7 +170,7 @@ func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bo
 		return false, inDoubt(err)
 	}
 	if err == nil && !r.Done {
-		next.version, next.empty = call.Next, len(call.Value) == 0
+		next.version, next.size = call.Next, len(call.Value)
 		h.loaded.Store(&next)
 	}
 	return r.Done, err

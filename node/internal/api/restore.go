@@ -18,7 +18,6 @@ import (
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/leader"
 	"imroute/node/internal/store"
-	"imroute/node/internal/store/mqttstate"
 	"imroute/raftfsm"
 )
 
@@ -105,8 +104,8 @@ func (s *Service) unsetModes(ctx context.Context, h *backupHead) (access.Unset, 
 	if _, err := s.storeTimeline(ctx, storeWait); err != nil { // a new cluster may have no writer yet
 		return unset, err
 	}
-	changes, _, err := s.storeHas(ctx)
-	if changes {
+	hasData, err := s.Coordinator.HasData(ctx)
+	if hasData {
 		unset.Table = rules.Unset()
 	}
 	return unset, err
@@ -226,15 +225,12 @@ func (s *Service) mayRestore(ctx context.Context, h *backupHead, saved access.Sa
 		has = append(has, "rules for groups")
 	}
 	if h.Conversations > 0 {
-		changes, sessions, err := s.storeHas(ctx)
+		hasData, err := s.Coordinator.HasData(ctx)
 		if err != nil {
 			return err
 		}
-		if changes {
-			has = append(has, "stored conversations")
-		}
-		if sessions {
-			has = append(has, "stored sessions or retained messages")
+		if hasData {
+			has = append(has, "stored conversations, state, schedules or other stored data")
 		}
 	}
 	if len(has) == 0 {
@@ -256,26 +252,6 @@ func (s *Service) hasOwnRules(ctx context.Context, h *backupHead, saved access.S
 		}
 	}
 	return false, nil
-}
-
-// storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
-// answer.
-func (s *Service) storeHas(ctx context.Context) (changes, sessions bool, err error) {
-	if s.Coordinator.InDatabase() {
-		r, err := s.read(ctx, store.FeedQuery{AllTenants: true, Limit: 1})
-		var st mqttstate.Stats
-		if err == nil {
-			st, err = s.Stored.Stats(ctx)
-		}
-		if err != nil {
-			return false, false, err
-		}
-		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
-	}
-	for _, c := range s.Coordinator.Nodes(ctx) {
-		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
-	}
-	return changes, sessions, nil
 }
 
 // restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be

@@ -43,6 +43,9 @@ func (s *Survey) StoreStatus() (out admin.StoreStatus) {
 			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full, Error: c.Problem,
 			Transfer: transferTo(c, s.copies), Spare: s.isSpare(c),
 		}
+		if c.Version != 0 {
+			n.Content = fmt.Sprintf("%016x", c.Version)
+		}
 		if c.Err != nil {
 			n.Error = c.Err.Error()
 		} else if n.Lag == 0 { // the node knows nothing of MQTT's rows, or of changes that have not reached it

@@ -62,6 +62,11 @@ func Under(prefix []byte) Keys {
 	return Keys{prefix, end}
 }
 
+// IsOneKey reports whether a range is a result of Only.
+func (k Keys) IsOneKey() bool {
+	return len(k.To) == len(k.From)+1 && k.To[len(k.From)] == 0 && bytes.HasPrefix(k.To, k.From)
+}
+
 // AttributeRange names some attributes of a namespace, for an AttributesQuery.
 type AttributeRange struct {
 	Namespace Namespace `cbor:"1,keyasint"`
@@ -80,6 +85,8 @@ type NamespaceRange[K comparable] struct {
 type attributeCache[K comparable] struct {
 	// Wanted names the attributes that the store must pass to Txn.Found.
 	Wanted map[NamespaceRange[K]]bool
+	// WantedHeads names single attributes that the store must then pass to Txn.FoundHead.
+	WantedHeads map[NamespaceRange[K]]bool
 	// Cleared names the attributes that the store must delete, with the changes that they own, before it
 	// writes Txn.Written. Ranges may overlap. A store without attributes ignores them.
 	Cleared map[NamespaceRange[K]]bool
@@ -93,7 +100,11 @@ type HeldAttribute[K comparable] struct {
 	Namespace K `json:"Shelf"` // as the frozen samples name it
 	Tenant    string
 	dirty     bool
+	cut       bool // Value may lack its end
 }
+
+// HeadBytes is how much of a value Txn.FoundHead needs.
+const HeadBytes = 64
 
 func (d *Txn[K]) mark(set *map[NamespaceRange[K]]bool, namespace K, keys Keys) {
 	if *set == nil {
@@ -105,6 +116,16 @@ func (d *Txn[K]) mark(set *map[NamespaceRange[K]]bool, namespace K, keys Keys) {
 // needAttribute names an attribute that a rule reads, and needAttributes a range of them.
 func (d *Txn[K]) needAttribute(namespace K, key []byte) { d.needAttributes(namespace, Only(key)) }
 func (d *Txn[K]) needAttributes(namespace K, keys Keys) { d.mark(&d.Wanted, namespace, keys) }
+
+// needHead names an attribute that may be large, and of whose value a rule reads no more than HeadBytes.
+func (d *Txn[K]) needHead(namespace K, key []byte) { d.mark(&d.WantedHeads, namespace, Only(key)) }
+
+// FoundHead is Found for an attribute whose value the store has cut after HeadBytes.
+func (d *Txn[K]) FoundHead(namespace K, n Attribute) {
+	if d.attribute(namespace, n.Key) == nil {
+		d.hold(&HeldAttribute[K]{Attribute: n, Namespace: namespace, cut: len(n.Value) == HeadBytes})
+	}
+}
 
 // Found gives the Txn an attribute that it wants, and which it keeps.
 func (d *Txn[K]) Found(namespace K, n Attribute) {

@@ -25,7 +25,7 @@ const (
 )
 
 // indexes has the first byte of each IDRow.Index. No other attribute of the store's namespace may begin with one of them.
-const indexes = "EFPTW"
+const indexes = "EFNPTW"
 
 // IDRow is the content of an id row.
 type IDRow struct {
@@ -62,7 +62,7 @@ func OpOfID(kind Kind, id wire.ClientID) Op {
 
 // ConcernsIDRows reports whether the ops of a kind read or write id rows. Those are the rows of the op's From, or of
 // the user in its To.
-func ConcernsIDRows(k Kind) bool { return kinds[k].Format == Format10 }
+func ConcernsIDRows(k Kind) bool { return kinds[k].Format >= Format10 }
 
 func idRowKey(id string, key []byte) []byte {
 	device := strings.TrimPrefix(id, UserOf(id))
@@ -126,8 +126,18 @@ func (d *Txn[K]) namespaceOfID(id string) K {
 	return d.lastUserKey
 }
 
+// needIDRow names a row. Of a state or a reply, the Txn gets only the beginning.
 func (d *Txn[K]) needIDRow(id string, key []byte) {
-	d.needAttribute(d.namespaceOfID(id), idRowKey(id, key))
+	if mayBeLarge(key) {
+		d.needHead(d.namespaceOfID(id), idRowKey(id, key))
+	} else {
+		d.needAttribute(d.namespaceOfID(id), idRowKey(id, key))
+	}
+}
+
+// mayBeLarge reports whether a key is that of a state or a receipt. If such a row reaches HeadBytes, it has only a Value.
+func mayBeLarge(key []byte) bool {
+	return bytes.Equal(key, stateKey) || bytes.HasPrefix(key, []byte{rowReceipt})
 }
 
 func (d *Txn[K]) needIDRows(id string, prefix []byte) {
@@ -136,7 +146,16 @@ func (d *Txn[K]) needIDRows(id string, prefix []byte) {
 
 // idRow returns a row, or nil if there is none.
 func (d *Txn[K]) idRow(id string, key []byte) *IDRow {
-	return idRowOf(d.attribute(d.namespaceOfID(id), idRowKey(id, key)))
+	n := d.namespaces[d.namespaceOfID(id)][string(idRowKey(id, key))]
+	switch {
+	case n == nil:
+		return nil
+	case n.cut:
+		// In CBOR, the head of the map and the key precede that of the byte string, whose length has 1, 2 or 4 bytes.
+		const withOneByte = 0x58
+		return &IDRow{Value: n.Value[3+1<<(n.Value[2]-withOneByte):]}
+	}
+	return idRowOf(&n.Attribute)
 }
 
 // idRows returns the rows whose keys have a prefix, in the order of their keys.
@@ -197,6 +216,9 @@ func (n IDRowName) DropOp() Op {
 
 func (d *Txn[K]) needDroppedIDRow(o *Op) {
 	d.needIDRow(o.From, o.Payload)
+	if isOfState(o.Payload) {
+		d.needIDState(o)
+	}
 	if name := d.idRowName(o.From, o.Payload); name.isSchedule() {
 		d.needScheduleNamed(name)
 	}
@@ -205,6 +227,9 @@ func (d *Txn[K]) needDroppedIDRow(o *Op) {
 func (d *Txn[K]) applyDropIDRow(o *Op) Answer {
 	if name := d.idRowName(o.From, o.Payload); name.isSchedule() {
 		d.dropScheduleNamed(name)
+	}
+	if isOfState(o.Payload) {
+		d.dropIDState(o.From)
 	}
 	d.dropIDRow(o.From, o.Payload)
 	return Answer{Code: wire.OK}

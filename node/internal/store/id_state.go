@@ -14,7 +14,7 @@ import (
 //	s → stateHead, and the value
 //
 // A row without a value only holds a version. It is listed in the index of expiries, so that it does not stay forever.
-// Its holder then loads again.
+// Its holder then loads again. id_fence.go has the row by which a load avoids a copy of the value.
 var stateKey = []byte{'s'}
 
 // emptyStateLasts is how long a row without a value stays after its last write.
@@ -55,6 +55,7 @@ func (s *IDState) encode() []byte {
 }
 
 // LoadStateOp returns the op that gives the state of an id a new version, so that no earlier holder can save any more.
+// It rewrites the value, so FenceStateOp replaces it as soon as all nodes know that.
 func LoadStateOp(id wire.ClientID) Op {
 	o := OpOfID(LoadState, id)
 	o.ID = wire.NewID()
@@ -64,8 +65,11 @@ func LoadStateOp(id wire.ClientID) Op {
 // Saving replaces the state of an id, if that has Version. Its answer is OK, also for a repeat. Otherwise nothing
 // has changed: Superseded says that the state has another version, and Gone that the receipt exists already.
 type Saving struct {
-	Version uint64   `cbor:"-"`
-	Next    uint64   `cbor:"-"` // the new version
+	Version uint64 `cbor:"-"`
+	Next    uint64 `cbor:"-"` // the new version
+	// Replaces is the length of the present value, as far as the holder knows. It changes no result: see Touched.
+	Replaces int `cbor:"-"`
+
 	Value   []byte   `cbor:"1,keyasint,omitempty"`
 	Receipt *Receipt `cbor:"2,keyasint,omitempty"`
 	Reply   []byte   `cbor:"3,keyasint,omitempty"`
@@ -80,7 +84,7 @@ func (s *Saving) Op(id wire.ClientID) Op {
 	if s.Receipt != nil && s.Receipt.Seq != 0 {
 		o.To = s.Receipt.With
 	}
-	o.Sender, o.ID = s.Version, s.Next
+	o.Sender, o.ID, o.Seq = s.Version, s.Next, Seq(s.Replaces)
 	o.Payload = encoded(s)
 	return o
 }
@@ -94,15 +98,47 @@ func savingOf(o *Op) *Saving {
 // idStateRules is the part of txnRules for the state of ids.
 type idStateRules interface {
 	needIDState(*Op)
+	needWholeIDState(*Op)
 	needSaving(*Op)
 	needExpiring(*Op)
 
 	loadIDState(*Op) Answer
+	fenceIDState(*Op) Answer
 	saveIDState(*Op) Answer
 	expireIDRows(*Op) Answer
 }
 
-func (d *Txn[K]) needIDState(o *Op) { d.needIDRow(o.From, stateKey) }
+func (d *Txn[K]) needIDState(o *Op) {
+	d.needIDRow(o.From, stateKey)
+	d.needIDRow(o.From, fenceKey)
+}
+
+func (d *Txn[K]) needWholeIDState(o *Op) {
+	d.needAttribute(d.namespaceOfID(o.From), idRowKey(o.From, stateKey))
+}
+
+// isOfState reports whether a key is that of a state's row or of its fence.
+func isOfState(key []byte) bool { return bytes.Equal(key, stateKey) || bytes.Equal(key, fenceKey) }
+
+func (d *Txn[K]) dropIDState(id string) {
+	d.dropIDRow(id, stateKey)
+	d.dropIDRow(id, fenceKey)
+}
+
+// idStateSize returns the length of an id's value.
+func (d *Txn[K]) idStateSize(id string) int {
+	if n := d.attribute(d.namespaceOfID(id), idRowKey(id, stateKey)); n != nil {
+		return valueSize(n)
+	}
+	return 0
+}
+
+func valueSize(state *Attribute) int { return state.Size - idRowSize(stateKey, nil) - stateHeadBytes }
+
+// nextVersion differs for each repeat of a load, so that a repeat cannot revive a version that a former holder knows.
+func (d *Txn[K]) nextVersion(version uint64, load *Op) uint64 {
+	return version + load.ID + uint64(d.Time.UnixMilli())
+}
 
 func (d *Txn[K]) needSaving(o *Op) {
 	d.needIDState(o)
@@ -111,21 +147,23 @@ func (d *Txn[K]) needSaving(o *Op) {
 	}
 }
 
-// loadIDState checks no quota, because an id must be able to read its state and delete it. A repeat of the op gives
-// yet another version, so that it cannot revive one that a former holder knows.
+// loadIDState checks no quota, because an id must be able to read its state and delete it.
 func (d *Txn[K]) loadIDState(o *Op) Answer {
 	s := idStateOf(d.idRow(o.From, stateKey))
 	if s == nil {
 		s = &IDState{}
 	}
-	s.Version += o.ID + uint64(d.Time.UnixMilli())
+	s.Version = d.nextVersion(s.Version, o)
 	d.putIDState(o.From, s)
 	return Answer{Code: wire.OK}
 }
 
 func (d *Txn[K]) saveIDState(o *Op) Answer {
 	saving, s := savingOf(o), idStateOf(d.idRow(o.From, stateKey))
-	r := saving.Receipt
+	r, fence := saving.Receipt, d.idRow(o.From, fenceKey)
+	if s != nil {
+		s.Version = fencedVersion(s.Version, fence)
+	}
 	switch {
 	case s != nil && s.Version == saving.Next:
 		return Answer{Code: wire.OK}
@@ -134,7 +172,7 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	case r != nil && d.hasReceipt(o.From, r):
 		return Answer{Code: wire.Gone}
 	}
-	growth := len(saving.Value) - len(s.Value)
+	growth := len(saving.Value) - d.idStateSize(o.From)
 	if r != nil {
 		growth += r.size(o.From, saving.Reply)
 	}
@@ -146,6 +184,9 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 		d.putReceipt(o.From, r, saving.Reply, &s.stateHead)
 	}
 	d.putIDState(o.From, s)
+	if hasValue := len(s.Value) > 0; fence != nil && hasValue != (fence.Index != nil) {
+		d.putFence(o.From, fence.Value, hasValue)
+	}
 	return Answer{Code: wire.OK}
 }
 
@@ -159,11 +200,13 @@ func (d *Txn[K]) putIDState(id string, s *IDState) {
 
 // ReadIDState returns the state of an id, or nil if it has no row.
 func ReadIDState(ask Asking, id wire.ClientID) (*IDState, error) {
-	rows, err := ReadNamedIDRows(ask, IDRowName{id, stateKey})
-	if err != nil {
+	rows, err := ReadNamedIDRows(ask, IDRowName{id, stateKey}, IDRowName{id, fenceKey})
+	if err != nil || rows[0] == nil {
 		return nil, err
 	}
-	return idStateOf(rows[0]), nil
+	s := idStateOf(rows[0])
+	s.Version = fencedVersion(s.Version, rows[1])
+	return s, nil
 }
 
 // IDStateSize returns the length of an id's value, without reading it.
@@ -173,7 +216,7 @@ func IDStateSize(ask Asking, id wire.ClientID) (int, error) {
 	if err != nil || len(found[0]) == 0 {
 		return 0, err
 	}
-	return found[0][0].Size - idRowSize(stateKey, nil) - stateHeadBytes, nil
+	return valueSize(&found[0][0]), nil
 }
 
 // EachIDState calls visit for each of a user's ids that has a value.

@@ -80,6 +80,8 @@ const (
 	Retried  Kind = 70
 	Wake     Kind = 71 // see waking.go
 
+	FenceState Kind = 72 // see id_fence.go
+
 	// Scheduled messages, see schedule.go.
 	Schedule        Kind = 75
 	Unschedule      Kind = 76
@@ -230,8 +232,9 @@ var kinds = [256]Traits{
 	},
 
 	// The rows of ids.
-	DropIDRow: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needDroppedIDRow, rule: txnRules.applyDropIDRow},
-	LoadState: {Maker: AnyUser, In: AnyConversation, Format: Format10, need: txnRules.needIDState, rule: txnRules.loadIDState},
+	DropIDRow:  {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needDroppedIDRow, rule: txnRules.applyDropIDRow},
+	LoadState:  {Maker: AnyUser, In: AnyConversation, Format: Format10, need: txnRules.needWholeIDState, rule: txnRules.loadIDState},
+	FenceState: {Maker: AnyUser, In: AnyConversation, Format: Format11, need: txnRules.needIDState, rule: txnRules.fenceIDState},
 	SaveState: {
 		Maker: AnyUser, In: AnyConversation, Format: Format10, Space: NeedsSpace,
 		need: txnRules.needSaving, rule: txnRules.saveIDState,
@@ -297,8 +300,10 @@ func TraitsOf(k Kind) *Traits { return &kinds[k] }
 func Known(k Kind) bool { return kinds[k].Maker != 0 }
 
 // IsDurable reports whether an op of a kind may store something on behalf of a user or an operator. The other kinds are
-// the store's own maintenance.
-func IsDurable(k Kind) bool { return k == Command || kinds[k].Maker != Node && k != Check }
+// the store's own maintenance, or store nothing that could be lost.
+func IsDurable(k Kind) bool {
+	return k == Command || kinds[k].Maker != Node && k != Check && k != FenceState
+}
 
 // KindOfFrame returns the kind of op that a client's frame asks for. Send has a path of its own.
 func KindOfFrame(t wire.Type) (kind Kind, isOp bool) {

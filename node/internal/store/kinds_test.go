@@ -52,7 +52,8 @@ func TestTableIsComplete(t *testing.T) {
 // TestReleasedFormats: a node of a release refuses an entry by its format. It would skip a new kind
 // that claims a format which it knows, and its copy would differ.
 func TestReleasedFormats(t *testing.T) {
-	for format, want := range map[uint8][]Kind{2: {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, 3: {12, 13, 14, 15, 16}, 4: {17}, 5: {18}} {
+	for format, want := range map[uint8][]Kind{2: {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, 3: {12, 13, 14, 15, 16}, 4: {17}, 5: {18},
+		10: {60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 75, 76, 77, 78}} {
 		var got []Kind
 		for kind := range kinds {
 			if Known(Kind(kind)) && FormatOf([]Op{{Kind: Kind(kind)}}) == format {
@@ -69,7 +70,7 @@ func TestUnknownKindsAreRefused(t *testing.T) {
 	name := func(_, user string) string { return user }
 	for kind := range kinds {
 		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("12345678")}
-		if k := &kinds[kind]; k.Format == Format10 && k.check != nil && op.Check() != nil { // it needs terms of its own
+		if k := &kinds[kind]; k.Format >= Format10 && k.check != nil && op.Check() != nil { // it needs terms of its own
 			continue
 		}
 		d := NewTxn([]Op{op}, func(_, _ string, with Address) string { return with.Name }, name)

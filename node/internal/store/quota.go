@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
@@ -81,4 +82,16 @@ func (d *Txn[K]) fits(tenant string, bytes int) bool {
 	u := d.usage[tenant]
 	quota := access.Quota{Own: u.Quota, Default: d.usage[EveryTenant].Quota}
 	return quota.MayStore(u.Bytes, int64(bytes))
+}
+
+// HasRows reports whether a store has a change, a rule, a quota, or anything that counts for a quota.
+func HasRows(ask Asking) (bool, error) {
+	for _, q := range []Query{FeedQuery{AllTenants: true, Limit: 1}, RulesQuery{}, UsageQuery{}} {
+		r, err := ask(q)
+		used := slices.ContainsFunc(r.Usage, func(u Usage) bool { return u.Bytes > 0 || u.Quota > 0 })
+		if has := used || len(r.Changes) > 0 || r.More; has || err != nil {
+			return has, err
+		}
+	}
+	return false, nil
 }

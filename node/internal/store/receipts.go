@@ -99,7 +99,7 @@ func (r *Receipt) size(id string, reply []byte) int {
 func (d *Txn[K]) needReceipt(id string, r *Receipt) {
 	if r.Seq != 0 {
 		d.Named[Place[K]{d.conv, r.Seq}] = nil
-		d.needAttribute(d.conv, r.attributeKey(id))
+		d.needHead(d.conv, r.attributeKey(id))
 		return
 	}
 	for _, key := range r.keys() {
@@ -177,7 +177,13 @@ type expiring struct {
 	Postpone bool `cbor:"5,keyasint,omitempty"`
 }
 
-func (d *Txn[K]) needExpiring(o *Op) { d.needIDRow(o.From, decoded[expiring](o.Payload).Key) }
+func (d *Txn[K]) needExpiring(o *Op) {
+	if key := decoded[expiring](o.Payload).Key; isOfState(key) {
+		d.needIDState(o)
+	} else {
+		d.needIDRow(o.From, key)
+	}
+}
 
 func (d *Txn[K]) expireIDRows(o *Op) Answer {
 	e := decoded[expiring](o.Payload)
@@ -186,6 +192,8 @@ func (d *Txn[K]) expireIDRows(o *Op) Answer {
 	case e.Postpone:
 		row.Index = expiryIndex(d.Time.Add(attemptsRecheck))
 		d.putIDRow(o.From, e.Key, *row)
+	case isOfState(e.Key):
+		d.dropIDState(o.From)
 	default:
 		if !e.More {
 			d.dropIDRow(o.From, e.Key)
@@ -247,17 +255,27 @@ func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
 	ops := make([]Op, len(entries))
 	x.rest = map[string][]byte{}
 	for i, entry := range entries {
-		e := expiring{Key: entry.Key, Index: entry.Index, Receipts: q.Ranges[i].Keys, More: len(receipts[i]) > receiptsAtOnce}
+		e := expiring{Key: entry.Key, Index: entry.Index, Receipts: q.Ranges[i].Keys}
+		count, size := receiptsOfStep(receipts[i])
+		e.More = count < len(receipts[i])
 		if entry.Key[0] == rowAttempts { // the rows that continue its key are those of other devices
 			if e, err = expiryOfAttempts(ask, entry); err != nil {
 				return nil, err
 			}
 		} else if e.More {
-			e.Receipts.To = receipts[i][receiptsAtOnce].Key
+			e.Receipts.To = receipts[i][count].Key
 			x.rest[string(entry.Position)] = e.Receipts.To
 		}
 		ops[i] = OpOfID(ExpireIDRows, entry.ID)
-		ops[i].Payload = encoded(e)
+		ops[i].Payload, ops[i].Seq = encoded(e), Seq(size) // see Touched
 	}
 	return ops, nil
+}
+
+// receiptsOfStep returns how many of some receipts one op deletes, and their size.
+func receiptsOfStep(receipts []Attribute) (count, size int) {
+	for ; count < min(len(receipts), receiptsAtOnce) && size < MaxTouched/2; count++ {
+		size += receipts[count].Size
+	}
+	return count, size
 }

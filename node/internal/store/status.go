@@ -36,7 +36,12 @@ type Status struct {
 	Transfer Transfer `cbor:"30,keyasint,omitzero"`
 	// At the writer: how many messages are set aside.
 	SetAside int `cbor:"210,keyasint,omitempty"`
+	// Version is the first of the copy's raftfsm.Versions, or 0 if nothing was ever stored.
+	Version uint64 `cbor:"230,keyasint,omitempty"`
 }
+
+// HasData reports whether anything was ever stored in the copy. Nodes of 0.10.0 report no Version.
+func (s *Status) HasData() bool { return s.Version != 0 || s.Changes > 0 || s.Sessions }
 
 // Transfer is the progress of a whole copy on its way to a node, in bytes. It is zero without one.
 type Transfer struct {

@@ -132,8 +132,11 @@ const (
 	// Format10 begins with the first op for the rows of an id, or with a Trace, from raftfsm.ProtectionFeatureLevel on. It adds attributes,
 	// and changes no existing row.
 	Format10 = 10
+	// Format11 begins with the first op of a later kind, from raftfsm.ProgramFeatureLevel on. It adds attributes, and
+	// changes no existing row.
+	Format11 = 11
 
-	NewestFormat = Format10
+	NewestFormat = Format11
 )
 
 // FormatOf returns the oldest format that has all of these ops.

@@ -51,7 +51,7 @@ var sampleAttempts = store.Attempts{Holder: 5, Reserved: 4, Begun: 4, Failures: 
 func tellIDRows(t *testing.T, s testStore) {
 	appendOps(t, s, store.Op{Kind: store.Upgrade})
 	appendOps(t, s, sampleJob(1), sampleJob(2), sampleJob(3), sampleJob(4))
-	h := loadState(t, s, sampleID)
+	h := loadWith(t, s, sampleID, store.LoadStateOp)
 	live, keyed, stored := sampleReceipts()
 	for _, op := range []store.Op{
 		h.op("1", live), h.op("2", keyed), h.op("3", stored),
@@ -139,7 +139,7 @@ func TestFrozenOpsOfIDRows(t *testing.T) {
 		t.Errorf("(-frozen +now):\n%s", diff)
 	}
 	for kind := range store.Kind(math.MaxUint8) {
-		if store.ConcernsIDRows(kind) && !slices.ContainsFunc(ops, func(o store.Op) bool { return o.Kind == kind }) {
+		if store.TraitsOf(kind).Format == store.Format10 && !slices.ContainsFunc(ops, func(o store.Op) bool { return o.Kind == kind }) {
 			t.Errorf("the sample lacks kind %d", kind)
 		}
 	}

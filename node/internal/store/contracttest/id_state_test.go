@@ -2,6 +2,7 @@ package contracttest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +24,11 @@ func askingOf(t *testing.T, s testStore) store.Asking {
 }
 
 func loadState(t *testing.T, s testStore, id wire.ClientID) *stateHolder {
-	appendOps(t, s, store.LoadStateOp(id))
+	return loadWith(t, s, id, store.FenceStateOp)
+}
+
+func loadWith(t *testing.T, s testStore, id wire.ClientID, load func(wire.ClientID) store.Op) *stateHolder {
+	appendOps(t, s, load(id))
 	state, _ := store.ReadIDState(askingOf(t, s), id)
 	return &stateHolder{t, s, id, state.Version}
 }
@@ -89,12 +94,13 @@ func expireAt(t *testing.T, s testStore, now time.Time) {
 	}
 }
 
-func testIDState(t *testing.T, s testStore) {
-	id, now := wire.ClientID{Tenant: "states", ID: "car/modem"}, time.Now()
+func testIDState(t *testing.T, s testStore, tenant string, sender uint64, load func(wire.ClientID) store.Op) {
+	id, now := wire.ClientID{Tenant: tenant, ID: "car/modem"}, time.Now()
+	loadState := func(t *testing.T, s testStore, id wire.ClientID) *stateHolder { return loadWith(t, s, id, load) }
 	appendOps(t, s, store.Op{Kind: store.Upgrade})
 
 	t.Log("a load fences the former holder, also against a late repeat of its own load")
-	formerLoad := store.LoadStateOp(id)
+	formerLoad := load(id)
 	appendOps(t, s, formerLoad)
 	state, _ := store.ReadIDState(askingOf(t, s), id)
 	former := &stateHolder{t, s, id, state.Version}
@@ -143,7 +149,7 @@ func testIDState(t *testing.T, s testStore) {
 
 	t.Log("the receipt of a stored message lasts as long as the message")
 	appendOps(t, s, store.QuotaSetting{Tenant: id.Tenant}.Op())
-	send := store.Op{Kind: store.Send, Tenant: id.Tenant, From: "shop", To: to("car"), Sender: 1 << 50, ID: 1}
+	send := store.Op{Kind: store.Send, Tenant: id.Tenant, From: "shop", To: to("car"), Sender: sender, ID: 1}
 	sent := appendOps(t, s, send)[0]
 	stored := store.ReceiptOf(&handover.MessageName{Stored: wire.Ref{To: "shop", Seq: uint64(sent.Seq)}, At: uint64(sent.At)}, now)
 	h = loadState(t, s, id)
@@ -155,4 +161,58 @@ func testIDState(t *testing.T, s testStore) {
 	h.replies(stored, "")
 	h.saves(wire.OK, "5", stored)
 	h.replies(stored, "")
+}
+
+// A Txn reads only the beginning of a value, whose length has one, two or four bytes in its row.
+func testStatesOfEachSize(t *testing.T, s testStore) {
+	id, now := wire.ClientID{Tenant: "sizes", ID: "doc"}, time.Now()
+	for i, size := range []int{1, 27, 28, 29, 223, 224, 1<<16 - 33, 1<<16 - 32, handover.MaxState - 3, 2} {
+		value, receipt := strings.Repeat("v", size), liveReceipt(uint64(i+1), 0, now)
+		former := loadState(t, s, id)
+		former.saves(wire.OK, value, receipt)
+		former.saves(wire.Gone, "again", receipt)
+		if a := appendOps(t, s, store.FenceStateOp(id))[0]; int(a.Seq) != size {
+			t.Errorf("a load reports %d bytes, want %d", a.Seq, size)
+		}
+		former.saves(wire.Superseded, "stale", nil)
+
+		t.Log("a node that does not know the new feature level yet fences too, and keeps the value")
+		former = loadState(t, s, id)
+		appendOps(t, s, store.LoadStateOp(id), store.FenceStateOp(id), store.LoadStateOp(id))
+		former.saves(wire.Superseded, "stale", nil)
+		former.has(value)
+	}
+	expireAt(t, s, now.Add(time.Hour))
+	appendOps(t, s, store.IDRowName{ID: id, Key: []byte("s")}.DropOp())
+	if left := bytesOfTenant(t, s, id.Tenant); left != 0 {
+		t.Errorf("%d bytes are left", left)
+	}
+}
+
+func testListOfStates(t *testing.T, s testStore) {
+	id := func(name string) wire.ClientID { return wire.ClientID{Tenant: "listed", ID: name} }
+	want := func(prefix, after string, most int, names string) {
+		t.Helper()
+		ids, err := store.ListIDStates(askingOf(t, s), id(prefix), after, most)
+		var got []string
+		for _, one := range ids {
+			got = append(got, one.ID)
+		}
+		if strings.Join(got, " ") != names || err != nil {
+			t.Errorf("%q after %q: %q (%v), want %s", prefix, after, got, err, names)
+		}
+	}
+	for _, name := range []string{"a-1", "a-10", "a-2", "b-1"} {
+		loadState(t, s, id(name)).saves(wire.OK, "x", nil)
+	}
+	loadState(t, s, id("a-empty"))
+	loadWith(t, s, id("a-older"), store.LoadStateOp).saves(wire.OK, "x", nil)
+	want("a-", "", 0, "a-1 a-10 a-2")
+	want("a-", "a-1", 1, "a-10")
+	want("b-", "a-1", 0, "b-1")
+
+	loadState(t, s, id("a-older"))
+	loadState(t, s, id("a-1")).saves(wire.OK, "", nil)
+	appendOps(t, s, store.IDRowName{ID: id("a-2"), Key: []byte("s")}.DropOp())
+	want("", "", 0, "a-10 a-older b-1")
 }

@@ -88,6 +88,8 @@ type Coordinator struct {
 	firstWait     sync.Once
 	firstWaitEnds time.Duration
 
+	loads, saves stateBudget
+
 	admission admission
 	starts    startSearch
 
@@ -106,6 +108,7 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	k.writerConn = k.newWriterConn()
 	k.reads = writerconn.NewReader(k.writerConn.Writer, k.callWriter)
 	k.admission = newAdmission()
+	k.loads, k.saves = newStateBudget(), newStateBudget()
 	k.prover.init(k)
 	k.compares = make(chan struct{}, comparesAtOnce)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))

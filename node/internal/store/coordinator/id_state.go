@@ -8,8 +8,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/store"
-	"imroute/node/internal/store/writerconn"
 	"imroute/node/internal/transport/handover"
+	"imroute/raftfsm"
 )
 
 // stateTimeout is how long an op for the state of an id waits for a writer. It outlasts an election, because a write
@@ -35,9 +35,15 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 // comes later then, and makes that version void. So the fence needs neither a clock nor stored epochs, which another
 // cluster with the same database would not continue.
 func (k *Coordinator) loadState(ctx context.Context, id wire.ClientID, epoch wire.Epoch) (none handover.StateResult, _ error) {
-	if _, err := k.doForState(ctx, store.LoadStateOp(id)); err != nil {
+	size, err := k.fenceState(ctx, id)
+	if err != nil {
 		return none, err
 	}
+	release, err := k.loads.take(ctx, size)
+	if err != nil {
+		return none, err
+	}
+	defer release()
 	s, err := store.ReadIDState(k.asking(ctx), id)
 	if err != nil {
 		return none, err
@@ -57,21 +63,36 @@ func (k *Coordinator) loadState(ctx context.Context, id wire.ClientID, epoch wir
 	return handover.StateResult{Value: s.Value, Version: s.Version, At: uint64(s.At), Recent: s.HasRecentReceipts(k.cfg.Clock.Now())}, nil
 }
 
+// fenceState gives the state of an id a new version. It returns how large the value is at most.
+func (k *Coordinator) fenceState(ctx context.Context, id wire.ClientID) (size int, _ error) {
+	if k.cfg.Table.FeatureLevel() < raftfsm.ProgramFeatureLevel {
+		_, err := k.doForState(ctx, store.LoadStateOp(id))
+		return handover.MaxState, err
+	}
+	a, err := k.doForState(ctx, store.FenceStateOp(id))
+	return int(a.Seq), err
+}
+
 func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *handover.StateCall) (none handover.StateResult, _ error) {
-	switch most := min(k.cfg.Router.MaxPayload, writerconn.MaxPayload); {
+	switch most := min(k.cfg.Router.MaxPayload, handover.MaxState); {
 	case len(call.Value) > most:
 		return none, wire.Errorf(wire.TooLarge, "a state of %d bytes: the cluster takes %d at most", len(call.Value), most)
 	case len(call.Reply) > most:
 		return none, wire.Errorf(wire.TooLarge, "a reply of %d bytes: a commit takes %d at most", len(call.Reply), most)
 	}
-	saving := store.Saving{Version: call.Version, Next: call.Next, Value: call.Value, Reply: call.Reply}
+	release, err := k.saves.take(ctx, len(call.Value)+len(call.Reply))
+	if err != nil {
+		return none, err
+	}
+	defer release()
+	saving := store.Saving{Version: call.Version, Next: call.Next, Replaces: call.Replaces, Value: call.Value, Reply: call.Reply}
 	if call.Message != nil {
 		saving.Receipt = store.ReceiptOf(call.Message, k.cfg.Clock.Now())
 	}
-	code, err := k.doForState(ctx, saving.Op(id))
-	switch code {
+	a, err := k.doForState(ctx, saving.Op(id))
+	switch a.Code {
 	case wire.Superseded:
-		return none, wire.Errorf(code, "the state has changed since this holder loaded it: another holder has it, or it was deleted or restored")
+		return none, wire.Errorf(a.Code, "the state has changed since this holder loaded it: another holder has it, or it was deleted or restored")
 	case wire.Gone:
 		return handover.StateResult{Done: true}, nil
 	}
@@ -79,18 +100,18 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 }
 
 // doForState returns an error unless the op is answered OK.
-func (k *Coordinator) doForState(ctx context.Context, op store.Op) (wire.Code, error) {
+func (k *Coordinator) doForState(ctx context.Context, op store.Op) (store.Answer, error) {
 	answers, err := k.doTogether(ctx, stateTimeout, []store.Op{op})
 	if err != nil {
-		return wire.None, err
+		return store.Answer{}, err
 	}
 	switch a := answers[0]; a.Code {
 	case wire.OK:
-		return a.Code, nil
+		return a, nil
 	case wire.Full:
-		return a.Code, wire.Errorf(wire.Full, "%s", store.LimitOf(a))
+		return a, wire.Errorf(wire.Full, "%s", store.LimitOf(a))
 	default:
-		return a.Code, wire.Errorf(a.Code, "the store has not taken the state")
+		return a, wire.Errorf(a.Code, "the store has not taken the state")
 	}
 }
 

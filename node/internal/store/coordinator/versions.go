@@ -29,6 +29,17 @@ func (k *Coordinator) CurrentVersions(ctx context.Context) (raftfsm.Versions, er
 	return r.Versions, err
 }
 
+// HasData reports whether the store has anything to lose, of whichever kind. The embedded store answers by its Versions,
+// which also decide whether a cluster may give way to another one. A database keeps none, and may be full although the
+// cluster is new, so it is read.
+func (k *Coordinator) HasData(ctx context.Context) (bool, error) {
+	if !k.InDatabase() {
+		versions, err := k.CurrentVersions(ctx)
+		return len(versions) > 0, err
+	}
+	return store.HasRows(k.asking(ctx))
+}
+
 // versionsAtWriter fails unless a majority confirms that this node writes.
 func (k *Coordinator) versionsAtWriter(ctx context.Context) (*Copy, error) {
 	if _, err := k.prover.writing(ctx, true); err != nil {

@@ -201,7 +201,7 @@ func (s *story) job(kind store.Kind) store.Op {
 // saving loads the state of an id, and returns a save of it.
 func (s *story) saving(kind store.Kind) store.Op {
 	id := s.user()
-	s.apply(store.LoadStateOp(id))
+	s.apply(pick(s, []store.Op{store.LoadStateOp(id), store.FenceStateOp(id)}))
 	state, _ := store.ReadIDState(s.asking, id)
 	saving := store.Saving{Version: state.Version, Next: s.nextID()}
 	if kind == store.SaveState {
@@ -266,6 +266,7 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 		return store.CursorOp(s.user(), new(uint64(s.recent())))
 	},
 	store.LoadState:    func(s *story, _ store.Kind) store.Op { return store.LoadStateOp(s.user()) },
+	store.FenceState:   func(s *story, _ store.Kind) store.Op { return store.FenceStateOp(s.user()) },
 	store.SaveState:    (*story).saving,
 	store.ClearState:   (*story).saving,
 	store.ExpireIDRows: (*story).expiring,

@@ -22,6 +22,9 @@ type batch struct {
 	progress
 	tally tally
 
+	deletes bool   // it deletes a row
+	garbage uint64 // about the bytes of the attributes that it deletes or replaces
+
 	rows    [][2][]byte // keys and values of new rows, see finish
 	repeats repeats
 	check   bool
@@ -53,6 +56,7 @@ func (b *batch) set(k, v []byte) {
 }
 
 func (b *batch) delete(k []byte) {
+	b.deletes = true
 	_ = b.b.Delete(k, nil)
 	b.s.cached.written(k, nil)
 }

@@ -37,7 +37,7 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil
 	}
-	if isOneKey(from, to) {
+	if (store.Keys{From: from, To: to}).IsOneKey() {
 		most = 1 // a step to the next key would pass all former values of this one
 	}
 	r.SetBounds(attributeKey(namespace, from), attributeKey(namespace, to))
@@ -58,19 +58,15 @@ func (r attributeReader) scan(namespace hash, from, to []byte, most int) (found 
 	return found, r.Error()
 }
 
-// isOneKey reports whether a range is a result of store.Only.
-func isOneKey(from, to []byte) bool {
-	return len(to) == len(from)+1 && to[len(from)] == 0 && bytes.HasPrefix(to, from)
-}
-
-// attribute returns one attribute, or none. That is much faster than a scan, which must search each table of Pebble.
-func (b *batch) attribute(namespace hash, k []byte) ([]store.Attribute, error) {
+// attribute returns one attribute with up to most bytes of its value, or none. That is much faster than a scan, which must
+// search each table of Pebble.
+func (b *batch) attribute(namespace hash, k []byte, most int) ([]store.Attribute, error) {
 	k = attributeKey(namespace, k)
 	v, err := b.cachedRow(k)
 	if v == nil || err != nil {
 		return nil, err
 	}
-	attribute, err := decodeAttribute(k, v)
+	attribute, err := decodeAttribute(k, v[:min(len(v), attributeNumbers+most)])
 	return []store.Attribute{attribute}, err
 }
 
@@ -119,9 +115,13 @@ func (s *State) attributesOf(q store.AttributesQuery) ([][]store.Attribute, erro
 	})
 }
 
-// eachAttribute calls visit for the stored attributes in some ranges. Those in two ranges come twice. A batch reads each
-// range once, because it mostly replaces what it has read.
-func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKeys bool, visit func(store.NamespaceRange[hash], store.Attribute) error) error {
+// wholeValue is more bytes than any value has.
+const wholeValue = 1 << 30
+
+// eachAttribute calls visit for the stored attributes in some ranges, of whose values it needs up to most bytes. Those in
+// two ranges come twice. A batch reads each range once, because it mostly replaces what it has read. So the calls that
+// need more bytes must come first.
+func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, most int, visit func(store.NamespaceRange[hash], store.Attribute) error) error {
 	if len(ranges) == 0 || b.format < store.Format6 {
 		return nil
 	}
@@ -129,13 +129,13 @@ func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKe
 		b.attributes = make(map[store.NamespaceRange[hash]][]store.Attribute, len(ranges))
 	}
 	return b.s.readAttributes(func(attributes attributeReader) (err error) {
-		attributes.onlyKeys = onlyKeys
+		attributes.onlyKeys = most == 0
 		for in := range ranges {
 			found, known := b.attributes[in]
 			switch from, to := []byte(in.From), []byte(in.To); {
 			case known:
-			case isOneKey(from, to) && !onlyKeys:
-				found, err = b.attribute(in.Namespace, from)
+			case most > 0 && store.Keys{From: from, To: to}.IsOneKey():
+				found, err = b.attribute(in.Namespace, from, most)
 			default:
 				found, err = attributes.scan(in.Namespace, from, to, 0)
 			}
@@ -152,8 +152,15 @@ func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKe
 }
 
 func (b *batch) loadAttributes() error {
-	return b.eachAttribute(b.Wanted, false, func(in store.NamespaceRange[hash], n store.Attribute) error {
+	err := b.eachAttribute(b.Wanted, wholeValue, func(in store.NamespaceRange[hash], n store.Attribute) error {
 		b.Found(in.Namespace, n)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return b.eachAttribute(b.WantedHeads, store.HeadBytes, func(in store.NamespaceRange[hash], n store.Attribute) error {
+		b.FoundHead(in.Namespace, n)
 		return nil
 	})
 }
@@ -161,12 +168,13 @@ func (b *batch) loadAttributes() error {
 // writeAttributes deletes and writes what the Txn says, and counts it.
 func (b *batch) writeAttributes() error {
 	deleted := map[string]bool{}
-	err := b.eachAttribute(b.Cleared, true, func(in store.NamespaceRange[hash], n store.Attribute) error {
+	err := b.eachAttribute(b.Cleared, 0, func(in store.NamespaceRange[hash], n store.Attribute) error {
 		k := attributeKey(in.Namespace, n.Key)
 		if deleted[string(k)] {
 			return nil
 		}
 		deleted[string(k)] = true
+		b.garbage += uint64(len(k) + n.Size)
 		if !b.Replaces(in.Namespace, n.Key) {
 			b.delete(k)
 		}

@@ -24,6 +24,8 @@ import (
 // behind which the copy has nothing. Entries may be applied meanwhile, and the copy has some of
 // them.
 func (s *State) copyTo(dir string) (index uint64, err error) {
+	s.whole.Lock()
+	defer s.whole.Unlock()
 	if err := s.Flush(); err != nil { // Checkpoint takes only what was flushed
 		return 0, err
 	}

@@ -30,7 +30,8 @@ type driver struct {
 	full   atomic.Bool            // short and not spared: no message is stored
 	keptUp atomic.Int64           // when the copy was opened or last reached wanted, by clock.Now
 
-	compact atomic.Bool // see Compact
+	oversize atomic.Bool // the copy votes, and its files take too much space; it is short unless compacting will help
+	compact  atomic.Bool // see Compact
 
 	election atomic.Pointer[raftgroup.Store] // of the latest copy, which may be closed
 	repair   repair
@@ -203,7 +204,7 @@ func (h *driver) keepFreeing(ctx context.Context) {
 	for clock.Tick(ctx, store.Tick) {
 		c, began := h.copy.Load(), clock.Now()
 		asked := began >= rested && h.compact.Swap(false)
-		if c == nil || !h.short.Load() && !asked {
+		if c == nil || !h.oversize.Load() && !asked {
 			continue
 		}
 		var err error
@@ -232,6 +233,9 @@ func (h *driver) Status() store.Status {
 		Changes: timeline.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
 		Bytes: c.Size(), Full: h.short.Load(), Fsync: c.Stats().Fsync.Quantile(.99),
 		Damaged: damaged, Replaced: h.replaced.Load(), Transfer: c.machine.incoming.progress(),
+	}
+	if versions := h.Versions(); len(versions) > 0 {
+		st.Version = versions[0]
 	}
 	if st.Lag > 0 {
 		st.Behind = clock.Now() - time.Duration(h.keptUp.Load())

@@ -60,6 +60,7 @@ var dumpedRows = []struct {
 	{kind: rowRoom},
 	{kind: rowIndexed},
 	{kind: rowUpgraded},
+	{kind: rowPartial},
 	{kind: rowProgress},
 	{kind: rowFormat},
 }

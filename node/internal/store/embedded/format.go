@@ -44,6 +44,7 @@ var rowFormats = [256]uint8{
 	rowListGroup:  store.Format7,
 	rowRoom:       store.Format7,
 	rowIndexed:    store.Format7,
+	rowPartial:    store.Format10,
 }
 
 // pebbleFormat is the format of Pebble's own files. Pebble raises a database to the format that it

@@ -289,6 +289,15 @@ func (m *machine) Size() uint64 {
 	return m.state.Size()
 }
 
+// LiveSize is Size without what Free would give back.
+func (g *Group) LiveSize() uint64 {
+	if g.machine.enter() != nil {
+		return 0
+	}
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.LiveSize()
+}
+
 // Free gives back the space of what was deleted.
 func (g *Group) Free(ctx context.Context) (err error) {
 	if err := g.machine.enter(); err != nil {

@@ -125,8 +125,10 @@ func (h *driver) suspend(cause string, size uint64) {
 // if too few other copies have space. Otherwise the copy continues on half of the reserve, so that it can
 // still compact, and is then closed. The other half belongs to the routing log.
 func (h *driver) checkCapacity(ctx context.Context, c *member, voters []wire.NodeID) {
-	short := slices.Contains(voters, h.Self) && !h.MayGrow(c.Size()) // the majority does not need other copies
-	h.short.Store(short)                                             // first, so that two nodes do not rely on each other
+	oversize := slices.Contains(voters, h.Self) && !h.MayGrow(c.Size()) // the majority does not need other copies
+	short := oversize && !h.MayGrow(c.LiveSize())
+	h.oversize.Store(oversize)
+	h.short.Store(short) // first, so that two nodes do not rely on each other
 	spared := !h.MayGrow(0) && h.othersSuffice(h.Survey(ctx))
 	h.spared.Store(spared)
 	if spared && h.FreeSpace() < h.Capacity.Reserve()/2 {

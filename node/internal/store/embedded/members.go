@@ -146,7 +146,7 @@ func (h *driver) lost(ctx context.Context, c *member, founders, voters []wire.No
 	}
 	return !slices.ContainsFunc(h.Survey(ctx), func(c store.Copy) bool {
 		starting := c.Opening || !c.Copy && slices.Contains(slices.Concat(voters, founders), c.Node.ID)
-		return c.Err != nil || starting || c.Votes || c.Changes > 0 || c.Damaged || c.Replaced
+		return c.Err != nil || starting || c.Votes || c.HasData() || c.Damaged || c.Replaced
 	})
 }
 

@@ -31,9 +31,7 @@ func (b *batch) finishWith(e *mqttstate.Effects) error {
 		}
 		u.Messages += gained.Messages
 		u.Bytes += gained.Bytes
-		if gained.Bytes < 0 {
-			b.s.freed.Store(false)
-		}
+		b.deletes = b.deletes || gained.Bytes < 0
 	}
 	b.recordVersion(e)
 	return b.finish()

@@ -62,7 +62,10 @@ type State struct {
 	progress
 	tail  store.Tail    // up to last
 	begun atomic.Uint64 // the last entry of which something may be in db
-	freed atomic.Bool   // nothing was deleted since Free
+	freed atomic.Bool   // another compaction would gain nothing, see Free
+
+	garbage atomic.Uint64 // of the batches since the last compaction of Free began
+	whole   sync.Mutex    // held while db has only a part of an entry, see large_loads.go
 
 	tightUntil atomic.Int64  // by clock.Now, see Free
 	unflushed  atomic.Uint64 // bytes that were applied since the last flush
@@ -108,6 +111,7 @@ type progress struct {
 //	e user group                      its groups
 //	m tenant name                     the groups of each tenant, see rooms.go
 //	j → key                           the last row that an op of kind Index has looked at
+//	P → index count                   a part of the next entry is applied, see large_loads.go
 //	a → progress
 //	V → format versions               sorts before a, so checksums of all releases leave it out
 //
@@ -134,6 +138,7 @@ const (
 	rowListGroup  = 'e'
 	rowRoom       = 'm'
 	rowIndexed    = 'j'
+	rowPartial    = 'P'
 	rowProgress   = 'a'
 	rowFormat     = 'V'
 )
@@ -279,8 +284,9 @@ func (s *State) Flush() error {
 // Size returns the bytes that the state takes on the disk, or will after its next flush. Pebble
 // counts the local files with payloads from zero after each start, so the sum of all such files
 // takes their place.
-func (s *State) Size() uint64 {
-	m := s.db.Metrics()
+func (s *State) Size() uint64 { return s.sizeOf(s.db.Metrics()) }
+
+func (s *State) sizeOf(m *pebble.Metrics) uint64 {
 	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize + s.unflushed.Load()
 }
 
@@ -325,24 +331,36 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	if index <= s.index {
 		return nil, nil
 	}
-	b := &batch{Txn: store.NewTxn(ops, conversation, hashOfUser), ops: ops, s: s, b: s.db.NewBatch(), progress: s.progress, gone: map[store.At]bool{}}
+	if hasTooManyLoads(ops) {
+		return s.applyLoadsFirst(index, at, ops)
+	}
+	b := s.newBatch(index, at, ops)
 	defer b.b.Close()
+	return s.applyBatch(b)
+}
+
+func (s *State) newBatch(index uint64, at time.Time, ops []store.Op) *batch {
+	b := &batch{Txn: store.NewTxn(ops, conversation, hashOfUser), ops: ops, s: s, b: s.db.NewBatch(), progress: s.progress, gone: map[store.At]bool{}}
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
 	b.format = max(b.format, store.FormatOf(ops))
 	b.Remembers, b.Defers, b.IgnoresMarks = b.format >= store.Format3, b.format >= store.Format7, b.format >= store.Format10
 	b.Floor = s.timeline.Seq
+	return b
+}
+
+func (s *State) applyBatch(b *batch) ([]store.Answer, error) {
 	if err := b.load(); err != nil {
 		return nil, err
 	}
-	answers := make([]store.Answer, len(ops))
-	for i := range ops {
+	answers := make([]store.Answer, len(b.ops))
+	for i := range b.ops {
 		a, err := b.apply(i)
 		if err != nil {
 			return nil, err
 		}
 		answers[i] = a
 	}
-	s.begun.Store(index)
+	s.begun.Store(b.index)
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
 	if err := b.ApplyMQTTState(s.mqttState, mqttStateRows{s}, answers, b.finishWith); err != nil {
@@ -356,9 +374,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []store.Op) ([]store.Answe
 	for _, user := range b.lists {
 		s.longLists[user] = true
 	}
-	if len(b.gone) > 0 || b.first > s.first {
-		s.freed.Store(false)
-	}
+	s.noteGarbage(b)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if b.first > s.first {

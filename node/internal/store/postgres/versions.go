@@ -36,6 +36,7 @@ var (
 	senderRows         = keyed{"sender", []string{"sender"}}
 	usageRows          = keyed{"usage", []string{"tenant"}}
 	mqttStateTableRows = keyed{"ledger", []string{"key"}}
+	attributeRows      = keyed{"note", []string{"conversation", "key"}}
 	listRows           = keyed{"list", []string{"who"}}
 	listEntryRows      = keyed{"list_entry", []string{"conversation", "who"}}
 )

@@ -2,11 +2,14 @@ package postgres
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
 )
 
 // TestLongTransactionSlowsNothing: the same rows change again and again, and the server keeps all their versions.
@@ -103,6 +106,43 @@ func BenchmarkLongTransaction(b *testing.B) {
 			}
 			b.ReportMetric(float64(took[0].Microseconds())/float64(b.N), "µs/usual")
 			b.ReportMetric(float64(took[1])/float64(took[0]), "dumped/usual")
+		})
+	}
+}
+
+// A row that no longer fits its page gets a new entry in the primary key, whose check still passes the old versions.
+func TestLongTransactionHardlySlowsCommits(t *testing.T) {
+	for _, size := range []int{100, 1000, 20_000} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			r, id, random := newRig(t), wire.ClientID{ID: "counter"}, rand.NewChaCha8([32]byte{})
+			r.apply(store.FenceStateOp(id))
+			ask := func(q store.Query) (store.Reply, error) { return r.Ask(t.Context(), q, 0) }
+			state, err := store.ReadIDState(ask, id)
+			r.must(err)
+			saving := store.Saving{Next: state.Version, Value: make([]byte, size)}
+			commit := func(count int) func() {
+				return func() {
+					for range count {
+						_, _ = random.Read(saving.Value)
+						saving.Version, saving.Next = saving.Next, saving.Next+1
+						saving.Receipt = store.ReceiptOf(&handover.MessageName{ID: wire.MessageID{Instance: 1, Counter: saving.Next}}, time.Now())
+						r.apply(saving.Op(id))
+					}
+				}
+			}
+			const probes = 100
+			commit(20)()
+			usual := r.cost(pagesRead, commit(probes))
+			r.holdSnapshot()
+			commit(600)()
+			later := r.cost(pagesRead, commit(probes))
+			t.Logf("pages for a commit: %d, then %d", usual/probes, later/probes)
+			if state, err = store.ReadIDState(ask, id); err != nil || state.Version != saving.Next {
+				t.Fatalf("the last commit is missing: %v", err)
+			}
+			if later > 2*usual {
+				t.Error("the cost grows with the commits")
+			}
 		})
 	}
 }

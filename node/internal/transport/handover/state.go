@@ -26,6 +26,8 @@ type StateCall struct {
 	Version uint64 `cbor:"4,keyasint,omitempty"`
 	Next    uint64 `cbor:"5,keyasint,omitempty"`
 	Value   []byte `cbor:"6,keyasint,omitempty"`
+	// Replaces is the length of the value that has Version. It tells the store how much work the save is.
+	Replaces int `cbor:"9,keyasint,omitempty"`
 
 	Message *MessageName `cbor:"7,keyasint,omitempty"`
 	Reply   []byte       `cbor:"8,keyasint,omitempty"`
@@ -54,6 +56,9 @@ type StateResult struct {
 	At      uint64 `cbor:"4,keyasint,omitempty"` // no later stored message has been committed
 	Recent  bool   `cbor:"5,keyasint,omitempty"` // a live message may have been committed within RetryWindow
 }
+
+// MaxState is the most bytes of a state, and of a reply that is committed with it.
+const MaxState = 1 << 20
 
 // How long the store remembers a committed live message, at least.
 const (

@@ -178,7 +178,7 @@ func TestGuide(t *testing.T) {
 	}
 	wait.Until(t, "a second restore is refused", func() bool {
 		out, _ := next.try(next.commands("4. Restore"))
-		return strings.Contains(out, "not empty: it has blocks and stored conversations and stored sessions")
+		return strings.Contains(out, "not empty: it has blocks and stored conversations")
 	})
 	next.follow("If the restore is interrupted")
 

@@ -1,0 +1,32 @@
+package store
+
+import "imroute/node/internal/transport/handover"
+
+// An op of a few bytes can make the store read, copy or delete a value of a megabyte. So the payloads of a batch do not
+// bound its work.
+
+// MaxTouched is how many bytes of such values a batch should touch.
+const MaxTouched = 16 << 20
+
+// Touched returns how many stored bytes an op may read or replace.
+func Touched(o *Op) int {
+	switch o.Kind {
+	case LoadState:
+		return handover.MaxState
+	case FenceState: // it only reads
+		return handover.MaxState / 4
+	case DropIDRow:
+		if mayBeLarge(o.Payload) {
+			return handover.MaxState / 4
+		}
+	case SaveState, ClearState, ExpireIDRows:
+		return int(min(o.Seq, MaxTouched))
+	}
+	return 0
+}
+
+// FreesSpace reports whether an op that needs space gives back much more than it takes. A full store takes it, or a
+// handler that always commits could not delete its state.
+func FreesSpace(o *Op) bool {
+	return o.Kind == SaveState && Touched(o) > 2*(MessageBytes+len(o.Payload))
+}
