@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ const jobPrefix = "queued-"
 // which numbers its jobs. Nothing but these jobs opens the ids.
 type jobs struct {
 	discard func(ctx context.Context, id string) (admin.FailedCount, error)
+	changes *atomic.Int64 // see Cluster.changes
 
 	mu      sync.Mutex
 	queues  map[string][]jobRecord // by id and number
@@ -39,10 +41,11 @@ type jobRecord struct {
 }
 
 const (
-	jobAttempts = 3
-	jobsAtOnce  = 10
-	jobPause    = 20 * time.Millisecond
-	jobsWait    = 2 * time.Minute // for the last jobs, after the load has ended
+	jobAttempts  = 3
+	jobsAtOnce   = 10
+	changesOfJob = 3 // in the store, at most: the message, its cancellation and the mark that it is done
+	jobPause     = 20 * time.Millisecond
+	jobsWait     = 2 * time.Minute // for the last jobs, after the load has ended
 )
 
 // The number of a job says what happens to it. The poisoned ones are few, because each degrades the cluster's health.
@@ -99,6 +102,7 @@ func (j *jobs) send(ctx, finishing context.Context, from *guest.Guest, id string
 		return false
 	}
 	for first := 0; ctx.Err() == nil; first += jobsAtOnce {
+		j.changes.Add(changesOfJob * jobsAtOnce)
 		j.mu.Lock()
 		j.queues[id] = append(j.queues[id], make([]jobRecord, jobsAtOnce)...)
 		j.mu.Unlock()
@@ -159,7 +163,7 @@ func newJobs(c *Cluster) *jobs {
 		}
 		return count, err
 	}
-	return &jobs{discard: discard, queues: map[string][]jobRecord{}, settled: map[client.MessageState]int{}}
+	return &jobs{discard: discard, changes: &c.changes, queues: map[string][]jobRecord{}, settled: map[client.MessageState]int{}}
 }
 
 // runJobs starts two programs that share a queue of jobs. They outlast the workload until its last jobs have ended.

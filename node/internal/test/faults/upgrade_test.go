@@ -13,19 +13,20 @@ import (
 )
 
 // A cluster of the last release is upgraded node by node while clients of both releases send, and
-// store, messages. One node also goes back for a while. Then the feature level is raised as far as
-// it can be, and all nodes restart once more.
+// store, messages, and programs of both commit states and work through stored jobs. One node also goes
+// back for a while. Then the feature level is raised as far as it can be, and all nodes restart once more.
 func TestRollingUpgrade(t *testing.T) {
 	tier.CI(t, "runs the last release")
 	old := release.Binary(t, release.Last)
-	t.Run("built-in store", func(t *testing.T) { rollingUpgrade(t, old) })
-	t.Run("PostgreSQL", func(t *testing.T) { rollingUpgrade(t, old, "--store", pgrig.Start(t).URL("imroute")) })
+	program := release.Program(t, release.Last, "testdata/released_counters.go")
+	t.Run("built-in store", func(t *testing.T) { rollingUpgrade(t, old, program) })
+	t.Run("PostgreSQL", func(t *testing.T) { rollingUpgrade(t, old, program, "--store", pgrig.Start(t).URL("imroute")) })
 }
 
-func rollingUpgrade(t *testing.T, old string, args ...string) {
+func rollingUpgrade(t *testing.T, old, oldProgram string, args ...string) {
 	current := Binary(t)
-	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: true, Args: args})
-	load := LoadOptions{Clients: 6, Writers: 2, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
+	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: true, BySecret: true, Args: args})
+	load := LoadOptions{Clients: 6, Writers: 2, Programs: 2, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
 	if raceEnabled {
 		// Pebble then records a stack trace for each read from a file, and a restart moves all rows into
 		// files. Under the full load, reads of the store would time out for as long as the load lasts.
@@ -33,12 +34,14 @@ func rollingUpgrade(t *testing.T, old string, args ...string) {
 	}
 	w := c.Load(t, load)
 	clients := startOldClients(t, c, old)
+	counters := startUpgradeCounters(t, c, oldProgram)
 	step := func(name string, do func()) {
 		w.Inject(t, Fault{Name: name, Do: func(testing.TB, *Cluster) time.Duration {
 			do()
 			return Now()
 		}})
 		clients.awaitProgress(t)
+		counters.awaitProgress(t)
 	}
 	restart := func(n *Node, binary, version string) {
 		step(n.Name+" restarts with "+version, func() {
@@ -76,6 +79,7 @@ func rollingUpgrade(t *testing.T, old string, args ...string) {
 	}
 
 	clients.finish(t)
+	counters.finish(t)
 	c.AwaitAgreement(t, startWait)
 	w.Finish(t)
 }
