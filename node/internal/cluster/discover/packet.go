@@ -83,19 +83,16 @@ type Announcement struct {
 // Key returns the key that sealed a received announcement.
 func (a *Announcement) Key() *Key { return a.key }
 
-// Summary is what a member reports of its cluster. Keys 1, 5 and 160 were used by release 0.9.0.
+// Summary is what a member reports of its cluster. Keys 1, 5, 160 and 161 were used by release 0.9.0.
 type Summary struct {
 	Nodes      int  `cbor:"2,keyasint,omitempty"`
 	Clients    int  `cbor:"3,keyasint,omitempty"`
 	Stores     bool `cbor:"4,keyasint,omitempty"`   // the node knows that something durable was stored
 	Superseded bool `cbor:"162,keyasint,omitempty"` // the node has stopped serving in favour of another cluster
 
-	// Serving says that the node holds a lease and admits clients. A node of 0.9.0 says that with OldServing, and
-	// stops its own cluster for an older one that does. So this release never sends that field.
-	Serving    bool `cbor:"220,keyasint,omitempty"`
-	OldServing bool `cbor:"161,keyasint,omitempty"`
+	Serving bool `cbor:"220,keyasint,omitempty"` // the node holds a lease and admits clients
 
-	// Compares says that the cluster has the feature level for the following fields.
+	// Compares says that the following fields are current.
 	Compares bool             `cbor:"221,keyasint,omitempty"`
 	Table    raftfsm.Versions `cbor:"222,keyasint,omitempty"`
 	Store    raftfsm.Versions `cbor:"223,keyasint,omitempty"`
@@ -167,7 +164,6 @@ func (k *Key) open(b []byte) (*Announcement, error) {
 		return nil, errBody
 	}
 	a.State = state
-	a.Summary.Serving = a.Summary.Serving || a.Summary.OldServing
 	if !a.valid() {
 		return nil, errBody
 	}
