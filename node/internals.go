@@ -41,7 +41,7 @@ type internalCalls struct {
 	Parts        func() parts          // of an open node
 	BindProblems func() map[int]string // see Node.bindProblems
 
-	MissingProtections func() string // see Node.missingProtections
+	WhyNotReady func() string // see Node.whyNotReady
 }
 
 // parts names the parts of a running node.

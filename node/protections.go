@@ -59,18 +59,12 @@ func (n *Node) runProtections(ctx context.Context) {
 	}
 }
 
-// missingProtections returns which recorded flags an open node lacks, with the remedy, or "".
-func (n *Node) missingProtections() string { return n.api.Protections.Obstacle() }
-
-// lacksProtection reports whether this node lacks a recorded flag, and logs when that begins. It also logs that the node
-// is ready, the first time that the node has had a lease and lacks none. Each renewal of the lease calls it.
+// lacksProtection reports whether this node lacks a recorded flag, and logs when that begins. Each renewal of the
+// lease calls it.
 func (n *Node) lacksProtection() bool {
-	obstacle := n.missingProtections()
+	obstacle := n.api.Protections.Obstacle()
 	if was := n.unprotected.Swap(obstacle != ""); obstacle != "" && !was {
 		n.log.Error("this node admits no client: " + obstacle)
-	}
-	if obstacle == "" && n.readyUnlogged.CompareAndSwap(true, false) {
-		n.log.Info("ready", "mesh", n.Addrs().Mesh, "client_tcp", n.Addrs().ClientTCP, "client_ws", n.Addrs().ClientWS, "admin", n.Addrs().Admin)
 	}
 	return obstacle != ""
 }

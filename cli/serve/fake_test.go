@@ -112,7 +112,7 @@ func (f *fakeServer) Ready() <-chan struct{} { return f.ready }
 
 func (f *fakeServer) BindProblems() map[int]string { return f.set.bindProblems() }
 
-func (f *fakeServer) MissingProtections() string {
+func (f *fakeServer) WhyNotReady() string {
 	if f.unprotected.Load() {
 		return "it lacks --login-webhook"
 	}

@@ -24,7 +24,7 @@ type server interface {
 	Dev() bool         // the mode of the cluster; valid after Open
 
 	BindProblems() map[int]string // final once it is ready
-	MissingProtections() string   // why it admits no client although Ready is closed, or ""
+	WhyNotReady() string          // why it takes no clients although Ready is closed, or ""
 }
 
 // serverStarter makes a server without starting it.
@@ -49,7 +49,7 @@ type nodeServer struct{ *node.Node }
 
 func (s nodeServer) BindProblems() map[int]string { return s.Node.BindProblems() }
 
-func (s nodeServer) MissingProtections() string { return s.Node.MissingProtections() }
+func (s nodeServer) WhyNotReady() string { return s.Node.WhyNotReady() }
 
 // ballast delays garbage collection. Its 32 MiB are never written, so they use no RAM. The
 // collector runs when the heap has doubled. A small heap doubles several times while the clients of

@@ -200,7 +200,7 @@ func (o *startOptions) serve(ctx context.Context, n server, log *slog.Logger, ha
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }() // ends after Close at the latest
 
-	var recheck <-chan time.Time // ticks while the node lacks a protection, which an operator may remove
+	var recheck <-chan time.Time // ticks until an operator has removed what keeps the node from being ready
 	for ready := n.Ready(); ; {
 		select {
 		case <-ready:
@@ -213,15 +213,15 @@ func (o *startOptions) serve(ctx context.Context, n server, log *slog.Logger, ha
 			if !o.noContext && o.ContextPath() != "" {
 				o.remember(n, log)
 			}
-			missing := n.MissingProtections()
-			if missing != "" {
+			obstacle := n.WhyNotReady()
+			if obstacle != "" {
 				recheck = time.Tick(time.Second)
 			}
-			if err := o.announce(n, missing); err != nil {
+			if err := o.announce(n, obstacle); err != nil {
 				return err
 			}
 		case <-recheck:
-			if n.MissingProtections() != "" {
+			if n.WhyNotReady() != "" {
 				continue
 			}
 			recheck = nil

@@ -76,13 +76,21 @@ func (s *Service) canServe() admin.Readiness {
 	if s.Coordinator.Filling() {
 		why = append(why, "conversations: this node does not have all of them yet; no other node should be replaced meanwhile")
 	}
-	if free, err := s.Host.FreeDisk(); err != nil {
-		why = append(why, "disk: "+err.Error())
-	} else if free < s.MinFreeDisk {
-		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there",
-			free>>20, s.MinFreeDisk>>20))
+	if obstacle := s.DiskObstacle(); obstacle != "" {
+		why = append(why, obstacle)
 	}
 	return admin.Readiness{Ready: len(why) == 0, Reasons: why}
+}
+
+// DiskObstacle returns why the disk of the data folder keeps this node from being ready, or "".
+func (s *Service) DiskObstacle() string {
+	switch free, err := s.Host.FreeDisk(); {
+	case err != nil:
+		return "disk: " + err.Error()
+	case free < s.MinFreeDisk:
+		return fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there", free>>20, s.MinFreeDisk>>20)
+	}
+	return ""
 }
 
 // Version does not block.

@@ -115,7 +115,7 @@ func TestANodeIsReadyOnlyWithItsProtections(t *testing.T) {
 		}
 		awaitProtections(c, c.Found("n1", inProduction, withLoginHook(c)), "login-webhook")
 		n := restartWith(c, "n1")
-		missing, reasons := n.MissingProtections(), n.Parts().Ready().Reasons
+		missing, reasons := n.WhyNotReady(), n.Parts().Ready().Reasons
 		if readyLines.Load() != 1 || !strings.Contains(missing, "--login-webhook") || !slices.Contains(reasons, missing) {
 			t.Errorf("two starts have logged ready %d times. The node misses %q, and its probe says %q", readyLines.Load(), missing, reasons)
 		}
