@@ -20,11 +20,11 @@ type sink struct {
 
 func newSink() *sink { return &sink{got: map[*lane.Session][]uint64{}} }
 
-func (k *sink) Message(s *lane.Session, _ uint64, m *wire.Forward) (wire.Code, uint64) {
+func (k *sink) Message(s *lane.Session, _ uint64, m *wire.Forward) (wire.Code, uint64, string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.got[s] = append(k.got[s], m.Counter)
-	return 0, 0
+	return 0, 0, ""
 }
 
 func (k *sink) Acked(*lane.Session, uint64)                      {}

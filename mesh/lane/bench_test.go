@@ -20,9 +20,9 @@ type counter struct {
 
 func newCounter() *counter { return &counter{room: make(chan struct{}, 1)} }
 
-func (c *counter) Message(*Session, uint64, *wire.Forward) (wire.Code, uint64) {
+func (c *counter) Message(*Session, uint64, *wire.Forward) (wire.Code, uint64, string) {
 	c.received.Add(1)
-	return 0, 0
+	return 0, 0, ""
 }
 func (c *counter) Status(*Session, wire.Status, *wire.Forward) {}
 func (c *counter) Acked(_ *Session, upto uint64) {

@@ -73,9 +73,10 @@ func run(t testing.TB, in []byte) (*recorder, error) {
 // plain does not check payloads.
 type plain struct{ *recorder }
 
-func (p plain) Message(s *Session, seq uint64, m *wire.Forward) (wire.Code, uint64) {
+func (p plain) Message(s *Session, seq uint64, m *wire.Forward) (wire.Code, uint64, string) {
 	p.add(event{what: "message", seq: seq, id: m.Counter})
-	return p.reply(s, seq, m)
+	code, index := p.reply(s, seq, m)
+	return code, index, ""
 }
 
 func TestMalformed(t *testing.T) {

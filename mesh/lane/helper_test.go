@@ -74,7 +74,7 @@ func (r *recorder) add(e event) {
 	r.cond.Broadcast()
 }
 
-func (r *recorder) Message(s *Session, seq uint64, m *wire.Forward) (code wire.Code, index uint64) {
+func (r *recorder) Message(s *Session, seq uint64, m *wire.Forward) (code wire.Code, index uint64, _ string) {
 	if string(m.Payload[:8]) != string(binary.BigEndian.AppendUint64(nil, m.Counter)) {
 		r.add(event{what: "damaged", seq: seq, id: m.Counter})
 	}
@@ -89,7 +89,7 @@ func (r *recorder) Message(s *Session, seq uint64, m *wire.Forward) (code wire.C
 	} else {
 		r.add(event{what: "refused", seq: seq, id: m.Counter})
 	}
-	return code, index
+	return code, index, ""
 }
 
 func (r *recorder) Status(_ *Session, st wire.Status, m *wire.Forward) {

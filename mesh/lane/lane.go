@@ -27,8 +27,9 @@ var (
 // the call: clone it to keep it.
 type Handler interface {
 	// Message offers a message. Code zero accepts: from now on this node is responsible for the
-	// message. Any other code refuses, and the peer gets Status{Seq, Ref, code, index}.
-	Message(s *Session, seq uint64, m *wire.Forward) (code wire.Code, index uint64)
+	// message. Any other code refuses, and the peer gets Status{Seq, Ref, code, index, text}. Only
+	// wire.Refused may have a text: see wire.Status.
+	Message(s *Session, seq uint64, m *wire.Forward) (code wire.Code, index uint64, text string)
 	// Status brings a refusal (st.Seq is not 0, and m is the refused message), or a late result (m
 	// is nil).
 	Status(s *Session, st wire.Status, m *wire.Forward)

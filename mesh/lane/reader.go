@@ -89,10 +89,10 @@ func (a *attachment) message(kind byte, body []byte) error {
 	if a.full {
 		return ErrStatusFull // the Handler must not see the message: a refusal would have no room
 	}
-	code, index := wire.Timeout, uint64(0) // the sender gave up: nobody may get the message any more
+	code, index, text := wire.Timeout, uint64(0), "" // the sender gave up: nobody may get the message any more
 	theirs, _ := s.peer.clock.Now(a.now)
 	if remaining(&s.fwd, theirs) {
-		code, index = s.cfg.Handler.Message(s, seq, &s.fwd)
+		code, index, text = s.cfg.Handler.Message(s, seq, &s.fwd)
 	}
 	s.peer.message = seq
 	a.messages++
@@ -101,7 +101,7 @@ func (a *attachment) message(kind byte, body []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queueStatusLocked(&wire.Status{Seq: seq, Ref: ref, Code: code, Index: index})
+	s.queueStatusLocked(&wire.Status{Seq: seq, Ref: ref, Code: code, Index: index, Text: text})
 	s.nack = s.statuses.last
 	a.full = s.statusesFullLocked()
 	a.checkStatusesLocked()

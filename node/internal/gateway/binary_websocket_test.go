@@ -55,7 +55,7 @@ func TestBinaryFormIsPreferred(t *testing.T) {
 func TestTextLoginKeepsJSON(t *testing.T) {
 	r := newRig(t, nil)
 	c := &wsClient{t, r.offer(Subprotocol, transport.BinarySubprotocol)}
-	r.login(c, "bob").Deliver(message(1, wire.AckNone, "\xff"), nil, nil)
+	r.login(c, "bob").deliverCode(message(1, wire.AckNone, "\xff"), nil, nil)
 	if text := readText(t, c.ws); !bytes.Contains(text, []byte(`"payload_b64":"/w=="`)) {
 		t.Errorf("got %q", text)
 	}

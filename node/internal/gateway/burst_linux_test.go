@@ -17,7 +17,7 @@ func burst(t *testing.T, s *Session, count uint64, leftMS uint32) {
 	for i := range count {
 		m := message(i+1, wire.AckNone, strings.Repeat("x", 10_000))
 		m.LeftMS = leftMS
-		if code := s.Deliver(m, nil, nil); code != wire.None {
+		if code := s.deliverCode(m, nil, nil); code != wire.None {
 			t.Fatalf("message %d: %v", i+1, code)
 		}
 	}

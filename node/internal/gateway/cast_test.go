@@ -46,7 +46,7 @@ func multicastOf(s *Session, counter uint64, ack wire.AckMode, to ownership.Rece
 func TestMulticastQueue(t *testing.T) {
 	s := bareSession(t, 7)
 	direct := func(counter uint64) wire.Code {
-		return s.Deliver(&wire.Forward{From: "bob", Instance: 5, Counter: counter, Epoch: 7, Payload: []byte("direct")}, nil, nil)
+		return s.deliverCode(&wire.Forward{From: "bob", Instance: 5, Counter: counter, Epoch: 7, Payload: []byte("direct")}, nil, nil)
 	}
 	var receipts counted
 	for i := uint64(1); i <= 3; i++ {
@@ -127,7 +127,7 @@ func TestMulticastVerdicts(t *testing.T) {
 func TestRetainedMessageComesOnceToAnSDK(t *testing.T) {
 	s := bareSession(t, 7)
 	m := &wire.Forward{From: "lamp", To: "status", Kind: wire.ToGroup, Instance: 5, Counter: mqttmsg.Again, Props: []byte{4}}
-	if alone, shared := s.Deliver(m, nil, nil), s.DeliverMulticast(ownership.NewMulticast(m, 0, nil)); alone != wire.NotOwner || shared != wire.NotOwner {
+	if alone, shared := s.deliverCode(m, nil, nil), s.DeliverMulticast(ownership.NewMulticast(m, 0, nil)); alone != wire.NotOwner || shared != wire.NotOwner {
 		t.Errorf("a message that the store publishes again is taken with %v and %v", alone, shared)
 	}
 }

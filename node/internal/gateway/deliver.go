@@ -7,6 +7,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/base/mqttmsg"
 	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/transport/handover"
 )
 
 // This file is the last step of a message before the recipient's socket. The router has found the recipient's session
@@ -41,23 +42,25 @@ const coarseExpiry = 2 * time.Second
 //	BadRequest  the sender, instance or counter is missing
 //	OutOfOrder  a later message of that sender was accepted before; not for requests to a service
 //
+// Only Refused has a text, which says which of these applies.
+//
 // For a message id that was accepted before, Deliver returns the result of the first one, Delivered
 // included, or Unknown if that is forgotten. A repeat without ack is accepted and dropped.
 //
 // With a cork, a writer that would have to start waits for cork.Release.
-func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
+func (s *Session) Deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) (_ wire.Code, text string) {
 	if len(m.Payload) > s.g.cfg.MaxPayload {
 		s.g.st.drop(DropTooLarge, 1)
-		return wire.TooLarge
+		return wire.TooLarge, ""
 	}
 	if m.IsCancellation() && s.slot() == nil { // only holders act on it, and MQTT would take it for a message
-		return wire.Delivered
+		return wire.Delivered, ""
 	}
 	if m.RequestKey() != 0 && s.move.terms != programHandover {
-		return wire.Refused
+		return wire.Refused, handover.TextNoKeys
 	}
 	if mqttmsg.IsForDevices(m.Props) && !s.IsDevice() {
-		return wire.Gone
+		return wire.Gone, ""
 	}
 	return s.proto.deliver(m, to, cork)
 }

@@ -9,6 +9,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/recent"
+	"imroute/node/internal/routing/ownership"
+	"imroute/node/internal/transport/handover"
 	"imroute/testdata/kit/seed"
 	"imroute/testdata/kit/wait"
 )
@@ -22,7 +24,7 @@ func TestRepeatedMessages(t *testing.T) {
 			t.Helper()
 			m := message(counter, ack, "x")
 			m.Ref = ref
-			if code := s.Deliver(m, &rc, nil); code != want {
+			if code := s.deliverCode(m, &rc, nil); code != want {
 				t.Fatalf("message %d: %v, want %v", counter, code, want)
 			}
 		}
@@ -46,12 +48,12 @@ func TestRepeatedMessages(t *testing.T) {
 		rc.wait(t, 6, wire.Delivered)
 		m := message(1, wire.AckOwner, "x")
 		m.Instance, m.Ref = 8, 100 // each sender has its own ids
-		if code := s.Deliver(m, &rc, nil); code != wire.None {
+		if code := s.deliverCode(m, &rc, nil); code != wire.None {
 			t.Fatal(code)
 		}
 		expect(t, c, wire.TypeDeliver)
 		m.Epoch = s.Epoch() + 1
-		if code := s.Deliver(m, &rc, nil); code != wire.NotOwner {
+		if code := s.deliverCode(m, &rc, nil); code != wire.NotOwner {
 			t.Errorf("another epoch: %v", code)
 		}
 		if _, twice := rc.count(); twice != 0 {
@@ -150,10 +152,10 @@ func TestQueueBound(t *testing.T) {
 	c := r.dial()
 	s := r.login(c, "bob")
 	var rc receipts
-	if code := s.Deliver(message(1, wire.AckOwner, strings.Repeat("x", 300_000)), &rc, nil); code != wire.None {
+	if code := s.deliverCode(message(1, wire.AckOwner, strings.Repeat("x", 300_000)), &rc, nil); code != wire.None {
 		t.Fatalf("one large message on an empty queue: %v", code)
 	}
-	if code := s.Deliver(message(2, wire.AckOwner, "x"), &rc, nil); code != wire.Overloaded {
+	if code := s.deliverCode(message(2, wire.AckOwner, "x"), &rc, nil); code != wire.Overloaded {
 		t.Fatalf("behind it: %v", code)
 	}
 	r.node.mayNot.Store(false)
@@ -162,13 +164,13 @@ func TestQueueBound(t *testing.T) {
 	rc.wait(t, 1, wire.Delivered)
 	r.node.mayNot.Store(true)
 	n := 0
-	for s.Deliver(message(uint64(3+n), wire.AckOwner, "xxxxxxxx"), &rc, nil) == wire.None {
+	for s.deliverCode(message(uint64(3+n), wire.AckOwner, "xxxxxxxx"), &rc, nil) == wire.None {
 		n++
 	}
 	if n < 300 || n > (64<<10)/itemCost {
 		t.Errorf("%d small messages fit 64 KiB", n)
 	}
-	if code := s.Deliver(message(1_000_000, wire.AckNone, strings.Repeat("x", wire.MaxPayload+1)), nil, nil); code != wire.TooLarge {
+	if code := s.deliverCode(message(1_000_000, wire.AckNone, strings.Repeat("x", wire.MaxPayload+1)), nil, nil); code != wire.TooLarge {
 		t.Errorf("too large: %v", code)
 	}
 	s.Close(wire.Kicked, "")
@@ -183,7 +185,7 @@ func TestUnwrittenMessagesAreRefusedBeforeTheFence(t *testing.T) {
 	var rc receipts
 	acks := []wire.AckMode{wire.AckOwner, wire.AckClient}
 	for i, ack := range acks {
-		if code := s.Deliver(message(uint64(i+1), ack, "x"), &rc, nil); code != wire.None {
+		if code := s.deliverCode(message(uint64(i+1), ack, "x"), &rc, nil); code != wire.None {
 			t.Fatal(code)
 		}
 	}
@@ -205,16 +207,16 @@ func TestUnackedBound(t *testing.T) {
 	for i := uint64(1); i <= 2; i++ {
 		m := message(i, wire.AckClient, "")
 		m.LeftMS = 1000
-		if code := s.Deliver(m, &rc, nil); code != wire.None {
+		if code := s.deliverCode(m, &rc, nil); code != wire.None {
 			t.Fatal(code)
 		}
 		expect(t, c, wire.TypeDeliver)
 	}
-	if code := s.Deliver(message(3, wire.AckClient, ""), &rc, nil); code != wire.Overloaded {
+	if code := s.deliverCode(message(3, wire.AckClient, ""), &rc, nil); code != wire.Overloaded {
 		t.Fatalf("third without an ack: %v", code)
 	}
 	clock.advance(2 * time.Second)
-	wait.Until(t, "room", func() bool { return s.Deliver(message(3, wire.AckClient, ""), &rc, nil) == wire.None })
+	wait.Until(t, "room", func() bool { return s.deliverCode(message(3, wire.AckClient, ""), &rc, nil) == wire.None })
 	rc.wait(t, 1, wire.Timeout)
 	rc.wait(t, 2, wire.Timeout)
 	expect(t, c, wire.TypeDeliver) // a disconnect before the write would give another result
@@ -244,4 +246,32 @@ func TestRemoveExpired(t *testing.T) {
 	if string(c.buf) != want.String() || len(c.items) != 16 || c.items[15].end != len(c.buf) || c.expires != 13 {
 		t.Errorf("left %q, %d items, expires %d", c.buf, len(c.items), c.expires)
 	}
+}
+
+// deliverCode is Deliver for the tests that need no text.
+func (s *Session) deliverCode(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
+	code, _ := s.Deliver(m, to, cork)
+	return code
+}
+
+func TestDeliverSaysWhyItRefuses(t *testing.T) {
+	r := newRig(t, nil)
+	c := r.dial()
+	s := r.login(c, "bob")
+	keyed := message(1, wire.AckOwner, "x")
+	keyed.Terms, keyed.ReInstance = wire.LiveTerms(true, false, false), 7
+	if code, text := s.Deliver(keyed, &receipts{}, nil); code != wire.Refused || text != handover.TextNoKeys {
+		t.Errorf("a request with a key: %v, %q", code, text)
+	}
+
+	refused := message(2, wire.AckClient, "x")
+	if code, text := s.Deliver(refused, &receipts{}, nil); code != wire.None || text != "" {
+		t.Fatalf("a message: %v, %q", code, text)
+	}
+	got := expect(t, c, wire.TypeDeliver)
+	c.send(&wire.Frame{Type: wire.TypeAck, Instance: got.Instance, ID: got.ID, Code: wire.Refused})
+	wait.Until(t, "a duplicate is refused", func() bool {
+		code, text := s.Deliver(refused, &receipts{}, nil)
+		return code == wire.Refused && strings.Contains(text, "already refused")
+	})
 }

@@ -53,7 +53,7 @@ func (l *loneLine) deliver() bool {
 	l.session.mu.Unlock()
 	l.last++
 	var cork ownership.Cork
-	if code := l.session.Deliver(message(l.last, wire.AckOwner, lonePayload), &l.receipts, &cork); code != wire.None {
+	if code := l.session.deliverCode(message(l.last, wire.AckOwner, lonePayload), &l.receipts, &cork); code != wire.None {
 		l.t.Fatal(code)
 	}
 	cork.Release()
@@ -115,7 +115,7 @@ func TestCorkHoldsOnlyItsOwnMessages(t *testing.T) {
 	wait.Until(t, "the end of the welcome's writer", func() bool { return r.writers() == 0 })
 	var fanOut ownership.Cork
 	defer fanOut.Release()
-	l.session.Deliver(message(1, wire.AckNone, lonePayload), nil, &fanOut)
+	l.session.deliverCode(message(1, wire.AckNone, lonePayload), nil, &fanOut)
 	l.deliver()
 	l.expect(1, 2)
 }

@@ -18,7 +18,7 @@ func fill(t *testing.T, s *Session, rc *receipts, ack wire.AckMode) uint64 {
 	payload := strings.Repeat("x", 8<<10)
 	next := uint64(1)
 	for stuck := 0; stuck < 50; {
-		if s.Deliver(message(next, ack, payload), rc, nil) == wire.None {
+		if s.deliverCode(message(next, ack, payload), rc, nil) == wire.None {
 			next++
 			stuck = 0
 			continue
@@ -33,7 +33,7 @@ func fill(t *testing.T, s *Session, rc *receipts, ack wire.AckMode) uint64 {
 // expected.
 func drown(s *Session, next uint64) {
 	for payload := strings.Repeat("x", 8<<10); ; next++ {
-		s.Deliver(message(next, wire.AckNone, payload), &receipts{}, nil)
+		s.deliverCode(message(next, wire.AckNone, payload), &receipts{}, nil)
 		if s.gone() {
 			return
 		}
@@ -116,7 +116,7 @@ func TestSlowReader(t *testing.T) {
 			t.Errorf("queue holds %d bytes after %d messages, bound %d", s.writer.dlv.cost, last, s.g.cfg.queueMost)
 		}
 		s.mu.Unlock()
-		o.Deliver(message(1, wire.AckOwner, "x"), &rc, nil) // other sessions are not delayed
+		o.deliverCode(message(1, wire.AckOwner, "x"), &rc, nil) // other sessions are not delayed
 		expect(t, other, wire.TypeDeliver)
 		rc.wait(t, 1, wire.Delivered)
 		drown(s, last)
@@ -164,7 +164,7 @@ func TestLeaseOff(t *testing.T) {
 			if i == 2 {
 				m.LeftMS = 30
 			}
-			if code := s.Deliver(m, &rc, nil); code != wire.None {
+			if code := s.deliverCode(m, &rc, nil); code != wire.None {
 				t.Fatal(code)
 			}
 		}
@@ -184,8 +184,8 @@ func TestLeaseOff(t *testing.T) {
 			rc.wait(t, want, wire.Delivered)
 		}
 		r.node.mayNot.Store(true)
-		s.Deliver(message(4, wire.AckOwner, "x"), &rc, nil)
-		s.Deliver(message(5, wire.AckNone, "x"), &rc, nil)
+		s.deliverCode(message(4, wire.AckOwner, "x"), &rc, nil)
+		s.deliverCode(message(5, wire.AckNone, "x"), &rc, nil)
 		s.Close(wire.LeaseLost, "")
 		<-s.Fenced()
 		if rc.of(4) != wire.NotOwner { // reported before the fence opened
@@ -206,12 +206,12 @@ func TestLeaseLostDuringWrite(t *testing.T) {
 	first := func(n int64) bool { return n == start+1 }
 	r.node.mayHook.Store(&first)
 	var rc receipts
-	s.Deliver(message(1, wire.AckOwner, "x"), &rc, nil)
+	s.deliverCode(message(1, wire.AckOwner, "x"), &rc, nil)
 	expect(t, c, wire.TypeDeliver)
 	rc.wait(t, 1, wire.Unknown)
 	yes := func(int64) bool { return true }
 	r.node.mayHook.Store(&yes)
-	s.Deliver(message(2, wire.AckClient, "x"), &rc, nil)
+	s.deliverCode(message(2, wire.AckClient, "x"), &rc, nil)
 	expect(t, c, wire.TypeDeliver)
 	no := func(int64) bool { return false }
 	r.node.mayHook.Store(&no)
@@ -234,7 +234,7 @@ func TestCloseAnywhere(t *testing.T) {
 				for i := uint64(1); ; i++ {
 					m := message(i, wire.AckMode(1+k%2), strings.Repeat("x", 500))
 					m.Instance, m.Ref = uint64(k+1), uint64(k)<<32|i
-					switch s.Deliver(m, &rc, nil) {
+					switch s.deliverCode(m, &rc, nil) {
 					case wire.None:
 						accepted[k]++
 					case wire.NotOwner:
@@ -268,7 +268,7 @@ func TestCloseAnywhere(t *testing.T) {
 
 // topUp delivers messages until s takes no more. It returns the next free counter.
 func topUp(s *Session, rc *receipts, next uint64) uint64 {
-	for payload := strings.Repeat("x", 8<<10); s.Deliver(message(next, wire.AckOwner, payload), rc, nil) == wire.None; {
+	for payload := strings.Repeat("x", 8<<10); s.deliverCode(message(next, wire.AckOwner, payload), rc, nil) == wire.None; {
 		next++
 	}
 	return next

@@ -160,7 +160,7 @@ func TestOrderlyMoveOfASlotWithoutCredit(t *testing.T) {
 	if f := expectIn(t, r.c, 1, wire.TypeGoaway, wire.Bye); f.Handover != handover.Sealed || f.TimeoutMS != 2000 {
 		t.Errorf("step %d with %d ms", f.Handover, f.TimeoutMS)
 	}
-	if code := room.Deliver(message(4, wire.AckOwner, "x"), &got, nil); code != wire.NotOwner {
+	if code := room.deliverCode(message(4, wire.AckOwner, "x"), &got, nil); code != wire.NotOwner {
 		t.Errorf("a sealed slot answers %v", code)
 	}
 	roundTrip(t, r.c, 1)
@@ -227,7 +227,7 @@ func TestKindOfAHolder(t *testing.T) {
 	for n := uint32(1); n <= 2; n++ {
 		login := roomLogin(n, handover.Paused)
 		want(r.ask(in, login.Client, func() {
-			if code := r.hold(r.c, login).Deliver(message(1, wire.AckNone, "x"), nil, nil); code != wire.NotReady {
+			if code := r.hold(r.c, login).deliverCode(message(1, wire.AckNone, "x"), nil, nil); code != wire.NotReady {
 				t.Errorf("an id that is opening answers %v", code)
 			}
 			r.step(n, handover.Ready)

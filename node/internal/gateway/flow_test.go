@@ -30,7 +30,7 @@ func TestFlow(t *testing.T) {
 	both(t, func(c *Config, n *fakeNode) {
 		n.login = func(_ context.Context, s *Session, waiting func(time.Duration)) (wire.Epoch, error) {
 			waiting(1500 * time.Millisecond)
-			if code := s.Deliver(&wire.Forward{From: "early", Instance: 1, Counter: 1, Epoch: 42}, nil, nil); code != wire.None {
+			if code := s.deliverCode(&wire.Forward{From: "early", Instance: 1, Counter: 1, Epoch: 42}, nil, nil); code != wire.None {
 				t.Errorf("deliver before welcome: %v", code)
 			}
 			return 42, nil
@@ -64,7 +64,7 @@ func TestFlow(t *testing.T) {
 
 		var rc receipts
 		for i, ack := range []wire.AckMode{wire.AckNone, wire.AckOwner, wire.AckClient} {
-			if code := s.Deliver(message(uint64(i+1), ack, fmt.Sprint("m", i)), &rc, nil); code != wire.None {
+			if code := s.deliverCode(message(uint64(i+1), ack, fmt.Sprint("m", i)), &rc, nil); code != wire.None {
 				t.Fatalf("deliver: %v", code)
 			}
 			f := expect(t, c, wire.TypeDeliver)
@@ -96,7 +96,7 @@ func TestFlow(t *testing.T) {
 			t.Errorf("kick: %+v", f)
 		}
 		<-s.Done()
-		if code := s.Deliver(message(9, wire.AckOwner, ""), &rc, nil); code != wire.NotOwner {
+		if code := s.deliverCode(message(9, wire.AckOwner, ""), &rc, nil); code != wire.NotOwner {
 			t.Errorf("deliver after the end: %v", code)
 		}
 		st := r.Stats()
@@ -157,12 +157,12 @@ func TestForeignWebSocket(t *testing.T) {
 	if m := read(); m["type"] != "result" || m["id"] != "18446744073709551614" || m["code"] != 2.0 {
 		t.Errorf("%v", m)
 	}
-	r.node.session(t, "bob").Deliver(message(1, wire.AckClient, "\xff"), &receipts{}, nil)
+	r.node.session(t, "bob").deliverCode(message(1, wire.AckClient, "\xff"), &receipts{}, nil)
 	if m := read(); m["type"] != "deliver" || m["payload_b64"] != "/w==" || m["ack"] != "client" || m["instance"] != "7" {
 		t.Errorf("%v", m)
 	}
 	// The server announces a large frame with its exact length.
-	r.node.session(t, "bob").Deliver(message(2, wire.AckNone, strings.Repeat("x", announced)), &receipts{}, nil)
+	r.node.session(t, "bob").deliverCode(message(2, wire.AckNone, strings.Repeat("x", announced)), &receipts{}, nil)
 	ahead := read()
 	_, large, err := c.ws.Read(t.Context())
 	if err != nil || ahead["type"] != "pong" || ahead["count"] != float64(len(large)) || len(large) <= announced {
@@ -206,7 +206,7 @@ func TestManyMessages(t *testing.T) {
 				if i%10 == 0 {
 					ack = wire.AckOwner
 				}
-				if code := s.Deliver(message(i, ack, strings.Repeat("x", int(i%1500))), &rc, nil); code != wire.None {
+				if code := s.deliverCode(message(i, ack, strings.Repeat("x", int(i%1500))), &rc, nil); code != wire.None {
 					t.Errorf("message %d: %v", i, code)
 				}
 			}
@@ -231,7 +231,7 @@ func TestTLS(t *testing.T) {
 	c := r.dial()
 	s := r.login(c, "bob")
 	var rc receipts
-	s.Deliver(message(1, wire.AckOwner, strings.Repeat("x", 100_000)), &rc, nil)
+	s.deliverCode(message(1, wire.AckOwner, strings.Repeat("x", 100_000)), &rc, nil)
 	expect(t, c, wire.TypeDeliver)
 	rc.wait(t, 1, wire.Delivered)
 	s.Close(wire.Replaced, "")
@@ -246,7 +246,7 @@ func TestTLS(t *testing.T) {
 	}
 	w := &wsClient{t, ws}
 	s = r.login(w, "carol")
-	s.Deliver(message(1, wire.AckOwner, "x"), &rc, nil)
+	s.deliverCode(message(1, wire.AckOwner, "x"), &rc, nil)
 	expect(t, w, wire.TypeDeliver)
 	s.Close(wire.Replaced, "")
 	expectKick(t, w, wire.Replaced)

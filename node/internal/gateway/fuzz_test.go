@@ -122,7 +122,7 @@ func BenchmarkDeliver(b *testing.B) {
 	go func() {
 		for i := 0; i < b.N; {
 			m.Counter = uint64(i + 1)
-			if s.Deliver(m, nil, nil) == wire.None {
+			if s.deliverCode(m, nil, nil) == wire.None {
 				i++
 			} else {
 				<-time.After(50 * time.Microsecond)

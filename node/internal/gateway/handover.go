@@ -231,7 +231,7 @@ func (h *move) refusalLocked(o *offer) wire.Code {
 		h.noteMissed()
 		return wire.NotOwner
 	}
-	if refusal == wire.None && h.deaf && o.isForListener {
+	if refusal == wire.None && h.lacksHandlerLocked(o) {
 		return wire.Refused
 	}
 	if refusal == wire.None || o.answer || o.stored {

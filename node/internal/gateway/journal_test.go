@@ -60,7 +60,7 @@ func TestJournal(t *testing.T) {
 			}
 			m := message(uint64(counter), ack, "x")
 			m.Ref = uint64(counter)
-			if code := s.Deliver(m, &rc, nil); code != wire.None {
+			if code := s.deliverCode(m, &rc, nil); code != wire.None {
 				t.Fatal(code)
 			}
 			expect(t, c, wire.TypeDeliver)

@@ -76,7 +76,7 @@ func TestIdleCostsNothing(t *testing.T) {
 	var rc receipts
 	for i, s := range sessions { // send a message first, so that the session has memory to release
 		m := message(uint64(i+1), wire.AckOwner, strings.Repeat("x", 1000))
-		if code := s.Deliver(m, &rc, nil); code != wire.None {
+		if code := s.deliverCode(m, &rc, nil); code != wire.None {
 			t.Fatal(code)
 		}
 		wg.Go(func() {

@@ -161,9 +161,9 @@ var halfMegabyte = strings.Repeat("x", 500_000)
 func TestSlowDownloadWithAStall(t *testing.T) {
 	onEachSlowLine(t, func(t *testing.T, c *slowClient) {
 		var rc receipts
-		c.session.Deliver(message(1, wire.AckOwner, halfMegabyte), &rc, nil)
+		c.session.deliverCode(message(1, wire.AckOwner, halfMegabyte), &rc, nil)
 		for id := uint64(2); id <= 1001; id++ {
-			c.session.Deliver(message(id, wire.AckOwner, "small"), &rc, nil)
+			c.session.deliverCode(message(id, wire.AckOwner, "small"), &rc, nil)
 		}
 		time.AfterFunc(15*time.Second, func() { c.line.stall(42 * time.Second) }) // 20 s, and the pause of TCP
 		for id := uint64(1); id <= 1001; id++ {
@@ -209,13 +209,13 @@ func (c *slowClient) endsAfter(least time.Duration, why wire.Code, do func()) {
 func TestNoProgressEndsTheSession(t *testing.T) {
 	t.Run("frozen", func(t *testing.T) {
 		onEachSlowLine(t, func(_ *testing.T, c *slowClient) {
-			c.session.Deliver(message(1, wire.AckNone, halfMegabyte), nil, nil)
+			c.session.deliverCode(message(1, wire.AckNone, halfMegabyte), nil, nil)
 			c.endsAfter(45*time.Second, wire.SlowReader, nil)
 		})
 	})
 	t.Run("pings and reads nothing", func(t *testing.T) {
 		onEachSlowLine(t, func(_ *testing.T, c *slowClient) {
-			c.session.Deliver(message(1, wire.AckNone, halfMegabyte), nil, nil)
+			c.session.deliverCode(message(1, wire.AckNone, halfMegabyte), nil, nil)
 			c.endsAfter(45*time.Second, wire.SlowReader, func() { c.send(&wire.Frame{Type: wire.TypePing}) })
 		})
 	})
@@ -224,7 +224,7 @@ func TestNoProgressEndsTheSession(t *testing.T) {
 			id := uint64(0)
 			c.endsAfter(30*time.Second, wire.IdleTimeout, func() {
 				id++
-				c.session.Deliver(message(id, wire.AckNone, "small"), nil, nil)
+				c.session.deliverCode(message(id, wire.AckNone, "small"), nil, nil)
 				c.await(wire.TypeDeliver)
 			})
 		})
@@ -234,7 +234,7 @@ func TestNoProgressEndsTheSession(t *testing.T) {
 // loseLeaseInAMessage returns when the lease has been over for a while, in the middle of message 1.
 // The channel tells whether that message has arrived in the end.
 func (c *slowClient) loseLeaseInAMessage(rc *receipts) <-chan bool {
-	c.session.Deliver(message(1, wire.AckOwner, halfMegabyte), rc, nil)
+	c.session.deliverCode(message(1, wire.AckOwner, halfMegabyte), rc, nil)
 	arrived := make(chan bool, 1)
 	go func() {
 		var f wire.Frame

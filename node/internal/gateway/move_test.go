@@ -21,13 +21,13 @@ func TestMovedClientMayStillAcknowledge(t *testing.T) {
 			}
 			var got receipts
 			m := message(1, wire.AckClient, "hello")
-			if code := s.Deliver(m, &got, nil); code != wire.None {
+			if code := s.deliverCode(m, &got, nil); code != wire.None {
 				t.Fatal(code)
 			}
 			f := expect(t, c, wire.TypeDeliver)
 			s.Close(wire.Superseded, "a later connection")
 			for i, ack := range []wire.AckMode{wire.AckNone, wire.AckClient} {
-				if code := s.Deliver(message(uint64(2+i), ack, "for the next session"), &got, nil); code != wire.NotOwner {
+				if code := s.deliverCode(message(uint64(2+i), ack, "for the next session"), &got, nil); code != wire.NotOwner {
 					t.Errorf("a later message with ack %v gets %v", ack, code)
 				}
 			}

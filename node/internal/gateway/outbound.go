@@ -24,26 +24,26 @@ type outbound struct {
 	trace   *trace.Step   // nil: the message is not traced
 }
 
-func (p *packetConn) deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
+func (p *packetConn) deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) (wire.Code, string) {
 	s := p.s
 	if m.Epoch != 0 && m.Epoch != s.Epoch() {
-		return wire.NotOwner
+		return wire.NotOwner, ""
 	}
 	if s.refusesUninvited(m) {
-		return wire.Forbidden
+		return wire.Forbidden, ""
 	}
 	parcel, code := p.Accept(m)
 	if code != wire.None {
 		if s.CloseCode() != wire.None {
-			return wire.NotOwner
+			return wire.NotOwner, ""
 		}
-		return code
+		return code, ""
 	}
 	o := offer{from: m.From, payload: len(m.Payload), trace: queuedStep(m), ack: m.Ack, waiter: waiter{to, m.Ref}}
 	if m.Kind == wire.ToClient {
 		o.id, o.expires = wire.MessageID{Instance: m.Instance, Counter: m.Counter}, s.expiryOf(m)
 	}
-	return p.post(parcel, &o, cork)
+	return p.post(parcel, &o, cork), ""
 }
 
 // queue refuses, because such frames answer a sync or a fetch, which the client cannot send.

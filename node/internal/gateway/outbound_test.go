@@ -133,7 +133,7 @@ func TestAnswersOutlastAnInterruptedWrite(t *testing.T) {
 	}
 	locked(func() { s.writer.writing = true }) // the test is the writer
 	host{s, s.out.(*packetConn)}.Reply([]byte("first\n"))
-	s.Deliver(&wire.Forward{From: "ann", Instance: 1, Counter: 1, Payload: []byte("letter")}, nil, nil)
+	s.deliverCode(&wire.Forward{From: "ann", Instance: 1, Counter: 1, Payload: []byte("letter")}, nil, nil)
 	var c *chunk
 	locked(func() { c, _ = s.out.takeLocked() })
 	host{s, s.out.(*packetConn)}.Reply([]byte("second\n"))
@@ -150,7 +150,7 @@ func TestOutbounds(t *testing.T) {
 	var got receipts
 	deliver := func(counter, ref uint64) wire.Code {
 		m := &wire.Forward{From: "ann", Instance: 1, Counter: counter, Ref: ref, Ack: wire.AckOwner, Payload: fmt.Append(nil, counter)}
-		return s.Deliver(m, &got, nil)
+		return s.deliverCode(m, &got, nil)
 	}
 	for i := range uint64(3) {
 		deliver(i+1, i+1)

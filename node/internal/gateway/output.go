@@ -97,7 +97,7 @@ type protocol interface {
 	// These implement the methods of Session that have the same names.
 	control(f *wire.Frame) bool
 	presence(f *wire.Frame) bool
-	deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code
+	deliver(m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) (_ wire.Code, text string)
 	deliverMulticast(c *ownership.Multicast, cork *ownership.Cork) wire.Code
 	queue(f *wire.Frame) wire.Code
 	queueCorked(f *wire.Shared, cork *ownership.Cork) wire.Code

@@ -40,8 +40,8 @@ func TestLargeFrameComesInParts(t *testing.T) {
 	// The offsets put the end of a part at each byte of a character.
 	for i, offset := range []string{"", "a", "ab", "abc"} {
 		payload := offset + strings.Repeat("😀", 3*transport.PartSize)
-		r.node.session(t, "bob").Deliver(message(uint64(2*i+1), wire.AckNone, payload), &receipts{}, nil)
-		r.node.session(t, "bob").Deliver(message(uint64(2*i+2), wire.AckNone, "small"), &receipts{}, nil)
+		r.node.session(t, "bob").deliverCode(message(uint64(2*i+1), wire.AckNone, payload), &receipts{}, nil)
+		r.node.session(t, "bob").deliverCode(message(uint64(2*i+2), wire.AckNone, "small"), &receipts{}, nil)
 		pong := decodeText(t, readText(t, c.ws))
 		if pong.Type != wire.TypePong || pong.Progress == 0 {
 			t.Fatalf("the parts follow %+v", pong)

@@ -23,7 +23,7 @@ func (r *rig) loginWithReceipts(c client) *Session {
 func write(t *testing.T, s *Session, c client, to *receipts, messages ...*wire.Forward) {
 	t.Helper()
 	for _, m := range messages {
-		if code := s.Deliver(m, to, nil); code != wire.None {
+		if code := s.deliverCode(m, to, nil); code != wire.None {
 			t.Fatal(code)
 		}
 		expect(t, c, wire.TypeDeliver)
@@ -148,7 +148,7 @@ func TestUnconfirmedMessagesAreBounded(t *testing.T) {
 		for counter := first; counter < first+batch; counter++ {
 			m := message(counter, wire.AckOwner, "")
 			m.LeftMS = 1000
-			if code := s.Deliver(m, &rc, nil); code != wire.None {
+			if code := s.deliverCode(m, &rc, nil); code != wire.None {
 				t.Fatal(counter, code)
 			}
 		}
@@ -157,11 +157,11 @@ func TestUnconfirmedMessagesAreBounded(t *testing.T) {
 		}
 	}
 	next := message(maxUnconfirmed+1, wire.AckOwner, "")
-	if code := s.Deliver(next, &rc, nil); code != wire.Overloaded {
+	if code := s.deliverCode(next, &rc, nil); code != wire.Overloaded {
 		t.Fatalf("beyond the limit: %v", code)
 	}
 	clock.advance(2 * time.Second)
-	wait.Until(t, "room", func() bool { return s.Deliver(next, &rc, nil) == wire.None })
+	wait.Until(t, "room", func() bool { return s.deliverCode(next, &rc, nil) == wire.None })
 	rc.wait(t, 1, wire.Timeout)
 	c.hangUp()
 }
@@ -173,7 +173,7 @@ func TestTakeoverWaitsForAReceipt(t *testing.T) {
 	var rc receipts
 	write(t, s, c, &rc, message(1, wire.AckOwner, ""))
 	s.Close(wire.Replaced, "by a newer login")
-	if code := s.Deliver(message(2, wire.AckOwner, ""), &rc, nil); code != wire.NotOwner {
+	if code := s.deliverCode(message(2, wire.AckOwner, ""), &rc, nil); code != wire.NotOwner {
 		t.Errorf("a later message gets %v", code)
 	}
 	c.send(&wire.Frame{Type: wire.TypeAck, Instance: 7, ID: 1})

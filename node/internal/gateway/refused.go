@@ -78,3 +78,14 @@ func sendRefusals(due []receipt, text string) {
 		}
 	}
 }
+
+func (h *move) lacksHandlerLocked(o *offer) bool { return h.deaf && o.isForListener }
+
+// whyRefusedLocked explains why the session has just answered an offer with wire.Refused. A duplicate gets the code of
+// the first message, but not the application's reason, which the session does not keep.
+func (h *move) whyRefusedLocked(o *offer) string {
+	if h.lacksHandlerLocked(o) {
+		return "the recipient has no handler for messages and requests, like an id that serves only HTTP"
+	}
+	return "the recipient has already refused this message"
+}

@@ -16,7 +16,7 @@ import (
 func TestRepeatedIDs(t *testing.T) {
 	send := func(t *testing.T, s *Session, counter uint64) {
 		t.Helper()
-		if code := s.Deliver(message(counter, wire.AckNone, "hello"), nil, nil); code != wire.None {
+		if code := s.deliverCode(message(counter, wire.AckNone, "hello"), nil, nil); code != wire.None {
 			t.Fatal(code)
 		}
 	}

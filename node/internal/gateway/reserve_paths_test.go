@@ -56,7 +56,7 @@ func TestReserveBalance(t *testing.T) {
 				m.LeftMS = uint32(rnd.IntN(3)) * 3000
 				s := sessions[rnd.IntN(len(sessions))]
 				if rnd.IntN(2) == 0 {
-					s.Deliver(m, &rc, nil)
+					s.deliverCode(m, &rc, nil)
 					continue
 				}
 				m.Kind, m.To = wire.ToGroup, "g"

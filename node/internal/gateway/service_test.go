@@ -14,7 +14,7 @@ func TestServiceOrder(t *testing.T) {
 	s.g.cfg.queueBytes = 1 << 20
 	give := func(kind wire.Kind, counter uint64) wire.Code {
 		m := wire.Forward{From: "alice", To: "clock", Kind: kind, Instance: 9, Counter: counter, LeftMS: 1000, Payload: []byte("now?")}
-		return s.Deliver(&m, nil, nil)
+		return s.deliverCode(&m, nil, nil)
 	}
 	order := []uint64{5, 3, 9, 1, 7, 8, 2, 100, 50}
 	for _, c := range order {

@@ -81,7 +81,7 @@ func TestSlotIsFencedOnlyAfterItsReceipts(t *testing.T) {
 	r.loginHolder(c, 0)
 	bob := r.hold(c, slotLogin(1, "bob"))
 	early := make(chan bool, 1)
-	bob.Deliver(message(1, wire.AckOwner, "x"), receiptFunc(func() {
+	bob.deliverCode(message(1, wire.AckOwner, "x"), receiptFunc(func() {
 		bob.Close(wire.Replaced, "")
 		select {
 		case <-bob.Fenced():

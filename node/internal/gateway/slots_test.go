@@ -61,7 +61,7 @@ func roundTrip(t *testing.T, c client, slot uint32) {
 
 func accept(t *testing.T, s *Session, m *wire.Forward, to ownership.Receipt) {
 	t.Helper()
-	if code := s.Deliver(m, to, nil); code != wire.None {
+	if code := s.deliverCode(m, to, nil); code != wire.None {
 		t.Fatalf("message %d: %v", m.Counter, code)
 	}
 }
@@ -216,7 +216,7 @@ func TestCredit(t *testing.T) {
 		for code := wire.None; code == wire.None; queued++ {
 			m := message(queued+1, wire.AckOwner, strings.Repeat("x", 700))
 			if queued%7 < 3 {
-				code = slow.Deliver(m, &got, nil)
+				code = slow.deliverCode(m, &got, nil)
 			} else {
 				code = slow.DeliverMulticast(ownership.NewMulticast(m, m.Ref, &got))
 			}
@@ -264,7 +264,7 @@ func TestSlowSlotsLeaveRoomForOthers(t *testing.T) {
 		s := r.hold(c, login)
 		accept(t, s, message(1, wire.AckNone, "x"), nil)
 		expectIn(t, c, n, wire.TypeDeliver, wire.None)
-		for i := uint64(2); s.Deliver(message(i, wire.AckNone, payload), nil, nil) == wire.None; {
+		for i := uint64(2); s.deliverCode(message(i, wire.AckNone, payload), nil, nil) == wire.None; {
 			i++
 		}
 	}
@@ -334,7 +334,7 @@ func TestHolderThatDoesNotReadDelaysNoFence(t *testing.T) {
 	var got receipts
 	sent, payload := 0, strings.Repeat("x", 1<<20)
 	wait.Until(t, "a full queue", func() bool {
-		code := bob.Deliver(message(uint64(sent+1), wire.AckOwner, payload), &got, nil)
+		code := bob.deliverCode(message(uint64(sent+1), wire.AckOwner, payload), &got, nil)
 		if code == wire.None {
 			sent++
 		}

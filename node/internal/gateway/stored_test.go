@@ -48,7 +48,7 @@ func TestQueueOrder(t *testing.T) {
 		s := r.login(c, "bob")
 		var rc receipts
 		for n := uint64(1); n < 40; n += 4 {
-			if code := s.Deliver(message(n, wire.AckOwner, "x"), &rc, nil); code != wire.None {
+			if code := s.deliverCode(message(n, wire.AckOwner, "x"), &rc, nil); code != wire.None {
 				t.Fatal(code)
 			}
 			queues(t, s, stored(n+1, 10), wire.None)

@@ -107,7 +107,7 @@ func TestCloseDuringLogin(t *testing.T) {
 	began := make(chan *Session, 1)
 	r := newRig(t, func(_ *Config, n *fakeNode) {
 		n.login = func(ctx context.Context, s *Session, _ func(time.Duration)) (wire.Epoch, error) {
-			s.Deliver(&wire.Forward{Epoch: 1, Instance: 1, Counter: 1, From: "x"}, nil, nil)
+			s.deliverCode(&wire.Forward{Epoch: 1, Instance: 1, Counter: 1, From: "x"}, nil, nil)
 			began <- s
 			<-ctx.Done()
 			return 1, nil // too late

@@ -115,7 +115,7 @@ func (r *Router) receiveRequest(m *wire.Forward, to ownership.Receipt, cork *own
 		}
 		code := wire.Overloaded
 		if i.take(id, m.From, until) {
-			if code = s.Deliver(m, to, cork); code == wire.None {
+			if code, _ = s.Deliver(m, to, cork); code == wire.None {
 				r.stats.RequestsTaken.Add(1)
 				return wire.None
 			}

@@ -7,7 +7,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
-	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 	"imroute/raftfsm/raftgroup"
 )
@@ -55,20 +54,8 @@ func explained(m *wire.Forward, o wire.Outcome) wire.Outcome {
 	return o
 }
 
-const textNoHandler = "the recipient has no handler for messages and requests, like an id that serves only HTTP, or has already refused this message"
-
-// textOfRefusal returns the cause if a session has answered wire.Refused instead of accepting a direct message. The
-// session returns only the code, also for the retry of a message that its application has refused. That first refusal
-// has a text of its own.
-func textOfRefusal(m *wire.Forward, code wire.Code) string {
-	switch {
-	case code != wire.Refused || m.Kind != wire.ToClient:
-		return ""
-	case m.RequestKey() != 0:
-		return handover.TextNoKeys
-	}
-	return textNoHandler
-}
+// codeOf drops the text of a refusal, where no sender would get it.
+func codeOf(code wire.Code, _ string) wire.Code { return code }
 
 // tell gives a sender the outcome of a message. s is nil if the sender has gone.
 func (r *Router) tell(s Sender, counter uint64, o wire.Outcome) {

@@ -125,7 +125,7 @@ func (r *Router) giveDirectly(all audience, m *wire.Forward, via wire.NodeID, co
 	switch size := all.size(); {
 	case size == 0:
 	case size == 1 && !r.Trace.On():
-		report(all.only().Deliver(unawaited(m), nil, cork))
+		report(codeOf(all.only().Deliver(unawaited(m), nil, cork)))
 	default:
 		multicast := ownership.NewMulticast(unawaited(m), 0, nil)
 		multicast.Via = via

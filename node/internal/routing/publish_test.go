@@ -114,11 +114,11 @@ func (s *subscriber) DeliverMulticast(c *ownership.Multicast) wire.Code {
 
 func (s *subscriber) QueueShared(f *wire.Shared) wire.Code { return s.take(f.Frame().To) }
 
-func (s *subscriber) Deliver(m *wire.Forward, _ ownership.Receipt, _ *ownership.Cork) wire.Code {
+func (s *subscriber) Deliver(m *wire.Forward, _ ownership.Receipt, _ *ownership.Cork) (wire.Code, string) {
 	if s.during != nil {
 		s.during()
 	}
-	return s.take(m.To)
+	return s.take(m.To), ""
 }
 
 func (s *subscriber) topics() []string {

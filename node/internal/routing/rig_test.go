@@ -280,13 +280,13 @@ func (s *fakeSession) Ended(counter uint64, o wire.Outcome) {
 	s.results <- text
 }
 
-func (s *fakeSession) Deliver(m *wire.Forward, to ownership.Receipt, _ *ownership.Cork) wire.Code {
+func (s *fakeSession) Deliver(m *wire.Forward, to ownership.Receipt, _ *ownership.Cork) (wire.Code, string) {
 	s.mu.Lock()
 	if len(s.refuse) > 0 {
 		code := s.refuse[0]
 		s.refuse = s.refuse[1:]
 		s.mu.Unlock()
-		return code
+		return code, ""
 	}
 	s.got = append(s.got, m.Counter)
 	code := s.receipt
@@ -297,7 +297,7 @@ func (s *fakeSession) Deliver(m *wire.Forward, to ownership.Receipt, _ *ownershi
 	if m.Ack != wire.AckNone {
 		to.Receipt(s.client, m.Ref, code)
 	}
-	return 0
+	return 0, ""
 }
 
 func (s *fakeSession) took() []uint64 {

@@ -318,16 +318,16 @@ func TestRouterOwner(t *testing.T) {
 		"another client":      {func(f *wire.Forward) { f.To = "carol" }, wire.NotOwner},
 		"another tenant":      {func(f *wire.Forward) { f.Tenant = "t" }, wire.NotOwner},
 	} {
-		if code, index := g.Message(l, 1, m(c.change)); code != c.want || index != 42 {
+		if code, index, _ := g.Message(l, 1, m(c.change)); code != c.want || index != 42 {
 			t.Errorf("%s: %v at %d", name, code, index)
 		}
 	}
 	g.noLease = true
-	if code, _ := g.Message(l, 1, m(func(*wire.Forward) {})); code != wire.NotReady {
+	if code, _, _ := g.Message(l, 1, m(func(*wire.Forward) {})); code != wire.NotReady {
 		t.Errorf("without a lease: %v", code)
 	}
 	g.set(func() { g.noLease = false })
-	if code, _ := g.Message(l, 1, m(func(*wire.Forward) {})); code != 0 {
+	if code, _, _ := g.Message(l, 1, m(func(*wire.Forward) {})); code != 0 {
 		t.Errorf("all right: %v", code)
 	}
 	if len(bob.took()) != 1 || l.Stats().StatusBytes == 0 {
@@ -343,7 +343,7 @@ func TestRouterRefusesUntilAgain(t *testing.T) {
 	m := func(instance, counter uint64, again uint8) *wire.Forward {
 		return &wire.Forward{To: "bob", From: "alice", Instance: instance, Counter: counter, Incarnation: rigInc, Epoch: 11, Again: again}
 	}
-	if code, _ := g.Message(l, 1, m(5, 1, 0)); code != wire.NotOwner {
+	if code, _, _ := g.Message(l, 1, m(5, 1, 0)); code != wire.NotOwner {
 		t.Fatalf("before the session is open: %v", code)
 	}
 	bob := g.login("bob", 11)
@@ -356,7 +356,7 @@ func TestRouterRefusesUntilAgain(t *testing.T) {
 		{m(5, 1, 1), 0},             // the first message arrives again
 		{m(5, 2, 0), 0},
 	} {
-		if code, _ := g.Message(l, 1, step.m); code != step.want {
+		if code, _, _ := g.Message(l, 1, step.m); code != step.want {
 			t.Errorf("message %d of %d, again %d: %v, want %v", step.m.Counter, step.m.Instance, step.m.Again, code, step.want)
 		}
 	}

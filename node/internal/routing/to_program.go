@@ -85,10 +85,10 @@ func (q *retryQueue) blockedAnswers(epoch wire.Epoch) (answers []*inFlight) {
 	return answers
 }
 
-func (r *Router) deliverAhead(l *Incarnation, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) wire.Code {
+func (r *Router) deliverAhead(l *Incarnation, m *wire.Forward, to ownership.Receipt, cork *ownership.Cork) (wire.Code, string) {
 	h := l.Current(wire.ClientID{Tenant: m.Tenant, ID: m.To})
 	if h == nil || !h.HandsOver() {
-		return wire.NotOwner
+		return wire.NotOwner, ""
 	}
 	return h.Deliver(m, to, cork)
 }

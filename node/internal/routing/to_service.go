@@ -98,7 +98,7 @@ func (q *request) attempt() {
 		if h.Node == r.Self {
 			code = r.receiveRequest(&m, r, nil)
 		} else {
-			code, _, _ = r.hand(&m, &raftfsm.Route{Node: h.Node, Incarnation: h.Incarnation}, nil, nil)
+			code, _, _, _ = r.hand(&m, &raftfsm.Route{Node: h.Node, Incarnation: h.Incarnation}, nil, nil)
 		}
 		if code == wire.None || r.inFlight.take(f.ref) == nil {
 			return // another goroutine may work on the request by now, or has ended it

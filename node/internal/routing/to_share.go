@@ -341,7 +341,7 @@ func (r *Router) giveToMember(l *Incarnation, m *wire.Forward, to ownership.Rece
 		if private {
 			code = s.deliverPrivately(ctx, &one, to)
 		} else {
-			code = s.Deliver(&one, to, cork)
+			code, _ = s.Deliver(&one, to, cork)
 		}
 		switch {
 		case code == wire.None && m.Ack == wire.AckNone:
@@ -357,7 +357,7 @@ func (r *Router) giveToMember(l *Incarnation, m *wire.Forward, to ownership.Rece
 
 // deliverPrivately gives a message of a private group to a session that may read it.
 func (m *Member) deliverPrivately(ctx context.Context, f *wire.Forward, to ownership.Receipt) (code wire.Code) {
-	why := m.ifAdmitted(ctx, f.To, func() { code = m.Deliver(f, to, nil) })
+	why := m.ifAdmitted(ctx, f.To, func() { code, _ = m.Deliver(f, to, nil) })
 	if why != nil {
 		return why.Code
 	}

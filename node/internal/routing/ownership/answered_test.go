@@ -29,8 +29,10 @@ func (h *tidyHolder) Client() wire.ClientID   { return wire.ClientID{ID: "alice"
 func (h *tidyHolder) ID() wire.SessionID      { return h.id }
 func (h *tidyHolder) Fenced() <-chan struct{} { return h.fenced }
 
-func (h *tidyHolder) Deliver(*wire.Forward, Receipt, *Cork) wire.Code { return wire.NotOwner }
-func (h *tidyHolder) DeliverMulticast(*Multicast) wire.Code           { return wire.NotOwner }
+func (h *tidyHolder) Deliver(*wire.Forward, Receipt, *Cork) (wire.Code, string) {
+	return wire.NotOwner, ""
+}
+func (h *tidyHolder) DeliverMulticast(*Multicast) wire.Code { return wire.NotOwner }
 
 func (h *tidyHolder) Open(e wire.Epoch) {
 	if !h.closed {

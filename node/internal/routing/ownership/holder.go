@@ -68,11 +68,11 @@ type Holder interface {
 
 	// Deliver gives the holder a message. The message is valid only during the call. wire.None
 	// means accepted: if m.Ack asks for an outcome, receipt then gets it once. Any other code is
-	// final.
+	// final. wire.Refused comes with a text for the sender, of at most wire.MaxStatusText bytes.
 	//
 	// The holder refuses a message for another epoch with wire.NotOwner. With a cork, its output
 	// may wait for cork.Release.
-	Deliver(m *wire.Forward, receipt Receipt, cork *Cork) wire.Code
+	Deliver(m *wire.Forward, receipt Receipt, cork *Cork) (_ wire.Code, text string)
 	// DeliverMulticast is Deliver for a message that many holders share.
 	DeliverMulticast(c *Multicast) wire.Code
 	// QueueStored gives a stored message to a holder that does not use sync. The cork may be nil.

@@ -95,7 +95,7 @@ func TestIDThatServesOnlyHTTPSaysWhyItRefuses(t *testing.T) {
 				_, err := from.Request(s.Ctx, client.ToClient(id), nil)
 				s.Must(testcluster.IsError(err, want))
 				_, err = from.Request(s.Ctx, client.ToClient(id), nil, client.KeepOnce("key"))
-				s.Must(testcluster.IsError(err, "that has a handler for messages"))
+				s.Must(testcluster.IsError(err, want))
 				for _, ack := range []wire.AckMode{wire.AckOwner, wire.AckClient} {
 					_, err = from.Send(s.Ctx, id, nil, client.WithAck(ack))
 					s.Must(testcluster.IsError(err, want))

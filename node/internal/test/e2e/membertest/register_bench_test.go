@@ -33,8 +33,8 @@ func (s *registering) Open(e wire.Epoch) { s.epoch.Store(uint64(e)) }
 
 func (s *registering) DeliverMulticast(*ownership.Multicast) wire.Code { return wire.NotOwner }
 
-func (s *registering) Deliver(*wire.Forward, ownership.Receipt, *ownership.Cork) wire.Code {
-	return wire.NotOwner
+func (s *registering) Deliver(*wire.Forward, ownership.Receipt, *ownership.Cork) (wire.Code, string) {
+	return wire.NotOwner, ""
 }
 
 func (s *registering) Fenced() <-chan struct{} { return s.fenced }
