@@ -16,8 +16,6 @@ func (h *Held) causeOf(code wire.Code) error {
 		return &wire.Error{Code: wire.LeaseLost, Text: "the connection to the node has ended"}
 	case code == wire.Superseded:
 		return &wire.Error{Code: wire.LeaseLost, Text: "the id has left its node, and the next one has not taken it in time"}
-	case code == wire.None:
-		return &wire.Error{Code: wire.Unknown, Text: "the node is too old to report why the id was lost"}
 	}
 	return &wire.Error{Code: code}
 }
