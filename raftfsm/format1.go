@@ -44,6 +44,7 @@ func (t *Table) raiseLevel(c *Command) (_ Result, events []Event) {
 		}
 	}
 	t.FeatureLevel = c.Level
+	t.adoptIDKinds()
 	return Result{Code: wire.OK}, events
 }
 

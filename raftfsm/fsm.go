@@ -65,6 +65,7 @@ type FSM struct {
 	groups    atomic.Pointer[GroupRules] // those of the table, for readers without a lock
 	level     atomic.Uint32              // likewise
 	filters   atomic.Pointer[Filters]    // likewise
+	idKinds   atomic.Pointer[IDKinds]    // likewise
 }
 
 // paddedLock fills a cache line, so that look-ups in different stripes do not slow each other down.
@@ -162,6 +163,7 @@ func (f *FSM) unlockAll() {
 	f.groups.Store(f.table.groups)
 	f.level.Store(f.table.FeatureLevel)
 	f.filters.Store(f.table.filters.lists)
+	f.idKinds.Store(new(f.table.idKinds()))
 	for i := range f.stripes {
 		f.stripes[i].Unlock()
 	}

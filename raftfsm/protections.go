@@ -34,6 +34,7 @@ func (t *Table) protect(names []string) Result {
 		return refuse(wire.Refused, "the cluster records at most %d protections: remove some with `imctl cluster unprotect`", MaxProtections)
 	}
 	t.Settings.Protections = all
+	t.adoptIDKinds()
 	return Result{Code: wire.OK}
 }
 

@@ -57,6 +57,8 @@ type meta struct {
 
 	Versions Versions `cbor:"220,keyasint,omitempty"` // views share the slice
 	Offer    Offer    `cbor:"221,keyasint,omitzero"`  // the latest; see standingOffer
+
+	IDKinds IDKinds `cbor:"191,keyasint,omitempty"` // from ProgramFeatureLevel on; views share the slice
 }
 
 // member is a node with what only the table needs.
@@ -180,6 +182,10 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.protect(c.Protections), nil
 	case KindUnprotect:
 		return t.unprotect(c.Protections), nil
+	case KindRecordIDKinds:
+		return t.recordIDKinds(c.IDKinds), nil
+	case KindRemoveIDKinds:
+		return t.removeIDKinds(c.IDKinds), nil
 	case KindRotate:
 		return t.rotate(c)
 	case KindNodeRemove:

@@ -115,8 +115,9 @@ type Settings struct {
 	// KeepsSurplus says that Voters was set below MembershipFeatureLevel, where a lower number took no vote away.
 	// Setting Voters again ends that.
 	KeepsSurplus bool `cbor:"10,keyasint,omitempty"`
-	// Protections names the protective flags that a node needs to admit clients, and the kinds and holders
-	// whose ids are reserved for servers. It is sorted, and copies of Settings share it.
+	// Protections names the protective flags that a node needs to admit clients, and the holders whose names
+	// are reserved for servers. Below ProgramFeatureLevel it also has the kinds of ids.
+	// It is sorted, and copies of Settings share it.
 	Protections []string `cbor:"190,keyasint,omitempty"`
 }
 

@@ -60,7 +60,7 @@ func (c *Command) isDurable() bool {
 		return c.Role == RoleRemoved
 	case KindNodeRemove:
 		return !c.Automatic
-	case KindProtect: // nodes derive it from their flags, in any cluster
+	case KindProtect, KindRecordIDKinds: // nodes derive them from their flags and programs, in any cluster
 		return false
 	case KindFormerKeysEnd:
 		return c.Node != 0 // otherwise the keys have expired
