@@ -31,7 +31,7 @@ func (n *Node) newGateway() (err error) {
 		Limits:       n.cfg.Limits,
 		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
-		DrainTimeout: n.cfg.DrainTimeout, CheckName: n.checkName, MayAdmit: n.mayAdmit,
+		DrainTimeout: n.cfg.DrainTimeout, CheckName: n.checkName, MayAdmit: n.mayAdmit, IsPrivate: n.tableRules().IsPrivate,
 		RestrictsSlots: n.cfg.RestrictSlots || !n.cfg.Dev,
 		Refusals:       n.refusals, Now: n.wall.Now,
 		MaxLag: max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32), OwnProcess: n.cfg.OwnProcess,

@@ -83,7 +83,7 @@ func (n programHost) Other(q wiring.Opening) (func(net.Conn), error) {
 
 func (n programHost) Start(ctx context.Context, id string) error {
 	client := wire.ClientID{ID: id}
-	switch _, why := n.starter.Start(ctx, client, nil); {
+	switch _, why := n.starter.Start(ctx, client, "", nil); {
 	case why == nil:
 		return nil
 	case why.Code == wire.Offline && n.router.Expects(client): // streams wait for a successor as long as messages do

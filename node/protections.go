@@ -7,7 +7,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/api"
-	"imroute/node/internal/routing/ondemand"
 )
 
 // protectiveFlags sorts the flags without which a node would give clients more rights than the other nodes do. A hook
@@ -77,11 +76,9 @@ func (n *Node) mayAdmit() *wire.Error {
 	return nil
 }
 
-// noteProgramID records the kind that a program's id announces, if it announces one.
-func (n *Node) noteProgramID(id wire.ClientID) {
-	if prefix, ok := ondemand.PrefixOfInstance(id); ok && !n.cfg.Dev {
-		n.api.Protections.NoteKind(prefix)
-	}
+// recordKind implements handler.Config.RecordKind. The service is made after the sessions.
+func (n *Node) recordKind(ctx context.Context, instance wire.ClientID) *wire.Error {
+	return n.api.KindRecorder.Announcing(ctx, instance)
 }
 
 // noteHolder records the user of a holder's connection.

@@ -38,8 +38,8 @@ func (n *Node) checkUserName(user wire.ClientID) error {
 	if recorded := n.api.Protections.Reserving(user); recorded != "" {
 		return fmt.Errorf("the name %q is reserved for %s, until an operator runs `imctl cluster unprotect`: a person needs another one", user.ID, recorded)
 	}
-	if n.starter.Declared(user) {
-		return fmt.Errorf("the name %q is reserved for a kind that a server has declared: a person needs another one", user.ID)
+	if kind, ok := n.starter.KindOf(user); ok {
+		return fmt.Errorf("the name %q is reserved for the kind %q, until an operator runs `imctl kind remove`: a person needs another one", user.ID, kind.Pattern())
 	}
 	return checkPersonName(user)
 }

@@ -14,6 +14,6 @@ func (n *Node) newSessions() *handler.Clients {
 		Policy: n.policy, Hooks: n.hooks, Backends: n.backends, Accounts: n.accounts,
 		Router: n.router, Presence: n.presence, Coordinator: n.keep, Seen: n.seen, Queues: n.stored,
 		Registrations: &n.metrics.registrations, Refusals: n.refusals,
-		ProgramHolds: n.noteProgramID, HolderConnected: n.noteHolder,
+		RecordKind: n.recordKind, HolderConnected: n.noteHolder,
 	})
 }

@@ -41,6 +41,9 @@ type IDKind struct {
 	Audience Audience `cbor:"3,keyasint,omitempty"`
 	// SelfHeld says that the program takes these ids itself. Otherwise the cluster starts them on demand.
 	SelfHeld bool `cbor:"4,keyasint,omitempty"`
+	// Inherited says that the kind was declared below ProgramFeatureLevel. The store may then have states of its ids that
+	// it cannot list, because it kept no names for them.
+	Inherited bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Pattern returns the prefix and a star, as users write it.

@@ -30,7 +30,7 @@ func IDKindsAmong(protections []string) IDKinds {
 	var all IDKinds
 	for _, name := range protections {
 		pattern, isKind := strings.CutPrefix(name, kindWord)
-		k := IDKind{Prefix: strings.TrimSuffix(pattern, "*")}
+		k := IDKind{Prefix: strings.TrimSuffix(pattern, "*"), Inherited: true}
 		if !isKind || !isIDKindPrefix(k.Prefix) {
 			continue
 		}

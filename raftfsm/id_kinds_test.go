@@ -16,9 +16,9 @@ import (
 )
 
 var sampleIDKinds = IDKinds{
-	{Prefix: "device-", Audience: Private, SelfHeld: true},
-	{Prefix: "order-"},
-	{Prefix: "order-mail-", Audience: Public},
+	{Prefix: "device-", Audience: Private, SelfHeld: true, Inherited: true},
+	{Prefix: "order-", Inherited: true},
+	{Prefix: "order-mail-", Audience: Public, Inherited: true},
 }
 
 func applyAll(t *testing.T, table *Table, commands ...*Command) *Table {
@@ -50,7 +50,7 @@ func TestIDKindsAreTheSameAtBothLevels(t *testing.T) {
 		if got := table.idKinds(); !slices.Equal(got, sampleIDKinds) {
 			t.Errorf("level %d has %v", level, got)
 		}
-		late := IDKind{Prefix: "room-", Audience: Public} // proposed before its node saw the new level
+		late := IDKind{Prefix: "room-", Audience: Public, Inherited: true} // proposed before its node saw the new level
 		applyAll(t, table, &Command{Kind: KindFeatureLevel, Level: ProgramFeatureLevel})
 		applyAll(t, table, late.RecordCommands(ProtectionFeatureLevel)...)
 		if got := table.idKinds(); !slices.Equal(got, append(slices.Clone(sampleIDKinds), late)) {

@@ -16,9 +16,9 @@ func newClusterUnprotectCmd(a *kit.App) *cobra.Command {
 lacks a recorded flag admits no client. To run without the flag, unprotect it first, and then
 restart the nodes one by one. The flag is recorded again if a node starts while all nodes still have it.
 
-The cluster also records each kind that a server declares, such as kind:room-*, and the name of
-each holder, such as holder:shop. Only servers may have these ids. Unprotect one that you no
-longer use, so that people can have the name.
+The cluster also records the name of each holder, such as holder:shop, which only servers may have.
+Unprotect one that you no longer use, so that people can have the name. For the ids of a kind, see
+"imctl kind remove".
 
 "imctl cluster status" lists the recorded names.`,
 		RunE: func(cmd *cobra.Command, args []string) error {

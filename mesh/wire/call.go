@@ -157,6 +157,8 @@ type RevokeRequest struct {
 	// AgeMS is how long ago the user of that session logged in. A holder whose user came later stays, and the reply
 	// is AlreadyOnline. With 0, every holder gives way.
 	AgeMS uint32 `cbor:"12,keyasint,omitempty"`
+	// ByPerson says that the role of that session is OfPerson. A program's holder then stays, and the reply is Forbidden.
+	ByPerson bool `cbor:"13,keyasint,omitempty"`
 }
 
 // RevokeReply is OK after the last delivery to the old session, and NotReady while a program finishes its
@@ -229,6 +231,8 @@ type ProbeReply struct {
 	// With OK, if a program holds the id. The keys in between belong to the reply of the admin API, which embeds this one.
 	Description string `cbor:"20,keyasint,omitempty"`
 	Guest       bool   `cbor:"21,keyasint,omitempty"` // the program is a guest, and Addr names it
+
+	Role Role `cbor:"22,keyasint,omitempty"` // with OK
 }
 
 // Received is a message to a client.

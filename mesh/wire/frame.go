@@ -107,7 +107,7 @@ const (
 
 	// Only on a connection whose welcome has slots. 45 is SlotPrefix, and 50 is BundlePrefix.
 	TypeCredit  Type = 46 // C → S  slot, credit
-	TypeDeclare Type = 47 // C → S  id, to: the pattern of a kind, [limit, rebalance, end]; a result follows
+	TypeDeclare Type = 47 // C → S  id, to: the pattern of a kind, [limit, public, rebalance, end]; a result follows
 	TypeStart   Type = 48 // S → C  to: the id to open.  C → S  to, code, [text]: the holder cannot
 
 	// Once in a session whose welcome has resume, after its joins. A node also sends it when it has dropped a message.
@@ -123,8 +123,8 @@ const (
 const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
-	KeyRevision = 6 // a Go program sends it in its login, because nodes of 0.10.0 give it no request with a key otherwise
-	MinRevision = 6 // the lowest that the SDK accepts
+	KeyRevision    = 6 // a Go program sends it in its login, because nodes of 0.10.0 give it no request with a key otherwise
+	MinRevision    = 6 // the lowest that the SDK accepts
 	NodeRevision   = 6 // that of this node
 )
 
@@ -172,6 +172,7 @@ type Frame struct {
 	Full      Flag   `cbor:"128,keyasint,omitempty"` // kick of a slot: this node has no capacity for it
 
 	HidesSender Flag `cbor:"180,keyasint,omitempty"` // login, ping with a description: whoever reads this id's messages does not learn who has sent them
+	Public      Flag `cbor:"181,keyasint,omitempty"` // login of a program's id, declare: every client may send to it
 
 	Bundles Flag     `cbor:"126,keyasint,omitempty"` // login, welcome: frames may have ToSlots
 	ToSlots []uint32 `cbor:"-"`                      // instead of Slot: the frame belongs to each of these

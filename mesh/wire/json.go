@@ -127,6 +127,7 @@ var jsonFields = [...]struct {
 	{"age_ms", func(f *Frame) any { return &f.AgeMS }},
 	{"full", func(f *Frame) any { return &f.Full }},
 	{"hides_sender", func(f *Frame) any { return &f.HidesSender }},
+	{"public", func(f *Frame) any { return &f.Public }},
 	{"resume", func(f *Frame) any { return &f.Resume }},
 	{"ticket", func(f *Frame) any { return &f.Ticket }},
 	{"received", func(f *Frame) any { return &f.Received }},
@@ -141,7 +142,7 @@ var jsonFields = [...]struct {
 // their own with these names.
 func (t Type) ignoresInJSON(name string) bool {
 	switch name {
-	case "resume", "receipts", "bundles", "age_ms", "full":
+	case "resume", "receipts", "bundles", "age_ms", "full", "public":
 		return true
 	case "ticket", "received", "gap":
 		return t != TypeResume

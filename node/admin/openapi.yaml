@@ -2089,6 +2089,39 @@ components:
         - node
         - tenant
       type: object
+    Kind:
+      description: Kind is a pattern of ids that a program has declared as its own. The cluster keeps it while the program is down.
+      properties:
+        instances:
+          description: that declare the kind at the moment
+          format: int64
+          minimum: 0
+          type: integer
+        pattern:
+          description: the beginning of the ids and a star
+          type: string
+        public:
+          description: every client may send to the ids; otherwise only servers, back ends, and clients whose token or ACL names them
+          type: boolean
+        self_held:
+          description: the program takes the ids itself; otherwise they start on demand
+          type: boolean
+      required:
+        - instances
+        - pattern
+        - public
+        - self_held
+      type: object
+    Kinds:
+      description: Kinds has all recorded kinds, sorted by pattern.
+      properties:
+        kinds:
+          items:
+            $ref: '#/components/schemas/Kind'
+          type: array
+      required:
+        - kinds
+      type: object
     Link:
       description: Link is the connection of a node to another one, as the first one sees it.
       properties:
@@ -6981,6 +7014,117 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Store messages of another system with their original times; may be retried
       x-scope: history
+  /v1/kinds:
+    get:
+      operationId: listKinds
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Kinds'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: The kinds of ids that the cluster has recorded
+      x-scope: admin
+  /v1/kinds/{pattern}:
+    delete:
+      operationId: removeKind
+      parameters:
+        - in: path
+          name: pattern
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: force
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Free the names of a kind. Without force, that is refused while its ids have states or messages that wait
+      x-scope: admin
+    put:
+      operationId: addKind
+      parameters:
+        - in: path
+          name: pattern
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Kind'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Record a kind although people may have some of its names, so that a program can declare it
+      x-scope: admin
   /v1/messages:
     post:
       operationId: sendMessage

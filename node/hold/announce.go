@@ -19,11 +19,11 @@ func (p *program) Announce(ctx context.Context, in ondemand.Instance) error {
 	defer cancel()
 	serve := func(_ context.Context, c net.Conn) { ondemand.Serve(c, in.Answer) }
 	// Without a handover the id stays during a drain, until the client has declared the kind at another node.
-	instance, err := p.hold(soon, ondemand.NewInstanceID(in.Prefix, in.Sync), Handler{Stream: serve}, login{})
+	instance, err := p.hold(soon, ondemand.NewInstanceID(in.Kind, in.Sync), Handler{Stream: serve}, login{})
 	if err != nil {
 		return err
 	}
-	p.cfg.Host.Declared(ctx, in.Prefix, in.Rebalance)
+	p.cfg.Host.Declared(ctx, in.Kind.Prefix, in.Rebalance)
 	in.Known()
 	select {
 	case <-ctx.Done():

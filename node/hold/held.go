@@ -43,9 +43,12 @@ type Handler struct {
 	// handler starts, and the id's streams end. If only this instance is cut off, another instance can take the id
 	// before Held.Lost is closed.
 	Conn io.Closer
-	// ShowsSender means that the other end of Conn learns who has sent each message, or that Message checks Message.From.
-	// Without it, an id with a Conn gets direct messages only from back ends, servers, MQTT devices, its own user,
-	// and clients whose token names it in the send list. Otherwise any user could impersonate the back end.
+	// Public lets every client send to the id, so Message must check Message.From. Otherwise, outside development mode,
+	// the id gets direct messages only from servers, back ends, and clients whose token or ACL names it. Answers to its
+	// own requests always arrive. For an id of a kind, Kind.Public decides who may send.
+	Public bool
+	// ShowsSender means that the other end of Conn learns who has sent each message, and makes the id Public. Without
+	// either, an id with a Conn refuses other users even if its kind is public, because they could impersonate the back end.
 	ShowsSender bool
 	// Description describes the holder for people, such as the address and firmware of a device. List and
 	// `imctl route get` show its first 200 bytes, with spaces in place of control characters.
@@ -77,7 +80,8 @@ type Handler struct {
 
 const defaultFinishTimeout = 5 * time.Second
 
-func (h *Handler) hidesSender() bool { return h.Conn != nil && !h.ShowsSender }
+func (h *Handler) isPublic() bool    { return h.Public || h.ShowsSender }
+func (h *Handler) hidesSender() bool { return h.Conn != nil && !h.isPublic() }
 
 // complete checks a handler and fills in its defaults.
 func (h *Handler) complete() error {
@@ -115,6 +119,8 @@ type state struct {
 
 	place place
 	mark  work.Mark // of the handlers, and of the goroutines that they start
+
+	openedBy string // see ondemand.Request.By; guarded by the lock of its kind
 
 	hasConn   atomic.Bool // handler is fixed, and has a Conn
 	closeOnce sync.Once   // of that Conn

@@ -15,18 +15,27 @@ import (
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
+	"imroute/raftfsm"
 )
 
-// Kind describes ids that are started on demand. Pattern and Open are required.
+// Kind describes the ids with a pattern, which belong to the program. The cluster records the pattern until an operator
+// removes it, and no person can log in under such a name. Pattern is required, and so is either Open or SelfHeld.
 type Kind struct {
 	// Pattern is the beginning of the ids and a star, such as "room-*". If several patterns match an id, the longest
 	// one applies. Ids with "/" match none.
 	Pattern string
 	// Open loads the state of an id, which the program already holds, and returns its handler. Messages and
 	// streams wait until Open returns. If Open fails or panics, the cluster tries up to two other instances. If none
-	// can open the id, the waiting calls fail with wire.Unavailable, and the id is free again. Callers may see the
-	// error's text. ctx applies to the opening only, and ends after 30 s.
+	// can open the id, the waiting calls fail with wire.Unavailable, and the id is free again. Only servers and back
+	// ends see the error's text. ctx applies to the opening only, and ends after 30 s.
 	Open func(ctx context.Context, id *Held) (Handler, error)
+	// SelfHeld means that the program takes these ids itself with Hold, as a gateway does for its devices. They do not
+	// start on demand, so one that nobody holds is offline. Of the other fields, only Public may be set.
+	SelfHeld bool
+	// Public lets every client send to the ids, so their handlers must check Message.From. The messages of one user open at
+	// most a tenth of Limit. Otherwise, outside development mode, the ids accept only servers, back ends, and clients whose
+	// token or ACL names them. While instances disagree, as in a rolling deploy, the kind is not public.
+	Public bool
 	// Sync makes a stored message open its id too, whenever nobody holds it: when the message arrives, after its
 	// instance has died, and after all instances were down. It is also the default for Handler.Sync. While such messages
 	// wait for instances that are near their Limit, ids with nothing to do are released regardless of Idle.
@@ -52,6 +61,8 @@ type Instance interface {
 	// Declare offers to open ids of a kind, until the instance closes. From then on a message, a request or a
 	// stream to such an id starts the id, unless it already has a holder. The cluster chooses one of the instances with
 	// the fewest ids. ctx applies to the declaration only.
+	//
+	// The first declaration of a pattern fails with client.ErrRefused if a person has one of its names.
 	Declare(ctx context.Context, k Kind) error
 	// Transport returns a transport that sends each HTTP request to Handler.HTTP of the id in its URL.Host: see
 	// node.Node.Transport.
@@ -92,6 +103,7 @@ type kind struct {
 	mu       sync.Mutex
 	starting int // logins
 	held     map[*Held]*time.Timer
+	openers  ondemand.Openers
 }
 
 // Declare implements Instance.
@@ -119,8 +131,11 @@ func (p *program) addKind(declared Kind) (*kind, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case declared.Open == nil:
-		return nil, wire.Errorf(wire.BadRequest, "kind %q has no Open", declared.Pattern)
+	case declared.SelfHeld && declared.describesStarts():
+		return nil, wire.Errorf(wire.BadRequest, "kind %q is SelfHeld, so its ids do not start on demand: "+
+			"set only Pattern and Public, and pass Sync to Hold", declared.Pattern)
+	case declared.Open == nil && !declared.SelfHeld:
+		return nil, wire.Errorf(wire.BadRequest, "kind %q has no Open: add one, or set SelfHeld if the program calls Hold for these ids", declared.Pattern)
 	case declared.Limit < 0:
 		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative Limit", declared.Pattern)
 	case declared.MaxOpening < 0:
@@ -139,13 +154,27 @@ func (p *program) addKind(declared Kind) (*kind, error) {
 	return k, nil
 }
 
+// describesStarts reports whether a field is set that concerns only ids which start on demand.
+func (k *Kind) describesStarts() bool {
+	return k.Open != nil || k.Sync != nil || k.Idle != 0 || k.Limit != 0 || k.MaxOpening != 0 || k.Rebalance
+}
+
+// declaration returns what the cluster is to record.
+func (k *kind) declaration() raftfsm.IDKind {
+	declared := raftfsm.IDKind{Prefix: k.prefix, Audience: raftfsm.Private, SelfHeld: k.SelfHeld}
+	if k.Public {
+		declared.Audience = raftfsm.Public
+	}
+	return declared
+}
+
 // announce holds an id by which the nodes find this instance.
 func (k *kind) announce(ctx context.Context) (*Held, error) {
 	how := login{step: handover.Offer}
 	if k.program.isGuest() {
 		how.step = 0 // it stays during a drain, until the guest has announced the kind at another node
 	}
-	return k.program.hold(ctx, ondemand.NewInstanceID(k.prefix, k.Sync != nil), Handler{Stream: k.serve}, how)
+	return k.program.hold(ctx, ondemand.NewInstanceID(k.declaration(), k.Sync != nil), Handler{Stream: k.serve}, how)
 }
 
 // stayAnnounced replaces that id whenever it is lost or the guest moves.
@@ -181,6 +210,8 @@ func (k *kind) announceAgain(ctx context.Context) *Held {
 func (k *kind) serve(_ context.Context, c net.Conn) {
 	ondemand.Serve(c, func(q ondemand.Request) (reply ondemand.Reply) {
 		switch {
+		case k.SelfHeld: // only a node of release 0.10.0 asks, which then takes the id for offline
+			reply.Code = wire.Forbidden
 		case q.Start != "":
 			reply = k.start(q)
 		case q.ReleaseIdle:

@@ -96,7 +96,7 @@ func (p *program) newHeld(id string, handler Handler, how login) *Held {
 	}}
 	h.link = handover.Link{
 		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
-		Description: handler.Description, HidesSender: handler.hidesSender(), Deaf: handler.Message == nil,
+		Description: handler.Description, HidesSender: handler.hidesSender(), Public: handler.isPublic(), Deaf: handler.Message == nil,
 		Outcomes: &p.counts.outcomes,
 	}
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))

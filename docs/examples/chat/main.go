@@ -55,6 +55,7 @@ func serve(n *node.Node, c net.Conn) {
 		return
 	}
 	me, err := n.Hold(context.Background(), lines.Text(), node.Handler{
+		Public:  true,
 		Groups:  []string{"everybody"},
 		Message: func(m node.Message) { fmt.Fprintf(c, "%s %s\n", m.From, m.Payload) },
 	})

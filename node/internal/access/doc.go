@@ -5,6 +5,7 @@
 //	send.go    may a client send, publish, leave a will? token, private group, mute, announcements, hook
 //	join.go    may it join, serve, subscribe, watch?     token, private group, the tenant's limit, hook
 //	direct.go  may it get a message from any user?       token, a server, a device, whether it sees the sender
+//	kinds.go   may it send to the id of a program?       the recorded kind, token, a server, ACL file
 //	rooms.go   may a device publish to this topic?       the group's members, token, hook, ACL file
 //	read.go    may it read what is stored or queued?     token, private group, hook
 //	deliver.go may a message that has waited be written? private group, ACL file

@@ -36,7 +36,7 @@ func send(r *rig, c Client, group string) *wire.Error {
 	if _, why := r.ScreenMessage(r.t.Context(), c, PendingMessage{Kind: wire.ToGroup, To: group}, false); why != nil {
 		return why
 	}
-	return r.MaySend(r.t.Context(), c, Message{Kind: wire.ToGroup, To: group}, outside)
+	return r.MaySend(r.t.Context(), c.(Sender), Message{Kind: wire.ToGroup, To: group}, outside)
 }
 
 func publish(r *rig, c Client, topic string) *wire.Error {
@@ -197,7 +197,7 @@ func TestMaySend(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name   string
-		client Client
+		client Sender
 		m      Message
 		want   wire.Code
 	}{
@@ -356,8 +356,8 @@ func TestMuteDuringTheWaitCounts(t *testing.T) {
 
 // TestAllowingCostsNothing: the policy is asked before every message.
 func TestAllowingCostsNothing(t *testing.T) {
-	r, ctx := furnished(t), t.Context()
-	ann := confined("ann", "group:team", "client:bob")
+	r, ctx := withKinds(furnished(t)), t.Context()
+	ann := confined("ann", "group:team", "client:bob", "user:order-*")
 	withoutOptions, pump, bob := newRig(t, raftfsm.MaxFeatureLevel, nil), device("pump"), user("bob")
 	withoutOptions.rooms["team"] = true
 	allocs := testing.AllocsPerRun(100, func() { // in its first run, the node learns which names are no rooms
@@ -366,8 +366,10 @@ func TestAllowingCostsNothing(t *testing.T) {
 			r.MayPublish(ctx, ann, "team", inside),
 			r.MaySend(ctx, ann, Message{Kind: wire.ToGroup, To: "team"}, inside),
 			r.MaySend(ctx, ann, Message{To: "bob"}, inside),
+			r.MaySend(ctx, ann, Message{To: "order-17"}, inside),
+			r.MaySend(ctx, bob, Message{To: "order-open-17"}, inside),
 			withoutOptions.MayDevicePublish(ctx, pump, nil, "plant/1/temp", func() {}))
-		if why != nil || !r.IsUninvited(bob, Message{To: "ann"}) || !MayGetUninvited(ann, "bob", 0) {
+		if why != nil || !isUninvited(r, bob, Message{To: "ann"}) || !MayGetUninvited(ann, "bob", 0) {
 			t.Fatal(why)
 		}
 	})

@@ -174,6 +174,7 @@ type fakeClient struct {
 	device  bool
 
 	hidesSender bool
+	private     bool
 	relay       uint64
 	consents    Consents
 }
@@ -188,7 +189,8 @@ func (c *fakeClient) MostGroups() int       { return 1 }
 func (c *fakeClient) Consents() *Consents { return &c.consents }
 func (c *fakeClient) HidesSender() bool   { return c.hidesSender }
 
-func (c *fakeClient) Relay() uint64 { return c.relay }
+func (c *fakeClient) IsPrivate() bool { return c.private }
+func (c *fakeClient) Relay() uint64   { return c.relay }
 
 func id(name string) wire.ClientID { return wire.ClientID{ID: name} }
 

@@ -18,6 +18,10 @@ type Message struct {
 	// Answer says that it answers a request that the client got as an instance of a service. That
 	// needs no permission from the token.
 	Answer bool
+	// Reply says that it is a live answer to any request. It starts no id, and an SDK gives it only to that request.
+	Reply bool
+
+	Account *accounts.Account // of an MQTT client; may be nil
 
 	Edit     bool // it replaces the text of a stored message
 	Streamed bool // it opens a streamed message, or is a piece of one
@@ -26,7 +30,7 @@ type Message struct {
 // MaySend returns why a client may not send a message, or nil. joined reports whether its session is
 // in the group m.To, which proves that it has access. If it has returned false, or the message has Refs,
 // MaySend may have waited for the store or the join hook.
-func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func() bool) *wire.Error {
+func (p *Policy) MaySend(ctx context.Context, c Sender, m Message, joined func() bool) *wire.Error {
 	if why := p.tokenAllows(c, m); why != nil {
 		return why
 	}
@@ -35,6 +39,12 @@ func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func()
 		return wire.Errorf(wire.Forbidden, "clients may not edit messages here: the node has --no-client-edits")
 	case m.Streamed && p.noStreams && !trusted(c):
 		return wire.Errorf(wire.Forbidden, "clients may not send streamed messages here: the node has --no-client-streams")
+	}
+	if m.isDirect() && !m.Reply {
+		to := wire.ClientID{Tenant: c.Client().Tenant, ID: m.To}
+		if why := p.MayReachID(to, func() bool { return p.isInvited(c, &m) }); why != nil {
+			return why
+		}
 	}
 	if m.Kind == wire.ToGroup {
 		if why := p.maySendToGroup(ctx, c, m.To, joined); why != nil {
@@ -184,15 +194,16 @@ func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic s
 }
 
 // MaySendDue returns why a message that a client has scheduled may not go out now that it is due, or nil. Like a will, it
-// has no session any more, so its token is not checked again. It may wait for the store.
-func (p *Policy) MaySendDue(ctx context.Context, from wire.ClientID, kind wire.Kind, to string) *wire.Error {
+// has no session any more, so its token is not checked again: uninvited is the mark that the message got then. It may wait
+// for the store.
+func (p *Policy) MaySendDue(ctx context.Context, from wire.ClientID, kind wire.Kind, to string, uninvited bool) *wire.Error {
 	if kind == wire.ToGroup {
 		return p.MayPublishWill(ctx, from, to)
 	}
 	if _, banned := p.Table.Ban(from); banned {
 		return wire.Errorf(wire.Forbidden, "this client is banned")
 	}
-	return nil
+	return p.MayReachID(wire.ClientID{Tenant: from.Tenant, ID: to}, func() bool { return !uninvited })
 }
 
 // maySendToGroup is the part of MaySend that concerns a group.

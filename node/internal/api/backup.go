@@ -43,6 +43,8 @@ type backupHead struct {
 	MadeUnix int64 `cbor:"11,keyasint,omitempty"` // 0 up to release 0.4.0, which ignores it
 
 	FormerKeys []raftfsm.FormerKey `cbor:"170,keyasint,omitempty"` // from raftfsm.PrivateFeatureLevel on
+
+	IDKinds raftfsm.IDKinds `cbor:"191,keyasint,omitempty"` // up to release 0.10.0, they are among Settings.Protections
 }
 
 // lacksMessages reports whether the cluster had stored conversations that are not in its backup. They are in a
@@ -126,7 +128,7 @@ func headOf(table *raftfsm.FSM, inherited raftfsm.Inherited, now time.Time) *bac
 		Cluster: table.ClusterID(), Generation: table.Generation(), FeatureLevel: table.FeatureLevel(),
 		Settings: table.Settings(), LoginKeys: table.LoginKeys(), APIKeys: table.APIKeys(), Bans: table.Bans(),
 		Blocks: table.Grab().BlockLists(), GroupRules: slices.Collect(table.GroupRules().All()), MadeUnix: now.Unix(),
-		FormerKeys: table.FormerKeys(),
+		FormerKeys: table.FormerKeys(), IDKinds: table.IDKinds(),
 	}
 	// Login tokens outlive the cluster. Admin tokens do not.
 	h.Settings.Inherited = inherited

@@ -2,7 +2,9 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
+	"flag"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,6 +69,23 @@ func TestFrozenBackupWithFormerKeys(t *testing.T) {
 	want := []raftfsm.FormerKey{{Node: 3, Name: "n3", Key: wire.Key{3}, SignedUntil: 7}}
 	head, _ := os.ReadFile("../../../testdata/formats/9/former-keys/backup-head")
 	if h, err := readHead(bytes.NewReader(head)); err != nil || !slices.Equal(h.FormerKeys, want) {
+		t.Errorf("got %+v, %v", h, err)
+	}
+}
+
+var freezeIDKinds = flag.Bool("freeze-id-kinds", false, "write the sample of TestFrozenBackupWithKinds")
+
+func TestFrozenBackupWithKinds(t *testing.T) {
+	const path = "../../../testdata/formats/11/kinds/backup-head"
+	want := raftfsm.IDKinds{{Prefix: "device-", Audience: raftfsm.Private, SelfHeld: true}, {Prefix: "room-", Audience: raftfsm.Public, Inherited: true}}
+	if *freezeIDKinds {
+		head, err := (&backupHead{Cluster: 1, FeatureLevel: raftfsm.ProgramFeatureLevel, IDKinds: want}).encode()
+		if err = cmp.Or(err, os.WriteFile(path, head, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	head, _ := os.ReadFile(path)
+	if h, err := readHead(bytes.NewReader(head)); err != nil || !slices.Equal(h.IDKinds, want) {
 		t.Errorf("got %+v, %v", h, err)
 	}
 }

@@ -28,6 +28,9 @@ func (s *Service) newProtections() *settings.Protections {
 
 // Unprotect removes a recorded protection. The nodes that lack its flag admit clients again.
 func (s *Service) Unprotect(ctx context.Context, name string) error {
+	if raftfsm.DescribesIDKind(name) {
+		return badRequest("a kind is no protection").WithHint("remove it with `imctl kind remove PATTERN`")
+	}
 	if err := s.fresh(ctx, "which protections the cluster has"); err != nil {
 		return err
 	}
@@ -41,9 +44,15 @@ func (s *Service) Unprotect(ctx context.Context, name string) error {
 
 // restoreProtections adds those of a backup. It precedes the backup's messages, which they protect.
 func (s *Service) restoreProtections(ctx context.Context, h *backupHead) error {
-	if len(h.Settings.Protections) == 0 {
+	names := withoutKinds(h.Settings.Protections)
+	if len(names) == 0 {
 		return nil
 	}
-	_, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindProtect, Protections: h.Settings.Protections})
+	_, err := s.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindProtect, Protections: names})
 	return err
+}
+
+// withoutKinds leaves out the names by which a cluster below raftfsm.ProgramFeatureLevel records kinds.
+func withoutKinds(protections []string) []string {
+	return slices.DeleteFunc(slices.Clone(protections), raftfsm.DescribesIDKind)
 }

@@ -59,6 +59,9 @@ func (s *Service) restore(ctx context.Context, h *backupHead, backup io.Reader, 
 			return err
 		}
 	}
+	if err := s.restoreKinds(ctx, h); err != nil {
+		return err
+	}
 	if h.lacksMessages() {
 		s.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
 	}

@@ -55,6 +55,8 @@ type Config struct {
 	RestrictsSlots bool
 	// CheckName returns why a client that is no server may not have an id. It may be nil.
 	CheckName func(wire.ClientID) *wire.Error
+	// IsPrivate is access.TableRules.IsPrivate. Nil: no id is.
+	IsPrivate func(wire.ClientID) bool
 	// MayAdmit returns why only programs may log in at the moment. It may be nil.
 	MayAdmit    func() *wire.Error
 	TimeToLogIn time.Duration // for a new connection to send its login. Default 10 s

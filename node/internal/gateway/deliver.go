@@ -35,7 +35,7 @@ const coarseExpiry = 2 * time.Second
 //
 //	NotOwner    the session closes, or m.Epoch is another one
 //	Overloaded  a queue is full
-//	Forbidden   the message is uninvited, and the client would not see its sender
+//	Forbidden   the message is uninvited, and the client is a private id or would not see its sender
 //	Refused     the client would ignore the message's key, has no handler for messages, or has refused this one before
 //	Gone        the message is only for devices
 //	TooLarge    the payload is over the limit

@@ -34,6 +34,7 @@ type role struct {
 	handover   *handoverTerms // nil: it cannot offer one
 	loginAge   time.Duration  // when a slot's login arrived: see login_age.go
 	device     bool           // see MarkDevice
+	public     bool           // see MakePublic
 }
 
 // holder returns the session of the connection that carries a slot, or nil for a session with a connection of its own.
@@ -67,6 +68,9 @@ func (who *identity) MarkDevice() { who.role.device = true }
 
 // IsDevice reports whether MarkDevice was called.
 func (who *identity) IsDevice() bool { return who.role.device }
+
+// MakePublic notes that the holder of a program's id lets every client send to it. It precedes the registration.
+func (who *identity) MakePublic() { who.role.public = true }
 
 // HideSenders notes that the client's application does not learn who has sent a message. It precedes the first message.
 func (who *identity) HideSenders() { who.hidesSender.Store(true) }

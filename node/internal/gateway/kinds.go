@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
+	"imroute/raftfsm"
 )
 
 // A holder declares a kind, and its node announces that to the cluster like a kind of its own program. The node
@@ -27,15 +28,18 @@ type kind struct {
 	prefix   string
 	limit    int
 	sync     bool // stored messages open its ids
+	audience raftfsm.Audience
 	withdraw context.CancelFunc
-	starting int // starts that have no slot yet
-	ids      map[*slot]struct{}
+	starting int              // starts that have no slot yet
+	ids      map[*slot]string // with the user against whose share each counts, or ""
+	openers  ondemand.Openers
 }
 
 // start is a request to open an id. slot and failure are guarded by the lock of carrier.own.
 type start struct {
 	kind    *kind
 	others  bool                // see ondemand.Request
+	by      string              // likewise
 	reply   chan ondemand.Reply // capacity 1; the first one counts
 	slot    *slot               // nil before its login
 	failure *ondemand.Reply     // see slot.leaveToOthers
@@ -94,8 +98,11 @@ func (c *carrier) addKind(prefix string, f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.Refused, "a connection declares at most %d kinds", maxKinds)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	k := &kind{prefix: prefix, limit: cmp.Or(int(f.Limit), ondemand.DefaultLimit), withdraw: cancel, ids: map[*slot]struct{}{}}
+	k := &kind{prefix: prefix, limit: cmp.Or(int(f.Limit), ondemand.DefaultLimit), withdraw: cancel, ids: map[*slot]string{}}
 	k.sync = f.Keep != 0
+	if f.Public != 0 { // otherwise it stays undeclared, because a holder of release 0.10.0 sends the same frame
+		k.audience = raftfsm.Public
+	}
 	c.kinds[prefix] = k
 	id, rebalance := f.ID, f.Rebalance != 0
 	own.g.wg.Go(func() { c.announce(ctx, k, id, rebalance) }) // safe: the reader still counts
@@ -107,7 +114,7 @@ func (c *carrier) announce(ctx context.Context, k *kind, id uint64, rebalance bo
 	own := c.own
 	announced := false
 	err := own.g.services.Program.Announce(ctx, ondemand.Instance{
-		Prefix: k.prefix, Rebalance: rebalance, Sync: k.sync,
+		Kind: raftfsm.IDKind{Prefix: k.prefix, Audience: k.audience}, Rebalance: rebalance, Sync: k.sync,
 		Answer: func(q ondemand.Request) ondemand.Reply { return c.answer(k, q) },
 		Known: func() {
 			announced = true
@@ -154,7 +161,7 @@ func (c *carrier) withdrawLocked(k *kind) {
 }
 
 // endKindsLocked follows the end of the connection. A holder that moves may say bye here before its next node has
-// announced the kinds. They stay for that moment, so that callers wait and do not get offline.
+// announced the kinds. They stay for that moment, so that callers at a node of release 0.10.0 do not get offline.
 func (c *carrier) endKindsLocked() {
 	for _, k := range c.kinds {
 		if c.leaving && c.own.code == wire.Bye {
@@ -187,7 +194,7 @@ func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 // start asks the holder to open an id, and waits for the outcome.
 func (c *carrier) start(k *kind, q ondemand.Request) ondemand.Reply {
 	id := q.Start
-	st := &start{kind: k, others: q.Others, reply: make(chan ondemand.Reply, 1)}
+	st := &start{kind: k, others: q.Others, by: q.By, reply: make(chan ondemand.Reply, 1)}
 	if refusal := c.beginStart(st, id, q.Limit(k.limit)); refusal != wire.None {
 		return ondemand.Reply{Code: refusal}
 	}
@@ -225,6 +232,8 @@ func (c *carrier) beginStart(st *start, id string, limit int) (refusal wire.Code
 		return wire.AlreadyOnline
 	case k.starting+len(k.ids) >= limit:
 		return wire.Overloaded
+	case !k.openers.Add(st.by, k.limit):
+		return wire.RateLimited
 	}
 	c.starts[id] = st
 	k.starting++
@@ -239,6 +248,7 @@ func (c *carrier) forgetStart(st *start, id string) {
 	delete(c.starts, id)
 	if st.slot == nil {
 		st.kind.starting--
+		st.kind.openers.Remove(st.by)
 	}
 }
 
@@ -263,15 +273,16 @@ func (c *carrier) opens(login *wire.Frame) string {
 
 // matchKindLocked counts a slot for the kind of the id that it opens, even if it is too late for its start.
 func (c *carrier) matchKindLocked(sl *slot, id string) {
+	var by string
 	if st := c.starts[id]; st != nil && st.slot == nil {
-		st.slot, sl.start, sl.kind = sl, st, st.kind
+		st.slot, sl.start, sl.kind, by = sl, st, st.kind, st.by
 		st.kind.starting--
 	}
 	for n := len(id); n > 0 && sl.kind == nil; n-- {
 		sl.kind = c.kinds[id[:n]]
 	}
 	if sl.kind != nil {
-		sl.kind.ids[sl] = struct{}{}
+		sl.kind.ids[sl] = by
 	}
 }
 
@@ -316,6 +327,7 @@ func (sl *slot) leaveKind() {
 	sl.c.own.mu.Lock()
 	defer sl.c.own.mu.Unlock()
 	if sl.kind != nil {
+		sl.kind.openers.Remove(sl.kind.ids[sl])
 		delete(sl.kind.ids, sl)
 	}
 }

@@ -35,7 +35,7 @@ func (s *Session) lastMessageAt() time.Duration {
 
 // Describe says where the client connects from, and what was sent to it last.
 func (s *Session) Describe(to *wire.ProbeReply) {
-	to.Addr = s.RemoteAddr()
+	to.Addr, to.Role = s.RemoteAddr(), s.Role()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	owner, _ := s.Program()

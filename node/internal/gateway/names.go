@@ -33,3 +33,24 @@ func (g *Gateway) checkName(who *identity, grants *auth.Grants) *wire.Error {
 	}
 	return g.cfg.CheckName(who.client)
 }
+
+// Role implements ownership.Holder.
+func (s *Session) Role() wire.Role {
+	switch ofProgram := s.role.program != nil || s.Leased(); {
+	case ofProgram && s.role.public:
+		return wire.OfProgram
+	case ofProgram:
+		return wire.OfPrivateProgram
+	case s.g.cfg.DevMode, s.Grants().ServerClaim(), s.isHoldersOwn():
+		return wire.OfAnybody
+	}
+	return wire.OfPerson
+}
+
+// IsPrivate implements access.Recipient.
+func (s *Session) IsPrivate() bool {
+	return s.Role() == wire.OfPrivateProgram && s.g.cfg.IsPrivate != nil && s.g.cfg.IsPrivate(s.client)
+}
+
+// SeesCauses reports whether the client may learn why a program has failed, which can reveal that program's secrets.
+func (s *Session) SeesCauses() bool { return s.g.cfg.DevMode || s.OfServer() && s.Relay() == 0 }

@@ -54,8 +54,8 @@ func (h *move) onReturn(f *wire.Frame) *wire.Error {
 	}
 	if f.Kind.Cast() {
 		m.To = strings.Clone(f.To)
-	} else {
-		m.Uninvited = !s.HidesSender() // anybody may have sent it, and the next holder may not see who
+	} else if !s.HidesSender() { // anybody may have sent it, and the next holder may not see who
+		m.Uninvited, m.Relay = true, wire.RelayOfFormerHolder
 	}
 	size := m.Bytes() + openCost
 	s.mu.Lock()

@@ -19,6 +19,8 @@ type restricted struct {
 	patterns []string
 }
 
+func (restricted) SeesCauses() bool { return false }
+
 func (s restricted) MaySendTo(client string) bool {
 	return slices.ContainsFunc(s.patterns, func(p string) bool {
 		prefix, any := strings.CutSuffix(p, "*")

@@ -21,6 +21,8 @@ type Sender interface {
 type Restricted interface {
 	Sender
 	MaySendTo(client string) bool
+	// SeesCauses reports whether it may learn why a program has failed.
+	SeesCauses() bool
 }
 
 // Queuer is a Sender whose message may also wait in the store. Such a message is not lost if nobody gets it live.

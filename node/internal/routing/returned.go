@@ -201,7 +201,7 @@ func (r *Router) StartUntil(id wire.ClientID, done <-chan struct{}) {
 		if _, held := r.Table.Lookup(id); held || clock.Now() < notBefore {
 			continue
 		}
-		if _, why := r.Starter.Start(r.ctx, id, done); why == nil || why.Code == wire.Unavailable {
+		if _, why := r.Starter.Start(r.ctx, id, "", done); why == nil || why.Code == wire.Unavailable {
 			notBefore = clock.Now() + reopenPauses.Pause(opens)
 			opens++
 		}

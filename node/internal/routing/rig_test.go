@@ -113,7 +113,7 @@ func (g *routerRig) Locate(ctx context.Context, c wire.ClientID) (quorum.Locatio
 	return g.truth(c.ID)
 }
 
-func (g *routerRig) Start(context.Context, wire.ClientID, <-chan struct{}) (raftfsm.Route, *wire.Error) {
+func (g *routerRig) Start(context.Context, wire.ClientID, string, <-chan struct{}) (raftfsm.Route, *wire.Error) {
 	return raftfsm.Route{}, &wire.Error{Code: wire.Offline}
 }
 

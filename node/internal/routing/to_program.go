@@ -22,7 +22,7 @@ func (q *retryQueue) startRecipient(r *Router, batch []*inFlight, at *quorum.Loc
 	ctx, cancel := context.WithTimeout(r.ctx, latest(batch)-clock.Now())
 	defer cancel()
 	// An answer must not wait for the start, which may be waiting for that answer.
-	route, why := r.Starter.Start(ctx, wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}, q.answers)
+	route, why := r.Starter.Start(ctx, wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}, openerOf(batch), q.answers)
 	switch {
 	case why == nil:
 		at.Route, at.Found = route, true
@@ -35,6 +35,8 @@ func (q *retryQueue) startRecipient(r *Router, batch []*inFlight, at *quorum.Loc
 		switch {
 		case r.inFlight.inDoubt(f) && (why != nil || f.m.Ack == wire.AckNone):
 			r.notFound(f) // ends as unknown
+		case why != nil && why.Code == wire.Unavailable && !seesCauses(f.sender):
+			r.finish(f.ref, 0, wire.Outcome{Code: why.Code, Text: textNotOpened})
 		case why != nil:
 			r.finish(f.ref, 0, wire.Outcome{Code: why.Code, Text: why.Text})
 		}
@@ -43,6 +45,22 @@ func (q *retryQueue) startRecipient(r *Router, batch []*inFlight, at *quorum.Loc
 		return why
 	}
 	return nil
+}
+
+const textNotOpened = "the program that serves this id cannot open it at the moment: try again later"
+
+// seesCauses is true for back ends, whose senders are not Restricted.
+func seesCauses(s Sender) bool {
+	client, ok := s.(Restricted)
+	return !ok || client.SeesCauses()
+}
+
+// openerOf returns ondemand.Request.By for the messages of one sender: its user, unless it has the right to name the id.
+func openerOf(batch []*inFlight) string {
+	if m := &batch[0].m; m.Uninvited && m.Relay != wire.RelayOfFormerHolder {
+		return wire.ClientID{ID: m.From}.User()
+	}
+	return ""
 }
 
 // A program that opens or finishes an id refuses messages, while its handlers wait for answers. So an answer

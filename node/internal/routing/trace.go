@@ -90,6 +90,9 @@ func (f *followed) MaySendTo(client string) bool {
 	return !ok || limited.MaySendTo(client)
 }
 
+// SeesCauses implements Restricted.
+func (f *followed) SeesCauses() bool { return seesCauses(f.Sender) }
+
 // note records a step of m. code says why it failed, if it did.
 func (r *Router) note(event string, m *wire.Forward, code wire.Code) {
 	if m.Traced {

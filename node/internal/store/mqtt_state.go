@@ -74,7 +74,7 @@ func (c *Change) Kept() *mqttstate.Kept {
 	return &mqttstate.Kept{
 		At: uint64(c.At), Tenant: c.Tenant, From: c.From, To: c.To.Name, ToGroup: c.To.Kind == wire.ToGroup,
 		Sender: c.Sender, ID: c.ID, Seq: uint64(c.Seq), Props: props, Payload: payload, Time: c.Time.UnixMilli(),
-		Uninvited: c.Uninvited,
+		Uninvited: c.Uninvited && c.Relay != wire.RelayOfDevice, // no MQTT session is a program's id
 	}
 }
 

@@ -111,6 +111,9 @@ func ScheduleRow(o *Op) IDRowName {
 	return IDRowName{wire.ClientID{Tenant: o.Tenant, ID: id}, []byte(key)}
 }
 
+// AllScheduled is the range of all scheduled messages for ReadIndex.
+func AllScheduled() Keys { return Under([]byte(indexDue)) }
+
 func (n IDRowName) isSchedule() bool { return bytes.HasPrefix(n.Key, []byte(rowSchedule)) }
 
 // parties is the reverse of ScheduleRow. owner is empty for a key that servers share.

@@ -65,6 +65,7 @@ export class Holding {
   #manualAck;
   #ifFree;
   #hidesSender;
+  #public;
   #opening;
   /** @type {Slot | undefined} of the latest welcome */
   #slot;
@@ -96,6 +97,7 @@ export class Holding {
     this.#manualAck = manualAck;
     this.#ifFree = ifFree;
     this.#hidesSender = options.hidesSender ?? false;
+    this.#public = options.public === true;
     this.#holdTimeout = holdTimeout;
     this.startedBy = startedBy;
     this.#opening = startedBy !== undefined;
@@ -175,7 +177,7 @@ export class Holding {
     const timing = this.fenced
       ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
       : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1) };
-    const fields = this.#hidesSender ? { ...timing, hides_sender: true } : timing;
+    const fields = { ...timing, ...(this.#hidesSender && { hides_sender: true }), ...(this.#public && { public: true }) };
     if (this.#ifFree) return { ...fields, if_free: true };
     if (!this.#first || this.#holdTimeout >= HOLD_TIMEOUT) return fields;
     return { ...fields, wait_ms: Math.max(1, Math.floor(this.#heldAt + this.#holdTimeout - performance.now())) };

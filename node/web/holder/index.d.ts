@@ -110,6 +110,11 @@ export interface HoldOptions extends Handlers, Pick<Config, "groups" | "sync" | 
    * MQTT devices, its own user, and clients whose token names it in the `send` list.
    */
   hidesSender?: boolean;
+  /**
+   * Lets every client send to an id of a fenced holder, so check `from` in the handler. Otherwise such an id gets direct
+   * messages only from back ends, servers, and clients whose token or ACL names it. For an id of a kind, the kind decides.
+   */
+  public?: boolean;
   /** Limits the wait for the first login. Default 60000. */
   holdTimeout?: number;
   /** For this id, in place of the holder's. */
@@ -149,9 +154,14 @@ export interface KindOptions {
   /**
    * Loads the state of an id, which is already held, and returns its handlers. Messages wait for that. If it
    * throws or takes 29 s, up to two other instances try the id. If they fail too, the messages fail with
-   * `unavailable` and the error's text, and the id is free again.
+   * `unavailable`, and the id is free again. Only servers and back ends get the error's text.
    */
   open(held: Held): Handlers | Promise<Handlers>;
+  /**
+   * Lets every client send to these ids, so check `from` in the handler. The messages of one user open at most a tenth of
+   * `limit`. Otherwise the ids accept only back ends, servers, and clients whose token or ACL names them.
+   */
+  public?: boolean;
   /** The time without a message or a running handler after which an id is released. Default 5 minutes; may be `Infinity`. */
   idle?: number;
   /** The most ids of this kind in this process. Default 10000. */

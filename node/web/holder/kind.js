@@ -30,9 +30,10 @@ export class Kind {
    * @param {string} pattern
    * @param {KindOptions} options
    */
-  constructor(pattern, { open, idle = IDLE, limit = LIMIT, maxOpening = limit, rebalance = false, sync = false }) {
+  constructor(pattern, { open, idle = IDLE, limit = LIMIT, maxOpening = limit, rebalance = false, sync = false, public: isPublic = false }) {
     if (typeof pattern !== "string" || !/^[^*/]+\*$/.test(pattern)) throw new TypeError('pattern: want the beginning of an id and a star, as in "room-*"');
     if (typeof open !== "function") throw new TypeError("open: want a function that returns the handlers of an id");
+    if (typeof isPublic !== "boolean") throw new TypeError("public: want true or false");
     if (idle !== Infinity) checkTime("idle", idle, 2 ** 31 - 1);
     for (const [name, n] of Object.entries({ limit, maxOpening })) {
       if (!Number.isInteger(n) || n < 1 || n > 100_000) throw new RangeError(`${name} is ${n}: want 1 to 100000`);
@@ -41,7 +42,7 @@ export class Kind {
     if (!Number.isInteger(maxAttempts) || maxAttempts < 1 || maxAttempts >= 2 ** 31) throw new RangeError(`maxAttempts is ${maxAttempts}: want 1 or more`);
     this.#maxAttempts = sync ? maxAttempts : 0;
     this.prefix = pattern.slice(0, -1);
-    this.declaration = { type: "declare", to: pattern, limit, rebalance, ...(sync && { keep: true }) };
+    this.declaration = { type: "declare", to: pattern, limit, rebalance, ...(sync && { keep: true }), ...(isPublic && { public: true }) };
     this.#open = open;
     this.#idle = idle;
     this.#freeTurns = maxOpening;

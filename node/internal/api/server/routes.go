@@ -58,7 +58,7 @@ func table() []route {
 	all := slices.Concat(
 		nodeRoutes(), clusterRoutes(), keyRoutes(),
 		clientRoutes(), messagingRoutes(), groupRoutes(), mqttRoutes(),
-		historyRoutes(), workRoutes(), storeRoutes(),
+		historyRoutes(), workRoutes(), kindRoutes(), storeRoutes(),
 	)
 	for i := range all {
 		all[i].parse()

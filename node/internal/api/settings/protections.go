@@ -18,9 +18,9 @@ import (
 	"imroute/raftfsm"
 )
 
-// Protections has the cluster record the protective flags of its nodes, and the names of its servers: the kinds
-// that they declare, and the users of their holders. A node that lacks a recorded flag admits no client, and a person
-// gets no recorded name. Its methods are safe for concurrent use.
+// Protections has the cluster record the protective flags of its nodes, and the users of its holders. A node that
+// lacks a recorded flag admits no client, and a person gets no recorded name.
+// Its methods are safe for concurrent use.
 //
 // A flag is recorded once every member has answered, and none lacks it. So a flag can be added node by node. Only
 // its name is recorded, so its value can change node by node too.
@@ -55,7 +55,6 @@ type ProtectionsConfig struct {
 }
 
 const (
-	kindWord   = "kind:"
 	holderWord = "holder:"
 
 	lookEvery  = time.Second // at the table, while names are pending
@@ -73,15 +72,9 @@ func (p *Protections) recorded() []string { return p.cfg.Table.Settings().Protec
 
 func isFlag(name string) bool { return !strings.Contains(name, ":") }
 
-// fits reports whether a name may be added to a list. Holders leave capacity for kinds, and kinds for the flags.
+// fits reports whether a name may be added to a list. Holders leave capacity for the flags.
 func fits(name string, list []string) bool {
-	switch {
-	case strings.HasPrefix(name, holderWord):
-		return len(list) < raftfsm.MaxProtections/2 && len(name) <= raftfsm.MaxProtectionName
-	case strings.HasPrefix(name, kindWord):
-		return len(list) < raftfsm.MaxProtections-100
-	}
-	return true
+	return !strings.HasPrefix(name, holderWord) || len(list) < raftfsm.MaxProtections/2 && len(name) <= raftfsm.MaxProtectionName
 }
 
 func holderName(id wire.ClientID) string {
@@ -108,38 +101,14 @@ func (p *Protections) Obstacle() string {
 		strings.Join(missing, "` and `imctl cluster unprotect "))
 }
 
-// Reserving returns the recorded holder or kind that has a user's name, or "".
+// Reserving returns the recorded holder that has a user's name, or "".
 func (p *Protections) Reserving(user wire.ClientID) string {
-	recorded := p.recorded() // sorted
-	find := func(name string) bool {
-		_, found := slices.BinarySearch(recorded, name)
-		return found
-	}
-	if holder := holderName(user); find(holder) {
+	holder := holderName(user)
+	if _, found := slices.BinarySearch(p.recorded(), holder); found {
 		return holder
-	}
-	if user.Tenant != "" {
-		return ""
-	}
-	// A kind whose prefix the name has begins with the name's first byte, unless that prefix is empty.
-	if find(kindWord + "*") {
-		return kindWord + "*"
-	}
-	first := kindWord + user.ID[:min(1, len(user.ID))]
-	from, _ := slices.BinarySearch(recorded, first)
-	for _, name := range recorded[from:] {
-		if !strings.HasPrefix(name, first) {
-			break
-		}
-		if strings.HasPrefix(user.ID, strings.TrimSuffix(name[len(kindWord):], "*")) {
-			return name
-		}
 	}
 	return ""
 }
-
-// NoteKind notes that a server of this node has declared the kind of the ids with a prefix. It does not wait.
-func (p *Protections) NoteKind(prefix string) { p.note(kindWord + prefix + "*") }
 
 // NoteHolder notes that a holder has connected to this node. It does not wait.
 func (p *Protections) NoteHolder(id wire.ClientID) { p.note(holderName(id)) }

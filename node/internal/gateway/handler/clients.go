@@ -60,8 +60,10 @@ type Config struct {
 	Registrations *wire.CodeCounts // counts the results of logins
 	Refusals      *refusal.Log
 
-	// These get each id that a program has registered, and the id of each holder's connection. They must not wait.
-	ProgramHolds, HolderConnected func(wire.ClientID)
+	// RecordKind precedes the registration of an id by which a program announces a kind, and may refuse it.
+	RecordKind func(ctx context.Context, instance wire.ClientID) *wire.Error
+	// HolderConnected gets the id of each holder's connection. It must not wait.
+	HolderConnected func(wire.ClientID)
 }
 
 // Member is the node's place in the cluster. *cluster.Member implements it.

@@ -24,8 +24,18 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 			return 0, why
 		}
 	}
+	_, program := s.Program()
+	if program && ondemand.IsInstance(s.Client()) {
+		if why := c.RecordKind(ctx, s.Client()); why != nil {
+			c.Registrations.Add(why.Code)
+			return 0, why
+		}
+	}
 	if f.HidesSender != 0 {
 		s.HideSenders()
+	}
+	if f.Public != 0 {
+		s.MakePublic()
 	}
 	account := accountOf(s)
 	if why := c.Accounts.Enter(s, account); why != nil {
@@ -83,9 +93,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		a.counted = true
 		c.Seen.Count(s.Client(), 1)
 	}
-	if _, program := s.Program(); program && err == nil {
-		c.ProgramHolds(s.Client())
-	} else if err == nil && f.Slots|f.Fenced != 0 && s.Grants().Slots() {
+	if err == nil && !program && f.Slots|f.Fenced != 0 && s.Grants().Slots() {
 		c.HolderConnected(s.Client())
 	}
 	if err == nil && c.Member.Draining() {

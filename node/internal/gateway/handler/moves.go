@@ -67,7 +67,7 @@ func NewMoves(ctx context.Context, cfg MovesConfig) *Moves {
 // Announce makes all nodes wait for the successor of an id, unless a call would start one anyway.
 func (m *Moves) Announce(id wire.ClientID) {
 	m.last.Store(int64(clock.Now()))
-	if m.cfg.Starter.Declared(id) {
+	if m.cfg.Starter.OnDemand(id) {
 		return
 	}
 	m.notices.begin(Notice{Client: id})

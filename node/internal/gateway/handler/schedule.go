@@ -25,7 +25,7 @@ func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f
 
 // MaySendDue implements coordinator.Clients.
 func (c *Clients) MaySendDue(ctx context.Context, op *store.Op) *wire.Error {
-	return c.Policy.MaySendDue(ctx, wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.To.Kind, op.To.Name)
+	return c.Policy.MaySendDue(ctx, wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.To.Kind, op.To.Name, op.Uninvited)
 }
 
 // RefusedDue implements coordinator.Clients.

@@ -3,7 +3,6 @@ package ondemand
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -11,13 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/netconn"
-)
-
-const (
-	// The instances of a kind are the devices of this user, followed by the kind's prefix.
-	kindUser = "kind:"
-	// maxPrefix is the longest prefix in bytes. It bounds the look-ups for an id that is offline.
-	maxPrefix = 64
+	"imroute/raftfsm"
 )
 
 // DefaultLimit is how many ids of a kind an instance holds at most, unless it names a number.
@@ -26,9 +19,9 @@ const DefaultLimit = 10_000
 // Prefix checks the pattern of a kind, and returns it without its star.
 func Prefix(pattern string) (string, error) {
 	prefix, ok := strings.CutSuffix(pattern, "*")
-	if !ok || len(prefix) > maxPrefix || !startable(prefix) || (wire.ClientID{ID: prefix}).Validate() != nil {
+	if !ok || len(prefix) > raftfsm.MaxIDKindPrefix || !startable(prefix) || (wire.ClientID{ID: prefix}).Validate() != nil {
 		return "", wire.Errorf(wire.BadRequest, "pattern %q: want the first 1 to %d bytes of an id and a star, "+
-			`as in "room-*", without "/", and not beginning with "kind:", "node:" or "guest:"`, pattern, maxPrefix)
+			`as in "room-*", without "/", and not beginning with "kind:", "node:" or "guest:"`, pattern, raftfsm.MaxIDKindPrefix)
 	}
 	return prefix, nil
 }
@@ -46,23 +39,6 @@ func startable(id string) bool {
 	return !strings.Contains(id, "/") && !slices.ContainsFunc(ProgramPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 }
 
-// NewInstanceID returns an id by which a program announces a kind. With sync, stored messages open its ids.
-func NewInstanceID(prefix string, sync bool) string {
-	id := fmt.Sprintf("%s%s/%016x", kindUser, prefix, wire.NewID())
-	if sync {
-		id += syncMark
-	}
-	return id
-}
-
-// IsInstance reports whether an id has the form of NewInstanceID.
-func IsInstance(id wire.ClientID) bool { return strings.HasPrefix(id.ID, kindUser) }
-
-// PrefixOfInstance is the reverse of NewInstanceID.
-func PrefixOfInstance(id wire.ClientID) (prefix string, ok bool) {
-	return strings.CutPrefix(id.User(), kindUser)
-}
-
 // Request is what a node sends on a stream to an instance. An empty one asks for the load.
 type Request struct {
 	Start  string `cbor:"1,keyasint,omitempty"` // the id to open
@@ -72,6 +48,8 @@ type Request struct {
 
 	Wakes       bool `cbor:"210,keyasint,omitempty"` // with Start: only stored messages wait for the id, see Request.Limit
 	ReleaseIdle bool `cbor:"211,keyasint,omitempty"` // release the ids that Surplus names
+
+	By string `cbor:"212,keyasint,omitempty"` // with Start: the user against whose share the id counts, see Openers
 }
 
 // Reply is the instance's answer.
@@ -83,6 +61,7 @@ type Reply struct {
 	//	OK             the id is open under Epoch
 	//	AlreadyOnline  somebody else was faster
 	//	Overloaded     the instance is at its limit
+	//	RateLimited    Request.By has used up their share of that limit
 	//	Busy           it is opening as many ids as it may
 	//	NotReady       it cannot hold ids at the moment
 	//	Unavailable    the start has failed, as Text says
@@ -111,7 +90,7 @@ func NotOpened(why string) Reply {
 
 // Instance is a client's connection that has declared a kind. Its node announces it, and answers for it.
 type Instance struct {
-	Prefix    string
+	Kind      raftfsm.IDKind
 	Rebalance bool
 	Sync      bool
 	Answer    func(Request) Reply // may wait until the id is open

@@ -38,7 +38,7 @@ func (s *Starter) Rebalance(ctx context.Context, prefix string) {
 }
 
 func (s *Starter) rebalance(ctx context.Context, prefix string) {
-	all := s.cfg.Table.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
+	all := s.onDemandInstances(raftfsm.IDKind{Prefix: prefix})
 	average, emptiest, fullest := s.survey(ctx, all)
 	if fullest == nil {
 		return
@@ -93,7 +93,7 @@ func (s *Starter) failsAt(ctx context.Context, at raftfsm.Route, id string) bool
 
 func (s *Starter) startReleased(ctx context.Context, id wire.ClientID) {
 	for range trialTries {
-		if _, why := s.Start(ctx, id, nil); why != errAgain || !clock.Sleep(ctx, trialPause) {
+		if _, why := s.Start(ctx, id, "", nil); why != errAgain || !clock.Sleep(ctx, trialPause) {
 			return
 		}
 	}

@@ -3,7 +3,6 @@ package ondemand
 import (
 	"cmp"
 	"context"
-	"iter"
 	"net"
 	"slices"
 	"sync"
@@ -32,6 +31,8 @@ type Config struct {
 // Table is this node's copy of the state machine; *raftfsm.FSM implements it.
 type Table interface {
 	Devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device
+	IDKinds() raftfsm.IDKinds
+	FeatureLevel() uint32
 }
 
 // Starter starts ids for the callers at one node. Its methods are safe for concurrent use.
@@ -49,7 +50,7 @@ type Starter struct {
 
 // start is shared by all who call an id at the same time.
 type start struct {
-	wakes bool // see Request.Wakes
+	first Request // has Start, Wakes and By of the call that began it
 	done  chan struct{}
 	route raftfsm.Route
 	why   *wire.Error
@@ -75,18 +76,26 @@ var (
 )
 
 // Start has an instance open an id, and returns its route. It stops waiting with ctx or a value from stop.
+// by is Request.By.
 //
-//	Offline   the id is of no declared kind
+//	Offline   the id is of no kind that starts on demand
 //	NotReady  look the id up again, and start it if nobody holds it
 //
 // Other errors are for the id's callers.
-func (s *Starter) Start(ctx context.Context, id wire.ClientID, stop <-chan struct{}) (raftfsm.Route, *wire.Error) {
-	if !s.Declared(id) {
+func (s *Starter) Start(ctx context.Context, id wire.ClientID, by string, stop <-chan struct{}) (raftfsm.Route, *wire.Error) {
+	kind, ok := s.openedBy(id)
+	if !ok {
 		return raftfsm.Route{}, errNoKind
 	}
-	st := s.join(id, false)
+	if why := s.awaitInstance(ctx, kind, stop); why != nil {
+		return raftfsm.Route{}, why
+	}
+	st := s.join(kind, Request{Start: id.ID, By: by})
 	route, why := s.await(ctx, st, stop)
-	if (why == errFull || why == errNoKind) && st.wakes { // a caller's own start may use more instances and places
+	switch {
+	case why == errNoKind: // the last instance has just gone, or the start was one for stored messages
+		why = errAgain
+	case why == errFull && st.first.Wakes, why == errShareUsed && st.first.By != by: // this caller's own start may get a place
 		why = errAgain
 	}
 	return route, why
@@ -105,63 +114,38 @@ func (s *Starter) await(ctx context.Context, st *start, stop <-chan struct{}) (r
 	return raftfsm.Route{}, errAgain
 }
 
-// Declared reports whether an id is of a kind that has an instance.
-func (s *Starter) Declared(id wire.ClientID) bool {
-	for range s.kindsOf(id) {
-		return true
-	}
-	return false
-}
-
-// kindsOf yields the instances of each kind that matches an id, the longest prefix first.
-func (s *Starter) kindsOf(id wire.ClientID) iter.Seq[[]raftfsm.Device] {
-	return func(yield func([]raftfsm.Device) bool) {
-		if id.Tenant != "" || !startable(id.ID) {
-			return
-		}
-		user := kindUser + id.ID[:min(len(id.ID), maxPrefix)]
-		for ; len(user) > len(kindUser); user = user[:len(user)-1] {
-			if all := s.cfg.Table.Devices(wire.ClientID{ID: user}, nil); len(all) > 0 && !yield(all) {
-				return
-			}
-		}
-	}
-}
-
 // join returns the running start of an id or a new one, and nil if there can be none now.
-func (s *Starter) join(id wire.ClientID, wakes bool) *start {
+func (s *Starter) join(kind raftfsm.IDKind, q Request) *start {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if st := s.starts[id.ID]; st != nil || len(s.starts) >= maxStarts {
+	if st := s.starts[q.Start]; st != nil || len(s.starts) >= maxStarts {
 		return st
 	}
-	st := &start{wakes: wakes, done: make(chan struct{}), why: errAgain}
-	if !s.tasks.Go(func() { s.run(id, st) }) {
+	st := &start{first: q, done: make(chan struct{}), why: errAgain}
+	if !s.tasks.Go(func() { s.run(kind, st) }) {
 		return nil
 	}
-	s.starts[id.ID] = st
+	s.starts[q.Start] = st
 	return st
 }
 
-func (s *Starter) run(id wire.ClientID, st *start) {
+func (s *Starter) run(kind raftfsm.IDKind, st *start) {
 	ctx, cancel := context.WithTimeout(s.ctx, 2*OpenTimeout)
 	defer cancel()
-	for instances := range s.kindsOf(id) {
-		if st.wakes {
-			instances = onlySyncing(instances)
-		}
-		if st.route, st.why = s.place(ctx, id, instances, st.wakes); st.why != errNoKind {
-			break
-		}
+	instances := s.onDemandInstances(kind)
+	if st.first.Wakes {
+		instances = onlySyncing(instances)
 	}
+	st.route, st.why = s.place(ctx, st.first, instances)
 	s.mu.Lock()
-	delete(s.starts, id.ID)
+	delete(s.starts, st.first.Start)
 	s.mu.Unlock()
 	close(st.done)
 }
 
 // place offers an id to the instances of a kind, the emptiest first.
-func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Device, wakes bool) (raftfsm.Route, *wire.Error) {
+func (s *Starter) place(ctx context.Context, q Request, all []raftfsm.Device) (raftfsm.Route, *wire.Error) {
+	id := wire.ClientID{ID: q.Start}
 	s.refresh(ctx, all)
 	failed := s.takeFailures(id.ID)
 	all = failed.untried(all)
@@ -170,8 +154,8 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 		i, l := s.reserve(all, len(failed.at) == maxFailures-1)
 		at := all[i].Route
 		all = slices.Delete(all, i, i+1)
-		others := len(all) > 0 && len(failed.at) < maxFailures-1
-		reply := s.ask(ctx, at, Request{Start: id.ID, Others: others || busy, Wakes: wakes})
+		q.Others = busy || len(all) > 0 && len(failed.at) < maxFailures-1
+		reply := s.ask(ctx, at, q)
 		s.settleStart(l, reply)
 		switch reply.Code {
 		case wire.OK:
@@ -191,6 +175,10 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 		case wire.Overloaded:
 			if why == errNoKind {
 				why = errFull
+			}
+		case wire.RateLimited:
+			if why == errNoKind || why == errFull {
+				why = errShareUsed
 			}
 		default:
 			why = errAgain

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -14,16 +13,8 @@ import (
 
 // This file starts the ids for which stored messages wait.
 
-// syncMark ends the id of an instance whose ids take stored messages.
-const syncMark = "+sync"
-
 // IdleTime is how long an id must have had nothing to do before Request.ReleaseIdle releases it.
 const IdleTime = 100 * time.Millisecond
-
-// Syncs reports whether an id is that of an instance whose ids take stored messages.
-func Syncs(id wire.ClientID) bool {
-	return id.Tenant == "" && IsInstance(id) && strings.HasSuffix(id.ID, syncMark)
-}
 
 // Limit returns how many ids an instance with a limit may have after the start. Stored messages can wait, so they leave
 // a tenth of it to callers.
@@ -39,7 +30,7 @@ func onlySyncing(all []raftfsm.Device) []raftfsm.Device {
 }
 
 func (s *Starter) syncingInstances(prefix string) []raftfsm.Device {
-	return onlySyncing(s.cfg.Table.Devices(wire.ClientID{ID: kindUser + prefix}, nil))
+	return onlySyncing(s.onDemandInstances(raftfsm.IDKind{Prefix: prefix}))
 }
 
 // NewestInstance returns the highest epoch among those instances of a kind that take stored messages, or 0.
@@ -55,18 +46,15 @@ var errOtherKind = wire.Errorf(wire.NotOwner, "the id is not of this kind")
 // Wake is Start for an id of the kind with a prefix, at an instance that takes stored messages. Its error is NotOwner if
 // the id belongs to a kind with a longer prefix, or can belong to none.
 func (s *Starter) Wake(ctx context.Context, prefix, id string) *wire.Error {
-	if !startable(id) {
+	switch kind, ok := s.openedBy(wire.ClientID{ID: id}); {
+	case !startable(id), len(kind.Prefix) > len(prefix):
 		return errOtherKind
+	case !ok, kind.Prefix != prefix: // this node's table does not have the kind yet, or any more
+		return errNoKind
+	default:
+		_, why := s.await(ctx, s.join(kind, Request{Start: id, Wakes: true}), nil)
+		return why
 	}
-	for instances := range s.kindsOf(wire.ClientID{ID: id}) {
-		if longest, _ := PrefixOfInstance(instances[0].Client); len(longest) > len(prefix) {
-			return errOtherKind
-		} else if longest == prefix {
-			_, why := s.await(ctx, s.join(wire.ClientID{ID: id}, true), nil)
-			return why
-		}
-	}
-	return errNoKind
 }
 
 // ReleaseIdle has the full instances of a kind release ids that have nothing to do. Otherwise a backlog for many ids

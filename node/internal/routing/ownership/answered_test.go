@@ -138,7 +138,9 @@ func answerBatch(open bool, revoke, end int, batch string) string {
 	return out.String()
 }
 
-func (*tidyHolder) Age() time.Duration        { return 0 }
+func (*tidyHolder) Age() time.Duration { return 0 }
+func (*tidyHolder) Role() wire.Role    { return wire.OfAnybody }
+
 func (*tidyHolder) Describe(*wire.ProbeReply) {}
 func (*tidyHolder) Abandoned() bool           { return false }
 func (*tidyHolder) Relay() uint64             { return 0 }

@@ -36,6 +36,10 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 	if err := o.checkBan(ctx, h.Client()); err != nil {
 		return 0, err
 	}
+	if err := o.checkDeviceOfPerson(ctx, h); err != nil {
+		return 0, err
+	}
+	o.kickPersons(ctx, h)
 	taking := takeovers{l: l, h: h, counted: lacksInstanceID(h)}
 	// with DuplicateReject, the refusal of the state machine is the better answer
 	replaces := !ifFree && o.cfg.Table.Settings().Duplicate != raftfsm.DuplicateReject
@@ -44,8 +48,8 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 			return 0, err
 		}
 	}
-	if !l.begin(h, ifFree) {
-		return 0, errTaken
+	if err := l.begin(h, ifFree); err != nil {
+		return 0, err
 	}
 	before, _ := l.neighbours(h.Client(), h)
 	*met = true
@@ -110,14 +114,21 @@ func lacksInstanceID(h Holder) bool { return h.LacksInstanceID() }
 
 // begin notes that h is about to register. With ifFree it refuses h if another program holds the id
 // here, or is about to. The table cannot refuse h then, because a node may replace its own holders.
-func (l *Incarnation) begin(h Holder, ifFree bool) (ok bool) {
+// For the same reason, it refuses a person if a program holds the id here.
+func (l *Incarnation) begin(h Holder, ifFree bool) (err error) {
 	another := func(x Holder) bool { return x != nil && x.ID().Instance != h.ID().Instance }
+	isPerson := h.Role() == wire.OfPerson
 	l.entries.change(h.Client(), func(c *Entry[Holder]) {
-		if ok = !ifFree || !another(c.Open) && !slices.ContainsFunc(c.Pending, another); ok {
+		switch has := func(is func(Holder) bool) bool { return is(c.Open) || slices.ContainsFunc(c.Pending, is) }; {
+		case ifFree && has(another):
+			err = errTaken
+		case isPerson && has(isProgramsAndOpen):
+			err = errProgramsID
+		default:
 			c.Begin(h)
 		}
 	})
-	return ok
+	return err
 }
 
 // notRegistered explains a registration that got no answer.

@@ -31,6 +31,10 @@ type Holder interface {
 	LacksInstanceID() bool
 	// HidesSender reports whether the holder's application does not learn who has sent a message.
 	HidesSender() bool
+	// IsPrivate reports whether the holder refuses uninvited messages as a program's id: see access.Recipient.
+	IsPrivate() bool
+	// Role says on whose behalf the id is held.
+	Role() wire.Role
 	// Relay is wire.Forward.Relay for the holder's messages.
 	Relay() uint64
 	// InBackground reports whether the client's application is out of its user's sight.

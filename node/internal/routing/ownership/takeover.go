@@ -26,6 +26,7 @@ const revokeTry = time.Second
 // this takes a while.
 func (o *Owner) fence(ctx context.Context, h Holder, former raftfsm.OpResult, waiting func(time.Duration)) error {
 	q := wire.RevokeRequest{Client: h.Client(), Incarnation: former.Incarnation, Epoch: former.Epoch, By: h.ID()}
+	q.ByPerson = h.Role() == wire.OfPerson
 	if former.HolderClient != (wire.ClientID{}) {
 		q.Client, q.Text = former.HolderClient, "another device of its class logged in: "+h.Client().ID
 	}
@@ -65,6 +66,10 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 			if err == nil && reply.Code == wire.AlreadyOnline {
 				turns.pass()
 				return errNewerLogin
+			}
+			if err == nil && reply.Code == wire.Forbidden {
+				turns.pass()
+				return errProgramsID
 			}
 			if (err != nil || reply.Code != wire.OK) && over.Err() == nil {
 				tell()
@@ -106,6 +111,9 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 		if q.GivenUp {
 			l.withdrawn(q.Client, q.Epoch)
 			return &wire.RevokeReply{Code: wire.NotReady}, nil
+		}
+		if q.ByPerson && l.programHolds(q.Client) {
+			return &wire.RevokeReply{Code: wire.Forbidden}, nil
 		}
 		l.letFinish(ctx, q.Client, nil)
 		if l.hasNewer(q.Client, nil, q.By, q.AgeMS) {

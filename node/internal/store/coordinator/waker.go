@@ -90,8 +90,8 @@ func (k *Coordinator) wakeKinds(c store.Storage) {
 		case e := <-events.C:
 			if e.Kind == raftfsm.Resync {
 				kinds = k.kindsWithSync()
-			} else if prefix, ok := ondemand.PrefixOfInstance(e.Route.Client); ok {
-				kinds[prefix] = true
+			} else if kind, ok := ondemand.KindOfInstance(e.Route.Client); ok {
+				kinds[kind.Prefix] = true
 			}
 		case <-tick.C:
 			k.countSetAside(ctx, c)
@@ -126,8 +126,8 @@ func askingWriter(ctx context.Context, c store.Storage) store.Asking {
 func (k *Coordinator) kindsWithSync() map[string]bool {
 	kinds := map[string]bool{}
 	note := func(r raftfsm.Route) bool {
-		if prefix, _ := ondemand.PrefixOfInstance(r.Client); ondemand.Syncs(r.Client) {
-			kinds[prefix] = true
+		if kind, _ := ondemand.KindOfInstance(r.Client); ondemand.Syncs(r.Client) {
+			kinds[kind.Prefix] = true
 		}
 		return false
 	}

@@ -19,6 +19,7 @@ type Link struct {
 	Syncs       bool   // Sync will follow the login
 	Description string // goes with the login, or with Ready
 	HidesSender bool   // likewise
+	Public      bool   // goes with the login
 	Outcomes    *Outcomes
 
 	ForgetAfter atomic.Int64           // see hold.Handler. An id on demand gets it after its login

@@ -157,16 +157,16 @@ func (w *world) connectionsTakeNoUninvited(t *testing.T) {
 	answer := func(m node.Message) { m.Reply(nil) }
 	withConn := node.Handler{Conn: io.NopCloser(nil), Message: answer}
 	for id, handler := range map[string]node.Handler{
-		"pump": withConn, "tab": {Conn: io.NopCloser(nil), ShowsSender: true, Message: answer}, "counter": {Message: answer},
+		"pump": withConn, "tab": {Conn: io.NopCloser(nil), ShowsSender: true, Message: answer}, "game": {Public: true, Message: answer},
 	} {
 		_, err := program.Hold(s.ctx(), id, handler)
 		s.check(err)
 	}
 	s.check(program.Declare(s.ctx(), node.Kind{
-		Pattern: "valve-*", Open: func(context.Context, *node.Held) (node.Handler, error) { return withConn, nil },
+		Pattern: "valve-*", Public: true, Open: func(context.Context, *node.Held) (node.Handler, error) { return withConn, nil },
 	}))
 	eve := s.sdk("eve", nil)
-	for id, want := range map[string]wire.Code{"pump": wire.Forbidden, "valve-1": wire.Forbidden, "tab": wire.OK, "counter": wire.OK} {
+	for id, want := range map[string]wire.Code{"pump": wire.Forbidden, "valve-1": wire.Forbidden, "tab": wire.OK, "game": wire.OK} {
 		_, err := eve.Request(s.ctx(), client.ToClient(id), []byte("open"))
 		s.wantCode("a user's request to "+id, err, want)
 		if err != nil && !strings.Contains(err.Error(), "send list") {

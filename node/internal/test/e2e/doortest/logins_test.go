@@ -87,7 +87,7 @@ func tryLogins(t *testing.T, store string) {
 
 	l.restart(func(*node.Config) {})
 	l.want("a kind whose servers are down", "room-9", nil, "nnnynnnnn")
-	l.Must(l.node.Parts().Unprotect(l.Ctx, "kind:room-*"))
+	l.Must(l.node.Parts().RemoveKind(l.Ctx, "room-*", false))
 	l.want("a kind that was given up", "room-9", nil, "yyyyyynnn")
 
 	l.restart(func(cfg *node.Config) { cfg.Webhook.LoginURL, cfg.Webhook.Secret = "", "" })

@@ -361,10 +361,10 @@ var noDoors = map[string]string{
 	"ModeOf Unset UnsetAt ForMembersOnly PrivateByDefault": "likewise",
 	"MayServe MayStay MayNotify EitherBlocks":              "services, renewals, pushes and read marks: see package access",
 	"MayActFor HandleGrant Unsubscribed":                   "calls on a user's behalf, and the end of a filter's grant: see accesstest/lapsed_test.go and TestGrants",
-	"IsUninvited MayDevicePublish MayPublishWillOfAccount": "they have tables of their own: see TestGrants",
+	"Mark MayDevicePublish MayPublishWillOfAccount":        "they have tables of their own: see TestGrants",
 	"RoomsAreUnknown":             "see TestDevicesWithoutTheStore",
 	"MaySendDue":                  "see TestAccessIsCheckedAgainWhenAMessageIsDue",
-	"Protects":                    "it tells whether the feature level has these rules",
+	"KindOf MayReachID IsPrivate": "see TestEachWayToAProgram",
 	"QueueGrant SendsAsMember":    "the ledger applies their answers to queues and wills",
 	"Epoch Release Discard Purge": "they only delete",
 }

@@ -134,7 +134,9 @@ func benchmarkRegister(b *testing.B, flying int) {
 	b.ReportMetric(float64(b.N)/float64(index-before), "ops/entry")
 }
 
-func (*registering) Age() time.Duration        { return 0 }
+func (*registering) Age() time.Duration { return 0 }
+func (*registering) Role() wire.Role    { return wire.OfAnybody }
+
 func (*registering) Describe(*wire.ProbeReply) {}
 func (*registering) Abandoned() bool           { return false }
 func (*registering) Relay() uint64             { return 0 }

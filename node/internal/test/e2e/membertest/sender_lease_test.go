@@ -28,6 +28,8 @@ func (*slowFence) ID() wire.SessionID { return wire.SessionID{Instance: 1, Attem
 func (*slowFence) Relay() uint64         { return 0 }
 func (*slowFence) LacksInstanceID() bool { return false }
 
+func (*slowFence) Role() wire.Role { return wire.OfAnybody }
+
 func (*slowFence) InBackground() bool { return false }
 
 func (*slowFence) HandsOver() bool { return false }

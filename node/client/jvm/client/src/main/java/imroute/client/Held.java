@@ -208,6 +208,7 @@ public final class Held extends Endpoint {
     Frame frame = session.login(token).put("if_free", options.ifFree || mayHaveMoved);
     frame.put("hides_sender", options.sender == HoldOptions.Sender.HIDDEN);
     if (holder.fenced) {
+      frame.put("public", options.sender == HoldOptions.Sender.SHOWN);
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);
     } else {

@@ -75,6 +75,15 @@ public final class HoldOptions {
   }
 
   /**
+   * Lets every client send to an id of a fenced holder, as {@link #showsSender} does for a socket.
+   * Otherwise such an id gets direct messages only from back ends, servers, and clients whose token
+   * or ACL names it. For an id of a kind, {@link IdKind#asPublic} decides.
+   */
+  public HoldOptions asPublic() {
+    return showsSender();
+  }
+
+  /**
    * Says that the id's socket learns who has sent each message, so that every user may send to it.
    * This overrules {@link #hidesSender}, which the Spring starter adds for each socket.
    */

@@ -66,6 +66,16 @@ public final class IdKind {
     return new IdKind(pattern, opener, longer, idleMillis, limit, rebalance, maxAttempts);
   }
 
+  /**
+   * Lets every client send to these ids, so check the sender in the listener. The messages of one
+   * user open at most a tenth of the {@link #limit}. Otherwise the ids accept only back ends,
+   * servers, and clients whose token or ACL names them.
+   */
+  public IdKind asPublic() {
+    HoldOptions forAll = options.asPublic();
+    return new IdKind(pattern, opener, forAll, idleMillis, limit, rebalance, maxAttempts);
+  }
+
   /** Sets the most ids of this kind in this holder. The default is 10,000. */
   public IdKind limit(int ids) {
     Settings.positive("limit", ids);
@@ -101,6 +111,7 @@ public final class IdKind {
         .put("to", pattern)
         .putInt("limit", limit)
         .put("keep", maxAttempts > 0)
+        .put("public", options.sender == HoldOptions.Sender.SHOWN)
         .put("rebalance", rebalance && isFirst);
   }
 }

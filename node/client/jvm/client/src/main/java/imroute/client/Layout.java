@@ -177,6 +177,7 @@ final class Layout {
           .add(134, "receipts", FLAG)
           .add(140, "description", TEXT)
           .add(180, "hides_sender", FLAG)
+          .add(181, "public", FLAG)
           .add(220, "schedule", TEXT)
           .add(221, "due", LONG)
           .add(222, "unschedule", TEXT);

@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+)
+
+// Kind is a pattern of ids that a program has declared as its own. The cluster keeps it while the program is down.
+type Kind struct {
+	Pattern string `json:"pattern"` // the beginning of the ids and a star
+	// every client may send to the ids; otherwise only servers, back ends, and clients whose token or ACL names them
+	Public    bool   `json:"public"`
+	SelfHeld  bool   `json:"self_held"` // the program takes the ids itself; otherwise they start on demand
+	Instances uint32 `json:"instances"` // that declare the kind at the moment
+}
+
+// Kinds has all recorded kinds, sorted by pattern.
+type Kinds struct {
+	Kinds []Kind `json:"kinds"`
+}
+
+// Kinds lists the kinds that the cluster has recorded.
+func (c *Client) Kinds(ctx context.Context) (Kinds, error) { return get[Kinds](ctx, c, "/v1/kinds") }
+
+// AddKind records a kind although people may have some of its names. Otherwise a program's declaration is enough.
+func (c *Client) AddKind(ctx context.Context, pattern string) (Kind, error) {
+	return ask[Kind](ctx, c, call{method: http.MethodPut, path: "/v1/kinds/" + segment(pattern)})
+}
+
+// RemoveKind frees the names of a kind that no program declares any more. Without force, it is refused while one of the
+// ids has a state, or a message that waits. It deletes no data.
+func (c *Client) RemoveKind(ctx context.Context, pattern string, force bool) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: fmt.Sprintf("/v1/kinds/%s?force=%t", segment(pattern), force), long: true})
+}
