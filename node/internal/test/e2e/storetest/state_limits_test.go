@@ -28,7 +28,6 @@ type smallStore struct {
 }
 
 func withSmallStore(t *testing.T, test func(*smallStore)) {
-	tier.CI(t, "fills a store")
 	testcluster.NeedsVirtualTime(t)
 	testcluster.Virtual(t, func(_ *testing.T, c *testcluster.Cluster) {
 		n := c.Found("n1", func(cfg *node.Config) { cfg.StoreMax = minStoreMax })
@@ -91,6 +90,7 @@ func (s *smallStore) ask(doc int, payload []byte) error {
 }
 
 func TestFullStoreRecoversFromStates(t *testing.T) {
+	tier.CI(t, "fills a store")
 	withSmallStore(t, func(s *smallStore) {
 		s.declareDocs(func() []byte { return nil })
 		docs := s.fill(func(i int) error { return s.ask(i, s.value(handover.MaxState)) })
@@ -102,6 +102,7 @@ func TestFullStoreRecoversFromStates(t *testing.T) {
 }
 
 func TestFullStoreRecoversFromReplies(t *testing.T) {
+	tier.CI(t, "fills a store")
 	withSmallStore(t, func(s *smallStore) {
 		s.declareDocs(func() []byte { return s.value(handover.MaxState) })
 		s.fill(func(int) error { return s.ask(0, nil) })
@@ -111,6 +112,7 @@ func TestFullStoreRecoversFromReplies(t *testing.T) {
 }
 
 func TestFullStoreRecoversFromSchedules(t *testing.T) {
+	tier.CI(t, "fills a store")
 	withSmallStore(t, func(s *smallStore) {
 		due, recipient := time.Now().Add(time.Hour), func(i int) string { return fmt.Sprint("user-", i) }
 		count := s.fill(func(i int) error {
@@ -127,6 +129,7 @@ func TestFullStoreRecoversFromSchedules(t *testing.T) {
 }
 
 func TestOverwritingDoesNotFillStore(t *testing.T) {
+	tier.CI(t, "fills a store")
 	withSmallStore(t, func(s *smallStore) {
 		var docs []*node.Held
 		for i := range 21 {
