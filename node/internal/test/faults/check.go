@@ -332,6 +332,15 @@ func checkLate(e *Evidence) []string {
 	return out
 }
 
+// jobsSuffix ends the ids of counters that count stored jobs.
+const jobsSuffix = "-jobs"
+
+// getsJobs reports whether an id gets a message again after its handler or its commit has failed. The checkers jobs
+// and commits judge these ids.
+func getsJobs(id string) bool {
+	return strings.HasPrefix(id, jobPrefix) || strings.HasSuffix(id, jobsSuffix)
+}
+
 // checkDuplicates (G6): no owner writes a message twice under one epoch, and no SDK passes a
 // message to the application twice.
 func checkDuplicates(e *Evidence) []string {
@@ -344,7 +353,7 @@ func checkDuplicates(e *Evidence) []string {
 	seen := map[written]string{}
 	for _, node := range slices.Sorted(maps.Keys(e.Journals)) {
 		for _, l := range e.Journals[node] {
-			if l.Event != journalWrite || strings.HasPrefix(l.Client, jobPrefix) { // a job that fails comes again: see jobs
+			if l.Event != journalWrite || getsJobs(l.Client) {
 				continue
 			}
 			for _, id := range l.IDs {

@@ -24,7 +24,7 @@ type upgradeCounters struct {
 	jobs    [len(counterKinds)]int // how many were stored; set when the callers end
 }
 
-var counterKinds = [...]string{"released-", "committed-"}
+var counterKinds = [...]string{"released", "committed"}
 
 // startUpgradeCounters runs the binary of testdata/released_counters.go. The workload's programs declare committingKind.
 func startUpgradeCounters(t *testing.T, c *Cluster, released string) *upgradeCounters {
@@ -52,9 +52,9 @@ func startUpgradeCounters(t *testing.T, c *Cluster, released string) *upgradeCou
 		caller.Close()
 	})
 	for i, kind := range counterKinds {
-		u.callers.Go(func() { u.checker.withKeys(ctx, kind+"keys", incrementBy(caller, kind+"keys")) })
-		u.callers.Go(func() { u.checker.withoutKeys(ctx, kind+"keyless", incrementBy(caller, kind+"keyless")) })
-		u.callers.Go(func() { u.jobs[i] = u.checker.stored(ctx, t.Context(), caller, kind+"jobs") })
+		u.callers.Go(func() { u.checker.withKeys(ctx, kind+"-keys", incrementBy(caller, kind+"-keys")) })
+		u.callers.Go(func() { u.checker.withoutKeys(ctx, kind+"-keyless", incrementBy(caller, kind+"-keyless")) })
+		u.callers.Go(func() { u.jobs[i] = u.checker.stored(ctx, t.Context(), caller, kind+jobsSuffix) })
 	}
 	u.awaitProgress(t)
 	return u
@@ -64,7 +64,7 @@ func startUpgradeCounters(t *testing.T, c *Cluster, released string) *upgradeCou
 func (u *upgradeCounters) awaitProgress(t *testing.T) {
 	t.Helper()
 	for _, kind := range counterKinds {
-		for _, id := range []string{kind + "keys", kind + "keyless", kind + "jobs"} {
+		for _, id := range []string{kind + "-keys", kind + "-keyless", kind + jobsSuffix} {
 			before := u.checker.progress(id)
 			u.c.Await(t, "a further count of "+id, startWait, func(context.Context) error {
 				if u.checker.progress(id) == before {
@@ -83,8 +83,8 @@ func (u *upgradeCounters) finish(t *testing.T) {
 	u.callers.Wait()
 	for i, kind := range counterKinds {
 		u.c.changes.Add(changesOfJob * int64(u.jobs[i]))
-		u.c.Await(t, "the count of "+kind+"jobs", startWait, func(ctx context.Context) error {
-			got, err := requestCount(ctx, u.caller, kind+"jobs", []byte("read"))
+		u.c.Await(t, "the count of "+kind+jobsSuffix, startWait, func(ctx context.Context) error {
+			got, err := requestCount(ctx, u.caller, kind+jobsSuffix, []byte("read"))
 			if err == nil && got != u.jobs[i] {
 				err = fmt.Errorf("it is %d after %d jobs", got, u.jobs[i])
 			}
