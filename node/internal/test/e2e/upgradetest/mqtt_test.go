@@ -6,6 +6,7 @@ import (
 
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/raftfsm"
 	"imroute/testdata/kit/wait"
 )
 
@@ -42,9 +43,12 @@ func (c *cluster) meter(at *member) (*mqtttest.Client, *packet.Connack) {
 	return meter, meter.Login(hello)
 }
 
-// leaveMQTTSession stores a session and a retained message.
+// leaveMQTTSession opens all groups, and stores a session and a retained message.
 func (c *cluster) leaveMQTTSession() {
 	c.t.Helper()
+	if c.oldLevel >= raftfsm.PrivateFeatureLevel {
+		c.old.run("group", "default", "open")
+	}
 	meter, _ := c.meter(c.nodes[0])
 	meter.Subscribe("orders/#", 2)
 	meter.PublishWith(packet.Publish{Topic: "state/meter", Payload: []byte("on"), QoS: 1, Retain: true})
