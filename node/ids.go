@@ -37,6 +37,8 @@ var _ hold.Instance = (*Node)(nil)
 //
 // Hold waits for a lease and a quorum until ctx ends. ctx applies to that wait only. An instance that is drained, or is
 // stepping down, fails at once with ErrDrained.
+//
+// Of two calls that overlap, the later one keeps the id. The earlier one may fail with ErrAlreadyOnline.
 func (n *Node) Hold(ctx context.Context, id string, h Handler) (*Held, error) {
 	return n.program.Hold(ctx, id, h)
 }

@@ -165,7 +165,7 @@ type Frame struct {
 	Fenced    Flag   `cbor:"121,keyasint,omitempty"` // likewise: they are held under a lease
 	Rebalance Flag   `cbor:"125,keyasint,omitempty"` // declare: other instances release their ids beyond the average
 	Slot      uint32 `cbor:"-"`                      // the session that the frame belongs to; 0: the connection's own
-	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong echoes
+	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping, login of a slot: the holder's clock. The pong echoes it
 	LeaseMS   uint32 `cbor:"123,keyasint,omitempty"` // pong: the holder's lease, counted from sent
 	Credit    uint32 `cbor:"124,keyasint,omitempty"` // login of a slot, credit: further deliver frames that it takes
 	AgeMS     uint32 `cbor:"127,keyasint,omitempty"` // login of a slot: how long ago its user logged in at the holder

@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/transport/handover"
+	"imroute/node/internal/transport/slotmux"
 )
 
 // A held id never reconnects by itself, because only package hold knows whether it may still have the id. This file
@@ -44,6 +47,15 @@ func (h heldSession) Pause(ctx context.Context) (resume func()) {
 		g.pause.CompareAndSwap(&pause, nil)
 		close(pause)
 	}
+}
+
+// stateAge adds to a login how long ago the program asked for the id. A relogin goes on counting, so that an older login
+// which arrives after it still gives way.
+func stateAge(login *wire.Frame, h *handover.Link) {
+	if h.OfConn {
+		login.Sent = slotmux.Sent()
+	}
+	login.AgeMS = uint32(min(max((clock.Now()-h.Began).Milliseconds(), 1), math.MaxUint32))
 }
 
 // mayRelogin reports whether this may be an id of a guest that changes its node. An id in its node's process never does,

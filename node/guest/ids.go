@@ -17,6 +17,8 @@ import (
 //
 // Hold waits for a lease and a quorum until ctx ends. ctx applies to that wait only. While its node drains, the guest
 // holds new ids through another one.
+//
+// Of two calls that overlap, the later one keeps the id. The earlier one may fail with client.ErrAlreadyOnline.
 func (g *Guest) Hold(ctx context.Context, id string, h hold.Handler) (*hold.Held, error) {
 	return g.program.Hold(ctx, id, h)
 }

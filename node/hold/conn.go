@@ -2,10 +2,17 @@ package hold
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/client"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/netconn"
 )
 
 // This file has the rules for an id that stands for a connection: see Handler.Conn. DESIGN.md has the reasons.
@@ -19,6 +26,33 @@ const (
 )
 
 var errTakenOver = wire.Errorf(wire.Replaced, "another connection has taken the id")
+
+// peerHasClosed reports whether the other end has closed a socket, with or without TLS. It returns false if it cannot know.
+func peerHasClosed(c io.Closer) bool {
+	if secure, ok := c.(*tls.Conn); ok {
+		c = secure.NetConn()
+	}
+	socket, ok := c.(net.Conn)
+	return ok && netconn.HungUp(socket)
+}
+
+// closedWait is how long a connection that its peer has closed waits for an id that is held. The same device's last
+// connection may be about to end, and this one may have brought a message.
+const closedWait = 2 * time.Second
+
+// holdClosed is hold for a connection that its peer had closed before the call. The program may have accepted it late, as
+// after a pause, so its age is unknown. It takes the id from nobody, and every other login takes the id from it.
+func (p *program) holdClosed(ctx context.Context, id string, handler Handler, how login) (*Held, error) {
+	how.ifFree = true
+	pauses := backoff.Policy{First: 20 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: backoff.Around}
+	end := clock.Now() + closedWait
+	for try := 0; ; try++ {
+		h, err := p.hold(ctx, id, handler, how)
+		if !errors.Is(err, client.ErrAlreadyOnline) || clock.Now() >= end || !clock.Sleep(ctx, pauses.Pause(try)) {
+			return h, err
+		}
+	}
+}
 
 // adoptConn ties Handler.Conn to the id, if there is one. The handler must be fixed.
 func (h *Held) adoptConn() {

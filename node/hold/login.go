@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/transport/handover"
 )
@@ -30,7 +31,11 @@ var errDrained = fmt.Errorf("%w: %w", client.ErrUnavailable,
 // holdForUser is hold for Hold and HoldIfFree. While the program shuts down, it delays its error until the other
 // ids have finished, because a loop that holds a lost id again may exit the process over it.
 func (p *program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
-	h, err := p.hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
+	hold := p.hold
+	if !ifFree && peerHasClosed(handler.Conn) {
+		hold = p.holdClosed
+	}
+	h, err := hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
 	if errors.Is(err, errEnded) && p.draining.Load() && p.ctx.Err() == nil {
 		return nil, fmt.Errorf("holding %q: %w", id, errDrained)
 	}
@@ -99,6 +104,7 @@ func (p *program) newHeld(id string, handler Handler, how login) *Held {
 		Description: handler.Description, HidesSender: handler.hidesSender(), Public: handler.isPublic(), Deaf: handler.Message == nil,
 		Outcomes: &p.counts.outcomes,
 	}
+	h.link.Began, h.link.OfConn = clock.Now(), handler.Conn != nil
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
 	return h
 }

@@ -3,7 +3,6 @@ package gateway
 import (
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
@@ -32,7 +31,7 @@ type role struct {
 	connection *Session       // that has the socket: the session itself, unless it is a slot
 	movesWith  *Session       // whose goaway moves this session: a holder moves all its slots at once
 	handover   *handoverTerms // nil: it cannot offer one
-	loginAge   time.Duration  // when a slot's login arrived: see login_age.go
+	loginAge   statedAge      // see login_age.go
 	device     bool           // see MarkDevice
 	public     bool           // see MakePublic
 }

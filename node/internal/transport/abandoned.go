@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"imroute/node/internal/base/guard"
+	"imroute/node/internal/base/netconn"
 )
 
 // Abandoned reports whether the client of a connection from which nothing was read has left, and has sent
@@ -13,7 +14,7 @@ func (e Encryption) Abandoned(c net.Conn) bool {
 	if placed, ok := c.(*guard.Conn); ok && placed.Dismissed() {
 		return true // closed here, for a newer connection
 	}
-	if !hungUp(c) {
+	if !netconn.HungUp(c) {
 		return false
 	}
 	if e.Config != nil {

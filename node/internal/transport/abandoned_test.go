@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"imroute/node/internal/base/netconn"
 	"imroute/testdata/kit/wait"
 )
 
@@ -41,7 +42,7 @@ func TestOnlyAClientWithoutMessagesIsAbandoned(t *testing.T) {
 			t.Errorf("%q: abandoned while the client waits: %v", sent, err)
 		}
 		_ = client.Close()
-		wait.Until(t, "the end arrives", func() bool { return hungUp(server) })
+		wait.Until(t, "the end arrives", func() bool { return netconn.HungUp(server) })
 		if got := plain.Abandoned(server); got != want {
 			t.Errorf("%q: abandoned is %v", sent, got)
 		}

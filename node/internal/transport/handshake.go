@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/transport/overload"
 )
 
@@ -29,7 +30,7 @@ func (h *handshakeTurns) begin(k *socket) error {
 	}
 	var gone func(net.Conn) bool
 	if h.count++; h.count == 1 {
-		gone = hungUp // later, a client may have sent messages before it left
+		gone = netconn.HungUp // later, a client may have sent messages before it left
 	}
 	stage := overload.Continuing
 	if h.count == 1 || h.count > priorityTurns {

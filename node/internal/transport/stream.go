@@ -94,7 +94,7 @@ func (s *Stream) Writable() bool { return !s.raw.torn && (s.plain() || s.tls.hea
 
 func (s *Stream) Progress() (taken uint32, waiting int) { return s.raw.progress() }
 
-func (s *Stream) HungUp() bool { return hungUp(&s.raw) }
+func (s *Stream) HungUp() bool { return netconn.HungUp(&s.raw) }
 
 func (s *Stream) SetReadDeadline(t time.Time)  { _ = s.raw.SetReadDeadline(t) }
 func (s *Stream) SetWriteDeadline(t time.Time) { _ = s.raw.SetWriteDeadline(t) }

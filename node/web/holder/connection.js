@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { ImrouteError, codes } from "../imroute.js";
 import { Acks } from "./acks.js";
-import { Lease } from "./lease.js";
+import { Lease, sentNow } from "./lease.js";
 
 const PING_EVERY = 500;
 const MAX_RENEW_EVERY = 30_000;
@@ -304,7 +304,7 @@ export class Connection {
 
   #keepPinging() {
     if (this.#pings) return;
-    const ping = () => this.write({ type: "ping", sent: this.#lease?.request() });
+    const ping = () => this.write({ type: "ping", sent: this.#lease?.request() ?? String(sentNow()) });
     this.#pings = setInterval(ping, PING_EVERY);
     ping();
   }

@@ -10,6 +10,7 @@
 /** @import { Context, Frame } from "./types.js" */
 import { ImrouteError, codes, faults } from "../imroute.js";
 import { Held } from "./held.js";
+import { sentNow } from "./lease.js";
 import { Mailbox } from "./mailbox.js";
 
 /** The steps of an orderly move, in the field handover. */
@@ -174,9 +175,10 @@ export class Holding {
 
   /** With its age, a login that has waited through an outage does not replace one that the user has made since. */
   loginFields() {
+    const age_ms = Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1);
     const timing = this.fenced
-      ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
-      : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1) };
+      ? { ...(this.#ifFree ? {} : { age_ms }), handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
+      : { age_ms, sent: String(sentNow()) };
     const fields = { ...timing, ...(this.#hidesSender && { hides_sender: true }), ...(this.#public && { public: true }) };
     if (this.#ifFree) return { ...fields, if_free: true };
     if (!this.#first || this.#holdTimeout >= HOLD_TIMEOUT) return fields;

@@ -32,7 +32,7 @@ export class Lease {
 
   /** Returns the field sent for a ping that leaves now. */
   request() {
-    const sent = Math.max(1, Math.floor(performance.now()));
+    const sent = sentNow();
     this.#requests.set(sent, Date.now());
     return String(sent);
   }
@@ -56,4 +56,12 @@ export class Lease {
   end() {
     clearTimeout(this.#timer);
   }
+}
+
+/**
+ * The holder's clock, for the field sent.
+ * @returns {number}
+ */
+export function sentNow() {
+  return Math.max(1, Math.floor(performance.now()));
 }

@@ -1,4 +1,4 @@
-// Package netconn names the methods that some connections have beside those of net.Conn.
+// Package netconn names the methods that some connections have beside those of net.Conn, and asks the kernel about a socket.
 package netconn
 
 import (

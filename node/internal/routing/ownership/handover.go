@@ -66,14 +66,16 @@ func fenceFor(h Holder, by wire.SessionID) <-chan struct{} {
 	return h.Fenced()
 }
 
-// handOverHere is handOver for a taker at the holder's own node.
+// handOverHere is handOver for a taker at the holder's own node. It leaves a newer login alone, which may have replaced
+// the holder meanwhile.
 func (l *Incarnation) handOverHere(ctx context.Context, taker Holder) error {
-	for {
+	for !l.isOutdated(taker) {
 		finished, err := l.handOver(ctx, taker.Client(), taker.ID(), math.MaxUint64, taker.LoginWait())
 		if finished || err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 // withdraw tells the holder's node that a taker has given up, in case no call was open whose end could show that.

@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"time"
@@ -53,7 +54,7 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 	}
 	before, _ := l.neighbours(h.Client(), h)
 	*met = true
-	if replaces && l.hasNewer(h.Client(), h, h.ID(), lateMS(h)) {
+	if replaces && l.isOutdated(h) {
 		return 0, errNewerLogin
 	}
 	l.letFinish(ctx, h.Client(), h)
@@ -62,13 +63,17 @@ func (l *Incarnation) hold(ctx context.Context, h Holder, ifFree bool, waiting f
 			return 0, notRegistered(ctx, err)
 		}
 	}
+	// The table lets a node replace its own holders. A login that begins after this check registers after h.
+	isLatest := func() bool { return !replaces || !l.isOutdated(h) }
 	var fenced wire.Epoch
 	for {
 		if abandoned(h) {
 			return l.holdIfFree(ctx, h, fenced)
 		}
-		a, err := l.register(ctx, h, fenced, nil)
+		a, err := l.register(ctx, h, fenced, isLatest)
 		switch {
+		case errors.Is(err, errNewcomer):
+			return 0, errNewerLogin
 		case err != nil:
 			return 0, notRegistered(ctx, err)
 		case a.Code == raftfsm.OpOK:

@@ -10,6 +10,10 @@ import (
 
 var errNewerLogin = wire.Errorf(wire.AlreadyOnline, "this login was delayed, and a newer one holds the id")
 
+// ageRounding is by how much a holder's rounding to milliseconds can overstate an age. A login that begins after
+// another one has been welcomed must never count as the older one.
+const ageRounding = 3 * time.Millisecond
+
 // lateMS returns wire.RevokeRequest.AgeMS for a taker, which may be nil.
 func lateMS(taker Holder) uint32 {
 	if taker == nil {
@@ -19,8 +23,11 @@ func lateMS(taker Holder) uint32 {
 	if !late {
 		return 0
 	}
-	return uint32(min(age.Milliseconds(), math.MaxUint32))
+	return uint32(min(max(age-ageRounding, 0).Milliseconds(), math.MaxUint32))
 }
+
+// isOutdated reports whether h is a late login, and a newer one has come to this node. That can happen during any wait of h.
+func (l *Incarnation) isOutdated(h Holder) bool { return l.hasNewer(h.Client(), h, h.ID(), lateMS(h)) }
 
 // hasNewer reports whether another program's login at this node is newer than the late login by. taker is nil if
 // that is at another node.
@@ -35,16 +42,18 @@ func (l *Incarnation) hasNewer(id wire.ClientID, taker Holder, by wire.SessionID
 }
 
 // isNewer reports whether h is open and its login is younger than age. The slots of one connection are not compared,
-// because their holder sends the logins in the order in which they are to count.
+// because their holder sends the logins in the order in which they are to count. A Go program's slots have no such
+// order, and no holder.
 func isNewer(h, taker Holder, age time.Duration) bool {
-	if h.CloseCode() != wire.None || taker != nil && slotHolderOf(taker) == slotHolderOf(h) {
+	if h.CloseCode() != wire.None || taker != nil && haveOneHolder(taker, h) {
 		return false
 	}
 	own, _ := h.LoginAge()
 	return own < age
 }
 
-func slotHolderOf(h Holder) wire.ClientID {
-	id, _ := h.SlotHolder()
-	return id
+func haveOneHolder(a, b Holder) bool {
+	ofA, _ := a.SlotHolder()
+	ofB, _ := b.SlotHolder()
+	return ofA == ofB && ofA != wire.ClientID{}
 }

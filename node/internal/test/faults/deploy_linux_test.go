@@ -56,10 +56,8 @@ func TestDeploy(t *testing.T) {
 				awaitNode(n)
 			}
 			for _, c := range g.droppedSince(began) {
-				if !c.mayBeOvertaken() {
-					t.Errorf("%s: the restart of the nodes has closed a connection to instance %d after %v",
-						c.closed.Format(time.TimeOnly), c.instance, c.closed.Sub(c.opened))
-				}
+				t.Errorf("%s: the restart of the nodes has closed a connection to instance %d after %v",
+					c.closed.Format(time.TimeOnly), c.instance, c.closed.Sub(c.opened))
 			}
 		})
 	})

@@ -35,7 +35,6 @@ type gatewayDevice struct {
 	away     bool
 	opened   int
 	dropped  []*gatewayConnection // that the gateway has closed although the device had no newer one
-	latest   *gatewayConnection
 	failures int                  // connections in a row that were lost early
 	open     []*gatewayConnection // oldest first
 	history  gatewayHistory
@@ -47,22 +46,9 @@ type gatewayConnection struct {
 	raw              syscall.RawConn
 	number, instance int
 	opened, closed   time.Time
-	previous         *gatewayConnection // of the device; may be nil
 	unread           []byte
 	commanded        bool
 	dead             bool // it stays open, and answers nothing
-}
-
-// mayBeOvertaken reports whether the device had abandoned another connection shortly before, whose login may still have
-// been under way. Nothing orders two such logins, and the later one closes the connection of the earlier one.
-func (c *gatewayConnection) mayBeOvertaken() bool {
-	const slowLogin = 5 * time.Second
-	for older := c.previous; older != nil && c.closed.Sub(older.opened) < slowLogin; older = older.previous {
-		if older.TCPConn != nil && !older.commanded {
-			return true
-		}
-	}
-	return false
 }
 
 func (c *gatewayConnection) send(frame []byte) {
@@ -127,8 +113,7 @@ func (d *gatewayDevice) move(oldIsDead bool) {
 
 func (d *gatewayDevice) connectLocked() {
 	d.opened++
-	c := &gatewayConnection{number: d.opened, instance: balance(d.instances, d.random), opened: time.Now(), previous: d.latest}
-	d.latest = c
+	c := &gatewayConnection{number: d.opened, instance: balance(d.instances, d.random), opened: time.Now()}
 	conn, err := net.DialTimeout("tcp", d.instances[c.instance].devices, time.Second)
 	if err != nil {
 		d.redialLocked(c)

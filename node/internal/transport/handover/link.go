@@ -22,6 +22,12 @@ type Link struct {
 	Public      bool   // goes with the login
 	Outcomes    *Outcomes
 
+	// Began is the time on package clock at which the program asked for the id. Each login names its age, so that one which
+	// was delayed replaces no newer one.
+	Began time.Duration
+	// OfConn means that the id stands for a connection, whose logins are ordered however close together they began.
+	OfConn bool
+
 	ForgetAfter atomic.Int64           // see hold.Handler. An id on demand gets it after its login
 	Reason      atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
 }

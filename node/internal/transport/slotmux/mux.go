@@ -81,7 +81,7 @@ func (m *Mux) startLocked(conn net.Conn) {
 	c := &carrier{mux: m, conn: conn, progress: make(chan struct{}, 1), queued: make(chan struct{}, 1)}
 	m.current = c
 	c.pinger = time.AfterFunc(pingEvery, c.ping)
-	c.sendLocked(&wire.Frame{Type: wire.TypePing, Bundles: 1}) // so the node's clock is known before the first welcome
+	c.sendLocked(&wire.Frame{Type: wire.TypePing, Bundles: 1, Sent: Sent()}) // so the node's clock is known before the first welcome
 	m.tasks.Go(c.read)
 	m.tasks.Go(c.write)
 }

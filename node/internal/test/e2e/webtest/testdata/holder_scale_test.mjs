@@ -318,6 +318,15 @@ test("a login states how long it has waited, and a failure names its cause once"
   assert.deepEqual((await (await nextLine()).welcome()).map((f) => f.age_ms), [1_100]);
 });
 
+for (const fenced of [false, true]) {
+  test(`a login has the fields by which a newer one wins; fenced: ${fenced}`, async (t) => {
+    const { holder, line } = await startHolder(t, { fenced });
+    holder.hold("ann");
+    const [login] = await line.welcome();
+    assert.deepEqual([login.age_ms, "sent" in login], [1, !fenced]);
+  });
+}
+
 test("each id fetches its first token in the async context of its hold", async (t) => {
   const { holder, line } = await startHolder(t);
   const user = new AsyncLocalStorage();

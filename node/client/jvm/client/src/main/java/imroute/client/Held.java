@@ -185,7 +185,7 @@ public final class Held extends Endpoint {
     Slots connection = holder.connections.usable();
     if (connection != null && needsLogin()) {
       login = connection.open(this);
-      login.write(loginFrame(token));
+      login.write(loginFrame(token, connection.link));
     } else {
       holder.logins.answered(this);
       retry(0);
@@ -202,7 +202,7 @@ public final class Held extends Endpoint {
     }
   }
 
-  private Frame loginFrame(String token) {
+  private Frame loginFrame(String token, Link link) {
     // A holder that was away must not evict a user who has moved to another server meanwhile.
     boolean mayHaveMoved = session.epoch() != 0 || leaving;
     Frame frame = session.login(token).put("if_free", options.ifFree || mayHaveMoved);
@@ -212,6 +212,9 @@ public final class Held extends Endpoint {
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);
     } else {
+      frame.putLong("sent", link.sentNow());
+    }
+    if (!holder.fenced || !options.ifFree) {
       // A first login may have waited out an outage. The node lets it replace only older ones.
       frame.putInt("age_ms", Math.min(Math.max(1, Loop.now() - heldAt), MAX_AGE_MILLIS));
     }

@@ -87,6 +87,9 @@ final class Link {
 
   private volatile boolean ended;
 
+  private final long origin = Loop.now() - 1;
+  private boolean pingsHaveTime;
+
   Link(
       Shared shared,
       OkHttpClient http,
@@ -213,6 +216,17 @@ final class Link {
     }
   }
 
+  /** Returns the field {@code sent} for a frame that leaves now. */
+  long sentNow() {
+    return Loop.now() - origin;
+  }
+
+  /** Lets the node find out how long the logins of slots have been on their way. */
+  void addTimeToPings() {
+    pingsHaveTime = true;
+    ping(new Frame("ping"));
+  }
+
   /** Pings at once, and allows the node only a short time. */
   void checkNow() {
     ping(new Frame("ping"), URGENT_PONG_MILLIS);
@@ -226,7 +240,7 @@ final class Link {
 
   private void ping(Frame ping, long allowedMillis) {
     long before = messages;
-    write(ping);
+    write(pingsHaveTime ? ping.putLong("sent", sentNow()) : ping);
     long due = Loop.now() + allowedMillis + bytesSinceHeard / 32; // a second for 32 KiB
     pongDue = messagesAtPing == before ? Math.min(pongDue, due) : due;
     messagesAtPing = before;

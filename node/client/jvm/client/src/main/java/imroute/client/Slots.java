@@ -56,6 +56,9 @@ final class Slots {
     this.onEmpty = onEmpty;
     this.lease = welcome.getBoolean("fenced") ? new Lease(shared.loop, link) : null;
     this.acks = new BundledAcks(shared.loop, link);
+    if (lease == null) {
+      link.addTimeToPings();
+    }
   }
 
   boolean isFull() {

@@ -360,7 +360,8 @@ final class ManyIdsTest {
       Await.until("time to pass", () -> Loop.now() >= held + 20);
       token.complete("eyJ");
       FakeNode.Peer peer = node.accept();
-      assertTrue(peer.readSlot().getInt("age_ms") >= 20);
+      Frame login = peer.readSlot();
+      assertTrue(login.getInt("age_ms") >= 20 && login.has("sent"));
       assertEquals(1000, peer.read("sync").getInt("limit"));
     }
   }

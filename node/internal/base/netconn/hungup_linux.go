@@ -1,4 +1,4 @@
-package transport
+package netconn
 
 import (
 	"net"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hungUp asks the kernel whether the peer has closed or reset c, also after bytes that are unread.
-func hungUp(c net.Conn) (yes bool) {
+// HungUp asks the kernel whether the peer has closed or reset c, also after bytes that are unread.
+func HungUp(c net.Conn) (yes bool) {
 	socket, ok := c.(syscall.Conn)
 	if !ok {
 		return false
@@ -26,12 +26,4 @@ func hungUp(c net.Conn) (yes bool) {
 		yes = err == nil && n > 0
 	})
 	return yes
-}
-
-// peek copies the unread bytes of a socket that has hung up to b, and returns their number.
-func peek(c net.Conn, b []byte) (n int) {
-	if raw, err := c.(syscall.Conn).SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { n, _, _ = unix.Recvfrom(int(fd), b, unix.MSG_PEEK|unix.MSG_DONTWAIT) })
-	}
-	return max(n, 0)
 }
