@@ -23,6 +23,7 @@ func (f *Frame) stored() Frame {
 		Imported: f.Imported, Data: f.Data, Stopped: f.Stopped,
 		Author: f.Author, Exclusive: f.Exclusive, StoppableBy: f.StoppableBy,
 		Schedule: f.Schedule, Due: f.Due, Unschedule: f.Unschedule,
+		Digest: f.Digest, FormerKey: f.FormerKey,
 	}
 	if f.Type.Revises() {
 		g.Order, g.IfVersion = f.Order, f.IfVersion
@@ -34,7 +35,7 @@ func (f *Frame) stored() Frame {
 // hasStored reports whether stored has any field. Most messages have none, and a Frame is too large
 // to be built for nothing.
 func (f *Frame) hasStored() bool {
-	return f.Seq|f.At|f.Time != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0 || f.hasState()
+	return f.Seq|f.At|f.Time|f.Digest|f.FormerKey != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0 || f.hasState()
 }
 
 // hasState reports whether f has a field that comes with revisions.
@@ -48,7 +49,7 @@ func FrameSize(f *Frame) int {
 	n := LengthBytes + slotBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
 	n += 4 * len(f.ToSlots)
 	if f.hasStored() {
-		n += 44 + len(f.Trace)
+		n += 66 + len(f.Trace)
 		for _, r := range f.Refs {
 			n += 20 + len(r.To)
 		}
@@ -234,6 +235,7 @@ func DeliverFrame(m *Forward, epoch Epoch) Frame {
 	f := Frame{
 		Type: TypeDeliver, From: m.From, Instance: m.Instance, ID: m.Counter, Epoch: epoch, Ack: m.Ack,
 		Re: m.Re, ReInstance: m.ReInstance, Fault: m.Fault, Payload: m.Payload, Trace: m.Trace,
+		Digest: m.KeyCheck.Digest, FormerKey: m.KeyCheck.Former,
 	}
 	if m.Kind != ToClient {
 		f.Kind, f.To = m.Kind, m.To
@@ -248,7 +250,7 @@ func DeliverFrame(m *Forward, epoch Epoch) Frame {
 func AppendDeliver(dst []byte, m *Forward, epoch Epoch) []byte {
 	h := header{
 		typ: TypeDeliver, from: m.From, instance: m.Instance, id: m.Counter, epoch: uint64(epoch), ack: m.Ack,
-		re: m.Re, reInstance: m.ReInstance, fault: m.Fault, more: m.Trace != "",
+		re: m.Re, reInstance: m.ReInstance, fault: m.Fault, more: m.Trace != "" || m.KeyCheck.Digest != 0,
 	}
 	if m.Kind != ToClient {
 		h.kind, h.to = m.Kind, m.To
@@ -258,7 +260,7 @@ func AppendDeliver(dst []byte, m *Forward, epoch Epoch) []byte {
 	}
 	start := len(dst)
 	if dst = h.append(append(dst, 0, 0, 0, 0)); h.more {
-		dst = appendFields(dst, Frame{Trace: m.Trace})
+		dst = appendFields(dst, Frame{Trace: m.Trace, Digest: m.KeyCheck.Digest, FormerKey: m.KeyCheck.Former})
 	}
 	return setLength(append(dst, m.Payload...), start)
 }

@@ -113,6 +113,7 @@ func TestFieldsBeforePayload(t *testing.T) {
 	want.Revised, want.Edited, want.Reactions = fields.Revised, fields.Edited, fields.Reactions
 	want.Open, want.Incomplete, want.Imported = 1, 1, 1
 	want.Schedule, want.Due, want.Unschedule = fields.Schedule, fields.Due, fields.Unschedule
+	want.Digest, want.FormerKey = fields.Digest, fields.FormerKey
 	want.Data, want.Author, want.StoppableBy, want.Exclusive, want.Stopped = fields.Data, fields.Author, fields.StoppableBy, 1, 1
 	if diff := cmp.Diff(want, f); diff != "" {
 		t.Error(diff)
@@ -142,7 +143,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, 0, ack & 1, id&1 != 0, id & 1 * re, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
+			re >> 1, ms >> 3, 0, ack & 1, id&1 != 0, id & 1 * re, KeyCheck{}, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
 		})
 	})
 }

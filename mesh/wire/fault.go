@@ -13,6 +13,8 @@ func CodeOfFault(fault uint32, to Kind) Code {
 		return Unavailable
 	case fault == FaultLost && to == ToClient:
 		return Unknown
+	case fault == FaultKeyReused && to == ToClient:
+		return BadRequest
 	}
 	return None
 }

@@ -305,6 +305,10 @@ type Frame struct {
 	Due        uint64 `cbor:"221,keyasint,omitempty"` // in milliseconds since 1970
 	Unschedule string `cbor:"222,keyasint,omitempty"` // the key of a waiting message to remove; the frame is no message itself
 
+	// Of the deliver of a request with a key: see KeyCheck.
+	Digest    uint64 `cbor:"230,keyasint,omitempty"`
+	FormerKey uint64 `cbor:"231,keyasint,omitempty"`
+
 	Payload []byte `cbor:"-"`
 	Props   []byte `cbor:"-"` // see Forward.Props; no form of this package has them
 }

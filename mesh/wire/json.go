@@ -133,6 +133,8 @@ var jsonFields = [...]struct {
 	{"received", func(f *Frame) any { return &f.Received }},
 	{"receipts", func(f *Frame) any { return &f.Receipts }},
 	{"gap", func(f *Frame) any { return &f.Gap }},
+	{"digest", func(f *Frame) any { return &f.Digest }},
+	{"former_key", func(f *Frame) any { return &f.FormerKey }},
 	{"schedule", func(f *Frame) any { return &f.Schedule }},
 	{"due", func(f *Frame) any { return &f.Due }},
 	{"unschedule", func(f *Frame) any { return &f.Unschedule }},

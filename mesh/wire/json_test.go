@@ -284,7 +284,7 @@ func fullFrame() Frame {
 		Revised: 1 << 52, Edited: 1 << 42, Offset: 70002, Open: 1, End: 1, Incomplete: 1, Key: "größe", Reactions: []Reaction{{"größe", 70000, true}, {"+1", 1, false}},
 		Slot: 70003, Slots: 1, Fenced: 1, Sent: 1 << 43, LeaseMS: 3000, Credit: 70004, Rebalance: 1,
 		Bundles: 1, ToSlots: []uint32{7, 70005}, AgeMS: 70006, Full: 1, HidesSender: 1, Public: 1,
-		Schedule: "größe", Due: 1 << 44, Unschedule: "größer",
+		Schedule: "größe", Due: 1 << 44, Unschedule: "größer", Digest: 1 << 45, FormerKey: 1 << 63,
 		Resume: 1, Receipts: 1, Gap: 1, Ticket: "größe", Received: 1 << 54,
 		Exclusive: 1, Stopped: 1, Author: 1 << 60, StoppableBy: "größe", Claim: ClaimWon,
 		Muted: 1, OwnData: "größe", OwnAt: 1 << 51, SetMuted: 1, SetOwnData: 1, LastSeen: 1 << 41, Imported: 1,

@@ -241,6 +241,9 @@ func (f *Frame) fields() error {
 	if err := f.storedFields(); err != nil {
 		return err
 	}
+	if f.Digest|f.FormerKey != 0 && f.Type != TypeDeliver {
+		return errors.New("digest and former_key are not allowed here")
+	}
 	mayHaveKey := f.Request != 0 || f.Type == TypeDeliver && f.TimeoutMS != 0 // see Forward.RequestKey
 	if f.Type != TypeEntry && (f.Re != 0 || f.ReInstance != 0 && !mayHaveKey || f.Fault != 0) {
 		switch {

@@ -22,7 +22,8 @@ type Request struct {
 	PayloadB64 *string `json:"payload_b64,omitzero"` // bytes in standard base64, padded
 	TimeoutMS  uint32  `json:"timeout_ms,omitzero"`  // how long to wait for the reply; 0: 5000
 	// Any text that names this request of the sender "from". An id that commits its replies carries it out once, and
-	// gives a retry within 24 hours the same reply. Any other recipient refuses it. The header Idempotency-Key may carry it
+	// gives a retry within 24 hours the same reply. A retry with another payload is refused, and so is a key for any other
+	// recipient. Without "from", the key is shared with all servers. The header Idempotency-Key may carry it
 	// instead.
 	Key string `json:"key,omitempty"`
 	// If it is unknown after a failure whether the client received the request, the result is unknown, and the request

@@ -49,7 +49,8 @@ type SendRequest struct {
 	ID string `json:"id,omitempty"`
 	// Any text that names this message of the sender "from", such as order-17, in place of "id". It
 	// implies "keep". A message with the same key is not stored again, and gets the first result.
-	// The header Idempotency-Key may carry it instead.
+	// For a direct message without "from", or to an id of a kind, it belongs to one recipient, and another payload is
+	// refused. The header Idempotency-Key may carry it instead.
 	Key string `json:"key,omitempty"`
 	// Store the message for a user or group. Recipients who are away get it later. The result is
 	// stored, and "ack" has no effect.

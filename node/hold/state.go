@@ -58,7 +58,7 @@ var errCommittedBefore = wire.Errorf(wire.Refused, "the message has been committ
 
 // Commit saves the state together with the fact that m is done, and then answers m with reply, if m is a request. A retry
 // of m gets that reply at any holder, and does not reach Handler.Message. A retry is a message that the cluster delivers
-// again, or a request with the same client.KeepOnce key within 24 hours.
+// again, or a request with the same client.KeepOnce key within 24 hours. That key with another payload is refused.
 //
 // Errors are those of Save. After an error, Commit has already reported the failure to the sender, and a stored message
 // will come again. An id of a Kind is given up after any error, so a handler may change its variables before the call:
@@ -216,7 +216,7 @@ func refuse(m client.Message, err error) {
 }
 
 func (h *Held) nameOf(m *client.Message) *handover.MessageName {
-	name := &handover.MessageName{ID: m.ID, Key: m.Key, At: m.At}
+	name := &handover.MessageName{ID: m.ID, Key: m.Key, At: m.At, Digest: m.KeyCheck.Digest, FormerKey: m.KeyCheck.Former}
 	switch sender := (wire.ClientID{ID: m.From}).User(); {
 	case m.At == 0:
 	case m.Kind == wire.ToGroup:
@@ -251,6 +251,11 @@ func (h *Held) intercept(m *client.Message) bool {
 	return known != nil && known.suspects(h.nameOf(m)) && h.answerRetry(*m)
 }
 
+var errKeyReused = &client.Fault{
+	Code: wire.FaultKeyReused,
+	Text: "this key has been used for another request to this recipient: each request needs its own, and a retry must have the same content",
+}
+
 var findPauses = backoff.Policy{First: 50 * time.Millisecond, Max: time.Second}
 
 // answerRetry returns false if the message has not been committed. Otherwise it sends the reply, or refuses the message
@@ -267,6 +272,9 @@ func (h *Held) answerRetry(m client.Message) bool {
 	for try := 0; ; try++ {
 		r, err := h.program.cfg.Host.State(ctx, call)
 		switch {
+		case err == nil && r.KeyReused:
+			m.Refuse(errKeyReused)
+			return true
 		case err == nil && r.Done:
 			m.Reply(r.Value)
 			return true

@@ -2281,7 +2281,7 @@ const NUMERAL_KEYS = {
   sent: 122, received: 133, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34,
   at: 35, time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44,
   revised: 71, edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
-  due: 221,
+  due: 221, digest: 230, former_key: 231,
 };
 
 /** @type {Record<string, number>} */

@@ -26,6 +26,28 @@ func (p *Policy) MayActFor(ctx context.Context, user wire.ClientID, group string
 	return p.tokenStillGrants(ctx, user, group)
 }
 
+// SendsByJoinHook reports whether a client's right to send to a group depends on the join hook, unless the back end adds
+// it as a member. Below feature level 18 it reports false, because the store cannot keep that fact with a scheduled message.
+func (p *Policy) SendsByJoinHook(c Client, group string) bool {
+	listed, _, _ := c.Grants().Send(wire.ToGroup, group)
+	return p.ScreensJoins(c) && p.mustShowRightToJoin(c, listed) && p.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel
+}
+
+// ScreenDue repeats that decision when a scheduled message is due, for a client that may be gone.
+func (p *Policy) ScreenDue(ctx context.Context, from wire.ClientID, group string) *wire.Error {
+	if !p.hasJoinHook() {
+		return nil
+	}
+	m := MembershipOf(from, group)
+	switch member, err := p.Guard.cfg.Members.IsMember(ctx, m.Group, m.User); {
+	case err != nil:
+		return unreadableMembers(group)
+	case member:
+		return nil
+	}
+	return p.hookStillGrants(ctx, PendingJoin{Client: from, Group: group})
+}
+
 func (p *Policy) hookStillGrants(ctx context.Context, j PendingJoin) *wire.Error {
 	switch consent, why := p.hooks.Join(ctx, j); {
 	case why != nil && why.Code == wire.Forbidden:

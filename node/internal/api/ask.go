@@ -29,8 +29,8 @@ func (s *Service) Request(ctx context.Context, m Message, once bool, key uint64)
 	if m.Kind == wire.ToClient {
 		f.Terms = wire.LiveTerms(true, once, true)
 	}
-	if key != 0 { // see wire.Forward.RequestKey
-		f.ReInstance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From}, key)
+	if key != 0 {
+		s.setRequestKey(&f, key)
 	}
 	began := time.Now()
 	reply := replyOf(s.Router.Ask(ctx, &f, m.Timeout), m.Kind)

@@ -58,6 +58,9 @@ func (s *Service) addPast(ctx context.Context, list *admin.ConversationList, sin
 // addFormer adds a page from the nearest ended membership that has messages for q.
 func (s *Service) addFormer(ctx context.Context, page *admin.MessagePage, q admin.MessageQuery) error {
 	spans, err := s.spans(ctx, page.Tenant, page.User)
+	if err == nil {
+		err = s.checkFormerGrant(ctx, admin.ConversationRef{Tenant: page.Tenant, User: page.User, Kind: wire.ToGroup, With: page.With})
+	}
 	if err != nil {
 		return err
 	}

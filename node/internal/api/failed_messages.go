@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/coordinator"
 )
@@ -83,7 +84,13 @@ func (s *Service) ResolveFailed(ctx context.Context, of admin.FailedSelection, r
 }
 
 // MessageStatus tells what has become of a stored message. With cancel, it first recalls the message, or fails.
-func (s *Service) MessageStatus(ctx context.Context, m coordinator.SentMessage, cancel bool) (admin.MessageStatus, error) {
+// key is the number of its key.
+func (s *Service) MessageStatus(ctx context.Context, from wire.ClientID, to string, key uint64, cancel bool) (admin.MessageStatus, error) {
+	job := jobOf(idempotency.Envelope{Tenant: from.Tenant, From: from.ID, To: to}, key)
+	m := coordinator.SentMessage{From: from, To: to, ID: job.ID()}
+	if !s.comparesKeys() {
+		m.ID = store.SendID{Instance: job.Plain, Counter: 1}
+	}
 	ask := s.Coordinator.StatusOf
 	if cancel {
 		ask = s.Coordinator.Cancel
@@ -91,7 +98,7 @@ func (s *Service) MessageStatus(ctx context.Context, m coordinator.SentMessage, 
 	st, err := ask(ctx, m)
 	if err != nil && wire.ErrorOf(err, wire.Unavailable).Code == wire.Gone {
 		err = admin.Errorf(admin.StatusNotFound, "%s", wire.ErrorOf(err, wire.Gone).Text).
-			WithHint(`give the "from", "to" and "key" with which it was sent over HTTP`)
+			WithHint(`give the "from", "to" and "key" with which it was sent; leave out "from" for a server's own message`)
 	}
 	return admin.MessageStatus{State: st.State, Seq: uint64(st.Seq), Attempts: uint32(st.Attempts), Error: st.Error}, err
 }

@@ -20,6 +20,19 @@ func (s *Service) checkGrant(ctx context.Context, of admin.ConversationRef) erro
 	if err != nil || !selfMade[0] {
 		return err
 	}
+	return s.refuseLapsed(ctx, of)
+}
+
+// checkFormerGrant is checkGrant for memberships that have ended. It must follow the read of their spans.
+func (s *Service) checkFormerGrant(ctx context.Context, of admin.ConversationRef) error {
+	selfMade, err := store.FormerSelfMadeGroups(s.asking(ctx), wire.ClientID{Tenant: of.Tenant, ID: of.User})
+	if err != nil || !slices.Contains(selfMade, of.With) {
+		return err
+	}
+	return s.refuseLapsed(ctx, of)
+}
+
+func (s *Service) refuseLapsed(ctx context.Context, of admin.ConversationRef) error {
 	lapsed, err := s.Coordinator.Lapsed(ctx, wire.ClientID{Tenant: of.Tenant, ID: of.User}, []string{of.With})
 	if why := lapsed[of.With]; why != nil {
 		return admin.Errorf(admin.StatusForbidden, "%s", why.Text).

@@ -11,9 +11,8 @@ import (
 
 // Scheduling has the checked fields of an admin.SendRequest that schedule its message, or remove a scheduled one.
 type Scheduling struct {
-	Key    string
-	Due    time.Time // zero: the waiting message with this key is removed
-	HasKey bool      // the message's id comes from a key of its own, and so is that of no other message
+	Key string
+	Due time.Time // zero: the waiting message with this key is removed
 }
 
 // Schedule is SendMessage for a message that is stored now and sent when it is due, and for its removal. terms may be nil.
@@ -21,7 +20,7 @@ func (s *Service) Schedule(ctx context.Context, m Message, terms *wire.Terms, wh
 	one := s.newSend(m, terms)
 	left, why := s.Coordinator.AwaitRules(ctx, m.Timeout)
 	scheduling := store.Scheduling{Key: when.Key, Call: wire.Stamp{Caller: one.seenID.Instance, Number: one.seenID.Counter}}
-	if !when.HasKey {
+	if !m.Keyed { // a key of its own gives it an id that no other message has
 		one.seenID = store.ScheduledID(one.seenID)
 	}
 	switch {
@@ -31,7 +30,7 @@ func (s *Service) Schedule(ctx context.Context, m Message, terms *wire.Terms, wh
 		s.Coordinator.Unschedule(one.end, &one.forward, scheduling, left)
 	default:
 		scheduling.Due = int64(wire.DueOf(when.Due))
-		s.Coordinator.Schedule(one.end, &one.forward, one.seenID, scheduling, left)
+		s.Coordinator.Schedule(one.end, &one.forward, s.storedID(one), scheduling, left)
 	}
 	return s.awaitStored(ctx, one)
 }

@@ -20,6 +20,7 @@ type Message struct {
 	Timeout time.Duration  // more than 0, at most admin.MaxSendTimeout
 	ID      wire.MessageID // never zero: the server makes one if the caller gave none
 	Keep    bool           // store the message
+	Keyed   bool           // ID.Instance is the number of a key
 	Refs    []wire.Ref     // stored messages that it passes on
 	Trace   string         // the caller's trace context, a W3C traceparent; empty: none
 }
@@ -39,12 +40,13 @@ func (s *Service) SendMessage(ctx context.Context, m Message, open bool, terms *
 	if err := s.checkForwarding(ctx, wire.ClientID{Tenant: m.To.Tenant, ID: one.forward.From}, m.Refs); err != nil {
 		return admin.SendResult{}, err
 	}
+	id := s.storedID(one)
 	sender := s.Router.FollowStored(one.end, &one.forward, one.seenID)
 	sender = s.Router.RememberStored(sender, one.forward.From, &one.forward)
 	if left, why := s.Coordinator.AwaitRules(ctx, m.Timeout); why != nil {
 		sender.Ended(m.ID.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
 	} else {
-		s.Coordinator.Send(sender, &one.forward, one.seenID, m.Refs, left)
+		s.Coordinator.Send(sender, &one.forward, id, m.Refs, left)
 	}
 	return s.awaitStored(ctx, one)
 }

@@ -62,6 +62,12 @@ func (who *identity) OfServer() bool {
 	return who.role.program != nil || who.Grants().Slots()
 }
 
+// IsServerItself reports whether the session has the name of a server, and not that of an id or a user that one holds.
+func (who *identity) IsServerItself() bool {
+	holder := who.holder()
+	return who.OfServer() && (holder == nil || holder.client.Tenant == who.client.Tenant && holder.client.User() == who.client.User())
+}
+
 // MarkDevice notes that an MQTT client has logged in without a token. It precedes Backend.Login.
 func (who *identity) MarkDevice() { who.role.device = true }
 

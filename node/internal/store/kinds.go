@@ -116,7 +116,7 @@ var kinds = [256]Traits{
 	Leave: {
 		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
 		build: buildMembership, targets: only("membership"),
-		need: txnRules.needMembers, rule: txnRules.leave, write: Rows.AddLeave,
+		need: txnRules.needLeave, rule: txnRules.leave, write: Rows.AddLeave,
 		Audience: Parties, fillFrame: fillLeave, InFeed: "leave",
 	},
 	Forget: {

@@ -60,6 +60,8 @@ func ReceiptOf(m *handover.MessageName, now time.Time) *Receipt {
 	r := &Receipt{Class: byKey, Name: binary.BigEndian.AppendUint64(nil, m.Key), Suspect: m.Suspect}
 	if m.Key == 0 {
 		r.Class, r.Name = byMessageID, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, m.ID.Instance), m.ID.Counter)
+	} else if m.Digest != 0 { // see request_keys.go
+		r.Name = append(r.Name, receiptWithDigest)
 	}
 	r.Period = periodAt(r.Class, now)
 	return r

@@ -48,7 +48,7 @@ func (d *Txn[K]) leave(o *Op) Answer {
 	}
 	d.Members[me] = nil
 	d.dropPreferences(UserOf(o.From), o.To)
-	d.dropAttribute(me[0], selfMadeKey(o.To.Name))
+	d.unmark(o)
 	c := d.add(*o, Place[K]{Conversation: conv})
 	if d.Remembers {
 		c.Seq, c.before = d.Tops[conv].Seq, m.Changed

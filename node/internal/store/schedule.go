@@ -64,6 +64,8 @@ type Scheduling struct {
 	Call wire.Stamp `cbor:"5,keyasint"`
 	// StoreFull is set by the writer in an Unschedule, which then must not add rows.
 	StoreFull bool `cbor:"6,keyasint,omitempty"`
+	// ByJoinHook says that the join hook has allowed the message, and must do so again. It belongs to Format11.
+	ByJoinHook bool `cbor:"7,keyasint,omitempty"`
 }
 
 // schedule is the value of the id row.
@@ -159,7 +161,7 @@ func checkScheduling(o *Op) error {
 	switch s := o.Scheduling; {
 	case s == nil || s.Call.Number == 0:
 		return errors.New("the op names no schedule")
-	case o.Kind == Schedule && (s.Due <= 0 || o.ID != 1):
+	case o.Kind == Schedule && (s.Due <= 0 || o.ID != 1 && o.JobKey == nil):
 		return errors.New("the op has no due time, or no id of its own")
 	case o.Streamed || len(o.Refs) > 0:
 		return errors.New("a scheduled message cannot be open, or forward others")
@@ -276,7 +278,11 @@ func (d *Txn[K]) dropEndedSchedule(row uint64) {
 
 func (d *Txn[K]) schedule(o *Op) Answer {
 	name, call := ScheduleRow(o), o.Scheduling.Call
-	if d.Senders[o.Sender].ID != 0 { // the message has been sent, so this is answered as its duplicate
+	if o.JobKey != nil {
+		if answer, isRepeat := d.repeatOfJob(o); isRepeat {
+			return answer
+		}
+	} else if d.Senders[o.Sender].ID != 0 { // the message has been sent, so this is answered as its duplicate
 		return d.send(withoutScheduling(o))
 	}
 	calls := d.callsFor(name)

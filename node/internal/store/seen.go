@@ -37,6 +37,9 @@ func (d *Txn[K]) setLastSeen(o *Op) Answer {
 
 func (d *Txn[K]) deleteLastSeen(o *Op) Answer {
 	d.dropAttribute(d.maker(o)[0], lastSeenKey)
+	if o.FormerMarks {
+		d.dropAttributes(d.maker(o)[0], Under([]byte{attributeFormerSelfMade}))
+	}
 	return Answer{Code: wire.OK}
 }
 

@@ -11,9 +11,45 @@ import (
 //	j group
 //
 // A membership without one is the back end's. That includes all those from before Format9.
-const attributeSelfMade = 'j'
+//
+// A membership that has ended still covers the messages up to its end, also those from after its grant. So from Format11
+// on, a leave replaces the mark by another one, which makes all of the user's former memberships there need a grant:
+//
+//	J group
+const (
+	attributeSelfMade       = 'j'
+	attributeFormerSelfMade = 'J'
+)
 
 func selfMadeKey(group string) []byte { return append([]byte{attributeSelfMade}, group...) }
+
+func formerSelfMadeKey(group string) []byte { return append([]byte{attributeFormerSelfMade}, group...) }
+
+func (d *Txn[K]) needLeave(o *Op) {
+	d.needMembers(o)
+	if o.FormerMarks {
+		d.needAttribute(d.maker(o)[0], selfMadeKey(o.To.Name))
+	}
+}
+
+// unmark deletes the mark of a membership that ends.
+func (d *Txn[K]) unmark(o *Op) {
+	user, key := d.maker(o)[0], selfMadeKey(o.To.Name)
+	if o.FormerMarks && d.attribute(user, key) != nil {
+		d.putAttribute(user, Attribute{Key: formerSelfMadeKey(o.To.Name)})
+	}
+	d.dropAttribute(user, key)
+}
+
+// FormerSelfMadeGroups returns the groups in which a self-made membership of a user has ended.
+func FormerSelfMadeGroups(ask Asking, user wire.ClientID) (groups []string, _ error) {
+	var l lookups
+	l.addOn(Namespace{Tenant: user.Tenant, User: user.ID}, Under([]byte{attributeFormerSelfMade}), func(found []Attribute) {
+		groups = MarkedGroups(found)
+	})
+	err := l.ask(ask)
+	return groups, err
+}
 
 // confirm answers the Join of a user who is a member already. The back end's Join takes over a self-made membership.
 // That is a change, because the user's sessions without a grant must begin to follow the group.

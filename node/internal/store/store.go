@@ -104,6 +104,12 @@ type Op struct {
 	// Scheduling is set in the ops of schedule.go, and in the Send of a message that is due. It belongs to format 10, and
 	// no change has it.
 	Scheduling *Scheduling
+
+	// The following fields belong to format 11, and no change has them.
+
+	JobKey *JobKey // a Send or a Schedule follows the rule of job_keys.go
+	// FormerMarks lets a Leave note that the membership was self-made, and a DeleteLastSeen delete all such notes.
+	FormerMarks bool
 }
 
 // Change is an Op that took effect.

@@ -26,6 +26,9 @@ type terms struct {
 	Trace    string `cbor:"190,keyasint,omitempty"`
 
 	Scheduling *Scheduling `cbor:"220,keyasint,omitempty"`
+
+	JobKey      *JobKey `cbor:"230,keyasint,omitempty"`
+	FormerMarks bool    `cbor:"231,keyasint,omitempty"`
 }
 
 func termsOf(o *Op) terms {
@@ -33,6 +36,7 @@ func termsOf(o *Op) terms {
 		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay, Trace: o.Trace, Scheduling: o.Scheduling,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
 		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
+		JobKey: o.JobKey, FormerMarks: o.FormerMarks,
 	}
 }
 
@@ -40,7 +44,7 @@ func setTerms(o *Op, t terms) {
 	o.Stamp, o.IfVersion, o.SelfMade, o.Relay = t.Stamp, t.IfVersion, t.SelfMade, t.Relay
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
-	o.Trace, o.Scheduling = t.Trace, t.Scheduling
+	o.Trace, o.Scheduling, o.JobKey, o.FormerMarks = t.Trace, t.Scheduling, t.JobKey, t.FormerMarks
 }
 
 func hasTerms(o *Op) bool { return termsOf(o) != terms{} }

@@ -132,7 +132,7 @@ const (
 	// Format10 begins with the first op for the rows of an id, or with a Trace, from raftfsm.ProtectionFeatureLevel on. It adds attributes,
 	// and changes no existing row.
 	Format10 = 10
-	// Format11 begins with the first op of a later kind, from raftfsm.ProgramFeatureLevel on. It adds attributes, and
+	// Format11 begins with the first op of a later kind or with later terms, from raftfsm.ProgramFeatureLevel on. It adds attributes, and
 	// changes no existing row.
 	Format11 = 11
 
@@ -162,6 +162,9 @@ func FormatOf(ops []Op) uint8 {
 		}
 		if o.Scheduling != nil || o.Trace != "" {
 			format = max(format, Format10)
+		}
+		if o.JobKey != nil || o.FormerMarks || o.Scheduling != nil && o.Scheduling.ByJoinHook {
+			format = max(format, Format11)
 		}
 	}
 	return format

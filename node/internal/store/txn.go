@@ -24,7 +24,7 @@ type Txn[K comparable] struct {
 	Tops    map[K]Top
 	Senders map[uint64]Latest
 	Members map[[2]K]*Membership       // by user and conversation; nil: the user is not in it
-	Sent    map[wire.MessageID]*Change // messages with the ids of the ops; nil: none
+	Sent    map[wire.MessageID]*Change // messages with the ids of the ops, or see LatestOf; nil: none
 	Named   map[Place[K]]*Change       // messages that ops recall or pass on; nil: none
 
 	Fresh []Change // those of Kind 0 were deleted again, and are not written
@@ -109,6 +109,7 @@ type txnRules interface {
 	needMessage(*Op)
 	needMembers(*Op)
 	needJoin(*Op)
+	needLeave(*Op)
 	needRoom(*Op)
 	needState(*Op)
 	needEdit(*Op)
@@ -164,6 +165,9 @@ func (d *Txn[K]) other(o *Op) [2]K { return [2]K{d.user(o.Tenant, o.To.Name), d.
 // needSend names the rows that tell a repeat, and the messages that the op passes on.
 func (d *Txn[K]) needSend(o *Op) {
 	d.Senders[o.Sender], d.Sent[wire.MessageID{Instance: o.Sender, Counter: o.ID}] = Latest{}, nil
+	if o.JobKey != nil {
+		d.needJobKey(o.JobKey)
+	}
 	if o.Withheld {
 		d.Members[d.other(o)] = nil
 	}
@@ -258,6 +262,9 @@ func (d *Txn[K]) send(o *Op) Answer {
 	if o.Scheduling != nil {
 		return d.sendDue(o)
 	}
+	if o.JobKey != nil {
+		return d.sendJob(o)
+	}
 	from, conv := UserOf(o.From), d.conv
 	id, before := wire.MessageID{Instance: o.Sender, Counter: o.ID}, d.Senders[o.Sender]
 	if o.Imported && before.ID != 0 && before.ID != o.ID { // its key has come with another time
@@ -301,6 +308,9 @@ func (d *Txn[K]) send(o *Op) Answer {
 	c := d.add(*o, at)
 	c.Seq, c.before = at.Seq, before.At
 	d.Senders[o.Sender], d.Sent[id] = Latest{o.ID, c.At}, c
+	if _, needed := d.Sent[LatestOf(o.Sender)]; needed {
+		d.Sent[LatestOf(o.Sender)] = c
+	}
 	if _, named := d.Named[at]; named {
 		d.Named[at] = c
 	}

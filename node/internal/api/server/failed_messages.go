@@ -6,7 +6,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/base/idempotency"
-	"imroute/node/internal/store/coordinator"
 )
 
 func listFailed(r *request) (admin.FailedMessages, error) {
@@ -70,10 +69,8 @@ func askAboutMessage(r *request, q *admin.KeyedMessage, what string, cancel bool
 	}
 	from, errFrom := clientID(what+` "from"`, r.in, cmp.Or(q.From, idempotency.DefaultFrom))
 	_, errTo := clientID(what+` "to"`, r.in, q.To)
-	envelope := idempotency.Envelope{Tenant: r.in, From: from.ID, To: q.To, Keep: true}
-	id, errID := messageID(&admin.SendRequest{Key: q.Key}, envelope)
-	if err := cmp.Or(errFrom, errTo, errID); err != nil {
+	if err := cmp.Or(errFrom, errTo); err != nil {
 		return admin.MessageStatus{}, err
 	}
-	return r.service.MessageStatus(r.ctx, coordinator.SentMessage{From: from, To: q.To, ID: envelope.Seen(id)}, cancel)
+	return r.service.MessageStatus(r.ctx, from, q.To, keyNumber(q.Key), cancel)
 }

@@ -43,7 +43,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 			return m, err
 		}
 	}
-	m.From = q.From
+	m.From, m.Keyed = q.From, q.Key != ""
 	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null || schedules(q)
 	if q.Unschedule != "" && q.Payload == nil && q.PayloadB64 == nil {
 		q.Payload = new("")
@@ -83,7 +83,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 func messageID(q *admin.SendRequest, e idempotency.Envelope) (wire.MessageID, error) {
 	if q.Key != "" {
 		id := wire.MessageID{Instance: keyNumber(q.Key), Counter: 1}
-		if q.ID != "" && q.ID != e.Seen(id).String() {
+		if q.ID != "" && !api.IsIDOfKey(q.ID, e, id.Instance) {
 			return id, badRequest(`fields "key" and "id" are both given, and the id is not that of this key's message`).
 				WithHint(`leave out "id": the key alone identifies a retry as the same message`)
 		}

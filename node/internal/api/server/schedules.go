@@ -16,7 +16,7 @@ func schedules(q *admin.SendRequest) bool {
 
 // schedule checks the fields of such a request, and carries it out. m is its message.
 func schedule(ctx context.Context, r *request, q *admin.SendRequest, m api.Message, terms *wire.Terms) (none admin.SendResult, _ error) {
-	when := api.Scheduling{Key: cmp.Or(q.Schedule, q.Unschedule), Due: q.Due, HasKey: q.Key != ""}
+	when := api.Scheduling{Key: cmp.Or(q.Schedule, q.Unschedule), Due: q.Due}
 	switch {
 	case q.Unschedule != "" && (q.Schedule != "" || !q.Due.IsZero() || len(m.Payload) > 0 || q.Data != "" || q.Key != ""):
 		return none, badRequest(`field "unschedule" takes no "schedule", "due", "payload", "data" or "key"`)

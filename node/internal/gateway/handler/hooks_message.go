@@ -75,7 +75,7 @@ func (m *waitingMessage) id() wire.MessageID {
 	f, sender := m.f, wire.Sender(m.s.Client(), m.s.ID().Instance)
 	switch {
 	case f.Keep != 0:
-		return storedID(m.s, sender, f)
+		return m.storedID(m.s, sender, f).MessageID
 	case f.Kind == wire.ToService:
 		sender = m.s.ID().Instance
 	}
@@ -87,6 +87,9 @@ func (m *waitingMessage) ask(ctx context.Context) {
 	if m.late() {
 		m.why = errTooLate
 		return
+	}
+	if f.Keep != 0 && f.Instance != 0 || f.Request != 0 && f.ReInstance != 0 {
+		f.Digest = digestOf(f)
 	}
 	pending := access.PendingMessage{
 		ID: m.id(), From: m.s.Client(), Kind: f.Kind, To: f.To, Keep: f.Keep != 0, Refs: f.Refs, Payload: f.Payload,
@@ -126,6 +129,7 @@ func (m *waitingMessage) send() {
 		m.Router.Refuse(m.s, m.forward(), m.why)
 	default:
 		refused := m.forward()
-		m.Coordinator.Refuse(m.Router.FollowStored(m.s, refused, m.id()), refused, m.id(), m.why)
+		id := m.storedID(m.s, refused.Instance, m.f)
+		m.Coordinator.Refuse(m.Router.FollowStored(m.s, refused, id.MessageID), refused, id, m.why)
 	}
 }

@@ -167,7 +167,7 @@ func (m mqttSession) PublishToShare(to routing.Sender, f *wire.Forward, share st
 }
 
 func (m mqttSession) IDOfSend(f *wire.Frame) wire.MessageID {
-	return storedID(m.s, stateOf(m.s).sender, f)
+	return m.c.storedID(m.s, stateOf(m.s).sender, f).MessageID
 }
 
 func (m mqttSession) IDOfPublish(counter uint64) wire.MessageID {

@@ -20,12 +20,19 @@ func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f
 		return
 	}
 	scheduling.Key, scheduling.Due, scheduling.FromSession = strings.Clone(f.Schedule), int64(f.Due), true
-	c.Coordinator.Schedule(s, m, storedID(s, sender, f), scheduling, timeout)
+	scheduling.ByJoinHook = f.Kind == wire.ToGroup && c.Policy.SendsByJoinHook(s, f.To)
+	c.Coordinator.Schedule(s, m, c.storedID(s, sender, f), scheduling, timeout)
 }
 
 // MaySendDue implements coordinator.Clients.
 func (c *Clients) MaySendDue(ctx context.Context, op *store.Op) *wire.Error {
-	return c.Policy.MaySendDue(ctx, wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.To.Kind, op.To.Name, op.Uninvited)
+	from := wire.ClientID{Tenant: op.Tenant, ID: op.From}
+	if op.Scheduling.ByJoinHook {
+		if why := c.Policy.ScreenDue(ctx, from, op.To.Name); why != nil {
+			return why
+		}
+	}
+	return c.Policy.MaySendDue(ctx, from, op.To.Kind, op.To.Name, op.Uninvited)
 }
 
 // RefusedDue implements coordinator.Clients.

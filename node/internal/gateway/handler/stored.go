@@ -64,8 +64,8 @@ func (c *Clients) messageStatus(s *gateway.Session, a *state, f *wire.Frame) {
 		s.Ended(f.ID, wire.Outcome{Code: wire.BadRequest, Text: "status: only a message to one recipient has one"})
 		return
 	}
-	send := &wire.Frame{Keep: 1, Instance: f.Instance, ID: f.ID}
-	m := coordinator.SentMessage{From: senderOf(s, send), To: strings.Clone(f.To), ID: storedID(s, a.sender, send)}
+	send := &wire.Frame{Keep: 1, To: f.To, Instance: f.Instance, ID: f.ID}
+	m := coordinator.SentMessage{From: senderOf(s, send), To: strings.Clone(f.To), ID: c.askedID(s, a.sender, send)}
 	if isOwnUserOfServer(s, f) { // the session may have changed since isWorkForItself chose the message's sender
 		m.OrFrom = handover.StoredSender
 	}

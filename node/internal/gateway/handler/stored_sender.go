@@ -43,11 +43,6 @@ func sharedName(s *gateway.Session) wire.ClientID {
 	return id
 }
 
-// scopeKey makes the key of a request depend on its sender, so that nobody gets the reply to another's request.
-func scopeKey(s *gateway.Session, m *wire.Forward) {
-	m.ReInstance = wire.Sender(sharedName(s), m.ReInstance)
-}
-
 func isInstance(id string) bool {
 	return strings.HasPrefix(id, "node:") || strings.HasPrefix(id, "guest:")
 }

@@ -25,8 +25,7 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 	case call.Step == handover.SaveState:
 		return k.saveState(ctx, id, call)
 	case call.Step == handover.FindReply && call.Message != nil:
-		reply, done, err := store.ReadReceipt(k.asking(ctx), id, store.ReceiptOf(call.Message, k.cfg.Clock.Now()))
-		return handover.StateResult{Value: reply, Done: done}, err
+		return store.FindReply(k.asking(ctx), id, call.Message, k.cfg.Clock.Now())
 	}
 	return handover.StateResult{}, wire.Errorf(wire.BadRequest, "this node does not know step %d of a call for state", call.Step)
 }
@@ -87,7 +86,7 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 	defer release()
 	saving := store.Saving{Version: call.Version, Next: call.Next, Replaces: call.Replaces, Value: call.Value, Reply: call.Reply}
 	if call.Message != nil {
-		saving.Receipt = store.ReceiptOf(call.Message, k.cfg.Clock.Now())
+		saving.Receipt, saving.Reply = store.ReceiptOf(call.Message, k.cfg.Clock.Now()), store.ReplyToStore(call.Message, call.Reply)
 	}
 	a, err := k.doForState(ctx, saving.Op(id))
 	switch a.Code {

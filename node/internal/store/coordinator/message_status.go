@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"encoding/binary"
 	"time"
 
 	"imroute/mesh/wire"
@@ -15,8 +16,9 @@ import (
 type SentMessage struct {
 	From wire.ClientID
 	To   string
-	ID   wire.MessageID
-	// OrFrom is another name under which the sender may have stored the message with the same ID. It may be empty.
+	ID   store.SendID
+	// OrFrom is another name under which the sender may have stored the message with the same ID. It may be empty, and is
+	// not needed for the id of a job, which is found under any name.
 	OrFrom string
 }
 
@@ -57,12 +59,16 @@ func (k *Coordinator) find(ctx context.Context, m SentMessage) (store.Op, store.
 		return op, 0, errNotStored
 	}
 	repeat := op
-	repeat.Sender, repeat.ID, repeat.Refs = m.ID.Instance, m.ID.Counter, noMessage
+	repeat.Sender, repeat.ID, repeat.JobKey, repeat.Refs = m.ID.Instance, m.ID.Counter, m.ID.Job, noMessage
 	answers, err := k.DoAll(ctx, defaultTimeout, repeat)
 	if err != nil {
 		return op, 0, err
 	}
 	switch a := answers[0]; {
+	case a.Code == wire.Stored && m.ID.Job != nil:
+		op.Seq = a.Seq
+		op.From, err = k.authorOf(ctx, a.At, m.From.User())
+		return op, a.At, err
 	case a.Code == wire.Stored:
 		op.Seq = a.Seq
 		return op, a.At, nil
@@ -73,6 +79,18 @@ func (k *Coordinator) find(ctx context.Context, m SentMessage) (store.Op, store.
 		return k.find(ctx, m)
 	}
 	return op, 0, errNotStored
+}
+
+// authorOf returns the sender of a message. Servers share their keys, so it may be another one than the user who asks.
+func (k *Coordinator) authorOf(ctx context.Context, at store.At, user string) (string, error) {
+	r, err := k.read(ctx, store.PickQuery{User: user, Numbers: binary.AppendUvarint(nil, uint64(at))})
+	switch {
+	case err != nil:
+		return "", err
+	case len(r.Changes) == 0:
+		return "", errNotStored
+	}
+	return r.Changes[0].From, nil
 }
 
 // StatusOf returns the status of a message. Its error is Gone if the store does not have the message.

@@ -16,7 +16,7 @@ var noMessage = []wire.Ref{{Kind: wire.ToGroup, To: "-", Seq: math.MaxInt64}}
 //
 // The store looks for a repeat first, and refuses a new message that forwards a missing one. So this
 // op stores nothing, and finds an earlier attempt also if that is still on its way to the writer.
-func (k *Coordinator) Refuse(end routing.Sender, m *wire.Forward, id wire.MessageID, why *wire.Error) {
+func (k *Coordinator) Refuse(end routing.Sender, m *wire.Forward, id store.SendID, why *wire.Error) {
 	counter := m.Counter
 	op := sendOf(m, id)
 	op.Refs = noMessage

@@ -2,10 +2,13 @@ package coordinator
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"math"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
@@ -14,8 +17,8 @@ import (
 	"imroute/node/internal/store"
 )
 
-// Schedule is Send for a message that is stored now, and sent when it is due. Recipients see id, whose counter must be 1.
-func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id wire.MessageID, s store.Scheduling, timeout time.Duration) {
+// Schedule is Send for a message that is stored now, and sent when it is due. Recipients see id, which must be that of no other message.
+func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id store.SendID, s store.Scheduling, timeout time.Duration) {
 	counter := m.Counter
 	answer := func(a store.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
 	const year = 365 * 24 * time.Hour
@@ -38,7 +41,7 @@ func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id wire.Mess
 // if there was such a message.
 func (k *Coordinator) Unschedule(end routing.Sender, m *wire.Forward, s store.Scheduling, timeout time.Duration) {
 	counter := m.Counter
-	op := sendOf(m, wire.MessageID{})
+	op := sendOf(m, store.SendID{})
 	op.Kind, op.Scheduling = store.Unschedule, &s
 	k.Do(op, timeout, func(a store.Answer, why *wire.Error) {
 		switch {
@@ -196,17 +199,33 @@ func (k *Coordinator) awaitDue(last store.DueWork, took time.Duration) {
 	}
 }
 
+// checkDue returns for each message why its sender may not send it now, or nil. The join hook may be slow, so the checks
+// run concurrently and share one deadline. Those that miss it are repeated later.
+func (k *Coordinator) checkDue(messages []store.Op) []*wire.Error {
+	ctx, cancel := context.WithTimeout(k.ctx, defaultTimeout)
+	defer cancel()
+	refusals := make([]*wire.Error, len(messages))
+	var checking errgroup.Group
+	checking.SetLimit(consentsAtOnce)
+	for i := range messages {
+		if op := &messages[i]; op.Scheduling.FromSession {
+			checking.Go(func() error {
+				refusals[i] = k.clients.MaySendDue(ctx, op)
+				return nil
+			})
+		}
+	}
+	_ = checking.Wait() // the failures are in refusals
+	return refusals
+}
+
 // sendDue stores the messages that their senders may still send, and removes the others. someLeft says that the policy
 // or the store could not deal with a message at the moment.
 func (k *Coordinator) sendDue(found store.DueWork) (someLeft bool, _ error) {
 	var ops []store.Op
 	var refusals []*wire.Error // of each op
-	for _, op := range found.Messages {
-		var why *wire.Error
-		if op.Scheduling.FromSession {
-			why = k.clients.MaySendDue(k.ctx, &op)
-		}
-		if why == nil {
+	for i, why := range k.checkDue(found.Messages) {
+		if op := found.Messages[i]; why == nil {
 			ops, refusals = append(ops, op), append(refusals, nil)
 		} else if why.Code == wire.Forbidden {
 			ops, refusals = append(ops, store.DropOf(&op)), append(refusals, why)

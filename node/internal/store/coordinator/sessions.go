@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/writerconn"
+	"imroute/raftfsm"
 )
 
 // Session is a client's connection. *gateway.Session implements it.
@@ -54,7 +55,7 @@ type Clients interface {
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
 // only. Recipients see id, and the store recognises a repeated message by it.
-func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
+func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id store.SendID, refs []wire.Ref, timeout time.Duration) {
 	counter := m.Counter
 	op := k.messageOf(m, id)
 	op.Refs = slices.Clone(refs)
@@ -89,7 +90,7 @@ func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.
 const maxIDRowsOp = 2*writerconn.MaxPayload + 4<<10
 
 // messageOf returns the op for a message, with a copy of its content.
-func (k *Coordinator) messageOf(m *wire.Forward, id wire.MessageID) store.Op {
+func (k *Coordinator) messageOf(m *wire.Forward, id store.SendID) store.Op {
 	op := sendOf(m, id)
 	op.SetContent(m.Props, m.Payload)
 	op.Streamed, op.Uninvited, op.Relay, op.Trace = m.Open, m.Uninvited, m.Relay, m.Trace
@@ -101,13 +102,14 @@ func (k *Coordinator) messageOf(m *wire.Forward, id wire.MessageID) store.Op {
 
 // sendOf returns the op for a message, without its content. Conversations are between users, so only
 // a message whose Props name the device may go to one.
-func sendOf(m *wire.Forward, id wire.MessageID) store.Op {
+func sendOf(m *wire.Forward, id store.SendID) store.Op {
 	to := strings.Clone(m.To)
 	if len(m.Props) > 0 && m.Kind == wire.ToClient {
 		to = store.UserOf(to)
 	}
 	return store.Op{
 		Kind: store.Send, Tenant: m.Tenant, From: m.From, To: store.AddressOf(m.Kind, to), Sender: id.Instance, ID: id.Counter,
+		JobKey: id.Job,
 	}
 }
 
@@ -124,7 +126,7 @@ func outcome(a store.Answer, why *wire.Error) wire.Outcome {
 
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
-	wire.BadRequest:  "this sender has used this key or id for another message: each message needs its own, across all conversations",
+	wire.BadRequest:  "this sender has used this key or id for another message: each message needs its own, and a retry must have the same content",
 	wire.Gone:        "the message, or one that it forwards, was recalled, deleted or never stored",
 	wire.OutOfOrder:  "a message with a higher id was stored first, and this one was not stored or has been deleted",
 	wire.RateLimited: "this user has as many streamed messages open as --max-open-streams allows",
@@ -155,6 +157,9 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 		return
 	}
 	op.Withheld = k.withholds(&op)
+	if op.Kind == store.Leave {
+		op.FormerMarks = k.cfg.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel
+	}
 	if refusedHere(&op) {
 		answer(store.Answer{}, nostore.ErrRefused)
 		return

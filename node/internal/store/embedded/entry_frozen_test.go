@@ -80,6 +80,28 @@ func TestFrozenEntryOfFormat9(t *testing.T) {
 	}
 }
 
+func TestFrozenEntryWithKeysOfJobs(t *testing.T) {
+	const sample = "../../../../testdata/formats/11/job-keys/store-entry"
+	job := store.Job{Tenant: "t", To: "order-1", Key: 17, Plain: 18, Digest: wire.Digest(17, []byte("ship"), "{}", nil), Shared: true}.ID()
+	room := store.AddressOf(wire.ToGroup, "room")
+	want := []store.Op{
+		{Kind: store.Send, From: "api", To: store.Address{Name: "order-1"}, Sender: job.Instance, ID: job.Counter, JobKey: job.Job},
+		{Kind: store.Leave, From: "ann", To: room, FormerMarks: true},
+		{Kind: store.Schedule, From: "ann", To: room, Scheduling: &store.Scheduling{Key: "k", ByJoinHook: true}},
+	}
+	entry, err := os.ReadFile(sample)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ops, err := decodeOps(nil, entry)
+	if err != nil || entry[0] != store.Format11 {
+		t.Fatalf("the format is %d: %v", entry[0], err)
+	}
+	if diff := cmp.Diff(want, ops, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestFrozenPrune(t *testing.T) {
 	entry, err := os.ReadFile("../../../../testdata/formats/8/log/store-entry")
 	if err != nil {

@@ -53,8 +53,11 @@ var errGaveUp = errors.New("the search took too long")
 // find returns the message of an id, or nil.
 func (r *repeats) find(id wire.MessageID) (*store.Change, error) {
 	last := r.b.Senders[id.Instance]
+	if id == store.LatestOf(id.Instance) {
+		id.Counter = last.ID
+	}
 	switch {
-	case id.Counter > last.ID:
+	case last.ID == 0, id.Counter > last.ID:
 		return nil, nil
 	case r.chains == nil:
 		r.chains, r.unsure = map[uint64]*chain{}, map[wire.MessageID]bool{}

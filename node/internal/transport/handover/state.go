@@ -44,12 +44,18 @@ type MessageName struct {
 
 	// Suspect says that the message may have been committed before.
 	Suspect bool `cbor:"5,keyasint,omitempty"`
+
+	// These are the wire.KeyCheck of a request with a Key.
+	Digest    uint64 `cbor:"6,keyasint,omitempty"`
+	FormerKey uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 // StateResult answers a StateCall. A save with an outdated version fails with wire.Superseded.
 type StateResult struct {
 	Value []byte `cbor:"1,keyasint,omitempty"` // the state, or the reply if Done is set
 	Done  bool   `cbor:"2,keyasint,omitempty"` // the message was committed before
+	// KeyReused says that another request was committed under the key of the message.
+	KeyReused bool `cbor:"20,keyasint,omitempty"`
 
 	// A load also has these.
 	Version uint64 `cbor:"3,keyasint,omitempty"`

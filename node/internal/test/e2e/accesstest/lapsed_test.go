@@ -174,3 +174,60 @@ func TestGrantOfATokenCountsWhileItsDeviceIsConnected(t *testing.T) {
 		s.wantShown("in a group for members", false)
 	})
 }
+
+// A membership that has ended covers the messages up to its end, also those from after the grant.
+func TestRemovalOpensNothingOfALapsedMembership(t *testing.T) {
+	testcluster.EachStore(t, func(t *testing.T, c *testcluster.Cluster, store func(*node.Config)) {
+		s := newTeam(c, store, true)
+		u := s.login(auth.Lists{})
+		c.Must(u.JoinForGood(c.Ctx, "team"))
+		u.HangUp()
+		s.store("group", "team", "secret")
+		c.Must(s.api.RemoveMember(c.Ctx, "team", eve))
+		wantFormer := func(when string, want bool) {
+			page, _ := s.api.Messages(c.Ctx, evesTeam, admin.MessageQuery{Former: true})
+			if inHistory, inExport := len(page.Messages) > 0, strings.Contains(s.export(), "secret"); inHistory != want || inExport != want {
+				t.Errorf("%s, the message is in her history: %t; in her export: %t", when, inHistory, inExport)
+			}
+		}
+		wantFormer("while the hook agrees", true)
+		s.hookAnswer.Store(&notInTeam)
+		wantFormer("after the hook's refusal", false)
+
+		_, err := s.api.ForgetUser(c.Ctx, eve)
+		c.Must(err, s.api.AddMember(c.Ctx, "team", eve))
+		s.store("group", "team", "secret")
+		c.Must(s.api.RemoveMember(c.Ctx, "team", eve))
+		wantFormer("for a new user of that name, whom the back end had added", true)
+	})
+}
+
+func TestJoinHookIsAskedAgainWhenAMessageIsDue(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		s := newTeam(c, func(*node.Config) {}, true)
+		c.Must(s.api.AddMember(c.Ctx, "team", wire.ClientID{ID: "ann"}))
+		now := time.Now()
+		schedule := func(u *testcluster.User, text string, after time.Duration) {
+			_, err := u.SendTo(c.Ctx, client.ToGroup("team"), []byte(text), client.Schedule(text, now.Add(after)))
+			c.Must(err)
+		}
+		u := s.login(auth.Lists{})
+		schedule(u, "granted", time.Minute)
+		schedule(u, "refused", 3*time.Minute)
+		u.HangUp()
+		schedule(s.login(auth.Lists{Send: &[]string{"group:team"}}), "by the send list", 4*time.Minute)
+		time.Sleep(time.Until(now.Add(2 * time.Minute)))
+		s.hookAnswer.Store(&notInTeam)
+		time.Sleep(time.Until(now.Add(5 * time.Minute)))
+
+		page, err := s.api.Messages(c.Ctx, admin.ConversationRef{User: "ann", Kind: wire.ToGroup, With: "team"}, admin.MessageQuery{})
+		c.Must(err)
+		var texts []string
+		for _, m := range page.Messages {
+			texts = append(texts, *m.Payload)
+		}
+		if want := []string{"granted", "by the send list"}; !slices.Equal(texts, want) {
+			t.Errorf("the group has %q, want %q", texts, want)
+		}
+	})
+}

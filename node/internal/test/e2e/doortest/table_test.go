@@ -364,6 +364,7 @@ var noDoors = map[string]string{
 	"Mark MayDevicePublish MayPublishWillOfAccount":        "they have tables of their own: see TestGrants",
 	"RoomsAreUnknown":             "see TestDevicesWithoutTheStore",
 	"MaySendDue":                  "see TestAccessIsCheckedAgainWhenAMessageIsDue",
+	"SendsByJoinHook ScreenDue":   "see TestJoinHookIsAskedAgainWhenAMessageIsDue",
 	"KindOf MayReachID IsPrivate": "see TestEachWayToAProgram",
 	"QueueGrant SendsAsMember":    "the ledger applies their answers to queues and wills",
 	"Epoch Release Discard Purge": "they only delete",

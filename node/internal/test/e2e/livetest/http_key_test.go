@@ -45,7 +45,12 @@ func TestHTTPKeyAndID(t *testing.T) {
 			if q.Key == "" {
 				continue
 			}
-			if again := send(q, "again"); again.Seq != r.Seq || again.ID != r.ID || r.Seq == 0 {
+			text := "in a chat, the first text counts"
+			if q.From == "" { // the back end's own message is a job
+				text = fmt.Sprint(i)
+			}
+			q.ID = r.ID
+			if again := send(q, text); again.Seq != r.Seq || again.ID != r.ID || r.Seq == 0 {
 				t.Errorf("first %+v, then %+v", r, again)
 			}
 		}
