@@ -30,9 +30,10 @@ func TestDeclareRefuses(t *testing.T) {
 		}
 	}
 	for want, k := range map[string]hold.Kind{
-		"already": {Pattern: "room-*", Open: open},
-		"no Open": {Pattern: "a*"},
-		"Limit":   {Pattern: "a*", Open: open, Limit: -1},
+		"already":           {Pattern: "room-*", Open: open},
+		"no Open":           {Pattern: "a*"},
+		"pass Sync to Hold": {Pattern: "a*", SelfHeld: true, Sync: &hold.Sync{}},
+		"Limit":             {Pattern: "a*", Open: open, Limit: -1},
 	} {
 		if err := n.Declare(t.Context(), k); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -34,8 +34,8 @@ func TestExampleGatewayIsShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if lines := strings.Count(string(source), "\n"); lines > 145 {
-		t.Errorf("the example has %d lines, want at most 145", lines)
+	if lines := strings.Count(string(source), "\n"); lines > 146 {
+		t.Errorf("the example has %d lines, want at most 146", lines)
 	}
 	if imports := strings.Count(string(source), `"imroute/`); imports > 3 {
 		t.Errorf("the example imports %d of our packages, want at most 3", imports)

@@ -43,13 +43,13 @@ export class HolderDriver {
     connect: () => this.#holder.connect(),
     close: () => this.#holder.close(),
     hold: async (c) => {
-      const held = this.#holder.hold(c.as, { ...this.#handlers(c.as), ifFree: c.ifFree, sync: c.sync ? {} : undefined, holdTimeout: 60_000 });
+      const held = this.#holder.hold(c.as, { ...this.#handlers(c.as), ifFree: c.ifFree, public: c.public, sync: c.sync ? {} : undefined, holdTimeout: 60_000 });
       await held.ready;
       this.#follow(held);
     },
     release: (c) => this.held(c.as).close(),
     resume: (c) => this.#resume.get(c.as)?.(),
-    declare: (c) => this.#holder.declare(c.to, { open: (held) => this.#open(held) }),
+    declare: (c) => this.#holder.declare(c.to, { public: c.public, open: (held) => this.#open(held) }),
   };
 
   /** @param {Held} held */

@@ -58,14 +58,20 @@ final class HolderActor implements Driver.Actor {
       case "hold" -> empty(track(holder.hold(as, options(command), handler(as))).connected());
       case "release" -> empty(requireNonNull(ids.get(as)).release());
       case "resume" -> atOnce(resume(as)::release);
-      case "declare" -> empty(holder.declare(IdKind.of(command.text("to"), this::open)));
+      case "declare" -> empty(holder.declare(kind(command)));
       default -> Calls.run(requireNonNull(ids.get(as)), command);
     };
+  }
+
+  private IdKind kind(Command command) {
+    IdKind kind = IdKind.of(command.text("to"), this::open);
+    return command.flag("public") ? kind.asPublic() : kind;
   }
 
   private static HoldOptions options(Command command) {
     HoldOptions options = HoldOptions.defaults();
     options = command.flag("ifFree") ? options.ifFree() : options;
+    options = command.flag("public") ? options.asPublic() : options;
     return command.flag("sync") ? options.syncFrom(0) : options;
   }
 
