@@ -40,6 +40,8 @@ func TestSeeds(t *testing.T, driver ...string) {
 // withdrawn lists the scenarios of the last release whose rule has an upgrade step in docs/changelog.md.
 var withdrawn = []string{
 	"holder/old-node.txt",
+	// In these, a user calls a program's id that is not public.
+	"holder/confirm-loss.txt", "holder/failed-id.txt", "holder/failed-move.txt", "holder/return-waiting.txt", "holder/start-on-demand.txt",
 	"core/answer-check.txt", "core/request.txt", "core/request-once.txt", "core/serve-again.txt", "inbox/receipt-refused.txt", // serve without a grant
 }
 
