@@ -3481,7 +3481,7 @@ components:
           description: the sender that the recipient sees, and must be allowed to send to; default api
           type: string
         key:
-          description: Any text that names this request of the sender "from". An id that commits its replies carries it out once, and gives a retry within 24 hours the same reply. Any other recipient refuses it. The header Idempotency-Key may carry it instead.
+          description: Any text that names this request of the sender "from". An id that commits its replies carries it out once, and gives a retry within 24 hours the same reply. A retry with another payload is refused, and so is a key for any other recipient. Without "from", the key is shared with all servers. The header Idempotency-Key may carry it instead.
           type: string
         kind:
           $ref: '#/components/schemas/RequestKind'
@@ -4035,7 +4035,7 @@ components:
           description: Store the message for a user or group. Recipients who are away get it later. The result is stored, and "ack" has no effect.
           type: boolean
         key:
-          description: Any text that names this message of the sender "from", such as order-17, in place of "id". It implies "keep". A message with the same key is not stored again, and gets the first result. The header Idempotency-Key may carry it instead.
+          description: Any text that names this message of the sender "from", such as order-17, in place of "id". It implies "keep". A message with the same key is not stored again, and gets the first result. For a direct message without "from", or to an id of a kind, it belongs to one recipient, and another payload is refused. The header Idempotency-Key may carry it instead.
           type: string
         kind:
           $ref: '#/components/schemas/RecipientKind'
