@@ -7,8 +7,10 @@ import (
 	"testing"
 )
 
-// foreignMethods are interfaces of methods that other modules define.
+// foreignMethods are interfaces of methods that other modules define, or whose implementation cannot import them.
 var foreignMethods = map[string]bool{
+	"program.Program": true, // every start of a node makes this assertion
+
 	"identity.interface{Equal(crypto.PublicKey) bool}": true,
 	"lane.tryStream": true, // quic-go
 	"kit.sliceValue": true, // pflag

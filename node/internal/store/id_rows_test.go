@@ -56,7 +56,7 @@ func TestIndexFollowsIDRows(t *testing.T) {
 }
 
 func TestKeysOfTheStoresNamespaceAreDistinct(t *testing.T) {
-	ofIDRows := []byte{indexOfExpiries, indexOfSetAside, indexOfParties, indexDue[0], indexOfWaking}
+	ofIDRows := []byte{indexOfExpiries, indexOfSetAside, indexOfStates, indexOfParties, indexDue[0], indexOfWaking}
 	if string(ofIDRows) != indexes {
 		t.Errorf("the indexes begin with %q, and not with %q", ofIDRows, indexes)
 	}

@@ -165,7 +165,11 @@ func (r *Recorder) Put(ctx context.Context, kind raftfsm.IDKind) error {
 			return err
 		}
 	}
-	r.cfg.Log.Info("the cluster has recorded a kind", "name", kind.Pattern(), "public", kind.IsPublic(level))
+	audience := "private"
+	if kind.IsPublic(level) {
+		audience = "public"
+	}
+	r.cfg.Log.Info("the cluster has recorded a kind", "name", kind.Pattern(), "detail", audience)
 	return nil
 }
 

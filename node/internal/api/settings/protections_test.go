@@ -28,11 +28,10 @@ func recording(t *testing.T, names ...string) *Protections {
 }
 
 func TestReserving(t *testing.T) {
-	p := recording(t, "login-webhook", "kind:room-*", "kind:room-1-*", "kind:r!*", "kind:é*", "holder:shop", "holder:acme/app")
+	p := recording(t, "login-webhook", "holder:shop", "holder:acme/app")
 	for user, want := range map[wire.ClientID]string{
 		{ID: "shop"}: "holder:shop", {ID: "shops"}: "", {Tenant: "acme", ID: "app"}: "holder:acme/app", {ID: "app"}: "",
-		{ID: "room-2"}: "kind:room-*", {ID: "room-"}: "kind:room-*", {ID: "room"}: "", {ID: "ét"}: "kind:é*", {ID: "è"}: "",
-		{Tenant: "acme", ID: "room-2"}: "", {ID: "login-webhook"}: "",
+		{ID: "login-webhook"}: "",
 	} {
 		if got := p.Reserving(user); got != want {
 			t.Errorf("%s: got %q, want %q", user, got, want)

@@ -16,9 +16,10 @@ type followedGroups struct {
 	names map[string]bool
 }
 
-func (g followedGroups) Follow(t wire.Topic)       { g.names[t.Name] = true }
-func (g followedGroups) Lasting(t wire.Topic) bool { return g.names[t.Name] }
-func (followedGroups) Followed() []wire.Topic      { return nil }
+func (g followedGroups) Follow(t wire.Topic)            { g.names[t.Name] = true }
+func (g followedGroups) Lasting(t wire.Topic) bool      { return g.names[t.Name] }
+func (followedGroups) CountsSelfMade(string, bool) bool { return true }
+func (followedGroups) Followed() []wire.Topic           { return nil }
 
 func TestExcludedFollowOnlyAfterANewRead(t *testing.T) {
 	t.Run("all members", func(t *testing.T) { excludeAndRead(t, "") })
