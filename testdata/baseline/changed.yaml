@@ -3,3 +3,5 @@ fields.txt:
   node/webhook Event json unverified: "`unverified` is gone"
 routes.txt:
   WebhookEvent.unverified boolean: "`unverified` is gone"
+go.txt:
+  "./node/webhook: Event.Unverified: removed": "`unverified` is gone"
