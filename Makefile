@@ -44,7 +44,7 @@ sdk: ## join node/web/sdk into node/web/imroute.js
 
 docs: ## write the generated tables anew: result codes, faults, mutations, and the flags that the Helm chart knows
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
-	$(GO) test -count=1 -run '^TestPageOf' ./node/internal/test/faults -update-pages
+	$(GO) test -tags ci -count=1 -run '^TestPageOf' ./node/internal/test/faults -update-pages
 
 fmt: ## format the Go files
 	$(GOFUMPT) -l -w $(FORMATTED)

@@ -35,8 +35,8 @@ export const NUMERAL_KEYS = {
 
 /** @type {Record<string, number>} */
 export const FLAG_KEYS = {
-  slots: 120, fenced: 121, rebalance: 125, full: 128, hides_sender: 180, public: 181, bundles: 126, resume: 130, gap: 131,
-  receipts: 134, online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112, background: 65,
-  foreground: 66, progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87, set_muted: 90,
-  set_own_data: 91, imported: 93, exclusive: 100, stopped: 101,
+  slots: 120, fenced: 121, rebalance: 125, full: 128, hides_sender: 180, public: 181, bundles: 126, resume: 130,
+  gap: 131, receipts: 134, online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61, recount: 112,
+  background: 65, foreground: 66, progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80, muted: 87,
+  set_muted: 90, set_own_data: 91, imported: 93, exclusive: 100, stopped: 101,
 };

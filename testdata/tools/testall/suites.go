@@ -54,7 +54,7 @@ var suites = []suite{
 }
 
 // longestQuick start first in the first tier, so that none of them runs alone at the end.
-var longestQuick = []string{"./cli", "./node/internal/test/faults", "./node/internal/gateway", "./raftfsm/raftgroup", "./mesh"}
+var longestQuick = []string{"./cli", "./node/internal/gateway", "./raftfsm/raftgroup", "./mesh"}
 
 // raceInCI are the core's packages, whose quick tests the second tier repeats under the race detector.
 var raceInCI = []string{

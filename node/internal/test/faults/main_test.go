@@ -7,9 +7,11 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/testdata/kit/child"
+	"imroute/testdata/kit/tier"
 )
 
 func TestMain(m *testing.M) {
+	tier.PackageCI()
 	code := child.Main(m)
 	if code == 0 {
 		if err := goleak.Find(); err != nil {

@@ -15,10 +15,14 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/test/kit/livecheck"
 	"imroute/node/internal/test/kit/testcluster"
+	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
 
-func TestMain(m *testing.M) { testcluster.Main(m) }
+func TestMain(m *testing.M) {
+	tier.PackageCI()
+	testcluster.Main(m)
+}
 
 var room = client.ToGroup("room")
 
