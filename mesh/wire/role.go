@@ -8,7 +8,7 @@ const (
 	OfPerson  Role = 1 // a client that may have chosen its name, also through a server that holds its socket
 	// OfProgram is an id of a Go program or of a fenced holder.
 	OfProgram Role = 2
-	// OfPrivateProgram is such an id whose holder has not declared it as public.
+	// OfPrivateProgram is such an id that accepts only servers, back ends and the clients that name it.
 	OfPrivateProgram Role = 3
 )
 

@@ -22,11 +22,6 @@ func allowedBy(ctx context.Context) time.Duration {
 	return stopTimeout
 }
 
-// ReleaseAll gives up all ids.
-func (p *program) ReleaseAll() {
-	awaitLost(context.Background(), p.letGoOf(stopTimeout, wire.Bye, func(*Held) bool { return true }))
-}
-
 // StepDown is for a node that is about to drain itself. The drain would cut short the ids whose Finish needs
 // longer than it allows, so they begin their moves themselves, with the time that ctx gives: here, or once their streams
 // have ended. wait returns when they are lost, or ctx ends.

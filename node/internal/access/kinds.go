@@ -30,7 +30,13 @@ func (r TableRules) MayReachID(to wire.ClientID, invited func() bool) *wire.Erro
 // IsPrivate reports whether the holder's node refuses uninvited messages to an id that a program holds, and has not
 // declared as public. That begins with the level at which no node marks the messages of servers: one of an earlier
 // release marks all that a holder returns in a move.
+//
+// It also applies to a private kind, for the messages that strangers have stored before the kind was recorded. A kind from
+// before that level is exempt, because it has accepted such messages as its jobs.
 func (r TableRules) IsPrivate(id wire.ClientID) bool {
-	_, ofKind := r.KindOf(id)
-	return !ofKind && !r.Dev && r.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel
+	level := r.Table.FeatureLevel()
+	if kind, ok := r.KindOf(id); ok && (kind.IsPublic(level) || kind.Inherited) {
+		return false
+	}
+	return !r.Dev && level >= raftfsm.ProgramFeatureLevel
 }

@@ -47,7 +47,8 @@ func TestWhoReachesTheIDsOfAKind(t *testing.T) {
 		{"a server's", r.MaySendDue(t.Context(), id("app"), wire.ToClient, "order-17", false) == nil, true},
 
 		{"an id without a kind is private", r.IsPrivate(id("pump")), true},
-		{"the holder's node also guards the id of a kind", r.IsPrivate(id("order-open-1")), false},
+		{"the id of a private kind is too", r.IsPrivate(id("order-17")), true},
+		{"that of a public kind is not", r.IsPrivate(id("order-open-1")), false},
 		{"it guards before the upgrade", beforeUpgrade.IsPrivate(id("pump")), false},
 	} {
 		if tc.got != tc.want {

@@ -37,10 +37,10 @@ func (g *Gateway) checkName(who *identity, grants *auth.Grants) *wire.Error {
 // Role implements ownership.Holder.
 func (s *Session) Role() wire.Role {
 	switch ofProgram := s.role.program != nil || s.Leased(); {
-	case ofProgram && s.role.public:
-		return wire.OfProgram
-	case ofProgram:
+	case ofProgram && !s.role.public && s.g.cfg.IsPrivate != nil && s.g.cfg.IsPrivate(s.client):
 		return wire.OfPrivateProgram
+	case ofProgram:
+		return wire.OfProgram
 	case s.g.cfg.DevMode, s.Grants().ServerClaim(), s.isHoldersOwn():
 		return wire.OfAnybody
 	}
@@ -48,9 +48,7 @@ func (s *Session) Role() wire.Role {
 }
 
 // IsPrivate implements access.Recipient.
-func (s *Session) IsPrivate() bool {
-	return s.Role() == wire.OfPrivateProgram && s.g.cfg.IsPrivate != nil && s.g.cfg.IsPrivate(s.client)
-}
+func (s *Session) IsPrivate() bool { return s.Role() == wire.OfPrivateProgram }
 
 // SeesCauses reports whether the client may learn why a program has failed, which can reveal that program's secrets.
 func (s *Session) SeesCauses() bool { return s.g.cfg.DevMode || s.OfServer() && s.Relay() == 0 }

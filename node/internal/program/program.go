@@ -40,7 +40,6 @@ type Program interface {
 	Move() wiring.Departure
 	Drain(ctx context.Context)
 	StepDown(ctx context.Context) (wait func())
-	ReleaseAll()
 	Shutdown(ctx context.Context)
 
 	// Kinds and the routing table.

@@ -25,8 +25,12 @@ func Touched(o *Op) int {
 	return 0
 }
 
-// FreesSpace reports whether an op that needs space gives back much more than it takes. A full store takes it, or a
-// handler that always commits could not delete its state.
+// FreesSpace reports whether an op that needs space deletes a state, or gives back much more than it takes. A full store
+// takes it, or a handler that always commits could not delete its state.
 func FreesSpace(o *Op) bool {
-	return o.Kind == SaveState && Touched(o) > 2*(MessageBytes+len(o.Payload))
+	const shortReply = 1 << 10 // its receipt expires
+	if o.Kind != SaveState || Touched(o) == 0 {
+		return false
+	}
+	return Touched(o) > 2*(MessageBytes+len(o.Payload)) || len(o.Payload) <= shortReply && len(savingOf(o).Value) == 0
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/recent"
 	"imroute/node/internal/base/work"
 	"imroute/raftfsm"
@@ -136,7 +137,13 @@ func (s *Starter) run(kind raftfsm.IDKind, st *start) {
 	if st.first.Wakes {
 		instances = onlySyncing(instances)
 	}
+	syncs := slices.ContainsFunc(instances, func(d raftfsm.Device) bool { return Syncs(d.Client) })
 	st.route, st.why = s.place(ctx, st.first, instances)
+	if st.why == errFull && syncs && !st.first.Wakes { // anybody's stored messages may have filled them with ids that are idle now
+		s.ReleaseIdle(ctx, kind.Prefix)
+		clock.Sleep(ctx, IdleTime)
+		st.route, st.why = s.place(ctx, st.first, s.onDemandInstances(kind))
+	}
 	s.mu.Lock()
 	delete(s.starts, st.first.Start)
 	s.mu.Unlock()

@@ -151,6 +151,40 @@ func TestOneUserOpensATenthOfAKind(t *testing.T) {
 	})
 }
 
+func TestStoredMessagesOfOneUserFillNoKind(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n, rooms := c.Found("n1", inProduction), public(named("room-*", ""))
+		rooms.Limit, rooms.Sync = 20, &node.Sync{}
+		c.Must(n.Declare(c.Ctx, rooms))
+		eve := person(c, n, "eve")
+		for i := range 18 {
+			id := fmt.Sprint("room-stored-", i)
+			eve.Stores(client.ToClient(id), "hi")
+			c.Until("its start", func() error { _, err := n.Where(c.Ctx, id); return err })
+		}
+		c.Must(call(c, eve, "room-1"), call(c, eve, "room-2"))
+		bob := person(c, n, "bob")
+		c.Until("a place for another user", func() error { return call(c, bob, "room-3") })
+	})
+}
+
+func TestAPrivateKindRunsNoEarlierMessageOfAStranger(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Found("n1", inProduction)
+		person(c, n, "eve").Stores(client.ToClient("order-17"), "ship")
+		_, err := n.Send(c.Ctx, "order-17", []byte("charge"), client.Keep())
+		c.Must(err)
+		jobs := make(chan string, 2)
+		_, err = c.API(n).AddKind(c.Ctx, "order-*")
+		c.Must(err, n.Declare(c.Ctx, node.Kind{Pattern: "order-*", Sync: &node.Sync{}, Open: func(context.Context, *node.Held) (node.Handler, error) {
+			return node.Handler{Message: func(m node.Message) { jobs <- string(m.Payload) }}, nil
+		}}))
+		if first := <-jobs; first != "charge" {
+			t.Errorf("the order got the job %q", first)
+		}
+	})
+}
+
 func TestOnlyServersSeeTheErrorOfOpen(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Found("n1", inProduction)

@@ -93,7 +93,10 @@ func TestFullStoreRecoversFromStates(t *testing.T) {
 	tier.CI(t, "fills a store")
 	withSmallStore(t, func(s *smallStore) {
 		s.declareDocs(func() []byte { return nil })
+		const small = -1
+		s.Must(s.ask(small, []byte("1")))
 		docs := s.fill(func(i int) error { return s.ask(i, s.value(handover.MaxState)) })
+		s.Must(s.ask(small, nil))
 		for i := range docs {
 			s.Until("a commit deletes the state", func() error { return s.ask(i, nil) })
 		}

@@ -22,8 +22,6 @@ public final class Held extends Endpoint {
   private static final int WITHDRAWN = 10;
   private static final int STUCK = 12;
 
-  /** Of the nodes that forward returned messages to the next holder. */
-
   /** How long a first login may take, and how long the node may take to confirm a release. */
   private static final long HOLD_MILLIS = 60_000;
 
