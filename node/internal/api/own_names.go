@@ -15,8 +15,8 @@ import (
 // OwnName describes a name that the cluster uses itself.
 type OwnName struct {
 	Purpose string // for errors
-	// Converses says that back ends or programs send under the name. They reach their own messages through the calls
-	// for a user's conversations.
+	// Converses says that the name takes part in conversations, as a sender or a member of groups. The calls for a user's
+	// conversations and memberships accept it.
 	Converses bool
 }
 
@@ -28,7 +28,7 @@ func OwnNameOf(user string) (OwnName, bool) {
 	case user == store.Nobody:
 		return OwnName{"it stands for all deleted users", false}, true
 	case user == persist.WebhookQueueClient:
-		return OwnName{"it names the webhook's queue of MQTT messages", false}, true
+		return OwnName{"it names the webhook's queue of MQTT messages", true}, true
 	case ondemand.IsInstance(wire.ClientID{ID: user}):
 		return OwnName{"servers announce a kind under that name", false}, true
 	case ondemand.IsInternal(user):

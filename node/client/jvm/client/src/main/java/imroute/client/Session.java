@@ -19,7 +19,6 @@ final class Session {
   private static final long FORMER_SLOT_MILLIS = 60_000;
   private static final int MAX_DEFERRED = 10_000;
 
-
   final Shared shared;
   final @Nullable TokenSource tokenSource;
   final long instance = Shared.random();
