@@ -133,7 +133,7 @@ public final class Held extends Endpoint {
 
   /** The id ends after its queue, so that the callers of waiting requests get their answers. */
   private void endBroken() {
-    Runnable end = () -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed"));
+    Runnable end = () -> end(released());
     session.receiver.afterQueued(session.work == null ? end : () -> whenSettled(end));
   }
 
@@ -421,8 +421,11 @@ public final class Held extends Endpoint {
         () -> session.calls.whenIdle(() -> channel.write(new Frame("bye"))));
   }
 
-  private static ImrouteException released() {
-    return new ImrouteException(Code.BYE, "the id was released");
+  /** Returns why the holder has given the id up. A failure must not look like an orderly end. */
+  private ImrouteException released() {
+    return broken
+        ? new ImrouteException(Code.INTERNAL, "the id's listener has failed")
+        : new ImrouteException(Code.BYE, "the id was released");
   }
 
   /** The node has ended a slot, or has refused its login. */
@@ -439,7 +442,7 @@ public final class Held extends Endpoint {
     Runnable confirm = () -> slot.connection().confirm(slot);
     if (holder.fenced && wasCurrent) {
       loop.after(CONFIRM_MILLIS, confirm);
-      end(why, () -> loop.post(confirm));
+      end(broken ? released() : why, () -> loop.post(confirm));
       return;
     }
     confirm.run();

@@ -180,7 +180,9 @@ final class Layout {
           .add(181, "public", FLAG)
           .add(220, "schedule", TEXT)
           .add(221, "due", LONG)
-          .add(222, "unschedule", TEXT);
+          .add(222, "unschedule", TEXT)
+          .add(230, "digest", LONG)
+          .add(231, "former_key", LONG);
 
   private Layout() {}
 }

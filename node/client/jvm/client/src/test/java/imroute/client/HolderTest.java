@@ -14,6 +14,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The rules of a holder that need a node which the test controls. */
 final class HolderTest {
@@ -297,7 +299,7 @@ final class HolderTest {
       Frame wanted = new Frame("pong").putInt("slot", slot).putInt("handover", 9);
       peer.write(wanted.putInt("timeout_ms", 150));
       assertEquals("2: 90", answerOf(peer));
-      assertEquals("3: 90", answerOf(peer));
+      assertEquals(3, peer.read("deliver").getLong("id"));
       peer.read(frame -> frame.getInt("handover") == 7);
       stuck.countDown();
       peer.cut();
@@ -312,8 +314,9 @@ final class HolderTest {
     };
   }
 
-  @Test
-  void aFailedIdAnswersItsRequests() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"seal", "kick", "cut"})
+  void aFailedIdAnswersItsRequests(String ending) throws Exception {
     CountDownLatch stuck = new CountDownLatch(1);
     Listener fails =
         message -> {
@@ -330,7 +333,15 @@ final class HolderTest {
       stuck.countDown();
       assertEquals("1: 1", answerOf(peer));
       assertEquals("2: 90", answerOf(peer));
-      assertEquals(slot, peer.read("bye").getInt("slot"));
+      switch (ending) {
+        case "seal" -> {
+          peer.write(new Frame("goaway").putInt("slot", slot).putInt("handover", 8));
+          assertEquals(slot, peer.read("bye").getInt("slot"));
+        }
+        case "kick" ->
+            peer.write(new Frame("kick").putInt("slot", slot).putInt("code", Code.BYE.getNumber()));
+        default -> peer.cut();
+      }
       assertEquals(Code.INTERNAL, Await.result(room.ended()).getCode());
     }
   }
