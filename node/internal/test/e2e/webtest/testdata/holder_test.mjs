@@ -60,8 +60,10 @@ test("the last receipt of an id precedes its bye, and its step of a handover", a
   for (const slot of [1, 2]) for (const id of ["1", "2", "3"]) line.deliver(slot, "", { id, ack: "owner" });
   ids[0].release();
   line.deliver(2, "throw", { id: "4" });
-  const written = (/** @type {number} */ slot) => line.written.filter((f) => f.slot === slot).slice(0, 3).map((f) => f.id ?? f.type);
-  assert.deepEqual([written(1), written(2)], [["1", "3", "ping"], ["1", "3", "bye"]]);
+  line.deliver(2, "on its way", { id: "5", ack: "owner" });
+  line.say({ type: "goaway", slot: 2, code: codes.bye, handover: 8, timeout_ms: 5_000 });
+  const written = (/** @type {number} */ slot) => line.written.filter((f) => f.slot === slot).map((f) => f.type === "ack" ? f.id : f.type);
+  assert.deepEqual([written(1), written(2)], [["1", "3", "ping"], ["1", "3", "ping", "5", "deliver", "bye"]]);
 });
 
 test("an id without a listener confirms the repeat of a message that it has had", async (t) => {
@@ -329,6 +331,12 @@ for (const fenced of [true, false]) {
     line.deliver(1, "next", REQUEST);
     await settle();
     assert.deepEqual(line.take("send").map((f) => f.fault), fenced ? [faults.internal, NOT_BEGUN] : []);
+    assert.deepEqual(line.take("deliver").map((f) => f.payload), fenced ? ["no request"] : []);
+    if (fenced) {
+      assert.deepEqual([steps(line), line.take("bye")], [[6], []]);
+      line.say({ type: "goaway", slot: 1, code: codes.bye, handover: 8, timeout_ms: 5_000 });
+      await settle();
+    }
     assert.equal(line.take("ack").length, 0);
     assert.deepEqual(line.take("bye"), [{ type: "bye", slot: 1 }]);
     assert.deepEqual([onMessage.mock.callCount(), onFinish?.mock.callCount() ?? 0, logged.length], [1, 0, 1]);
@@ -418,7 +426,8 @@ test("waiting requests keep no taker out, but delivered messages do", async (t) 
   }
   await pass(1_650);
   const returned = line.take("send");
-  assert.deepEqual(returned.map((f) => [f.slot, f.re, f.fault]), [[1, "2", NOT_BEGUN], [1, "3", NOT_BEGUN]]);
+  assert.deepEqual(returned.map((f) => [f.slot, f.re, f.fault]), [[1, "2", NOT_BEGUN]]);
+  assert.deepEqual(line.take("deliver").map((f) => [f.slot, f.id]), [[1, "3"]]);
   for (const { slot, id } of returned) line.say({ type: "result", slot, id, code: codes.delivered });
   await settle();
   assert.deepEqual(line.take("ping").filter((f) => f.slot).map((f) => [f.slot, f.handover]), [[1, 7]]);
