@@ -30,7 +30,15 @@ function broadcast(line, id, slots, fields) {
  * @param {Partial<HolderConfig>} [config]
  */
 async function holdMany(t, count, options, config) {
-  const rig = await startHolder(t, config);
+  return holdAt(await startHolder(t, config), count, options);
+}
+
+/**
+ * @param {Awaited<ReturnType<typeof startHolder>>} rig
+ * @param {number} count
+ * @param {(slot: number) => HoldOptions} options
+ */
+async function holdAt(rig, count, options) {
   const ids = upTo(count).map((slot) => rig.holder.hold(`u${slot}`, options(slot)));
   for (let left = count; left > 0; ) left -= (await rig.line.welcome()).length;
   rig.line.take("resume");
@@ -58,8 +66,9 @@ test("an id's connection works through a Proxy and survives a spread", async (t)
 });
 
 test("an idle id takes less than 3 KiB", async (t) => {
+  const rig = await startHolder(t); // Node.js loads megabytes of its own modules for the first one
   const before = heap();
-  const { ids } = await holdMany(t, 5_000, () => ({ onMessage() {} }));
+  const { ids } = await holdAt(rig, 5_000, () => ({ onMessage() {} }));
   const each = (heap() - before) / ids.length;
   assert.ok(each < 3 << 10, `${each} bytes`);
 });
