@@ -19,9 +19,10 @@ func (v *guestConn) spliced(there net.Conn, err error) (func(net.Conn), error) {
 		return nil, wire.ErrorOf(err, wire.NotOwner)
 	}
 	return func(here net.Conn) {
-		v.host.Program().Track(here)
-		v.host.Program().Track(there)
-		splice(here.(netconn.Stream), there.(netconn.Stream))
+		a, b := here.(netconn.Stream), there.(netconn.Stream)
+		v.host.Program().TrackForGuest(a.Ended())
+		v.host.Program().TrackForGuest(b.Ended())
+		splice(a, b)
 	}, nil
 }
 

@@ -39,7 +39,7 @@ func (p *program) dial(ctx context.Context, q wiring.Opening) (netconn.Stream, e
 		conn, again, err := p.dialOnce(ctx, q)
 		switch {
 		case conn != nil:
-			p.Track(conn)
+			p.trackStream(conn)
 			return &endpoint{Stream: conn.(netconn.Stream), local: from, remote: holderAddr(id)}, nil
 		case !again:
 			return nil, fmt.Errorf("dial %q: %w", id, err)
@@ -108,7 +108,7 @@ func (p *program) Take(req []byte) (func(net.Conn), error) {
 	}
 	return func(c net.Conn) {
 		if q.To.ID != "" { // otherwise it is between the nodes themselves, and never ends
-			p.Track(c)
+			p.trackStream(c)
 		}
 		p.serve(c, serve)
 	}, nil

@@ -2,9 +2,7 @@ package hold
 
 import (
 	"context"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -110,18 +108,23 @@ func (h *Held) awaitRequests(ctx context.Context) {
 // openStreams are the streams that the end of this process would cut.
 type openStreams struct {
 	mu  sync.Mutex
-	all map[context.Context]struct{} // the contexts of netconn.Stream.Ended
+	all map[context.Context]bool // the contexts of netconn.Stream.Ended; true: it is there for a guest
 }
 
-// Track notes a stream for AwaitStreams.
-func (p *program) Track(stream net.Conn) {
-	o, ended := &p.open, stream.(netconn.Stream).Ended()
+// trackStream notes a stream of this program for AwaitStreams.
+func (p *program) trackStream(stream net.Conn) { p.open.add(stream.(netconn.Stream).Ended(), false) }
+
+// TrackForGuest has AwaitStreams wait for a context: that of a stream which the node relays, or one that ends when a guest
+// opens no further streams through this node.
+func (p *program) TrackForGuest(ended context.Context) { p.open.add(ended, true) }
+
+func (o *openStreams) add(ended context.Context, forGuest bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.all == nil {
-		o.all = map[context.Context]struct{}{}
+		o.all = map[context.Context]bool{}
 	}
-	o.all[ended] = struct{}{}
+	o.all[ended] = forGuest
 	context.AfterFunc(ended, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -129,18 +132,31 @@ func (p *program) Track(stream net.Conn) {
 	})
 }
 
+func (o *openStreams) list(onlyForGuests bool) (open []context.Context) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for ended, forGuest := range o.all {
+		if ended.Err() == nil && (forGuest || !onlyForGuests) {
+			open = append(open, ended)
+		}
+	}
+	return open
+}
+
 // AwaitStreams returns when the streams that are open now have ended, or when ctx has. It covers those that the program
 // has served, has opened, and relays for guests. A stream whose handler has returned counts until its caller has read it.
+//
+// A guest opens streams through its node until it learns of the drain, so AwaitStreams also waits for those later ones.
 func (p *program) AwaitStreams(ctx context.Context) {
-	p.open.mu.Lock()
-	open := slices.Collect(maps.Keys(p.open.all))
-	p.open.mu.Unlock()
+	open := p.open.list(false)
 	p.RetireConnections()
-	for _, ended := range open {
-		select {
-		case <-ended.Done():
-		case <-ctx.Done():
-			return
+	for ; len(open) > 0; open = p.open.list(true) {
+		for _, ended := range open {
+			select {
+			case <-ended.Done():
+			case <-ctx.Done():
+				return
+			}
 		}
 	}
 }

@@ -49,7 +49,7 @@ type Program interface {
 	// Streams.
 	DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error)
 	Take(req []byte) (func(net.Conn), error)
-	Track(stream net.Conn)
+	TrackForGuest(ended context.Context)
 	WaitsForStreams(id wire.ClientID, left time.Duration) bool
 	AwaitStreams(ctx context.Context)
 	RetireConnections()

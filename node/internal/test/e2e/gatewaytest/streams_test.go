@@ -229,6 +229,31 @@ func TestDrainLetsStreamsFinish(t *testing.T) {
 	})
 }
 
+// A guest learns of a drain only with the answer to its next sign of life.
+func TestStopWaitsForAGuestsLateStream(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.hold(s.nodes[0], "download", node.Handler{Stream: func(_ context.Context, c net.Conn) { serveSlowly(c, func() {}, 8) }})
+		caller, host := s.guestAt(s.nodes[1]), s.nodes[1]
+		var downloads sync.WaitGroup
+		downloads.Go(func() { _ = host.Stop(s.Ctx) })
+		for range 20 {
+			time.Sleep(50 * time.Millisecond)
+			downloads.Go(func() {
+				c, err := caller.Dial(s.Ctx, "download")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				defer c.Close()
+				if got, err := io.ReadAll(c); len(got) != 8 || err != nil {
+					t.Errorf("%d bytes, %v", len(got), err)
+				}
+			})
+		}
+		downloads.Wait()
+	})
+}
+
 // Callers download again and again, so the ids are never without a response. One id also has a stream that never ends.
 func TestDrainCutsNoDownloadOfABusyID(t *testing.T) {
 	for _, holder := range []string{"node", "guest"} {
