@@ -235,20 +235,21 @@ func TestStopWaitsForAGuestsLateStream(t *testing.T) {
 		s.hold(s.nodes[0], "download", node.Handler{Stream: func(_ context.Context, c net.Conn) { serveSlowly(c, func() {}, 8) }})
 		caller, host := s.guestAt(s.nodes[1]), s.nodes[1]
 		var downloads sync.WaitGroup
-		downloads.Go(func() { _ = host.Stop(s.Ctx) })
-		for range 20 {
-			time.Sleep(50 * time.Millisecond)
+		download := func() {
+			c := s.dial(caller, "download")
 			downloads.Go(func() {
-				c, err := caller.Dial(s.Ctx, "download")
-				if err != nil {
-					t.Error(err)
-					return
-				}
 				defer c.Close()
 				if got, err := io.ReadAll(c); len(got) != 8 || err != nil {
 					t.Errorf("%d bytes, %v", len(got), err)
 				}
 			})
+		}
+		download()
+		time.Sleep(5 * time.Second) // the drain waits for this one, which ends long before the others
+		downloads.Go(func() { _ = host.Stop(s.Ctx) })
+		for range 20 {
+			time.Sleep(50 * time.Millisecond)
+			download()
 		}
 		downloads.Wait()
 	})
