@@ -14,8 +14,8 @@ import (
 // kind at the moment. Otherwise order-* would open the ids of order-mail-* during each restart of the latter.
 
 const (
-	// instanceWait is how long a call waits for a kind that has no instance, as during a restart.
-	instanceWait = 30 * time.Second
+	// InstanceWait is how long a call waits for a kind that has no instance, as during a restart.
+	InstanceWait = 30 * time.Second
 	instancePoll = 50 * time.Millisecond
 )
 
@@ -62,7 +62,7 @@ func (s *Starter) onDemandInstances(kind raftfsm.IDKind) []raftfsm.Device {
 // awaitInstance returns nil once a kind has an instance. It gives up a little before ctx ends, so that the caller
 // learns the cause instead of a time-out.
 func (s *Starter) awaitInstance(ctx context.Context, kind raftfsm.IDKind, stop <-chan struct{}) *wire.Error {
-	wait := instanceWait
+	wait := InstanceWait
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
 		wait = min(wait, left-min(left/10, time.Second))

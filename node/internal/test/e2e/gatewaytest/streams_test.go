@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh"
 	"imroute/node"
+	"imroute/node/client"
 	"imroute/node/hold"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/tier"
@@ -226,6 +227,39 @@ func TestDrainLetsStreamsFinish(t *testing.T) {
 		if downloads.Wait(); !saved.Load() {
 			t.Error("the endless stream has left no time for Finish")
 		}
+	})
+}
+
+func TestAStreamWaitsForTheProgramOfItsKind(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		kind := node.Kind{Pattern: "echo-*", Open: func(context.Context, *node.Held) (node.Handler, error) {
+			return node.Handler{Stream: echoStream}, nil
+		}}
+		former := s.guestAt(s.nodes[0])
+		s.Must(former.Declare(s.Ctx, kind), former.Stop(s.Ctx))
+		callers := []hold.Instance{s.nodes[0], s.guestAt(s.nodes[0])}
+		for _, caller := range callers {
+			ctx, cancel := context.WithTimeout(s.Ctx, 2*time.Second)
+			_, err := caller.Dial(ctx, "echo-1")
+			if cancel(); !errors.Is(err, client.ErrUnavailable) {
+				t.Errorf("a %T with little time gets %v", caller, err)
+			}
+		}
+
+		var dials sync.WaitGroup
+		for _, caller := range callers {
+			dials.Go(func() {
+				c, err := caller.Dial(s.Ctx, "echo-1")
+				if err != nil {
+					t.Errorf("a %T gets %v", caller, err)
+					return
+				}
+				_ = c.Close()
+			})
+		}
+		time.Sleep(15 * time.Second)
+		s.Must(s.nodes[1].Declare(s.Ctx, kind))
+		dials.Wait()
 	})
 }
 
