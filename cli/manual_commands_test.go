@@ -47,6 +47,19 @@ func TestManualNamesRealCommands(t *testing.T) {
 	}
 }
 
+func TestHintsNameRealCommands(t *testing.T) {
+	root := compatRoot(t)
+	root.InitDefaultHelpCmd()
+	all, call := allCommands(root), regexp.MustCompile("`(imctl [^`\"%\n]+)[`\"%]")
+	for name, source := range sourceFiles(t) {
+		for _, m := range call.FindAllStringSubmatch(source, -1) {
+			if err := checkMention(all, m[1]); err != nil {
+				t.Errorf("%s names `%s`: %v", name, m[1], err)
+			}
+		}
+	}
+}
+
 func TestManualNamesRealCommandsFires(t *testing.T) {
 	all := allCommands(compatRoot(t))
 	for _, page := range []string{

@@ -177,6 +177,8 @@ user's messages in groups, and ends the user's persistent memberships, blocks an
 user's name is removed from lists, read marks and recalled messages. Devices that use sync are notified, also if
 they come back much later. If the command runs out of time, run it again: it continues where it stopped.
 
+For an id of a program, it deletes the state and the scheduled messages too.
+
 It also deletes the user's MQTT messages, both retained ones and those in other sessions' queues. The
 result does not count them. They are never delivered, but "mqtt sessions" counts their places in a
 queue until that session connects or ends.`,

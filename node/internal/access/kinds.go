@@ -23,7 +23,7 @@ func (r TableRules) MayReachID(to wire.ClientID, invited func() bool) *wire.Erro
 		return nil
 	}
 	return wire.Errorf(wire.Forbidden, "%.80q is an id of the program's kind %q, which accepts only servers, back ends and clients that name it: "+
-		`declare the kind as public, put "user:%s" into the token's send list, or name the id in an MQTT account's ACL`,
+		`declare the kind as public, put "user:%s" into the token's send list beside its other recipients, or name the id in an MQTT account's ACL`,
 		to.ID, kind.Pattern(), kind.Pattern())
 }
 

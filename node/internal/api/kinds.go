@@ -96,7 +96,7 @@ func (s *Service) checkKindIsUnused(ctx context.Context, kind raftfsm.IDKind) er
 		return err
 	case found != "":
 		return admin.Errorf(admin.StatusConflict, "the kind %q is in use: %s", kind.Pattern(), found).
-			WithHint("let its program finish the work, or delete such ids with `imctl user delete`. %s", forcing)
+			WithHint("let its program finish the work, or delete such ids with `imctl history forget`. %s", forcing)
 	case kind.Inherited:
 		return admin.Errorf(admin.StatusConflict, "the ids of the kind %q may have states from before feature level %d, which are stored without names",
 			kind.Pattern(), raftfsm.ProgramFeatureLevel).WithHint("if you no longer need them, add --force. %s", forcing)
