@@ -233,7 +233,7 @@ func (s *Service) mayRestore(ctx context.Context, h *backupHead, saved access.Sa
 			return err
 		}
 		if hasData {
-			has = append(has, "stored conversations, state, schedules or other stored data")
+			has = append(has, "stored conversations, stored sessions, state, schedules or other data")
 		}
 	}
 	if len(has) == 0 {
