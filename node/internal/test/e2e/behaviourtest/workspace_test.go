@@ -60,6 +60,13 @@ func workspace(t *testing.T, commit string) string {
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
 	check(t, os.Remove(filepath.Join(dir, "node/internal/test/e2e/webtest/browser_hints_test.go"))) // no story; it sets an internal part of a node
+	// One test calls an internal part of a node, and needs today's types for that.
+	replaceIn(t, filepath.Join(dir, "node/internal/test/e2e/gatewaytest/state_test.go"),
+		`"`+releasedModule+`/node/internal/transport/handover"`, todaysImport+`node/internal/transport/handover"`)
+	// The scripted nodes announce the revision of 0.9.0, which today's SDK refuses.
+	for _, script := range []string{"fake_node.mjs", "races.mjs"} {
+		replaceIn(t, filepath.Join(dir, "node/internal/test/e2e/webtest/testdata", script), "revision: 5", "revision: 6")
+	}
 	for _, args := range [][]string{{"mod", "edit", "-module", releasedModule}, {"work", "init", ".", root}} {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
@@ -73,6 +80,16 @@ func workspace(t *testing.T, commit string) string {
 		check(t, os.Symlink(filepath.Join(root, clientsFromNPM), filepath.Join(dir, clientsFromNPM)))
 	}
 	return dir
+}
+
+func replaceIn(t *testing.T, file, former, now string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	check(t, err)
+	if !strings.Contains(string(text), former) {
+		t.Fatalf("%s does not have %s", file, former)
+	}
+	check(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), former, now)), 0o644))
 }
 
 // useTodaysImctl leaves only the runner of shell stories in a release's package cli. The runner
