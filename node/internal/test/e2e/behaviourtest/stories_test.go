@@ -15,7 +15,11 @@ import (
 
 // outdated has the stories that expect something that has changed on purpose, each with words of its
 // line in the changelog. A key is a pattern for "go test -skip".
-var outdated = map[string]string{}
+var outdated = map[string]string{
+	"^TestHTTPRequestNeedsItsFeatureLevel$":      "serves only at feature level 17 or above",
+	"^TestTraceIsNotStoredBelowItsFeatureLevel$": "serves only at feature level 17 or above",
+	"^TestIDThatServesOnlyHTTPSaysWhyItRefuses$": "the text of its holder's refusal",
+}
 
 // shellStories are those in testdata/script that are about clients and back ends.
 const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
