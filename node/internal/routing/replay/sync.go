@@ -17,6 +17,8 @@ type Sync interface {
 	// Heard returns the first message that the client got of each group that sync does not cover. It may read the
 	// revisions from that one on.
 	Heard() map[string]uint64
+	// ExpectMerge says that the client has asked for its replay, so that Merge follows within the time of the hold.
+	ExpectMerge()
 	// Merge follows the end of the hold, and takes the stored changes of the replay and Heard of the former session.
 	// A former holder has had the changes of such groups up to given. Merge adds what waits to the session's list.
 	// The channel is closed once Sync keeps none of the changes.

@@ -22,7 +22,7 @@ import (
 // one comes too late or finds no space, the client gets a gap.
 
 const (
-	// replayWait bounds the wait of a sync for the replay. A client may ask for that only after the result of its sync.
+	// replayWait bounds the wait of a sync for a replay that the client has not asked for. It may do so only after the result.
 	replayWait = 4 * time.Second
 	// changesWait bounds the wait for this node's connection to the writer, which may lag behind a reply of the store.
 	changesWait = 3 * time.Second
@@ -72,6 +72,7 @@ type visits struct {
 	// because the replay says which revisions the client may read, and has messages that they recall.
 	replayed chan struct{}
 	early    []*visit
+	asked    bool // see ExpectMerge
 
 	waiting      []*ownership.Multicast // by position
 	count, bytes int                    // of both; it may be too low while a replay waits
@@ -300,15 +301,21 @@ func (r *Reader) awaitVisits(upTo store.At) {
 	})
 }
 
+// awaitReplay does not give up on a replay that is under way. The client's position would pass the changes that it lacks,
+// and if its session ended before the Merge, no later one could tell that.
 func (r *Reader) awaitReplay() {
-	r.mu.Lock()
-	replayed := r.visits.replayed
-	r.mu.Unlock()
-	if replayed != nil {
+	for first := true; ; first = false {
+		r.mu.Lock()
+		replayed, asked := r.visits.replayed, r.visits.asked
+		r.mu.Unlock()
+		if replayed == nil || !first && !asked {
+			return
+		}
 		select {
 		case <-replayed:
 		case <-time.After(replayWait):
 		case <-r.s.Fenced():
+			return
 		}
 	}
 }
@@ -328,7 +335,13 @@ func (r *Reader) endReplayWaitLocked() {
 	v.replayed, v.early = nil, nil
 }
 
-// Merge implements replay.Sync, as do the following methods.
+// ExpectMerge implements replay.Sync, as do the following methods.
+func (r *Reader) ExpectMerge() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.visits.asked = true
+}
+
 func (r *Reader) Merge(missed []*ownership.Multicast, heard map[string]uint64, given uint64) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/internal/test/kit/simnet"
+	"imroute/node/internal/test/kit/testcluster"
 	"imroute/testdata/kit/wait"
 )
 
@@ -193,4 +194,23 @@ func TestReplayThatComesAfterTheSyncIsAGap(t *testing.T) {
 			ann.store("missed", room)
 		}
 	})
+}
+
+// If the sync went ahead, the client's position would pass what it has missed. After another cut, nobody could tell.
+func TestSyncWaitsForASlowReplay(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		r.app(r.config("founder", 0, false)).store("first", client.ToGroup("elsewhere"))
+		writer := r.writer()
+		ann, bob := r.app(r.config("ann", writer, false)), r.visitor((writer+1)%3)
+		bob.leave()
+		ann.store("missed", room)
+		r.Net.Isolate(r.Host(r.Nodes[(writer+2)%3].Name()))
+		bob.returnTo((writer + 1) % 3)
+		ann.store("later", room)
+		wait.Until(t, "the later message", func() bool { return slices.Contains(bob.seen(), "later") })
+		time.Sleep(time.Second)
+		if got := bob.seen(); !slices.Contains(got, "gap") && !slices.Contains(got, "missed") {
+			t.Errorf("bob has got %q", got)
+		}
+	}, testcluster.KeepLease)
 }
