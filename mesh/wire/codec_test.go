@@ -143,7 +143,9 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, 0, ack & 1, id&1 != 0, id & 1 * re, KeyCheck{}, payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
+			re >> 1, ms >> 3, 0, ack & 1, id&1 != 0, id & 1 * re,
+			KeyCheck{},
+			payload, nil, "", "", false, false, nil, nil, nil, nil, epoch,
 		})
 	})
 }

@@ -61,8 +61,9 @@ func (e *endpoint) Abort() {
 	}
 }
 
-func (e *endpoint) SetDeadline(t time.Time) error      { return e.ifOpen(e.Stream.SetDeadline(t)) }
-func (e *endpoint) SetReadDeadline(t time.Time) error  { return e.ifOpen(e.Stream.SetReadDeadline(t)) }
+func (e *endpoint) SetDeadline(t time.Time) error     { return e.ifOpen(e.Stream.SetDeadline(t)) }
+func (e *endpoint) SetReadDeadline(t time.Time) error { return e.ifOpen(e.Stream.SetReadDeadline(t)) }
+
 func (e *endpoint) SetWriteDeadline(t time.Time) error { return e.ifOpen(e.Stream.SetWriteDeadline(t)) }
 
 func (e *endpoint) ifOpen(err error) error {

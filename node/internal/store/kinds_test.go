@@ -52,8 +52,10 @@ func TestTableIsComplete(t *testing.T) {
 // TestReleasedFormats: a node of a release refuses an entry by its format. It would skip a new kind
 // that claims a format which it knows, and its copy would differ.
 func TestReleasedFormats(t *testing.T) {
-	for format, want := range map[uint8][]Kind{2: {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, 3: {12, 13, 14, 15, 16}, 4: {17}, 5: {18},
-		10: {60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 75, 76, 77, 78}} {
+	for format, want := range map[uint8][]Kind{
+		2: {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, 3: {12, 13, 14, 15, 16}, 4: {17}, 5: {18},
+		10: {60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 75, 76, 77, 78},
+	} {
 		var got []Kind
 		for kind := range kinds {
 			if Known(Kind(kind)) && FormatOf([]Op{{Kind: Kind(kind)}}) == format {
