@@ -58,7 +58,7 @@ func (r *Recorder) checkPersons(ctx context.Context, kind raftfsm.IDKind) error 
 func admitsClients(n raftfsm.Node) bool { return n.Addrs.ClientTCP+n.Addrs.ClientWS+n.Addrs.MQTT != "" }
 
 func errPerson(kind raftfsm.IDKind, user, sign string) error {
-	return wire.Errorf(wire.Refused, "the kind %q would take over the name %.80q, %s: choose another pattern, or delete that user. "+
+	return wire.Errorf(wire.Refused, "the kind %q would take over the name %.80q, %s: choose another pattern. "+
 		"If the name is the program's own, run `imctl kind add '%[1]s'` first", kind.Pattern(), user, sign)
 }
 
