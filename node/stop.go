@@ -18,7 +18,8 @@ const mostCloseTime = 15 * time.Second
 // node hands its leadership over, and then it closes. With Config.LeaveOnStop, it also leaves its cluster.
 //
 // Give ctx a deadline shortly before the supervisor would kill the process. The drain takes up to two thirds of that
-// time, or Config.DrainTimeout. Without either, it takes up to 16 s. A node with few ids stops much sooner.
+// time, or Config.DrainTimeout. Without either, it takes up to 16 s. Running handlers and open streams may use that time.
+// A node with few ids and no such work stops much sooner.
 //
 // The node is closed whatever Stop returns. An error means that the process should exit with a code other than 0: the node
 // had ended for the reason that Wait returns, or ctx has ended first, or a node that was to leave still has a vote.

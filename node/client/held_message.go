@@ -22,6 +22,9 @@ func (m Message) Deadline() (deadline time.Time, ok bool) {
 func (c *Client) handleHeld(m *Message) (handled bool) {
 	step := handover.Skipped
 	defer func() { c.noteHandler(m, step) }()
+	if m.Attempt > 0 && c.cfg.Holder.Leaves() { // a move may have become due while the node granted the attempt
+		return false
+	}
 	if !c.cfg.Holder.MayBegin() || c.in.returning.Load() && c.isReturnable(m) {
 		if c.isReturnable(m) {
 			c.returnMessage(m, func() {})

@@ -17,7 +17,8 @@ const hostChangeWait = 500 * time.Millisecond
 // guest closes. Send and Request work until the last id has gone.
 //
 // Give ctx a deadline shortly before the supervisor would kill the process. The drain takes up to two thirds of that
-// time, and up to 16 s without a deadline. A guest with few ids stops much sooner.
+// time, and up to 16 s without a deadline. Running handlers and open streams may use that time. A guest with few ids and no
+// such work stops much sooner.
 //
 // The guest is closed whatever Stop returns. An error means that ctx has ended first.
 func (g *Guest) Stop(ctx context.Context) error {

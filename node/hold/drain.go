@@ -14,8 +14,8 @@ import (
 const usualDrain = 16 * time.Second
 
 // Drain is for a guest that is about to call Shutdown with the same context. It withdraws the kinds, refuses new ids,
-// and gives up the present ones at the pace of a node's drain. Open streams may finish meanwhile. It takes up to two thirds
-// of the time that ctx has left.
+// and gives up the present ones at the pace of a node's drain. Running handlers and open streams may finish meanwhile.
+// It takes up to two thirds of the time that ctx has left.
 func (p *program) Drain(ctx context.Context) {
 	p.draining.Store(true)
 	p.stopAccepting()
@@ -28,14 +28,14 @@ func (p *program) Drain(ctx context.Context) {
 	left := func() time.Duration { return time.Until(end) - time.Second }
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	leaving := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) && !h.isStreaming() })
+	leaving := p.letGoOf(allowed, wire.Draining, func(h *Held) bool { return h.isSlowToFinish(allowed) && !h.isWorking() })
 	p.letGoOf(allowed, wire.Bye, func(h *Held) bool { return ondemand.IsInstance(h.ID()) })
 	ids := p.heldIf(func(h *Held) bool { return !h.sender && !h.isMoving() })
 	release := func(h *Held) {
 		h.letGoWithin(allowedBy(whole), handover.Move, wire.Draining)
 		leaving = append(leaving, h)
 	}
-	streaming := handover.Streaming[*Held]{Left: left, Waits: (*Held).waitsForStreams, Release: release}
+	pending := handover.Pending[*Held]{Left: left, Waits: (*Held).waitsForWork, Release: release}
 	next := clock.Now()
 	last := next + handover.TurnsTime(total)
 	for i, h := range ids {
@@ -45,11 +45,10 @@ func (p *program) Drain(ctx context.Context) {
 		if !clock.Sleep(ctx, next-clock.Now()) {
 			return
 		}
-		if streaming.Turn(h) {
-			next += handover.Pause(last-next, len(ids)-i)
-		}
+		pending.Turn(h)
+		next += handover.Pause(last-next, len(ids)-i)
 	}
-	streaming.Finish(ctx)
+	pending.Finish(ctx)
 	awaitLost(ctx, leaving)
 	p.AwaitStreams(ctx)
 }

@@ -112,7 +112,11 @@ func (h *Held) onMessage(m client.Message) {
 }
 
 func (h *Held) endMessage(began time.Duration) {
+	now := clock.Now()
+	if now-began > min(h.handler.FinishTimeout, stopTimeout) {
+		h.slowEnded.Store(int64(now))
+	}
 	h.began.Store(0)
 	h.handled.Add(1)
-	h.countHandled(clock.Now() - began)
+	h.countHandled(now - began)
 }

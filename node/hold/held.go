@@ -65,7 +65,8 @@ type Handler struct {
 	// Message is still running. ctx ends with FinishTimeout. Finish may be nil.
 	Finish func(ctx context.Context)
 	// FinishTimeout limits an orderly move. Messages that have not started after four fifths of it go to the next holder.
-	// With Finish, the contexts of handlers that are still running end then.
+	// With Finish, the contexts of handlers that are still running end then. A drain or a rebalance first waits for the
+	// running handlers, so long ones need no higher FinishTimeout.
 	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its
 	// Stop has a later deadline. Without Finish, the move also ends in time for the context of a Hold
 	// that takes the id over.
@@ -128,7 +129,8 @@ type state struct {
 	began    atomic.Int64 // when the running call of Handler.Message did, by package clock; 0: none runs
 	reported atomic.Int64 // the last value of began that the log has named
 
-	handled atomic.Uint64 // calls of Handler.Message that have ended
+	handled   atomic.Uint64 // calls of Handler.Message that have ended
+	slowEnded atomic.Int64  // when the last one that took longer than a move may take has ended, by package clock
 
 	loaded atomic.Pointer[loaded] // nil before the first load
 
@@ -142,15 +144,17 @@ type state struct {
 
 	runs    []uint64 // the numbers of the running calls of runHandlers, in rising order
 	lastRun uint64
+	serving []time.Duration // when the running handlers of services began, by package clock and in rising order
 
 	handling     context.Context // see handlerContext; nil before its first use
 	stopHandlers context.CancelCauseFunc
 
 	streams     map[*servedStream]struct{}
-	waiting     *waitingDrain   // nil: no drain has asked about the streams
-	slowMoveBy  time.Time       // see program.StepDown; zero: no such move is due
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc
+
+	turn       *turn     // the latest one; nil: no drain or rebalance has come to this id
+	slowMoveBy time.Time // see program.StepDown; zero: no such move is due
 
 	move    *move // the orderly move; nil: none is under way
 	stopped bool  // no more handlers begin

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"imroute/node/internal/base/clock"
 	"imroute/node/tracing"
 )
 
@@ -89,10 +90,13 @@ func (s *servedStream) beginRequest() bool {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s.isClosed() || s.ctx.Err() != nil || h.stopped || s.phase == phaseIdle && (s.last || h.leavingLocked()) {
+	if s.isClosed() || s.ctx.Err() != nil || h.stopped || s.phase == phaseIdle && (s.last || h.move != nil || h.pausesLocked()) {
 		return false
 	}
-	s.phase, s.since = phaseRequest, time.Now()
+	if s.phase == phaseIdle {
+		s.since = clock.Now()
+	}
+	s.phase = phaseRequest
 	s.answered.Store(false)
 	return true
 }
@@ -105,7 +109,6 @@ func (c *httpConn) onState(_ net.Conn, state http.ConnState) {
 	case http.StateIdle:
 		var last bool
 		h.change(func() {
-			h.waiting.noteEnd(s)
 			s.phase, h.active, last = phaseIdle, time.Now(), s.last
 		})
 		if last {

@@ -50,8 +50,9 @@ type Kind struct {
 	// instances. An Open that still runs after its context has ended does not count. Default: no limit.
 	MaxOpening int
 	// Rebalance moves ids to this instance when it declares the kind. The other instances release the ids that they
-	// hold beyond the average, so that the next calls start those ids here. Ids with open streams stay. One id moves
-	// first, as a test, and is opened at once. If this instance fails to open it, no further ids are released.
+	// hold beyond the average, so that the next calls start those ids here. Ids with open streams stay, and a running
+	// handler finishes first. One id moves before the others, as a test, and is opened at once. If this instance fails to
+	// open it, no further ids are released.
 	Rebalance bool
 }
 

@@ -122,6 +122,8 @@ func (h holder) Sealed(left time.Duration)    { h.held.onSealed(left) }
 func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
 func (h holder) Wanted(left time.Duration)    { h.held.onWanted(left) }
 func (h holder) Withdrawn()                   { h.held.onWithdrawn() }
+func (h holder) Due(left time.Duration)       { h.held.onDue(left) }
+func (h holder) EnterService() (leave func()) { return h.held.enterService() }
 func (h holder) Contested()                   { h.held.onContested() }
 
 func (h holder) Sealing(left time.Duration, takeover bool) { h.held.onSealing(left, takeover) }

@@ -27,7 +27,8 @@ const (
 	// withholds a confirmation.
 	relocationsAtOnce = 48
 	relocationTries   = 3
-	relocationTime    = 5 * time.Second // to reach the next node, and again to log in there
+	relocationTime    = 5 * time.Second        // to reach the next node, and again to log in there
+	minPauseTime      = 100 * time.Millisecond // for the results of an id's messages
 	// returnTime is how long an id with a connection looks for another node after its own has failed.
 	returnTime = 10 * time.Second
 )
@@ -187,8 +188,10 @@ func (h *Held) relocate(ctx context.Context) error {
 	if err := h.openSlot(soon, next); err != nil {
 		return err
 	}
-	// The running handler gets the time of an orderly move. One that takes longer goes on beside the relocation.
-	finishing, cancel := context.WithTimeout(ctx, min(h.handler.FinishTimeout, stopTimeout))
+	// The running handler gets the time of an orderly move. One that takes longer goes on beside the relocation. The time
+	// that it has had already counts, or many long handlers would delay the ids after them beyond the drain.
+	limit := min(h.handler.FinishTimeout, stopTimeout)
+	finishing, cancel := context.WithTimeout(ctx, max(limit-h.handledFor(clock.Now()), min(limit, minPauseTime)))
 	defer cancel()
 	resume := h.link.Pause(finishing)
 	defer resume()

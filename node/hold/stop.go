@@ -23,8 +23,8 @@ func allowedBy(ctx context.Context) time.Duration {
 }
 
 // StepDown is for a node that is about to drain itself. The drain would cut short the ids whose Finish needs
-// longer than it allows, so they begin their moves themselves, with the time that ctx gives: here, or once their streams
-// have ended. wait returns when they are lost, or ctx ends.
+// longer than it allows, so they begin their moves themselves, with the time that ctx gives: here, or once their work
+// has ended. wait returns when they are lost, or ctx ends.
 func (p *program) StepDown(ctx context.Context) (wait func()) {
 	p.noteStop()
 	allowed := allowedBy(ctx)
@@ -32,7 +32,7 @@ func (p *program) StepDown(ctx context.Context) (wait func()) {
 	slow := p.heldIf(func(h *Held) bool { return h.isSlowToFinish(allowed) })
 	for _, h := range slow {
 		h.change(func() { h.slowMoveBy = time.Now().Add(allowed) })
-		if !h.isStreaming() {
+		if !h.isWorking() {
 			beginning.Go(h.beginSlowMove)
 		}
 	}

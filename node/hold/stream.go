@@ -35,7 +35,10 @@ func (p *program) dial(ctx context.Context, q wiring.Opening) (netconn.Stream, e
 	}
 	from := p.nextAddr()
 	q.From = uint64(from)
+	began := time.Now()
+	deadline, bounded := ctx.Deadline()
 	for {
+		q.Urgent = bounded && time.Until(deadline) < time.Since(began)
 		conn, again, err := p.dialOnce(ctx, q)
 		switch {
 		case conn != nil:

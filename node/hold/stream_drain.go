@@ -6,89 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/base/netconn"
 )
 
-// This file lets streams finish before an id moves, and before the process stops. DESIGN.md has the reasons.
+// This file lets HTTP requests finish during a move, and streams before the process stops.
 
-const (
-	// shortStream is the age up to which a stream or a response is expected to end soon.
-	shortStream = time.Second
-	// drainLease is how long one call of waitsForStreams counts. It exceeds the time between two calls, so new streams
-	// are admitted again when a drain is cancelled.
-	drainLease = 500 * time.Millisecond
-	// minFinishTime is what open streams leave of a drain's time to an id without Handler.Finish.
-	minFinishTime = time.Second
-)
-
-// WaitsForStreams is waitsForStreams for the node that drains.
-func (p *program) WaitsForStreams(id wire.ClientID, left time.Duration) bool {
-	p.mu.Lock()
-	h := p.held[id]
-	p.mu.Unlock()
-	if h == nil {
-		return false
-	}
-	if h.waitsForStreams(left) {
-		return true
-	}
-	h.beginSlowMove()
-	return false
-}
-
-// waitsForStreams reports whether a drain that has so much time left should leave the id here for its open streams.
-// The drain asks about every 100 ms, and moves the id at the first false.
-func (h *Held) waitsForStreams(left time.Duration) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	needs := minFinishTime
-	if h.handler.Finish != nil {
-		needs = max(needs, h.handler.FinishTimeout)
-	}
-	if left <= needs || h.move != nil || h.ctx.Err() != nil {
-		return false
-	}
-	now := time.Now()
-	if !h.waiting.lastsAt(now) {
-		h.waiting = &waitingDrain{began: now, usual: shortStream}
-	}
-	h.waiting.asked, h.waiting.deadline = now, now.Add(left-needs)
-	return h.streamingLocked()
-}
-
-// waitingDrain is a drain that waits for the streams of one id. Held.mu guards it.
-type waitingDrain struct {
-	began, asked time.Time     // the first and the latest call of waitsForStreams
-	deadline     time.Time     // when the open streams are cut
-	usual        time.Duration // within which a stream of this id is expected to end
-}
-
-func (d *waitingDrain) lastsAt(now time.Time) bool { return d != nil && now.Sub(d.asked) < drainLease }
-
-// noteEnd learns from a stream or a response that has ended. New streams may have to wait for the usual time, so a long
-// one, such as a WebSocket, must not count: it would make the id unavailable for most of the drain.
-func (d *waitingDrain) noteEnd(s *servedStream) {
-	if d == nil {
-		return
-	}
-	if took := time.Since(s.since); took < d.deadline.Sub(d.began)/4 {
-		d.usual = max(d.usual, took*3/2)
-	}
-}
-
-// defersStreamsLocked reports whether a drain makes new streams wait for the next holder.
-//
-// A busy id might never be without a stream, so new ones wait while all open ones are expected to end. An older one may
-// never end, and must not make the id unavailable. New streams are then admitted for as long as they have time to finish.
-func (h *Held) defersStreamsLocked() bool {
-	d, now := h.waiting, time.Now()
-	if !d.lastsAt(now) {
-		return false
-	}
-	overdue := func(s *servedStream) bool { return s.phase != phaseIdle && now.Sub(s.since) > d.usual }
-	return d.deadline.Sub(now) < d.usual || !h.hasStreamLocked(overdue)
-}
+// shortStream is the time that a move gives the responses which have begun.
+const shortStream = time.Second
 
 // awaitRequests lets the HTTP requests of an id that moves finish, until ctx ends. A response that has begun may never
 // end, as with server-sent events, so it gets only shortStream after the last of the others has begun.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/netconn"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/wiring"
@@ -28,8 +29,8 @@ type servedStream struct {
 
 	// Guarded by Held.mu.
 	phase streamPhase
-	since time.Time // when the stream or its present request began
-	last  bool      // an HTTP connection that closes instead of becoming idle
+	since time.Duration // when the stream or its present request began, by package clock
+	last  bool          // an HTTP connection that closes instead of becoming idle
 }
 
 type streamPhase int
@@ -50,7 +51,7 @@ func (h *Held) admitStream(q wiring.Opening) (serve func(net.Conn), err error) {
 	switch {
 	case h.opening && h.stopped && h.move == nil:
 		return nil, wire.Errorf(wire.Unavailable, "the id could not be opened")
-	case h.opening || h.leavingLocked():
+	case h.opening || h.move != nil || h.pausesLocked() && !q.Urgent:
 		return nil, errChangingHands
 	case q.HTTP && h.handler.HTTP == nil:
 		return nil, wire.Errorf(wire.Forbidden, "the holder of this id serves no HTTP")
@@ -60,7 +61,7 @@ func (h *Held) admitStream(q wiring.Opening) (serve func(net.Conn), err error) {
 	if h.streaming == nil {
 		h.streaming, h.stopStreams = context.WithCancel(h.ctx)
 	}
-	s := &servedStream{held: h, http: q.HTTP, ctx: h.streaming, trace: q.Trace, closed: make(chan struct{}), since: time.Now()}
+	s := &servedStream{held: h, http: q.HTTP, ctx: h.streaming, trace: q.Trace, closed: make(chan struct{}), since: clock.Now()}
 	handle := s.handleStream
 	if q.HTTP {
 		s.phase, handle = phaseAdmitted, s.serveHTTP
@@ -79,18 +80,9 @@ func (h *Held) admitStream(q wiring.Opening) (serve func(net.Conn), err error) {
 	}, nil
 }
 
-// leavingLocked reports whether new streams and requests should wait for the next holder.
-func (h *Held) leavingLocked() bool { return h.move != nil || h.defersStreamsLocked() }
-
 // streamingLocked reports whether the id has an open stream or a running HTTP request.
 func (h *Held) streamingLocked() bool {
 	return h.hasStreamLocked(func(s *servedStream) bool { return s.phase != phaseIdle })
-}
-
-func (h *Held) isStreaming() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.streamingLocked()
 }
 
 func (h *Held) hasStreamLocked(matches func(*servedStream) bool) bool {
@@ -107,9 +99,6 @@ func (s *servedStream) serve(handle func()) {
 	defer h.change(func() {
 		if s.phase != phaseIdle {
 			h.active = time.Now()
-		}
-		if !s.http || s.phase == phaseRequest { // a response may end with its connection
-			h.waiting.noteEnd(s)
 		}
 		if delete(h.streams, s); len(h.streams) == 0 {
 			h.streams = nil // a map never shrinks

@@ -77,19 +77,3 @@ func (k *kind) releaseIdle() {
 		h.letGo(handover.Release, wire.Bye)
 	}
 }
-
-// leavesStored reports whether the remaining stored messages are left to the next holder, so that no backlog delays a
-// move. That needs the seal and no live message in the inbox, which would otherwise pass them. An id
-// whose connection was closed for a taker leaves them in any case.
-func (h *Held) leavesStored() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.yielding {
-		return true
-	}
-	if h.move == nil || !h.move.sealed || h.link.Waiting() > 0 {
-		return false
-	}
-	h.move.final = true
-	return true
-}

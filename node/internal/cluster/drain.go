@@ -50,6 +50,10 @@ type Client interface {
 	Program() (owner any, ok bool)
 	// HandsOver reports whether the session finishes its work before its id moves.
 	HandsOver() bool
+	// Leased reports whether the session is a fenced slot.
+	Leased() bool
+	// WaitsForWork is Program.WaitsForWork for a fenced slot, or for an id of a guest.
+	WaitsForWork(left time.Duration) bool
 	// Goaway asks the client to connect elsewhere, and closes the session with code after the given
 	// time.
 	Goaway(code wire.Code, after time.Duration)
@@ -128,23 +132,38 @@ func (m *Member) followDrain(ctx context.Context) {
 	}
 }
 
-// moveClients asks every session to go, for as long as wanted holds. Clients go some at a time, and the ids of
-// programs at their own pace: see pace.go.
+// moveClients asks every session to go, for as long as wanted holds. The ids of programs go at their own pace: see pace.go.
 func (m *Member) moveClients(ctx context.Context, wanted func() bool) {
 	clients := slices.DeleteFunc(m.Clients.All(), func(s Client) bool { return isHeld(s) || isSender(s) })
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	asking.Go(func() { m.releaseIDs(ctx, m.idsAfterRelocations(ctx, wanted), wanted) })
+	var releasing sync.WaitGroup
+	releasing.Go(func() { m.releaseIDs(ctx, m.idsAfterRelocations(ctx, wanted), wanted) })
+	m.askClients(ctx, clients, wanted)
+	if releasing.Wait(); ctx.Err() == nil && wanted() {
+		m.releaseSenders()
+	}
+}
+
+// askClients asks clients to go, some at a time. A fenced slot first finishes its running handler.
+func (m *Member) askClients(ctx context.Context, clients []Client, wanted func() bool) {
 	const steps = 50
 	pause := min(drainSpread, time.Duration(len(clients))*time.Millisecond) / steps
-	for i := 0; i < steps && wanted(); i++ {
+	slots := m.newPending()
+	for i := range steps {
+		if !wanted() {
+			return
+		}
 		for _, s := range clients[len(clients)*i/steps : len(clients)*(i+1)/steps] {
-			s.Goaway(wire.Draining, DrainGrace)
+			if s.Leased() {
+				slots.Turn(s)
+			} else {
+				s.Goaway(wire.Draining, DrainGrace)
+			}
 		}
 		if len(clients) == 0 || !clock.Sleep(ctx, pause) {
 			return
 		}
 	}
+	m.finishWork(ctx, slots, wanted)
 }
 
 // ErrRestart ends a node whose supervisor is to start it again.

@@ -44,7 +44,7 @@ type Parts struct {
 	Coordinator *coordinator.Coordinator
 	Clock       *walltime.Clock
 	Clients     Clients
-	Streams     Streams
+	Program     Program
 	Restore     Restore
 	Audit       *slog.Logger // gets who joined, and who was refused
 

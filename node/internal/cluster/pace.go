@@ -31,7 +31,7 @@ const (
 type pace struct {
 	ends  atomic.Int64 // by clock.Now: when the last id should be asked to go
 	limit atomic.Int64 // likewise: when the last id and the last stream should be gone
-	over  atomic.Bool  // all ids have been asked
+	over  atomic.Bool  // all ids and fenced slots have been asked
 }
 
 // SetDrainTime says how long from now the running or the next drain may take. The last id gets its grace within
@@ -53,22 +53,25 @@ func (p *pace) reset() {
 	p.over.Store(false)
 }
 
-// releaseIDs asks the ids of programs to go, for as long as wanted holds. The ids in whose names the programs send
-// come last, because handlers and callers need them until then.
+// releaseIDs asks the ids of programs to go, for as long as wanted holds.
 func (m *Member) releaseIDs(ctx context.Context, ids []Client, wanted func() bool) {
 	next := clock.Now()
-	streaming := m.newStreaming()
+	pending := m.newPending()
 	for i, s := range ids {
 		if pause := next - clock.Now(); pause >= minPause && m.hasSuccessor() && !clock.Sleep(ctx, pause) || !wanted() {
 			return
 		}
-		if streaming.Turn(s) {
-			next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
-		}
+		pending.Turn(s)
+		next += handover.Pause(time.Duration(m.pace.ends.Load())-next, len(ids)-i)
 	}
-	if !m.finishStreams(ctx, streaming, wanted) {
-		return
+	if m.finishWork(ctx, pending, wanted) {
+		m.finishStreams(ctx, wanted)
 	}
+}
+
+// releaseSenders asks the ids in whose names the programs send to go. They come last, because handlers and callers need
+// them until then.
+func (m *Member) releaseSenders() {
 	m.pace.over.Store(true) // before the list is made, so that AskToGo misses no login
 	for _, s := range m.Clients.All() {
 		if isSender(s) {

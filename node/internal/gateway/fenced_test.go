@@ -236,6 +236,7 @@ func TestKindOfAHolder(t *testing.T) {
 	want(in.Answer(ondemand.Request{Start: "room-3"}), wire.Overloaded, 2)
 
 	in.Answer(ondemand.Request{ShedTo: 1})
+	r.step(expect(t, r.c, wire.TypePong).Slot, handover.Move)
 	expect(t, r.c, wire.TypeGoaway)
 	declare(wire.Frame{To: "room-*", End: 1}, wire.OK)
 	want(in.Answer(ondemand.Request{Start: "room-3"}), wire.NotReady, 2)
@@ -272,6 +273,30 @@ func TestKindCountsOnlyItsOwnIDs(t *testing.T) {
 	}
 }
 
+func TestRebalanceWaitsOnlyForAHolderThatIsWorking(t *testing.T) {
+	r := newFencedRig(t)
+	in := r.declared()
+	r.hold(r.c, roomLogin(1, handover.Paused)) // it is still opening, and so stays
+	for _, n := range []uint32{2, 3} {
+		r.hold(r.c, roomLogin(n, handover.Paused))
+		r.step(n, handover.Ready)
+		roundTrip(t, r.c, n)
+	}
+	in.Answer(ondemand.Request{ShedTo: 1})
+	for range 2 {
+		if f := expect(t, r.c, wire.TypePong); f.Handover != handover.Due {
+			t.Fatalf("slot %d gets step %d", f.Slot, f.Handover)
+		}
+	}
+	r.step(2, handover.Working)
+	roundTrip(t, r.c, 2)
+	r.clock.advance(dueAnswerTime)
+	expectIn(t, r.c, 3, wire.TypeGoaway, wire.Bye)
+	roundTrip(t, r.c, 2)
+	r.step(2, handover.Move)
+	expectIn(t, r.c, 2, wire.TypeGoaway, wire.Bye)
+}
+
 func TestTrialReleasesTheQuietestID(t *testing.T) {
 	r := newFencedRig(t)
 	in := r.declared()
@@ -290,6 +315,8 @@ func TestTrialReleasesTheQuietestID(t *testing.T) {
 	}
 	reply := make(chan ondemand.Reply, 1)
 	go func() { reply <- in.Answer(ondemand.Request{Trial: true}) }()
+	expectIn(t, r.c, 3, wire.TypePong, wire.None)
+	r.step(3, handover.Move)
 	expectIn(t, r.c, 3, wire.TypeGoaway, wire.Bye)
 	r.step(3, handover.Finished)
 	expectIn(t, r.c, 3, wire.TypeKick, wire.Bye)

@@ -29,6 +29,7 @@ type move struct {
 	deaf    bool   // the holder has no handler for messages
 
 	returned *returnedMessages // nil: there are none
+	due      *dueMove          // nil: the holder has not been sent the step Due
 
 	// Set by seal.
 	finished chan struct{} // closed when done is set, or when the session resumes; nil: it is not sealed
@@ -308,8 +309,14 @@ func (h *move) handoverStep(f *wire.Frame) *wire.Error {
 		s.mu.Lock()
 		h.timeout = finishTimeout(f, h.timeout)
 		h.noteTexts("", f.Text)
+		how := sealing{cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move}
+		if h.due != nil && f.Handover == handover.Move {
+			how = h.due.how
+		}
+		h.sealLocked(how)
 		s.mu.Unlock()
-		h.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
+	case handover.Working:
+		h.noteWorking()
 	case handover.Stuck:
 		s.g.services.Moves.ReportStuck(s.client)
 	case handover.Began, handover.Returned, handover.Refused, handover.Panicked, handover.Skipped:

@@ -336,7 +336,7 @@ func (sl *slot) leaveKind() {
 func (c *carrier) shed(k *kind, keep int) {
 	movable, opening := c.movable(k)
 	for i := max(keep-opening, 0); i < len(movable); i++ {
-		movable[i].move.seal(wire.Bye, handover.MaxTimeout, true)
+		movable[i].move.releaseAfterWork(true)
 	}
 }
 
@@ -348,8 +348,9 @@ func (c *carrier) releaseOne(k *kind) string {
 		return ""
 	}
 	s := slices.MinFunc(movable, func(a, b *Session) int { return cmp.Compare(a.lastMessageAt(), b.lastMessageAt()) })
-	s.move.seal(wire.Bye, handover.MaxTimeout, true)
-	<-s.fenced // its timer ends a sealed session
+	if s.move.releaseAfterWork(true); !s.move.awaitRelease() {
+		return ""
+	}
 	return s.client.ID
 }
 
@@ -366,7 +367,7 @@ func (c *carrier) movable(k *kind) (movable []*Session, opening int) {
 		switch {
 		case s.phase != open || s.move.isPaused():
 			opening++
-		case !s.closing && !s.move.isSealed():
+		case s.move.isMovableLocked() && s.move.due == nil:
 			movable = append(movable, s)
 		}
 		s.mu.Unlock()

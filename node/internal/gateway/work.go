@@ -82,6 +82,6 @@ func (c *carrier) releaseIdle(k *kind) {
 		}
 	}
 	for _, s := range ondemand.Surplus(idle, len(movable)+opening, k.limit) {
-		s.move.seal(wire.Bye, handover.MaxTimeout, false)
+		s.move.releaseAfterWork(false)
 	}
 }

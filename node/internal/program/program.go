@@ -40,6 +40,7 @@ type Program interface {
 	Move() wiring.Departure
 	Drain(ctx context.Context)
 	StepDown(ctx context.Context) (wait func())
+	WaitsForWork(id wire.ClientID, left time.Duration) bool
 	Shutdown(ctx context.Context)
 
 	// Kinds and the routing table.
@@ -50,7 +51,6 @@ type Program interface {
 	DialAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error)
 	Take(req []byte) (func(net.Conn), error)
 	TrackForGuest(ended context.Context)
-	WaitsForStreams(id wire.ClientID, left time.Duration) bool
 	AwaitStreams(ctx context.Context)
 	RetireConnections()
 }

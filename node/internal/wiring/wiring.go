@@ -73,6 +73,8 @@ type Opening struct {
 	Trace string        `cbor:"3,keyasint,omitempty"` // the caller's traceparent; over HTTP, each request has its own
 	From  uint64        `cbor:"4,keyasint,omitempty"` // the address of the caller's end; 0: a node of 0.10.0 is on the way
 	HTTP  bool          `cbor:"-"`                    // the stream is for Handler.HTTP
+	// Urgent means that the caller has used half of its time, so an id that is about to move should still serve it.
+	Urgent bool `cbor:"5,keyasint,omitempty"`
 }
 
 // httpPrefix precedes an Opening for HTTP. No CBOR begins with it.

@@ -43,6 +43,12 @@ const (
 	Contested uint32 = 14 // a taker waits, and a Sealed for it may come late or never
 	Sealing   uint32 = 15 // with the code and deadline of a Sealed that waits after a backlog
 
+	// In a pong that overtakes messages, to a guest or a fenced slot.
+	Due uint32 = 16 // asks for Move once the running handler has returned; with the time that a drain has left
+
+	// In a ping, as the answer to Due.
+	Working uint32 = 17 // Move follows later
+
 	// In a pong to a Go program, just before a message that an operator traces. The other fields describe that message.
 	Traced uint32 = 20
 

@@ -40,8 +40,10 @@ type Holder interface {
 	Go(handlers func())
 	// MayBegin precedes each handler, and may wait.
 	MayBegin() bool
-	// Leaves precedes each message of a sync. After true, the next holder gets that message and all later ones.
+	// Leaves precedes each message of a sync, and may wait. After true, the next holder gets that message and all later ones.
 	Leaves() bool
+	// EnterService precedes the handler of a service, and leave follows it.
+	EnterService() (leave func())
 	// Panicked is called by a deferred function of the handler of messages.
 	Panicked(value any)
 	// Detached reports whether the id outlasts the end of its session, and is going to call Relogin.
@@ -54,6 +56,7 @@ type Holder interface {
 	Wanted(left time.Duration)
 	Withdrawn()
 	Contested()
+	Due(left time.Duration)
 }
 
 // Session is what a held id needs of its client, beside the methods for users.

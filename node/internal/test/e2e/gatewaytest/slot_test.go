@@ -16,10 +16,28 @@ import (
 // it is sealed.
 type fencedSlot struct {
 	conn    net.Conn
-	writing chan struct{} // a lock on which virtual time can wait
+	writing chan struct{}  // a lock on which virtual time can wait
+	sealed  chan wire.Code // capacity 1
 
 	mu      sync.Mutex
-	waiting []*wire.Frame // messages that it has not begun
+	waiting []*wire.Frame  // messages that it has not begun
+	work    *time.Duration // how long it takes to answer Due with Move; nil: it does not know that step
+}
+
+func (sl *fencedSlot) workFor(d time.Duration) {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	sl.work = &d
+}
+
+func (sl *fencedSlot) answerDue() {
+	sl.mu.Lock()
+	work := sl.work
+	sl.mu.Unlock()
+	if work != nil {
+		sl.send(&wire.Frame{Type: wire.TypePing, Slot: 1, Handover: handover.Working})
+		time.AfterFunc(*work, func() { sl.send(&wire.Frame{Type: wire.TypePing, Slot: 1, Handover: handover.Move}) })
+	}
 }
 
 // holdSlot returns when the slot has its welcome. If receive is nil, all messages wait.
@@ -40,7 +58,7 @@ func (s *site) tryToHoldSlot(at *node.Node, id string, groups []string, receive 
 	s.T.Helper()
 	conn, err := s.DialContext(s.Ctx, "tcp", at.Addrs().ClientTCP)
 	s.Must(err)
-	sl, in := &fencedSlot{conn: conn, writing: make(chan struct{}, 1)}, wire.NewFrameReader(conn, 0)
+	sl, in := &fencedSlot{conn: conn, writing: make(chan struct{}, 1), sealed: make(chan wire.Code, 1)}, wire.NewFrameReader(conn, 0)
 	ctx, stop := context.WithCancel(s.Ctx)
 	var running sync.WaitGroup
 	s.T.Cleanup(func() {
@@ -102,7 +120,10 @@ func (sl *fencedSlot) handle(f *wire.Frame, receive func(node.Message)) bool {
 		sl.mu.Lock()
 		defer sl.mu.Unlock()
 		sl.waiting = append(sl.waiting, f)
+	case f.Handover == handover.Due:
+		sl.answerDue()
 	case f.Handover == handover.Sealed:
+		sl.sealed <- f.Code
 		sl.returnWaiting()
 		sl.send(&wire.Frame{Type: wire.TypePing, Slot: 1, Handover: handover.Finished})
 	}
