@@ -9,12 +9,14 @@
 /** @import { Call } from "./mailbox.js" */
 /** @import { Context, Frame } from "./types.js" */
 import { ImrouteError, codes, faults } from "../imroute.js";
+import { checkTime } from "./check.js";
+import { Due } from "./due.js";
 import { Held } from "./held.js";
 import { sentNow } from "./lease.js";
 import { Mailbox } from "./mailbox.js";
 
 /** The steps of an orderly move, in the field handover. */
-const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12 };
+const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12, due: 16, working: 17 };
 const NOT_BEGUN = 90; // the fault for a request that its caller may repeat
 
 const FINISH_TIMEOUT = 5_000;
@@ -74,11 +76,13 @@ export class Holding {
   #requests = 0; // without an answer
   /** @type {"no" | "asked" | "sealed" | "stopped" | "finished"} how far the id is with leaving */
   #leaving = "no";
+  /** @type {Due | undefined} */
+  #due;
   /** @type {ImrouteError | undefined} of a handler; the id ends with it once it is sealed */
   #failure;
   /** @type {AbortController | undefined} */
   #abort;
-  /** @type {NodeJS.Timeout | undefined} ends an id whose first login, or whose release, takes too long */
+  /** @type {NodeJS.Timeout | undefined} limits the first login, the wait for a handler when the holder closes, and a release */
   #timer;
   /** @type {NodeJS.Timeout | undefined} reports the running handler */
   #stuck;
@@ -215,8 +219,12 @@ export class Holding {
     this.#mailbox.cancel({ instance: f.re_instance, id: f.re });
   }
 
-  /** @param {Frame} f a pong, which may say how long a taker waits. That needs some of its time to register */
-  wanted({ handover, timeout_ms: left = 0 }) {
+  /** @param {Frame} f a pong. It may ask for a move, or say how long a taker waits, which needs some of that time to register */
+  stepOfNode({ handover, timeout_ms: left = 0 }) {
+    if (handover === STEP.due) {
+      this.leave();
+      if (this.#leaving === "no") this.#step(STEP.working);
+    }
     if (handover === STEP.withdrawn) this.#wanted = Infinity;
     if (handover !== STEP.wanted || left < 100) return;
     this.#wanted = Math.min(this.#wanted, performance.now() + left - Math.min(Math.max(left / 5, 100), 500));
@@ -249,8 +257,9 @@ export class Holding {
 
   // ---- for its mailbox --------------------------------------------------------------------------
 
-  /** @returns {boolean} */
-  mayBegin() {
+  /** @type {(call: Call) => boolean} once a move is due, the seal decides who gets a stored message */
+  mayBegin(call) {
+    if (call.round && (this.#leaving === "asked" || (this.#leaving === "no" && this.#due))) return false;
     if (!this.owns() || this.#failure || this.#opening || this.#leaving === "stopped" || this.#leaving === "finished") return false;
     return this.context.turns?.admit(this.#mailbox) ?? true;
   }
@@ -270,7 +279,10 @@ export class Holding {
 
   /** @type {(call: Call, round: import("./work.js").Round) => Promise<void> | undefined} a move leaves the backlog to the next holder */
   #attempt(call, round) {
-    if (this.#leaving === "sealed" && !this.#mailbox.hasLive) round.over = true;
+    if (this.#leaving === "sealed" && !round.over) {
+      if (this.#due?.hadSlow) this.#returnWaiting(); // the move could not wait for this one, and live ones must not pass it
+      round.over = !this.#mailbox.hasLive;
+    }
     if (round.over) return undefined;
     const mayBegin = async () => {
       await this.context.turns?.next();
@@ -282,6 +294,7 @@ export class Holding {
   /** @type {import("./mailbox.js").Recipient["handled"]} */
   handled(call, failure) {
     const { message } = call;
+    this.#due?.handlerEnded(this.#finishTimeout);
     if (failure) this.#handlerFailed(call, failure.error);
     else if (!this.#manualAck) message.ack();
     if (!this.counts) return;
@@ -312,6 +325,7 @@ export class Holding {
   progressed() {
     if (this.counts) this.lastActive = performance.now();
     this.#slot?.returnCredit();
+    if (this.#due && !this.#due.waits) this.#moveNow();
     this.changed();
   }
 
@@ -392,14 +406,25 @@ export class Holding {
   }
 
   /**
-   * Gives the id up because the holder or its connection stops.
-   * @param {number} [timeout] to finish, if that is more than the id has asked for
+   * Gives the id up once its running handler has returned, because the holder or its node wants that.
+   * @param {number} [timeout] of a holder that closes
    */
-  leave(timeout = 0) {
+  leave(timeout) {
     if (!this.fenced) return this.logins.sessions.close(LINGER);
-    if (timeout > this.#finishTimeout && this.#leaving === "no" && !this.#opening) {
-      this.#finishTimeout = Math.floor(Math.min(timeout, MAX_FINISH_TIMEOUT));
-      this.#step(STEP.ready, { timeout_ms: this.#finishTimeout });
+    if (this.error || this.#leaving !== "no") return;
+    const due = (this.#due ??= new Due(this.#mailbox));
+    if (timeout) due.closesAt = performance.now() + timeout;
+    if (!due.waits || (timeout && timeout <= this.#finishTimeout)) this.#moveNow();
+    else if (timeout) this.#timer = setTimeout(() => this.#moveNow(), timeout - this.#finishTimeout);
+  }
+
+  /** A holder that closes gives the move all of its remaining time. */
+  #moveNow() {
+    if (this.error || this.#leaving !== "no") return;
+    const left = Math.floor(Math.min((this.#due?.closesAt ?? 0) - performance.now(), MAX_FINISH_TIMEOUT));
+    if (left > this.#finishTimeout && !this.#opening) {
+      this.#finishTimeout = left;
+      this.#step(STEP.ready, { timeout_ms: left });
     }
     this.#askToLeave(STEP.move);
   }
@@ -427,6 +452,7 @@ export class Holding {
       if (this.work) await this.work.flush();
       return this.#close(this.#failure);
     }
+    this.#mailbox.run();
     const time = Number(f.timeout_ms ?? 0);
     const began = performance.now();
     let deadline = began + time;
@@ -565,12 +591,3 @@ export class Holding {
 }
 
 const released = () => new ImrouteError(codes.bye, "the id was released");
-
-/**
- * @param {string} name
- * @param {number} ms
- * @param {number} most
- */
-export function checkTime(name, ms, most) {
-  if (typeof ms !== "number" || !(ms >= 1 && ms <= most)) throw new RangeError(`${name} is ${ms}: want 1 to ${most} ms`);
-}

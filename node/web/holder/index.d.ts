@@ -230,8 +230,8 @@ export class Holder {
    */
   declare(pattern: string, options: KindOptions): Promise<void>;
   /**
-   * Gives up all ids and ends the holder. Fenced ids may use the whole timeout (10000) to finish, up to a
-   * minute, even if their `finishTimeout` is shorter. Resolves with the ids that are `unfinished`.
+   * Gives up all ids and ends the holder. A fenced id first lets its running handler finish, until only its
+   * `finishTimeout` is left of the timeout (10000). Its move then gets the rest, up to a minute. Resolves with the ids that are `unfinished`.
    */
   close(options?: { timeout?: number }): Promise<{ unfinished: string[] }>;
 }

@@ -7,8 +7,9 @@
 /** @import { Context } from "./types.js" */
 /** @import { Uplink } from "./uplinks.js" */
 import { ImrouteError, codes } from "../imroute.js";
+import { checkTime } from "./check.js";
 import { Gaps } from "./gaps.js";
-import { Holding, checkTime } from "./holding.js";
+import { Holding } from "./holding.js";
 import { Kind } from "./kind.js";
 import { SWEEP_EVERY, SeenByIDs } from "./seen.js";
 import { Turns } from "./turns.js";

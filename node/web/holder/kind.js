@@ -3,7 +3,7 @@
 
 /** @import { KindOptions, KindStats } from "./index.js" */
 /** @import { Holding } from "./holding.js" */
-import { checkTime } from "./holding.js";
+import { checkTime } from "./check.js";
 import { Work } from "./work.js";
 
 const IDLE = 300_000;

@@ -15,7 +15,7 @@ const MAX_CANCELLED = 1024;
 /**
  * What a mailbox needs of its id.
  * @typedef {object} Recipient
- * @property {() => boolean} mayBegin if not, it runs the mailbox when that changes
+ * @property {(call: Call) => boolean} mayBegin if not, it runs the mailbox when that changes
  * @property {(call: Call) => PromiseLike<unknown> | undefined} handle returns a promise if it is not done yet
  * @property {(call: Call, failure?: {error: unknown}) => void} handled
  * @property {() => void} progressed
@@ -52,6 +52,11 @@ export class Mailbox {
     return this.#running;
   }
 
+  /** @returns {Call | undefined} */
+  get next() {
+    return this.#waiting[0];
+  }
+
   get idle() {
     return !this.#running && this.#waiting.length === 0;
   }
@@ -64,7 +69,7 @@ export class Mailbox {
   /** @param {Call} call */
   add(call) {
     if (this.#cancelled?.delete(keyOf(call.message))) return;
-    if (this.idle && this.#recipient.mayBegin()) {
+    if (this.idle && this.#recipient.mayBegin(call)) {
       this.#begin(call);
     } else {
       this.#waiting.push(call);
@@ -99,7 +104,7 @@ export class Mailbox {
   }
 
   run() {
-    while (!this.#running && this.#waiting.length > 0 && this.#recipient.mayBegin()) {
+    while (!this.#running && this.#waiting.length > 0 && this.#recipient.mayBegin(this.#waiting[0])) {
       const call = /** @type {Call} */ (this.#waiting.shift());
       this.#bytes -= costOf(call);
       this.#begin(call);

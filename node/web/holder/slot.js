@@ -175,7 +175,7 @@ export class Slot {
 
   /** @param {Frame} f a frame of the node, which other slots may have too */
   receive(f) {
-    if (f.type === "pong") return this.#holding.wanted(f);
+    if (f.type === "pong") return this.#holding.stepOfNode(f);
     if (f.type === "kick") {
       this.foundFull = f.full === true;
       if (this.up) this.#lose(f.code, f.text);

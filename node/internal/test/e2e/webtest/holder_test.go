@@ -21,6 +21,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -105,6 +106,15 @@ func TestKindWithSyncInJavaScript(t *testing.T) {
 	if waiting := c.Route(c.Nodes[0], "job-1").Waiting; waiting.Count != 0 {
 		t.Errorf("the holder has left %+v", waiting)
 	}
+}
+
+func TestJobInJavaScriptFinishesInADrain(t *testing.T) {
+	needsNode(t)
+	c := testcluster.Start(t, 2, func(cfg *node.Config) { cfg.NonVoter = !cfg.Bootstrap })
+	s := startScriptAt(t, "testdata/holder_cluster.mjs", c.Nodes[1].Addrs().ClientWS)
+	s.story(t, "beginsJob")
+	must(t, failure(c.API(c.Nodes[0]).DrainWithin(c.Ctx, "n2", time.Minute)))
+	s.story(t, "finishesJobs")
 }
 
 // story runs one story of holder_cluster.mjs.

@@ -22,6 +22,10 @@ function newGate() {
   return { open, opened };
 }
 
+const jobGate = newGate();
+/** @type {string[]} */
+const jobRuns = [];
+
 async function newCaller() {
   const caller = new Client({ client: "caller", addrs, timeout: 60_000 });
   await caller.connect();
@@ -104,6 +108,27 @@ const stories = {
     await until(() => assert.deepEqual(begun, ["first 1", "refused 1", "refused 2", "throws 1", "throws 2", "last 1"]));
     assert.deepEqual(await jobs.close(), { unfinished: [] });
     await caller.close();
+  },
+
+  /** The first job goes on until the story finishesJobs. */
+  async beginsJob() {
+    const caller = await newCaller();
+    holder = new Holder({ addrs, fenced: true });
+    /** @type {(m: {text: string}, call: {attempt: number}) => Promise<unknown>} */
+    const onMessage = (m, { attempt }) => (jobRuns.push(`${m.text} ${attempt}`), jobGate.opened);
+    await holder.declare("job-*", { sync: true, open: () => ({ onMessage, finishTimeout: 500 }) });
+    for (const text of ["long", "next"]) await caller.send("job-1", text, { keep: true });
+    await until(() => assert.deepEqual(jobRuns, ["long 1"]));
+    await caller.close();
+  },
+
+  async finishesJobs() {
+    await pause(2_000); // beyond finishTimeout, and the time in which the node wants an answer
+    assert.deepEqual(jobRuns, ["long 1"]);
+    jobGate.open();
+    await until(() => assert.deepEqual(jobRuns, ["long 1", "next 1"]));
+    assert.equal(holder.kinds["job-*"].starts, 2);
+    assert.deepEqual(await holder.close(), { unfinished: [] });
   },
 
   /** The Go instance can open every room, and has some already. */

@@ -500,3 +500,96 @@ test("wrong arguments throw, and hold nothing", async (t) => {
   assert.throws(() => signer({ key: "c2hvcnQ=" }), /32 bytes/);
   assert.throws(() => signer({ key: "a pass phrase, which is long enough but no base64 at all!" }), /base64/);
 });
+
+/**
+ * Opens the id job-1 of a kind with sync, whose handler waits for the test, and sends it stored messages.
+ * @param {import("node:test").TestContext} t
+ * @param {string[]} texts
+ */
+async function withJobs(t, texts) {
+  const rig = await startHolder(t, FENCED);
+  const { holder, line } = rig;
+  /** @type {string[]} */
+  const begun = [];
+  let letGo = () => {};
+  const onMessage = (/** @type {Message} */ m) => new Promise((resolve) => (begun.push(m.text), (letGo = () => resolve(undefined))));
+  const declared = holder.declare("job-*", { sync: true, open: () => ({ onMessage }) });
+  await settle();
+  line.say({ type: "result", id: line.take("declare")[0].id, code: codes.ok });
+  await declared;
+  line.say({ type: "start", to: "job-1" });
+  await line.welcome();
+  line.take("ping");
+  line.say({ type: "reset", slot: 1, count: 1 });
+  for (const [i, text] of texts.entries()) line.deliver(1, text, { at: String(i + 1), seq: String(i + 1) });
+  await settle();
+  line.say({ type: "result", slot: 1, id: line.take("ping")[0].id, code: codes.ok, count: 1 });
+  await settle();
+  const finishOne = () => (letGo(), settle());
+  return { ...rig, begun, finishOne };
+}
+
+const DUE = { type: "pong", slot: 1, handover: 16 };
+const SEALED = { type: "goaway", slot: 1, code: codes.draining, handover: 8, timeout_ms: 5_000 };
+
+test("an idle id moves as soon as it is due", async (t) => {
+  const { holder, line } = await startHolder(t, FENCED);
+  holder.hold("room", { onMessage() {} });
+  await line.welcome();
+  line.say(DUE);
+  assert.deepEqual(steps(line), [6]);
+});
+
+test("an id that is due finishes its long job, and leaves the next one with the messages after it", async (t) => {
+  const { line, pass, begun, finishOne } = await withJobs(t, ["long", "next"]);
+  line.say(DUE);
+  assert.deepEqual(steps(line), [17]);
+  line.deliver(1, "live");
+  await pass(20_000);
+  assert.deepEqual(steps(line), []);
+  await finishOne();
+  assert.deepEqual(steps(line), [32, 6]);
+  line.say(SEALED);
+  await settle();
+  assert.deepEqual([begun, steps(line), line.take("deliver").map((f) => f.payload)], [["long"], [33], ["live"]]);
+});
+
+test("after a short job, a move still works through to a live message", async (t) => {
+  const { line, finishOne } = await withJobs(t, ["short", "next"]);
+  line.deliver(1, "live");
+  line.say(DUE);
+  await finishOne();
+  assert.deepEqual(steps(line), [17, 32, 6]);
+  line.say(SEALED);
+  await settle();
+  assert.deepEqual([steps(line), line.take("deliver")], [[31], []]);
+});
+
+test("close lets a job of minutes finish", async (t) => {
+  const { holder, line, pass, begun, finishOne } = await withJobs(t, ["long", "next"]);
+  holder.close({ timeout: 600_000 });
+  await pass(180_000);
+  assert.deepEqual(new Set(steps(line)), new Set([12]));
+  await finishOne();
+  assert.deepEqual([begun, steps(line)], [["long"], [32, 3, 6]]);
+});
+
+test("close leaves a move its time if the handler does not return", async (t) => {
+  const { holder, line, pass } = await withJobs(t, ["stuck"]);
+  holder.close({ timeout: 20_000 });
+  await pass(14_900);
+  assert.deepEqual(steps(line), []);
+  await pass(100);
+  assert.deepEqual(steps(line), [6]);
+});
+
+test("an id that is due waits for the handler after a slow one, but not for that after a quick one", async (t) => {
+  const { line, pass, begun, finishOne } = await withJobs(t, ["slow"]);
+  for (const text of ["quick", "last"]) line.deliver(1, text);
+  line.say(DUE);
+  await pass(6_000);
+  await finishOne();
+  assert.deepEqual([begun, steps(line)], [["slow", "quick"], [17, 32]]);
+  await finishOne();
+  assert.deepEqual([begun, steps(line)], [["slow", "quick", "last"], [6]]);
+});
