@@ -21,6 +21,8 @@ public final class Held extends Endpoint {
   private static final int WANTED = 9;
   private static final int WITHDRAWN = 10;
   private static final int STUCK = 12;
+  private static final int DUE = 16;
+  private static final int WORKING = 17;
 
   /** How long a first login may take, and how long the node may take to confirm a release. */
   private static final long HOLD_MILLIS = 60_000;
@@ -48,6 +50,7 @@ public final class Held extends Endpoint {
   private Slots.@Nullable Slot login;
   private Loop.Timer timer;
   private Loop.Timer takerDue;
+  private @Nullable Due due;
   private long owedAtSeal = -1; // see Waiting.owedBegun; -1 before the seal
   private boolean awaitsToken;
   private boolean leaving;
@@ -242,6 +245,11 @@ public final class Held extends Endpoint {
       wanted(slot, frame.getInt("timeout_ms"));
     } else if (frame.type().equals("pong") && frame.getInt("handover") == WITHDRAWN) {
       takerDue.cancel();
+    } else if (frame.type().equals("pong") && frame.getInt("handover") == DUE) {
+      moveAfterListener();
+      if (!releasing) {
+        slot.write(step(WORKING));
+      }
     } else {
       boolean keepsMessages = session.receiver.returnsMessages ? isOwner() : isHeld();
       if (holder.fenced && !keepsMessages) {
@@ -334,7 +342,7 @@ public final class Held extends Endpoint {
   private void finish(Slots.Slot slot, long millis) {
     owedAtSeal = session.receiver.waiting.owedBegun();
     if (session.work != null) {
-      session.work.sealed();
+      session.work.sealed(due != null && due.hadSlow() ? this::stopHandling : null);
     }
     if (broken) {
       endBroken();
@@ -400,11 +408,33 @@ public final class Held extends Endpoint {
     }
   }
 
+  /** Gives the id up because its holder closes, which may take so long. */
+  void leaveWithin(long millis) {
+    if (holder.fenced) {
+      moveAfterListener();
+      if (!releasing) {
+        loop.after(Math.max(millis - options.finishMillis, 0), () -> giveUp(true));
+      }
+    } else {
+      release(true);
+    }
+  }
+
+  private void moveAfterListener() {
+    if (due == null) {
+      due = new Due(session, options.finishMillis, () -> giveUp(true));
+      due.check();
+    }
+  }
+
   private void giveUp(boolean forSuccessor) {
     if (releasing || session.endedBy() != null) {
       return;
     }
     releasing = true;
+    if (session.work != null) {
+      session.work.awaitSeal();
+    }
     Channel channel = session.channel();
     if (channel == null || login != null) {
       end(released());
@@ -485,6 +515,9 @@ public final class Held extends Endpoint {
     Channel channel = session.channel();
     timer.cancel();
     session.end(why);
+    if (session.work != null) {
+      session.work.sealed(this::stopHandling); // a stored message may still wait for the seal
+    }
     if (channel != null) {
       channel.write(new Frame("bye"));
     }

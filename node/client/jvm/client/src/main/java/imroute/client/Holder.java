@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Holder implements AutoCloseable {
   private static final long FORGET_MILLIS = 120_000;
-  private static final long JOIN_MILLIS = 65_000;
+  private static final long CLOSE_MILLIS = 60_000;
+  private static final long DISCONNECT_MILLIS = 5000;
   private static final long BACKLOG_MILLIS = 500;
   private static final long STALLED_MILLIS = 1000;
   private static final Listener DEAF = message -> {};
@@ -221,22 +222,39 @@ public final class Holder implements AutoCloseable {
     }
   }
 
-  /** Withdraws the kinds, releases all ids and then disconnects, without blocking. */
+  /** Does what {@link #shutdown(long)} does, with a minute. */
   public void shutdown() {
-    loop.post(() -> end(new ImrouteException(Code.BYE, "the holder is closed")));
+    shutdown(CLOSE_MILLIS);
   }
 
   /**
-   * Does what {@link #shutdown} does, and waits until the holder's threads have ended. A listener
-   * should call {@code shutdown} instead, because the release of its id waits for it.
+   * Withdraws the kinds, releases all ids and then disconnects, without blocking. A fenced id first
+   * lets its listener finish the present message, until only {@link HoldOptions#finishMillis} are
+   * left of the time-out.
    */
-  @Override
-  public void close() {
-    shutdown();
-    connector.join(JOIN_MILLIS);
+  public void shutdown(long timeoutMillis) {
+    if (timeoutMillis < 0 || timeoutMillis > Integer.MAX_VALUE) {
+      throw new IllegalArgumentException("timeoutMillis " + timeoutMillis + ": want 0 to 2^31 - 1");
+    }
+    loop.post(() -> end(new ImrouteException(Code.BYE, "the holder is closed"), timeoutMillis));
   }
 
-  private void end(ImrouteException why) {
+  /** Does what {@link #close(long)} does, with a minute. */
+  @Override
+  public void close() {
+    close(CLOSE_MILLIS);
+  }
+
+  /**
+   * Does what {@link #shutdown(long)} does, and waits until the holder's threads have ended. A
+   * listener should call {@code shutdown} instead, because the release of its id waits for it.
+   */
+  public void close(long timeoutMillis) {
+    shutdown(timeoutMillis);
+    connector.join(timeoutMillis + DISCONNECT_MILLIS);
+  }
+
+  private void end(ImrouteException why, long withinMillis) {
     if (endedBy != null) {
       return;
     }
@@ -245,7 +263,7 @@ public final class Holder implements AutoCloseable {
     closeIfEmpty();
     for (Held held : new ArrayList<>(all)) {
       if (why.getCode() == Code.BYE) {
-        held.release(true);
+        held.leaveWithin(withinMillis);
       } else {
         held.end(why);
       }
@@ -375,7 +393,7 @@ public final class Holder implements AutoCloseable {
       if (wasConnected) {
         loop.report(why);
       } else {
-        end(why);
+        end(why, 0);
       }
     }
   }

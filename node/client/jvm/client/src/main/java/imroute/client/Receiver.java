@@ -44,6 +44,11 @@ final class Receiver {
 
   final Waiting waiting = new Waiting();
 
+  // For Due. The listener's queue writes the first two.
+  volatile long handledCount;
+  volatile long slowEndedAt = Long.MIN_VALUE;
+  volatile long slowMillis = Long.MAX_VALUE;
+
   private volatile boolean abandoned;
   private volatile boolean loggedDrop;
   private volatile long handlingSince = IDLE;
@@ -361,8 +366,21 @@ final class Receiver {
       message.failure = e.toString();
       shared.loop.report(e);
     }
-    handlingSince = IDLE;
+    endHandling();
     then.accept(handled);
+  }
+
+  /** Due reads these fields in the opposite order, and so never misses a slow message. */
+  private void endHandling() {
+    if (slowMillis != Long.MAX_VALUE && handlingMillis() > slowMillis) {
+      slowEndedAt = Loop.now();
+    }
+    handledCount++;
+    handlingSince = IDLE;
+  }
+
+  boolean isHandling() {
+    return handlingSince != IDLE;
   }
 
   /** Subclasses, such as the JDK's minimal stage, may refuse these queries. */
@@ -392,7 +410,7 @@ final class Receiver {
         outcome,
         () -> {
           awaited = null;
-          handlingSince = IDLE;
+          endHandling();
           then.accept(outcome.join());
         });
   }

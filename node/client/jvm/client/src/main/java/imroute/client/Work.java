@@ -1,6 +1,7 @@
 package imroute.client;
 
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The stored messages of an id whose kind has {@link IdKind#sync}. The node has the rules: the id
@@ -23,6 +24,10 @@ final class Work {
   private Round round = new Round(0);
   private boolean unflushed;
   private boolean isSealed;
+  private boolean isOpen;
+  private boolean awaitsSeal;
+  private @Nullable Runnable deferred;
+  private @Nullable Runnable leaveAll;
 
   /**
    * The messages after one reset frame. Those that have not begun when it is over come again, or go
@@ -54,9 +59,28 @@ final class Work {
     round = new Round(reset.getInt("count"));
   }
 
-  /** From now on, the next holder gets the messages that no live one waits for. */
-  void sealed() {
-    isSealed = true;
+  /** Lets no further message begin before the seal, which decides whether this holder gets it. */
+  void awaitSeal() {
+    awaitsSeal = true;
+  }
+
+  /** Returns whether the node has been asked about a message whose outcome it does not have. */
+  boolean isOpen() {
+    return isOpen;
+  }
+
+  /**
+   * From now on, the next holder gets the messages that no live one waits for. With {@code
+   * leaveAll} it gets the others too, and that task must keep the live ones from passing them.
+   */
+  void sealed(@Nullable Runnable leaveAll) {
+    this.isSealed = true;
+    this.leaveAll = leaveAll;
+    Runnable question = deferred;
+    deferred = null;
+    if (question != null) {
+      question.run();
+    }
   }
 
   void deliver(Channel from, Delivery delivery) {
@@ -77,16 +101,25 @@ final class Work {
   }
 
   private void ask(Round of, long at, CompletableFuture<Integer> attempt) {
-    if (isSealed && session.receiver.waiting.isEmpty()) {
+    if (awaitsSeal && !isSealed) {
+      deferred = () -> ask(of, at, attempt);
+      return;
+    }
+    if (isSealed && (leaveAll != null || session.receiver.waiting.isEmpty())) {
+      if (leaveAll != null) {
+        leaveAll.run();
+      }
       of.isOver = true;
       attempt.complete(0);
       return;
     }
     unflushed = true;
+    isOpen = true;
     Call call = new Call(step(BEGIN).putLong("at", at).putInt("count", of.number)).oneAttempt();
     call.onResult = result -> attempt.complete(result.getInt("count"));
     call.onFailure =
         why -> {
+          isOpen = false;
           if (why.getCode() != Code.GONE) {
             of.isOver = true;
           }
@@ -120,6 +153,7 @@ final class Work {
 
   private void write(Frame end) {
     session.shared.loop.post(() -> {
+      isOpen = false;
       Channel channel = session.channel();
       if (channel != null) {
         channel.write(end);
