@@ -23,7 +23,7 @@ func (f *Frame) stored() Frame {
 		Imported: f.Imported, Data: f.Data, Stopped: f.Stopped,
 		Author: f.Author, Exclusive: f.Exclusive, StoppableBy: f.StoppableBy,
 		Schedule: f.Schedule, Due: f.Due, Unschedule: f.Unschedule,
-		Digest: f.Digest, FormerKey: f.FormerKey,
+		Digest: f.Digest, FormerKey: f.FormerKey, Handover: f.Handover,
 	}
 	if f.Type.Revises() {
 		g.Order, g.IfVersion = f.Order, f.IfVersion
@@ -49,7 +49,7 @@ func FrameSize(f *Frame) int {
 	n := LengthBytes + slotBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
 	n += 4 * len(f.ToSlots)
 	if f.hasStored() {
-		n += 66 + len(f.Trace)
+		n += 73 + len(f.Trace)
 		for _, r := range f.Refs {
 			n += 20 + len(r.To)
 		}

@@ -124,6 +124,7 @@ const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
 	KeyRevision    = 6 // a Go program sends it in its login, because nodes of 0.10.0 give it no request with a key otherwise
+	JobRevision    = 7 // in the login of a holder that takes the jobs of an id without a sync, and knows the keys of schedules
 	MinRevision    = 6 // the lowest that the SDK accepts
 	NodeRevision   = 6 // that of this node
 )
@@ -300,7 +301,7 @@ type Frame struct {
 	StoppableBy string `cbor:"103,keyasint,omitempty"`
 	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded; of a status: see MessageWaiting
 
-	// Of a send with keep.
+	// Of a send with keep. The deliver of a job that was scheduled has the first two.
 	Schedule   string `cbor:"220,keyasint,omitempty"` // the key under which the message waits until it is due
 	Due        uint64 `cbor:"221,keyasint,omitempty"` // in milliseconds since 1970
 	Unschedule string `cbor:"222,keyasint,omitempty"` // the key of a waiting message to remove; the frame is no message itself

@@ -32,7 +32,7 @@ func (f *Frame) Schedules() bool { return f.Schedule != "" || f.Due != 0 || f.Un
 // schedule checks the fields of a scheduled message.
 func (f *Frame) schedule() error {
 	switch {
-	case !f.Schedules():
+	case !f.Schedules(), f.Type == TypeDeliver && f.At != 0 && f.Unschedule == "":
 		return nil
 	case f.Type != TypeSend || f.Keep == 0:
 		return errors.New("schedule, due and unschedule are allowed only in messages that are stored: set keep")

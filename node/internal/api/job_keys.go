@@ -36,16 +36,16 @@ func (s *Service) storedID(one *send) store.SendID {
 	if one.forward.Terms != nil {
 		terms = *one.forward.Terms
 	}
-	if !one.Keyed || one.Kind != wire.ToClient || one.forward.Open || terms.Exclusive || !s.comparesKeys() {
-		return store.SendID{MessageID: one.seenID}
+	byProgram := sharesKeys(one.From) || s.Coordinator.IsOfKind(wire.ClientID{Tenant: one.To.Tenant, ID: one.From})
+	id := store.SendID{MessageID: one.seenID, Queueing: store.Queueing{ChosenID: one.ChosenID}}
+	if one.Keyed && one.Kind == wire.ToClient && !one.forward.Open && !terms.Exclusive && s.comparesKeys() {
+		job := jobOf(idempotency.Envelope{Tenant: one.To.Tenant, From: one.From, To: one.To.ID}, one.ID.Instance)
+		job.Digest = wire.Digest(job.Key, one.Payload, terms.Data, one.Refs)
+		if id = job.ID(); !byProgram && !s.Coordinator.IsOfKind(one.To) { // only the recipient's queue can make it a job
+			id.MessageID, id.Job = one.seenID, nil
+		}
 	}
-	if _, ofKind := s.Table.IDKinds().Of(one.To); !ofKind && !sharesKeys(one.From) {
-		return store.SendID{MessageID: one.seenID}
-	}
-	job := jobOf(idempotency.Envelope{Tenant: one.To.Tenant, From: one.From, To: one.To.ID}, one.ID.Instance)
-	job.Digest = wire.Digest(job.Key, one.Payload, terms.Data, one.Refs)
-	id := job.ID()
-	one.seenID = id.MessageID
+	one.seenID, id.Queueing.ByProgram = id.MessageID, byProgram
 	return id
 }
 

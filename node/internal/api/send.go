@@ -12,17 +12,18 @@ import (
 
 // Message is a checked admin.SendRequest.
 type Message struct {
-	From    string        // empty, or a valid client id
-	To      wire.ClientID // the tenant, and the recipient as Kind understands it
-	Kind    wire.Kind
-	Payload []byte
-	Ack     wire.AckMode
-	Timeout time.Duration  // more than 0, at most admin.MaxSendTimeout
-	ID      wire.MessageID // never zero: the server makes one if the caller gave none
-	Keep    bool           // store the message
-	Keyed   bool           // ID.Instance is the number of a key
-	Refs    []wire.Ref     // stored messages that it passes on
-	Trace   string         // the caller's trace context, a W3C traceparent; empty: none
+	From     string        // empty, or a valid client id
+	To       wire.ClientID // the tenant, and the recipient as Kind understands it
+	Kind     wire.Kind
+	Payload  []byte
+	Ack      wire.AckMode
+	Timeout  time.Duration  // more than 0, at most admin.MaxSendTimeout
+	ID       wire.MessageID // never zero: the server makes one if the caller gave none
+	Keep     bool           // store the message
+	Keyed    bool           // ID.Instance is the number of a key
+	ChosenID bool           // the caller has given the ID
+	Refs     []wire.Ref     // stored messages that it passes on
+	Trace    string         // the caller's trace context, a W3C traceparent; empty: none
 }
 
 // SendMessage sends a message of a back end, and waits for its outcome. With open, a stored message will grow.

@@ -27,6 +27,11 @@ type Backend interface {
 	// the client gets LoginTimeout if ctx has ended, and Internal otherwise.
 	Login(ctx context.Context, s *Session, f *wire.Frame, waiting func(left time.Duration)) (wire.Epoch, error)
 
+	// Ready follows the welcome, and again the step Ready of an id that was started on demand. It must not block.
+	Ready(s *Session)
+	// Handled takes the step of that name. f is valid during the call only. It must not block.
+	Handled(s *Session, f *wire.Frame)
+
 	// Send routes a message and reports the outcome through s.Result. f and its payload are valid
 	// during the call only. Send runs on the read goroutine and must return soon, unless it waits
 	// for the lease.

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -19,6 +20,11 @@ import (
 type move struct {
 	s     *Session
 	terms *handoverTerms // nil unless the login has offered a handover; fixed before Backend.Login
+	// These are fixed then too.
+	knowsJobs   bool // see wire.JobRevision
+	syncsItself bool // the client keeps a position of its own
+
+	starting sync.Mutex // held in ServeJobs, before Session.mu
 
 	// The other fields are guarded by Session.mu.
 	texts   *holderTexts
@@ -88,11 +94,12 @@ func (h *move) takeOffer(login *wire.Frame, terms *handoverTerms) {
 	if terms != nil && (login.Handover == handover.Offer || login.Handover == handover.Paused) {
 		h.terms, h.timeout = terms, finishTimeout(login, defaultFinishTimeout)
 		h.noteTexts(login.Description, "")
-		h.deaf = login.Code == wire.Refused
+		h.deaf, h.knowsJobs = login.Code == wire.Refused, login.Revision >= wire.JobRevision
 		if login.Handover == handover.Paused {
 			h.refusal = wire.NotReady
 		}
 	}
+	h.syncsItself = login.Keep != 0 && h.terms != programHandover
 }
 
 func finishTimeout(f *wire.Frame, otherwise time.Duration) time.Duration {
@@ -323,6 +330,8 @@ func (h *move) handoverStep(f *wire.Frame) *wire.Error {
 		h.traceHandler(f)
 	case handover.Begin, handover.End, handover.Flush:
 		return h.workStep(f)
+	case handover.Handled:
+		s.g.cfg.Backend.Handled(s, f)
 	case handover.Resumed:
 		h.resume()
 	case handover.Finished:
@@ -350,6 +359,9 @@ func (h *move) unpause(refusal wire.Code, step *wire.Frame) {
 		s.liveness.closeAtLocked(s.g.now()+handover.FailureTime, refusal)
 	}
 	s.mu.Unlock()
+	if refusal == wire.None {
+		s.g.cfg.Backend.Ready(s)
+	}
 	switch {
 	case sl == nil:
 	case refusal == wire.None:

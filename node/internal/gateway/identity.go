@@ -68,6 +68,11 @@ func (who *identity) IsServerItself() bool {
 	return who.OfServer() && (holder == nil || holder.client.Tenant == who.client.Tenant && holder.client.User() == who.client.User())
 }
 
+// StandsForUser reports whether the session is that of a person or a device, or a server holds it for one.
+func (who *identity) StandsForUser() bool {
+	return !who.OfServer() || who.role.public || who.HidesSender() || who.Relay() != 0
+}
+
 // MarkDevice notes that an MQTT client has logged in without a token. It precedes Backend.Login.
 func (who *identity) MarkDevice() { who.role.device = true }
 

@@ -40,6 +40,7 @@ type start struct {
 	kind    *kind
 	others  bool                // see ondemand.Request
 	by      string              // likewise
+	crowded bool                // see ondemand.Request.IsCrowded
 	reply   chan ondemand.Reply // capacity 1; the first one counts
 	slot    *slot               // nil before its login
 	failure *ondemand.Reply     // see slot.leaveToOthers
@@ -195,7 +196,7 @@ func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 func (c *carrier) start(k *kind, q ondemand.Request) ondemand.Reply {
 	id := q.Start
 	st := &start{kind: k, others: q.Others, by: q.By, reply: make(chan ondemand.Reply, 1)}
-	if refusal := c.beginStart(st, id, q.Limit(k.limit)); refusal != wire.None {
+	if refusal := c.beginStart(st, q); refusal != wire.None {
 		return ondemand.Reply{Code: refusal}
 	}
 	defer c.forgetStart(st, id)
@@ -221,8 +222,8 @@ func (c *carrier) start(k *kind, q ondemand.Request) ondemand.Reply {
 }
 
 // beginStart sends the start frame, or returns why not. Unless it refuses, forgetStart must follow.
-func (c *carrier) beginStart(st *start, id string, limit int) (refusal wire.Code) {
-	own, k := c.own, st.kind
+func (c *carrier) beginStart(st *start, q ondemand.Request) (refusal wire.Code) {
+	own, k, id := c.own, st.kind, q.Start
 	own.mu.Lock()
 	defer own.mu.Unlock()
 	switch {
@@ -230,12 +231,12 @@ func (c *carrier) beginStart(st *start, id string, limit int) (refusal wire.Code
 		return wire.NotReady
 	case c.starts[id] != nil:
 		return wire.AlreadyOnline
-	case k.starting+len(k.ids) >= limit:
+	case k.starting+len(k.ids) >= q.Limit(k.limit):
 		return wire.Overloaded
 	case !k.openers.Add(st.by, k.limit):
 		return wire.RateLimited
 	}
-	c.starts[id] = st
+	c.starts[id], st.crowded = st, q.IsCrowded(k.starting+len(k.ids), k.limit)
 	k.starting++
 	own.writer.controlLocked(&wire.Frame{Type: wire.TypeStart, To: id})
 	own.out.wakeLocked()
@@ -276,6 +277,7 @@ func (c *carrier) matchKindLocked(sl *slot, id string) {
 	var by string
 	if st := c.starts[id]; st != nil && st.slot == nil {
 		st.slot, sl.start, sl.kind, by = sl, st, st.kind, st.by
+		sl.crowded = st.crowded
 		st.kind.starting--
 	}
 	for n := len(id); n > 0 && sl.kind == nil; n-- {
@@ -319,6 +321,13 @@ func (sl *slot) leaveToOthers(why string) bool {
 	}
 	sl.start.failure = new(ondemand.NotOpened(why))
 	return true
+}
+
+// isCrowded reports whether the slot was started for its jobs while other ids waited for its place.
+func (sl *slot) isCrowded() bool {
+	sl.c.own.mu.Lock()
+	defer sl.c.own.mu.Unlock()
+	return sl.crowded
 }
 
 // leaveKind follows the end of the slot's session.

@@ -113,6 +113,7 @@ func (l *loginState) register(f *wire.Frame) *wire.Error {
 		return loginError(ctx, err)
 	}
 	s.Open(epoch)
+	s.g.cfg.Backend.Ready(s)
 	return s.proto.start(ctx)
 }
 

@@ -12,7 +12,7 @@ import (
 // methods. They are called on the session's read goroutine, except Idle.
 type Worker interface {
 	Begin(question uint64, round uint32, at uint64)
-	End(at uint64, code wire.Code, why string)
+	End(at uint64, e handover.Ending)
 	Flush(question uint64)
 	Idle() time.Duration
 }
@@ -27,6 +27,49 @@ func (h *move) UseWorker(w Worker) {
 	h.worker = w
 }
 
+// ServeJobs gives a session without a sync the Worker that start returns, unless it has one. It does nothing while the session
+// opens, and returns false if the session cannot take jobs. start must not block.
+func (h *move) ServeJobs(start func(asks bool) Worker) bool {
+	s := h.s
+	h.starting.Lock()
+	defer h.starting.Unlock()
+	s.mu.Lock()
+	served := h.worker != nil || h.unread != withoutSync || h.isPaused() || s.phase != open || s.closing
+	s.mu.Unlock()
+	switch {
+	case s.Protocol() != nil, h.syncsItself:
+		return false
+	case !served:
+		h.UseWorker(start(h.knowsJobs))
+	}
+	return true
+}
+
+// Process implements coordinator.WorkSession, as do the next two methods.
+func (s *Session) Process() any {
+	if owner, ok := s.Program(); ok {
+		return owner
+	}
+	return s.holder()
+}
+
+func (h *move) EndedInOrder() bool {
+	s := h.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.code == wire.Bye || h.done || h.isSealed() && s.code == s.liveness.goawayCode
+}
+
+// Rests lets an instance that has too little room for the ids with jobs release this one.
+func (h *move) Rests() {
+	s := h.s
+	if sl := s.slot(); sl != nil && sl.isCrowded() {
+		h.releaseAfterWork(false)
+	} else if h.terms == programHandover && h.knowsJobs {
+		s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.Rests})
+	}
+}
+
 func (h *move) currentWorker() Worker {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
@@ -35,14 +78,18 @@ func (h *move) currentWorker() Worker {
 
 // workStep takes one of the steps Begin, End and Flush.
 func (h *move) workStep(f *wire.Frame) *wire.Error {
-	switch w := h.currentWorker(); {
+	h.starting.Lock() // the holder may be faster than ServeJobs
+	w := h.currentWorker()
+	h.starting.Unlock()
+	switch {
 	case w == nil:
 		return wire.Errorf(wire.ProtocolError, "ping: handover %d must follow a sync with handover %d", f.Handover, handover.Work)
 	case f.Handover == handover.End:
 		if h.s.g.cfg.Backend.ScreensMessages(h.s) { // the sender can read the text, and no hook sees it
 			f.Text = ""
 		}
-		w.End(f.At, f.Code, f.Text)
+		pause := min(time.Duration(f.RetryMS)*time.Millisecond, handover.MaxPause)
+		w.End(f.At, handover.Ending{Code: f.Code, Text: f.Text, State: f.Claim, Pause: pause})
 	case f.ID == 0:
 		return wire.Errorf(wire.ProtocolError, "ping: handover %d needs an id", f.Handover)
 	case f.Handover == handover.Begin:

@@ -9,6 +9,9 @@ import (
 func (d *Txn[K]) needEdit(o *Op) {
 	d.needState(o)
 	d.needAttribute(d.conv, messageKey(o.Seq, attributeEdit))
+	if o.To.Kind == wire.ToClient {
+		d.needAttribute(d.conv, jobCopyKey(o.Seq))
+	}
 }
 
 // edit replaces the payload of a message. The change has the new text too, and goes with the next one.
@@ -29,6 +32,7 @@ func (d *Txn[K]) edit(o *Op) Answer {
 		return d.overQuota(o.Tenant)
 	}
 	d.rewrite(message.At, o.Payload)
+	d.editJobCopy(o)
 	if s.Ended != 0 { // that change stays, because a push may still be due
 		d.rewrite(s.Ended, o.Payload)
 	}

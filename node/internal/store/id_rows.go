@@ -25,7 +25,7 @@ const (
 )
 
 // indexes has the first byte of each IDRow.Index. No other attribute of the store's namespace may begin with one of them.
-const indexes = "EFNPTW"
+const indexes = "EFGNPQTW"
 
 // IDRow is the content of an id row.
 type IDRow struct {
@@ -231,6 +231,7 @@ func (d *Txn[K]) applyDropIDRow(o *Op) Answer {
 	if isOfState(o.Payload) {
 		d.dropIDState(o.From)
 	}
+	d.forgetJob(o.From, o.Payload)
 	d.dropIDRow(o.From, o.Payload)
 	return Answer{Code: wire.OK}
 }
@@ -242,9 +243,9 @@ func (q AttributesQuery) asksForIDRows() bool {
 			return false
 		}
 		if r.Namespace == (Namespace{}) {
-			return strings.IndexByte(indexes, r.Keys.From[0]) >= 0
+			return strings.IndexByte(indexes, r.Keys.From[0]) >= 0 || bytes.Equal(r.Keys.From, firstQueueingKey)
 		}
-		return r.Keys.From[0] == attributeIDRows
+		return r.Keys.From[0] == attributeIDRows || r.Keys.From[0] == attributeJobCopy
 	})
 }
 
@@ -301,6 +302,35 @@ func ReadIndex(ask Asking, keys Keys, most int) ([]IndexEntry, error) {
 		entries[i] = indexEntryOf(n.Key)
 	}
 	return entries, nil
+}
+
+// eachListedRow visits the rows of the first entries in a range of an index, except those that are deleted meanwhile. next is
+// where the range continues, or nil.
+func eachListedRow(ask Asking, keys Keys, most int, visit func(IDRowName, *IDRow)) (next []byte, _ error) {
+	entries, err := ReadIndex(ask, keys, most+1)
+	if err != nil {
+		return nil, err
+	}
+	if len(entries) > most {
+		entries, next = entries[:most], entries[most].Position
+	}
+	for len(entries) > 0 {
+		q := AttributesQuery{Cut: true}
+		for _, e := range entries {
+			q.Ranges = append(q.Ranges, AttributeRange{Namespace: namespaceOfID(e.ID), Keys: Only(idRowKey(e.ID.ID, e.Key))})
+		}
+		found, err := askRanges(ask, q)
+		if err != nil {
+			return nil, err
+		}
+		for i := range found {
+			if len(found[i]) > 0 {
+				visit(entries[i].IDRowName, idRowOf(&found[i][0]))
+			}
+		}
+		entries = entries[len(found):]
+	}
+	return next, nil
 }
 
 // IDRowsOfUser names some of the rows that go with a user: up to most of the user's own ids, and as many that have the

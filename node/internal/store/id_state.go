@@ -73,6 +73,11 @@ type Saving struct {
 	Value   []byte   `cbor:"1,keyasint,omitempty"`
 	Receipt *Receipt `cbor:"2,keyasint,omitempty"`
 	Reply   []byte   `cbor:"3,keyasint,omitempty"`
+
+	// Finishes makes the op a Commit, which also deletes the rows of the receipt's stored message. With Marks, it marks that
+	// message as read too, and so all earlier ones of its conversation.
+	Finishes bool `cbor:"-"`
+	Marks    bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Op returns the op for the state of an id.
@@ -80,6 +85,9 @@ func (s *Saving) Op(id wire.ClientID) Op {
 	o := OpOfID(SaveState, id)
 	if len(s.Value) == 0 && s.Receipt == nil {
 		o.Kind = ClearState
+	}
+	if s.Finishes {
+		o.Kind = Commit
 	}
 	if s.Receipt != nil && s.Receipt.Seq != 0 {
 		o.To = s.Receipt.With
@@ -142,8 +150,14 @@ func (d *Txn[K]) nextVersion(version uint64, load *Op) uint64 {
 
 func (d *Txn[K]) needSaving(o *Op) {
 	d.needIDState(o)
-	if r := savingOf(o).Receipt; r != nil {
-		d.needReceipt(o.From, r)
+	saving := savingOf(o)
+	if r := saving.Receipt; r != nil {
+		if d.needReceipt(o.From, r); o.Kind == Commit {
+			d.needJob(o.From, r.job())
+		}
+	}
+	if saving.Marks {
+		d.needMembers(o)
 	}
 }
 
@@ -169,7 +183,7 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 		return Answer{Code: wire.OK}
 	case s == nil || s.Version != saving.Version:
 		return Answer{Code: wire.Superseded}
-	case r != nil && d.hasReceipt(o.From, r):
+	case r != nil && d.hasReceipt(o.From, r, &s.stateHead):
 		return Answer{Code: wire.Gone}
 	}
 	growth := len(saving.Value) - d.idStateSize(o.From)
@@ -186,6 +200,12 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	d.putIDState(o.From, s)
 	if hasValue := len(s.Value) > 0; fence != nil && hasValue != (fence.Index != nil) {
 		d.putFence(o.From, fence.Value, hasValue)
+	}
+	if o.Kind == Commit {
+		d.finishJob(o.From, r.job(), Verdict{State: wire.MessageDone})
+	}
+	if saving.Marks {
+		d.markRead(&Op{Tenant: o.Tenant, From: o.From, To: o.To, Withheld: o.Withheld}, r.Seq)
 	}
 	return Answer{Code: wire.OK}
 }

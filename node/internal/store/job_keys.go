@@ -27,6 +27,8 @@ type JobKey struct {
 type SendID struct {
 	wire.MessageID
 	Job *JobKey // nil unless the message is a job with a key
+	// Queueing is what the sender's node knows, in case that the message is a job. The coordinator completes it.
+	Queueing Queueing
 }
 
 // AnyContent stands for a digest that matches every other one.
@@ -49,7 +51,7 @@ func (j Job) ID() SendID {
 		scope, key = handover.StoredSender+scope, j.Key
 	}
 	numbers := &JobKey{Plain: j.Plain, Scoped: wire.Sender(wire.ClientID{Tenant: j.Tenant, ID: scope}, key)}
-	id := SendID{wire.MessageID{Instance: numbers.Scoped, Counter: j.Digest}, numbers}
+	id := SendID{wire.MessageID{Instance: numbers.Scoped, Counter: j.Digest}, numbers, Queueing{Key: numbers.Scoped, Digest: j.Digest}}
 	if j.KeepsPlain {
 		id.Instance = j.Plain
 	}
@@ -91,5 +93,5 @@ func (d *Txn[K]) sendJob(o *Op) Answer {
 	if job.JobKey = nil; d.Senders[job.Sender].ID != 0 {
 		job.Sender = o.JobKey.Scoped
 	}
-	return d.send(&job)
+	return d.sendChat(&job)
 }

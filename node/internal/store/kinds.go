@@ -82,6 +82,16 @@ const (
 
 	FenceState Kind = 72 // see id_fence.go
 
+	// Jobs, see queue.go and finish.go.
+	OpenQueue   Kind = 80
+	Queued      Kind = 81 // the change of a Send that is no chat message
+	ReserveJobs Kind = 82 // see Reservation
+	Finish      Kind = 83
+	Commit      Kind = 84 // a SaveState that also finishes its message
+	CancelJob   Kind = 85
+	Revisit     Kind = 86
+	GiveUp      Kind = 87
+
 	// Scheduled messages, see schedule.go.
 	Schedule        Kind = 75
 	Unschedule      Kind = 76
@@ -104,7 +114,7 @@ var kinds = [256]Traits{
 	},
 	Read: {
 		Maker: Member, Frame: wire.TypeMark, In: AnyConversation, Blocks: EitherBlock, Format: Format2,
-		need: txnRules.needMembers, rule: txnRules.read, write: Rows.AddMark,
+		need: txnRules.needRead, rule: txnRules.read, write: Rows.AddMark,
 		Audience: Parties, fillFrame: fillMark, InFeed: "read",
 	},
 	Join: {
@@ -257,6 +267,33 @@ var kinds = [256]Traits{
 	Discard: {Maker: Operator, In: AnyConversation, Format: Format10, need: txnRules.needSetAside, rule: txnRules.discard},
 	Retried: {Maker: Node, In: AnyConversation, Format: Format10, need: txnRules.needSetAside, rule: txnRules.retried},
 	Wake:    {Maker: Node, In: AnyConversation, Format: Format10, check: checkWake, need: txnRules.needWake, rule: txnRules.wake},
+
+	// Jobs.
+	OpenQueue: {Maker: Node, In: AnyConversation, Format: Format11, need: txnRules.needQueue, rule: txnRules.openQueue},
+	Queued: { // no op has this kind
+		Maker: Node, In: AnyConversation, Format: Format11, Transient: true, Audience: Recipients, fillFrame: fillQueued,
+	},
+	ReserveJobs: {
+		Maker: Node, In: AnyConversation, Format: Format11, check: checkReserve, need: txnRules.needReservation, rule: txnRules.reserveJobs,
+	},
+	Finish: { // its change is a Read
+		Maker: Node, In: AnyConversation, Blocks: EitherBlock, Format: Format11,
+		check: checkFinish, need: txnRules.needFinish, rule: txnRules.finish,
+	},
+	Commit: { // likewise
+		Maker: AnyUser, In: AnyConversation, Blocks: EitherBlock, Format: Format11, Space: NeedsSpace,
+		need: txnRules.needSaving, rule: txnRules.saveIDState,
+	},
+	CancelJob: { // its change is a Recall
+		Maker: AnyUser, In: AnyConversation, Format: Format11, check: checkCancel, need: txnRules.needCancelJob, rule: txnRules.cancelJob,
+	},
+	Revisit: { // its change reaches the nodes of the id's sessions, and no client
+		Maker: Operator, In: AnyConversation, Format: Format11,
+		need: txnRules.needFailing, rule: txnRules.revisit, Transient: true, Audience: OwnDevices,
+	},
+	GiveUp: { // its change is a Revisit
+		Maker: Operator, In: AnyConversation, Format: Format11, need: txnRules.needFailing, rule: txnRules.giveUp,
+	},
 
 	// Scheduled messages. One that is due becomes a Send.
 	Schedule: {

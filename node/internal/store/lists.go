@@ -57,7 +57,7 @@ func ListUpdates[K comparable](d *Txn[K]) iter.Seq2[Namespace, ListUpdate] {
 			if o.Kind == Send || !changesLists(o) {
 				continue
 			}
-			if !yield(NamespaceOf(o), u) || kinds[o.Kind].Removes != NoMessage && !yield(otherNamespace(o), u) {
+			if !yield(NamespaceOf(o), u) || (kinds[o.Kind].Removes != NoMessage || o.Kind == CancelJob) && !yield(otherNamespace(o), u) {
 				return
 			}
 		}
@@ -75,6 +75,9 @@ func ListUsers[K comparable](d *Txn[K]) (users []K) {
 }
 
 func changesLists(o *Op) bool {
+	if o.Kind == Finish || o.Kind == Commit || o.Kind == CancelJob || o.Kind == SetAside && o.Queueing != nil { // they may mark or recall
+		return o.To.Kind == wire.ToClient && o.To.Name != UserOf(o.From)
+	}
 	return o.To.Kind == wire.ToClient && kinds[o.Kind].Audience != Unheard && !kinds[o.Kind].Revises
 }
 

@@ -11,7 +11,8 @@ import (
 )
 
 // A receipt says that an id has committed a message, and has the reply. That of a stored message is an attribute of the
-// message, so it lasts as long as the message can come again. That of a live message is an id row:
+// message, so it lasts as long as the message can come again. A job that is no chat message needs none, because the commit deletes
+// it. That of a live message is an id row:
 //
 //	m seq c id → the reply                    on the conversation's namespace
 //	r class period name → the reply           name is the message's id, or its key
@@ -54,7 +55,7 @@ type Receipt struct {
 
 // ReceiptOf names the receipt that a message gets if it is committed now, by the cluster's time.
 func ReceiptOf(m *handover.MessageName, now time.Time) *Receipt {
-	if m.Stored.Seq != 0 {
+	if m.At != 0 {
 		return &Receipt{With: AddressOf(m.Stored.Kind, m.Stored.To), Seq: Seq(m.Stored.Seq), At: At(m.At)}
 	}
 	r := &Receipt{Class: byKey, Name: binary.BigEndian.AppendUint64(nil, m.Key), Suspect: m.Suspect}
@@ -66,6 +67,8 @@ func ReceiptOf(m *handover.MessageName, now time.Time) *Receipt {
 	r.Period = periodAt(r.Class, now)
 	return r
 }
+
+func (r *Receipt) job() JobName { return JobName{r.At, r.With, r.Seq} }
 
 // HasRecentReceipts reports whether a message without a key may have been committed within its window.
 func (s *IDState) HasRecentReceipts(now time.Time) bool {
@@ -86,14 +89,22 @@ func (r *Receipt) keys() [][]byte {
 	return [][]byte{key(r.Period)}
 }
 
-func (r *Receipt) attributeKey(id string) []byte {
-	return append(messageKey(r.Seq, attributeReceipt), id...)
+func receiptKey(id string, seq Seq) []byte { return append(messageKey(seq, attributeReceipt), id...) }
+
+// putEmptyReceipt notes that an id has finished a message that the op has named, without a commit.
+func (d *Txn[K]) putEmptyReceipt(id string, seq Seq) {
+	if d.revisable(&Op{Seq: seq}) != nil {
+		d.putAttribute(d.conv, Attribute{Key: receiptKey(id, seq)})
+	}
 }
 
 // size is what a receipt counts for the quota.
 func (r *Receipt) size(id string, reply []byte) int {
-	if r.Seq != 0 {
-		return idRowSize(r.attributeKey(id), reply)
+	switch {
+	case r.Seq != 0:
+		return idRowSize(receiptKey(id, r.Seq), reply)
+	case r.At != 0:
+		return 0
 	}
 	return idRowSize(r.keys()[0], reply)
 }
@@ -101,7 +112,9 @@ func (r *Receipt) size(id string, reply []byte) int {
 func (d *Txn[K]) needReceipt(id string, r *Receipt) {
 	if r.Seq != 0 {
 		d.Named[Place[K]{d.conv, r.Seq}] = nil
-		d.needHead(d.conv, r.attributeKey(id))
+		d.needHead(d.conv, receiptKey(id, r.Seq))
+	}
+	if r.At != 0 {
 		return
 	}
 	for _, key := range r.keys() {
@@ -109,18 +122,23 @@ func (d *Txn[K]) needReceipt(id string, r *Receipt) {
 	}
 }
 
-func (d *Txn[K]) hasReceipt(id string, r *Receipt) bool {
-	if r.Seq != 0 {
-		return d.attribute(d.conv, r.attributeKey(id)) != nil
+// hasReceipt takes a job that is no chat message for committed if it has left the queue, and is not later than the last commit.
+func (d *Txn[K]) hasReceipt(id string, r *Receipt, head *stateHead) bool {
+	switch {
+	case r.Seq != 0:
+		return d.attribute(d.conv, receiptKey(id, r.Seq)) != nil
+	case r.At != 0:
+		job, _ := d.waitingJob(id, r.At)
+		return job == nil && r.At <= head.At
 	}
 	return slices.ContainsFunc(r.keys(), func(key []byte) bool { return d.idRow(id, key) != nil })
 }
 
 func (d *Txn[K]) putReceipt(id string, r *Receipt, reply []byte, head *stateHead) {
-	if r.Seq != 0 {
+	if r.At != 0 {
 		head.At = max(head.At, r.At)
 		if d.revisable(&Op{Seq: r.Seq}) != nil { // otherwise the message cannot come again, and nothing would delete this
-			d.putAttribute(d.conv, Attribute{Key: r.attributeKey(id), Value: reply, Size: r.size(id, reply)})
+			d.putAttribute(d.conv, Attribute{Key: receiptKey(id, r.Seq), Value: reply, Size: r.size(id, reply)})
 		}
 		return
 	}
@@ -135,12 +153,19 @@ func (d *Txn[K]) putReceipt(id string, r *Receipt, reply []byte, head *stateHead
 // ReadReceipt returns the reply that an id has committed for a message.
 func ReadReceipt(ask Asking, id wire.ClientID, r *Receipt) (reply []byte, found bool, _ error) {
 	if r.Seq != 0 {
-		in := AttributeRange{Namespace: Namespace{id.Tenant, id.User(), r.With}, Keys: Only(r.attributeKey(id.ID))}
+		in := AttributeRange{Namespace: Namespace{id.Tenant, id.User(), r.With}, Keys: Only(receiptKey(id.ID, r.Seq))}
 		stored, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{in}})
 		if err != nil || len(stored[0]) == 0 {
 			return nil, false, err
 		}
 		return stored[0][0].Value, true, nil
+	}
+	if r.At != 0 {
+		found, err := askRanges(ask, AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{
+			{Namespace: namespaceOfID(id), Keys: Only(idRowKey(id.ID, keyAt(rowJob, r.At)))},
+			{Namespace: namespaceOfID(id), Keys: Only(idRowKey(id.ID, keyAt(rowRetry, r.At)))},
+		}})
+		return nil, err == nil && len(found[0])+len(found[1]) == 0, err
 	}
 	var names []IDRowName
 	for _, key := range r.keys() {
@@ -179,6 +204,13 @@ type expiring struct {
 	Postpone bool `cbor:"5,keyasint,omitempty"`
 }
 
+// op takes the size of the receipts: see Touched.
+func (e expiring) op(id wire.ClientID, size int) Op {
+	o := OpOfID(ExpireIDRows, id)
+	o.Payload, o.Seq = encoded(e), Seq(size)
+	return o
+}
+
 func (d *Txn[K]) needExpiring(o *Op) {
 	if key := decoded[expiring](o.Payload).Key; isOfState(key) {
 		d.needIDState(o)
@@ -215,11 +247,11 @@ func receiptsUnder(id string, key []byte) Keys {
 
 // Limits of one look at the expiries.
 const (
-	expiriesAtOnce = 32
-	receiptsAtOnce = 64 // of each, so that other ops wait for about 2,000 rows
+	rowsAtOnce     = 2048 // for which other ops wait
+	receiptsAtOnce = 64   // of each entry that may have some
 )
 
-// Expiries finds the receipts, empty states and records of attempts that have expired. The zero value is ready. The writer
+// Expiries finds the receipts, empty states and records of jobs and attempts that have expired. The zero value is ready. The writer
 // keeps one, so that a look does not pass the rows that it has deleted.
 type Expiries struct {
 	from []byte            // no entry is below it
@@ -233,7 +265,7 @@ func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
 	if x.from == nil || bytes.Compare(keys.From, keys.To) > 0 { // the cluster's time has been set back
 		keys.From = []byte{indexOfExpiries}
 	}
-	entries, err := ReadIndex(ask, keys, expiriesAtOnce)
+	entries, err := ReadIndex(ask, keys, StepOps)
 	if err != nil {
 		return nil, err
 	}
@@ -243,20 +275,29 @@ func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
 	}
 	x.from = entries[0].Position
 	q := AttributesQuery{OnlyKeys: true}
-	for _, entry := range entries {
+	var ops []Op
+	var others []IndexEntry
+	for rows := 0; len(entries) > 0 && rows < rowsAtOnce; entries = entries[1:] {
+		entry := entries[0]
+		if rows++; entry.Key[0] == rowJobRecord { // no row continues its key
+			ops = append(ops, expiring{Key: entry.Key, Index: entry.Index}.op(entry.ID, 0))
+			continue
+		}
+		rows, others = rows+receiptsAtOnce, append(others, entry)
 		in := AttributeRange{namespaceOfID(entry.ID), receiptsUnder(entry.ID.ID, entry.Key), receiptsAtOnce + 1}
 		if rest := x.rest[string(entry.Position)]; rest != nil {
 			in.Keys.From = rest
 		}
 		q.Ranges = append(q.Ranges, in)
 	}
+	if x.rest = map[string][]byte{}; len(others) == 0 {
+		return ops, nil
+	}
 	receipts, err := askRanges(ask, q)
 	if err != nil {
 		return nil, err
 	}
-	ops := make([]Op, len(entries))
-	x.rest = map[string][]byte{}
-	for i, entry := range entries {
+	for i, entry := range others {
 		e := expiring{Key: entry.Key, Index: entry.Index, Receipts: q.Ranges[i].Keys}
 		count, size := receiptsOfStep(receipts[i])
 		e.More = count < len(receipts[i])
@@ -268,8 +309,7 @@ func (x *Expiries) Look(ask Asking, now time.Time) ([]Op, error) {
 			e.Receipts.To = receipts[i][count].Key
 			x.rest[string(entry.Position)] = e.Receipts.To
 		}
-		ops[i] = OpOfID(ExpireIDRows, entry.ID)
-		ops[i].Payload, ops[i].Seq = encoded(e), Seq(size) // see Touched
+		ops = append(ops, e.op(entry.ID, size))
 	}
 	return ops, nil
 }

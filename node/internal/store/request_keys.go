@@ -29,7 +29,7 @@ func ReplyToStore(m *handover.MessageName, reply []byte) []byte {
 
 // FindReply returns the reply that an id has committed for a message.
 func FindReply(ask Asking, id wire.ClientID, m *handover.MessageName, now time.Time) (handover.StateResult, error) {
-	if m.Key == 0 || m.Stored.Seq != 0 {
+	if m.Key == 0 || m.At != 0 {
 		reply, done, err := ReadReceipt(ask, id, ReceiptOf(m, now))
 		return handover.StateResult{Value: reply, Done: done}, err
 	}

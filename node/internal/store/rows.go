@@ -15,11 +15,14 @@ type Rows interface {
 	AddRevision(c *Change, i int) error
 }
 
+// HasRow reports whether a store writes a change of Txn.Fresh.
+func HasRow(c *Change) bool { return c.Kind != 0 && !kinds[c.Kind].Transient }
+
 // WriteChanges calls the method of rows for each change of Txn.Fresh, in their order.
 func WriteChanges(rows Rows, fresh []Change) error {
 	for i := range fresh {
 		c := &fresh[i]
-		if c.Kind == 0 {
+		if !HasRow(c) {
 			continue
 		}
 		if err := kinds[c.Kind].write(rows, c, i); err != nil {

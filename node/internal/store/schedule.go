@@ -66,6 +66,8 @@ type Scheduling struct {
 	StoreFull bool `cbor:"6,keyasint,omitempty"`
 	// ByJoinHook says that the join hook has allowed the message, and must do so again. It belongs to Format11.
 	ByJoinHook bool `cbor:"7,keyasint,omitempty"`
+	// Holder is the epoch of the session, if an id schedules a message for itself. It belongs to Format11.
+	Holder wire.Epoch `cbor:"8,keyasint,omitempty"`
 }
 
 // schedule is the value of the id row.
@@ -75,6 +77,14 @@ type schedule struct {
 	Pause   time.Duration `cbor:"3,keyasint,omitempty"`
 	Call    wire.Stamp    `cbor:"4,keyasint"`
 	Calls   wire.StampLog `cbor:"5,keyasint"` // the last number of each caller
+	Fence   scheduleFence `cbor:"6,keyasint,omitzero"`
+}
+
+// scheduleFence keeps the late call of an id's former holder from undoing that of a later one. It lasts as long as a call can
+// be late, and no longer, because the next cluster with the same database begins with lower epochs.
+type scheduleFence struct {
+	Holder wire.Epoch `cbor:"1,keyasint"`
+	Until  int64      `cbor:"2,keyasint"` // in milliseconds
 }
 
 // endedSchedule keeps a late or repeated op from bringing back a message that was sent, replaced or removed.
@@ -82,6 +92,7 @@ type endedSchedule struct {
 	Until     int64         `cbor:"1,keyasint"`
 	Calls     wire.StampLog `cbor:"2,keyasint"`
 	RemovedBy wire.Stamp    `cbor:"3,keyasint,omitzero"` // the Unschedule that found the message
+	Fence     scheduleFence `cbor:"4,keyasint,omitzero"`
 }
 
 type scheduleRules interface {
@@ -182,7 +193,11 @@ func encoded(v any) []byte {
 	return value
 }
 
-func (d *Txn[K]) needScheduleRows(o *Op) { d.needScheduleNamed(ScheduleRow(o)) }
+func (d *Txn[K]) needScheduleRows(o *Op) {
+	if d.needScheduleNamed(ScheduleRow(o)); o.Queueing != nil && o.Kind != Send {
+		d.needDueJobs(o)
+	}
+}
 
 func (d *Txn[K]) needScheduleNamed(name IDRowName) {
 	var store K
@@ -190,6 +205,15 @@ func (d *Txn[K]) needScheduleNamed(name IDRowName) {
 	d.needIDRow(name.ID.ID, name.Key)
 	d.needAttribute(store, count)
 	d.needAttribute(store, keyWith(attributeEnded, name.hash()))
+}
+
+// partyOf returns the sender whose deletion removes a scheduled message, or "". What a program has sent to its ids outlasts
+// the sending id.
+func partyOf(o *Op) string {
+	if q := o.Queueing; q != nil && q.ByProgram && q.OfKind {
+		return ""
+	}
+	return o.From
 }
 
 func withoutScheduling(o *Op) *Op {
@@ -224,6 +248,20 @@ func (d *Txn[K]) callsFor(name IDRowName) wire.StampLog {
 		return ended.Calls
 	}
 	return nil
+}
+
+// fenceAfter returns the fence of a row after a call. ok is false if the call comes from a former holder.
+func (d *Txn[K]) fenceAfter(name IDRowName, call *Scheduling) (fence scheduleFence, ok bool) {
+	if pending := d.pendingSchedule(name); pending != nil {
+		fence = pending.Fence
+	} else if ended := d.endedSchedule(name.hash()); ended != nil {
+		fence = ended.Fence
+	}
+	if call.Holder == 0 {
+		return fence, true
+	}
+	isLate := call.Holder < fence.Holder && d.Time.UnixMilli() < fence.Until
+	return scheduleFence{call.Holder, d.Time.Add(scheduleMemory).UnixMilli()}, !isLate
 }
 
 func (d *Txn[K]) scheduleCount(key []byte) uint64 {
@@ -278,6 +316,11 @@ func (d *Txn[K]) dropEndedSchedule(row uint64) {
 
 func (d *Txn[K]) schedule(o *Op) Answer {
 	name, call := ScheduleRow(o), o.Scheduling.Call
+	if o.Queueing != nil {
+		if answer, isRepeat := d.earlierJob(o); isRepeat {
+			return answer
+		}
+	}
 	if o.JobKey != nil {
 		if answer, isRepeat := d.repeatOfJob(o); isRepeat {
 			return answer
@@ -289,17 +332,23 @@ func (d *Txn[K]) schedule(o *Op) Answer {
 	if calls.Applied(call.Caller) >= call.Number {
 		return Answer{Code: wire.Stored}
 	}
+	fence, ok := d.fenceAfter(name, o.Scheduling)
+	if !ok {
+		return Answer{Code: wire.Superseded}
+	}
 	if count, most, reached := name.limit(); d.pendingSchedule(name) == nil && d.scheduleCount(count) >= most {
 		return Full(reached)
 	}
 	message := Change{Op: *o}
 	message.Kind = Send
-	s := &schedule{Message: AppendChange(nil, &message), Next: o.Scheduling.Due, Call: call, Calls: calls.With(call.Caller, call.Number)}
+	s := &schedule{Message: AppendChange(nil, &message), Next: o.Scheduling.Due, Call: call, Fence: fence}
+	s.Calls = calls.With(call.Caller, call.Number)
 	if !d.reserveIDRow(name.ID.ID, name.Key, encoded(s)) {
 		return d.overQuota(o.Tenant)
 	}
 	d.dropEndedSchedule(name.hash())
-	d.setSchedule(name, s, o.From)
+	d.dropDueJobs(o)
+	d.setSchedule(name, s, partyOf(o))
 	return Answer{Code: wire.Stored}
 }
 
@@ -308,9 +357,12 @@ func (d *Txn[K]) schedule(o *Op) Answer {
 func (d *Txn[K]) unschedule(o *Op) Answer {
 	name, call := ScheduleRow(o), o.Scheduling.Call
 	if calls := d.callsFor(name); calls.Applied(call.Caller) < call.Number {
-		ended := endedSchedule{Calls: calls.With(call.Caller, call.Number)}
+		fence, ok := d.fenceAfter(name, o.Scheduling)
+		ended := endedSchedule{Calls: calls.With(call.Caller, call.Number), Fence: fence}
 		switch {
-		case d.pendingSchedule(name) != nil:
+		case !ok:
+			return Answer{Code: wire.Superseded}
+		case d.dropDueJobs(o), d.pendingSchedule(name) != nil:
 			ended.RemovedBy = call
 		case d.endedSchedule(name.hash()) != nil:
 		case o.Scheduling.StoreFull:
@@ -335,15 +387,15 @@ func (d *Txn[K]) sendDue(o *Op) Answer {
 	}
 	size := idRowSize(name.Key, d.idRow(name.ID.ID, name.Key).Value)
 	d.count(o.Tenant, -size) // the message takes the place of the row
-	answer := d.send(withoutScheduling(o))
+	answer := d.sendNow(withoutScheduling(o), o.Scheduling)
 	if answer.Code != wire.Full {
-		d.endSchedule(name, endedSchedule{Calls: s.Calls})
+		d.endSchedule(name, endedSchedule{Calls: s.Calls, Fence: s.Fence})
 		return answer
 	}
 	d.count(o.Tenant, size)
 	s.Pause = min(max(2*s.Pause, firstPostponement), lastPostponement)
 	s.Next = d.Time.Add(s.Pause).UnixMilli()
-	d.setSchedule(name, s, o.From)
+	d.setSchedule(name, s, partyOf(o))
 	return answer
 }
 
@@ -359,7 +411,7 @@ func (d *Txn[K]) dropSchedule(o *Op) Answer {
 // dropScheduleNamed removes the message of a row, if there is one.
 func (d *Txn[K]) dropScheduleNamed(name IDRowName) {
 	if s := d.pendingSchedule(name); s != nil {
-		d.endSchedule(name, endedSchedule{Calls: s.Calls})
+		d.endSchedule(name, endedSchedule{Calls: s.Calls, Fence: s.Fence})
 	}
 }
 

@@ -6,12 +6,13 @@ import (
 	"imroute/mesh/wire"
 )
 
-// A message that has failed too often is set aside: it is marked as read, so that the next one can begin, and an id row
-// names it until an operator retries or discards it. The text stays in its conversation, so a recall or a deletion
-// removes it as usual. The row outlives that, so no failure goes unnoticed.
+// A message that has failed for good is set aside: it is marked as read or leaves the queue, so that the next one can begin,
+// and an id row names it until an operator retries or discards it. That row takes over the row of a job. The text of any other
+// message stays in its conversation, so a recall or a deletion removes it as usual. The row outlives that, so no failure goes
+// unnoticed.
 //
 //	f at → SetAsideMessage    listed in the index F
-//	c at → SetAsideMessage    the id's holder is to try it again
+//	c at → SetAsideMessage    the id's holder is to try it again; a job is listed in the index Q
 //
 // An attribute of the message itself tells its sender of the failure, also after the message was discarded:
 //
@@ -25,19 +26,35 @@ const (
 
 // SetAsideMessage names a message that an id has set aside.
 type SetAsideMessage struct {
-	Failed `cbor:"1,keyasint"` // without Until
+	Failed `cbor:"1,keyasint"` // see Failed.outcome
 
 	With Address `cbor:"2,keyasint"`
 	Seq  Seq     `cbor:"3,keyasint"`
 	Time int64   `cbor:"4,keyasint,omitempty"` // when it was set aside, in milliseconds; set by the store
 
+	Job *queuedJob `cbor:"5,keyasint,omitempty"` // set by the store, unless the message had no row in the queue
+
 	ID wire.ClientID `cbor:"-"` // set by ListSetAside
 }
 
-// Verdict is what the sender learns of a message that was set aside.
+// Verdict is what the sender learns of a message that was set aside or has expired, and of a job with a key.
 type Verdict struct {
 	Failed   `cbor:"1,keyasint"`
 	Retrying bool `cbor:"2,keyasint,omitempty"`
+	// State is wire.MessageDone or one of the constants beside it. It is empty while a chat message is set aside or retried.
+	State string `cbor:"3,keyasint,omitempty"`
+}
+
+// Name returns the name of the message.
+func (m *SetAsideMessage) Name() JobName { return JobName{m.At, m.With, m.Seq} }
+
+// Waiting returns the message as a job. ok is false if it had no row in the queue.
+func (m *SetAsideMessage) Waiting(id wire.ClientID) (_ WaitingJob, ok bool, _ error) {
+	if m.Job == nil {
+		return WaitingJob{}, false, nil
+	}
+	job, err := m.Job.waiting(id, m.At)
+	return job, true, err
 }
 
 // Op returns an op for the message:
@@ -45,44 +62,56 @@ type Verdict struct {
 //	SetAside  its last attempt has failed
 //	Retry     an operator wants it tried again; Gone if the message has been deleted
 //	Discard   an operator gives it up
-//	Retried   it is done after a Retry
+//	Retried   it is done after a Retry, in a store that may not have Format11 yet
 //
 // Retry and Discard answer Superseded if the message is not set aside at present.
 func (m SetAsideMessage) Op(kind Kind, id wire.ClientID) Op {
-	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: m.With, Seq: m.Seq, ID: uint64(m.At), Payload: encoded(m.Failed)}
+	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: m.With, Seq: m.Seq, ID: uint64(m.At), Payload: encoded(m.outcome())}
 }
 
-func rowOfMessage(row byte, o *Op) []byte { return binary.BigEndian.AppendUint64([]byte{row}, o.ID) }
-
-func verdictKey(o *Op) []byte { return append(messageKey(o.Seq, attributeVerdict), o.From...) }
+func verdictKey(id string, seq Seq) []byte { return append(messageKey(seq, attributeVerdict), id...) }
 
 func (d *Txn[K]) needSetAside(o *Op) {
 	d.needMessage(o)
 	d.needMembers(o)
-	d.needIDRow(o.From, rowOfMessage(rowSetAside, o))
-	d.needIDRow(o.From, rowOfMessage(rowRetry, o))
+	d.needIDRow(o.From, keyAt(rowSetAside, At(o.ID)))
+	d.needIDRow(o.From, keyAt(rowRetry, At(o.ID)))
+	if o.Queueing != nil {
+		d.needJob(o.From, JobName{At: At(o.ID), Seq: o.Seq})
+	}
 }
 
-func (d *Txn[K]) hasText(o *Op) bool {
-	c := d.Named[Place[K]{d.conv, o.Seq}]
+func (d *Txn[K]) hasText(seq Seq) bool {
+	c := d.Named[Place[K]{d.conv, seq}]
 	return c != nil && !c.Gone
 }
 
-// setAside ignores a message that is marked as read, unless it is being retried. It is done then, or this op is a repeat.
-// No quota applies, because a message that cannot be set aside would block its id.
+// setAside ignores a message that is finished or marked as read, unless it is being retried. It is done then, or this op is a
+// repeat. No quota applies, because a message that cannot be set aside would block its id.
 func (d *Txn[K]) setAside(o *Op) Answer {
-	member, retry := d.Members[d.maker(o)], rowOfMessage(rowRetry, o)
-	if member != nil && member.Read >= o.Seq && d.idRow(o.From, retry) == nil {
+	at, member := At(o.ID), d.Members[d.maker(o)]
+	job, isRetry := d.waitingJob(o.From, at)
+	if job == nil && !isRetry && (o.Seq == 0 || member != nil && member.Read >= o.Seq) {
 		return Answer{Code: wire.OK}
 	}
-	m := SetAsideMessage{Failed: *decoded[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli()}
+	m := SetAsideMessage{Failed: *decoded[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli(), Job: job}
 	m.Until = 0
-	d.dropIDRow(o.From, retry)
-	d.putIDRow(o.From, rowOfMessage(rowSetAside, o), IDRow{Value: encoded(m), Index: []byte{indexOfSetAside}})
-	if d.hasText(o) {
-		d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: encoded(Verdict{Failed: m.Failed})})
+	row := IDRow{Value: encoded(m), Index: []byte{indexOfSetAside}}
+	for _, key := range [][]byte{keyAt(rowJob, at), keyAt(rowRetry, at)} {
+		if former := d.idRow(o.From, key); former != nil {
+			row.Party = former.Party
+			d.dropIDRow(o.From, key)
+		}
 	}
-	if member == nil { // the id only visits the group
+	d.putIDRow(o.From, keyAt(rowSetAside, at), row)
+	d.recordKey(o.From, at, job, Verdict{State: wire.MessageFailed, Failed: m.Failed}, false)
+	if o.Queueing != nil {
+		d.dropFailure(o.From, at)
+	}
+	if d.hasText(o.Seq) {
+		d.putAttribute(d.conv, Attribute{Key: verdictKey(o.From, o.Seq), Value: encoded(Verdict{Failed: m.Failed})})
+	}
+	if member == nil || o.Seq == 0 { // the id only visits the group, or the job is no chat message
 		return Answer{Code: wire.OK}
 	}
 	return d.read(&Op{Kind: Read, Tenant: o.Tenant, From: o.From, To: o.To, Sender: o.Sender, Seq: o.Seq, Withheld: o.Withheld})
@@ -90,34 +119,47 @@ func (d *Txn[K]) setAside(o *Op) Answer {
 
 // retry makes a change, which tells the id's node, or has the writer open the id.
 func (d *Txn[K]) retry(o *Op) Answer {
-	key := rowOfMessage(rowSetAside, o)
-	row := d.idRow(o.From, key)
-	switch {
-	case row == nil:
+	at := At(o.ID)
+	row := d.idRow(o.From, keyAt(rowSetAside, at))
+	if row == nil {
 		return Answer{Code: wire.Superseded}
-	case !d.hasText(o):
+	}
+	job := decoded[SetAsideMessage](row.Value).Job
+	if !d.hasText(o.Seq) && (job == nil || job.Seq != 0 && d.attribute(d.conv, jobCopyKey(job.Seq)) == nil) {
 		return Answer{Code: wire.Gone}
 	}
-	d.dropIDRow(o.From, key)
-	d.putIDRow(o.From, rowOfMessage(rowRetry, o), IDRow{Value: row.Value})
+	d.dropIDRow(o.From, keyAt(rowSetAside, at))
+	if row.Index = nil; job != nil {
+		row.Index = []byte{indexOfJobs}
+	}
+	d.putIDRow(o.From, keyAt(rowRetry, at), *row)
+	d.recordKey(o.From, at, job, Verdict{State: wire.MessageWaiting, Retrying: true}, false)
+	if !d.hasText(o.Seq) {
+		return Answer{Code: wire.OK, At: d.tellHolder(o)}
+	}
 	c := d.add(Op{Kind: Retry, Tenant: o.Tenant, From: o.From, To: o.To, Seq: o.Seq}, Place[K]{Conversation: d.conv})
-	d.putAttribute(d.conv, Attribute{Key: verdictKey(o), Value: encoded(Verdict{Retrying: true}), At: c.At})
+	d.putAttribute(d.conv, Attribute{Key: verdictKey(o.From, o.Seq), Value: encoded(Verdict{Retrying: true}), At: c.At})
 	return Answer{wire.OK, o.Seq, c.At}
 }
 
 func (d *Txn[K]) discard(o *Op) Answer {
-	key := rowOfMessage(rowSetAside, o)
-	if d.idRow(o.From, key) == nil {
+	at := At(o.ID)
+	row := d.idRow(o.From, keyAt(rowSetAside, at))
+	if row == nil {
 		return Answer{Code: wire.Superseded}
 	}
-	d.dropIDRow(o.From, key)
+	d.dropIDRow(o.From, keyAt(rowSetAside, at))
+	if m := decoded[SetAsideMessage](row.Value); m.Job != nil {
+		d.dropJobParts(o.From, at, m.Job)
+		d.recordKey(o.From, at, m.Job, Verdict{State: wire.MessageFailed, Failed: m.Failed}, true)
+	}
 	return Answer{Code: wire.OK}
 }
 
 func (d *Txn[K]) retried(o *Op) Answer {
-	if key := rowOfMessage(rowRetry, o); d.idRow(o.From, key) != nil {
+	if key := keyAt(rowRetry, At(o.ID)); d.idRow(o.From, key) != nil {
 		d.dropIDRow(o.From, key)
-		d.dropAttribute(d.conv, verdictKey(o))
+		d.dropAttribute(d.conv, verdictKey(o.From, o.Seq))
 	}
 	return Answer{Code: wire.OK}
 }
@@ -126,9 +168,7 @@ func (d *Txn[K]) retried(o *Op) Answer {
 func AllSetAside() Keys { return Under([]byte{indexOfSetAside}) }
 
 // SetAsideWithPrefix is the part of AllSetAside for the ids of a tenant that begin with prefix.ID.
-func SetAsideWithPrefix(prefix wire.ClientID) Keys {
-	return Under(append([]byte{indexOfSetAside}, prefix.Tenant+"\x00"+prefix.ID...))
-}
+func SetAsideWithPrefix(prefix wire.ClientID) Keys { return indexWithPrefix(indexOfSetAside, prefix) }
 
 // SetAsideOf is the part for one id, or only for its message with a position other than 0.
 func SetAsideOf(id wire.ClientID, at At) Keys {
@@ -142,44 +182,38 @@ func SetAsideOf(id wire.ClientID, at At) Keys {
 
 // ListSetAside returns the first messages in a part of AllSetAside. next is where that part continues, or nil.
 func ListSetAside(ask Asking, keys Keys, most int) (messages []SetAsideMessage, next []byte, _ error) {
-	entries, err := ReadIndex(ask, keys, most+1)
-	if err != nil || len(entries) == 0 {
-		return nil, nil, err
-	}
-	if len(entries) > most {
-		entries, next = entries[:most], entries[most].Position
-	}
-	names := make([]IDRowName, len(entries))
-	for i := range entries {
-		names[i] = entries[i].IDRowName
-	}
-	rows, err := ReadNamedIDRows(ask, names...)
-	for i, row := range rows {
-		if row != nil { // otherwise it has been retried or discarded since the first read
-			m := *decoded[SetAsideMessage](row.Value)
-			m.ID = names[i].ID
-			messages = append(messages, m)
-		}
-	}
+	next, err := eachListedRow(ask, keys, most, func(name IDRowName, row *IDRow) {
+		m := *decoded[SetAsideMessage](row.Value)
+		m.ID, m.Job = name.ID, nil
+		messages = append(messages, m)
+	})
 	return messages, next, err
 }
 
-// ReadVerdict returns the Verdict on a direct message, or nil if it was never set aside, and the Attempts of each
-// device of its recipient. The op names the message as its sender sees it.
-func ReadVerdict(ask Asking, o *Op) (verdict *Verdict, attempts []Attempts, _ error) {
+// Progress is how far the recipient of a direct message has got with it.
+type Progress struct {
+	Verdict    *Verdict   // nil unless the chat message was set aside or has expired
+	HasReceipt bool       // the recipient has finished the chat message, whether or not that is marked as read
+	Devices    []Attempts // of each of the recipient's ids
+}
+
+// ReadProgress takes an op that names the message as its sender sees it.
+func ReadProgress(ask Asking, o *Op) (p Progress, _ error) {
 	recipient := wire.ClientID{Tenant: o.Tenant, ID: o.To.Name}
 	found, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{
 		{Namespace: NamespaceOf(o), Keys: Under(messageKey(o.Seq, attributeVerdict)), Most: 1},
+		{Namespace: NamespaceOf(o), Keys: Only(receiptKey(recipient.ID, o.Seq))},
 		{Namespace: namespaceOfID(recipient), Keys: Under(idRowKey(recipient.ID, []byte{rowAttempts})), Most: MaxPage},
 	}})
 	if err != nil {
-		return nil, nil, err
+		return p, err
 	}
 	for _, n := range found[0] {
-		verdict = decoded[Verdict](n.Value)
+		p.Verdict = decoded[Verdict](n.Value)
 	}
-	for _, row := range keyedIDRows(found[1]) {
-		attempts = append(attempts, *decoded[Attempts](row.Value))
+	p.HasReceipt = len(found[1]) > 0
+	for _, row := range keyedIDRows(found[2]) {
+		p.Devices = append(p.Devices, *decoded[Attempts](row.Value))
 	}
-	return verdict, attempts, nil
+	return p, nil
 }

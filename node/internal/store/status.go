@@ -63,7 +63,7 @@ type Copy struct {
 	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
 	// The node's release has Driver.Inspect and Driver.Dismiss.
 	Heals bool `cbor:"21,keyasint,omitempty"`
-	// At the writer: a text for each kind whose ids have stored messages, and fail to open.
+	// At the writer: a text for each kind whose ids have stored messages and fail to open, and for the messages that keep failing.
 	Unopened []string `cbor:"210,keyasint,omitempty"`
 	// See Driver.Lost.
 	Lost bool `cbor:"9,keyasint,omitempty"`

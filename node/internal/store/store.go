@@ -102,12 +102,14 @@ type Op struct {
 	IfVersion At         // an Edit needs the text as it was after this change; 0: any
 
 	// Scheduling is set in the ops of schedule.go, and in the Send of a message that is due. It belongs to format 10, and
-	// no change has it.
+	// of the changes only a Queued has it.
 	Scheduling *Scheduling
 
 	// The following fields belong to format 11, and no change has them.
 
 	JobKey *JobKey // a Send or a Schedule follows the rule of job_keys.go
+	// Queueing is set in the ops of a direct conversation that may concern a job: see queue.go.
+	Queueing *Queueing
 	// FormerMarks lets a Leave note that the membership was self-made, and a DeleteLastSeen delete all such notes.
 	FormerMarks bool
 }

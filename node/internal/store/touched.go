@@ -19,7 +19,7 @@ func Touched(o *Op) int {
 		if mayBeLarge(o.Payload) {
 			return handover.MaxState / 4
 		}
-	case SaveState, ClearState, ExpireIDRows:
+	case SaveState, ClearState, Commit, ExpireIDRows:
 		return int(min(o.Seq, MaxTouched))
 	}
 	return 0
@@ -29,7 +29,7 @@ func Touched(o *Op) int {
 // takes it, or a handler that always commits could not delete its state.
 func FreesSpace(o *Op) bool {
 	const shortReply = 1 << 10 // its receipt expires
-	if o.Kind != SaveState || Touched(o) == 0 {
+	if o.Kind != SaveState && o.Kind != Commit || Touched(o) == 0 {
 		return false
 	}
 	return Touched(o) > 2*(MessageBytes+len(o.Payload)) || len(o.Payload) <= shortReply && len(savingOf(o).Value) == 0

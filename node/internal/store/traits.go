@@ -35,7 +35,9 @@ type Traits struct {
 	targets func(*Op) []string // nil: nothing
 	omit    func(*Op, string)  // takes one target out of an op that has several
 
-	// Who hears of it.
+	// Who hears of it. A Transient change has a number and no row, so only the store's Tail has it. Whoever finds a gap in the
+	// numbers must read the rows that the change stood for.
+	Transient bool
 	Audience  Audience
 	Revises   bool // it changes message Seq, and is for those who may read that
 	Removes   Removal
@@ -163,7 +165,7 @@ func FormatOf(ops []Op) uint8 {
 		if o.Scheduling != nil || o.Trace != "" {
 			format = max(format, Format10)
 		}
-		if o.JobKey != nil || o.FormerMarks || o.Scheduling != nil && o.Scheduling.ByJoinHook {
+		if o.JobKey != nil || o.Queueing != nil || o.FormerMarks || o.Scheduling != nil && o.Scheduling.ByJoinHook {
 			format = max(format, Format11)
 		}
 	}

@@ -108,6 +108,7 @@ type txnRules interface {
 	needSend(*Op)
 	needMessage(*Op)
 	needMembers(*Op)
+	needRead(*Op)
 	needJoin(*Op)
 	needLeave(*Op)
 	needRoom(*Op)
@@ -174,6 +175,9 @@ func (d *Txn[K]) needSend(o *Op) {
 	if o.Scheduling != nil {
 		d.needScheduleRows(o)
 	}
+	if o.Queueing != nil {
+		d.needQueueing(o)
+	}
 	d.needOpenCount(o)
 	from := UserOf(o.From)
 	for _, r := range o.Refs {
@@ -195,6 +199,12 @@ func (d *Txn[K]) needMembers(o *Op) {
 	d.Members[d.maker(o)] = nil
 	if o.To.Kind == wire.ToClient {
 		d.Members[d.other(o)] = nil
+	}
+}
+
+func (d *Txn[K]) needRead(o *Op) {
+	if d.needMembers(o); o.Queueing != nil {
+		d.needIDRow(UserOf(o.From), queueKey)
 	}
 }
 
@@ -262,6 +272,18 @@ func (d *Txn[K]) send(o *Op) Answer {
 	if o.Scheduling != nil {
 		return d.sendDue(o)
 	}
+	return d.sendNow(o, nil)
+}
+
+// sendNow takes a Send without a Scheduling. due is the one that it had, or nil.
+func (d *Txn[K]) sendNow(o *Op, due *Scheduling) Answer {
+	if o.Queueing != nil {
+		return d.enqueue(o, due)
+	}
+	return d.sendChat(o)
+}
+
+func (d *Txn[K]) sendChat(o *Op) Answer {
 	if o.JobKey != nil {
 		return d.sendJob(o)
 	}
@@ -337,6 +359,9 @@ func (d *Txn[K]) recall(o *Op) Answer {
 	d.Recalled = append(d.Recalled, c)
 	delete(d.Rewritten, c.At)
 	d.dropRevisions(o.Seq, o.Seq)
+	if o.To.Kind == wire.ToClient {
+		d.dropAttribute(d.conv, jobCopyKey(o.Seq))
+	}
 	recall := d.add(*o, Place[K]{d.conv, d.Tops[d.conv].Seq})
 	recall.Withheld = c.Withheld
 	return Answer{wire.OK, o.Seq, recall.At}
@@ -363,6 +388,9 @@ func (d *Txn[K]) join(o *Op) Answer {
 
 func (d *Txn[K]) read(o *Op) Answer {
 	conv, m := d.conv, d.Members[d.maker(o)]
+	if o.Queueing != nil {
+		d.readJobs(o)
+	}
 	c := *o
 	if c.Seq = min(o.Seq, d.Tops[conv].Seq); c.Seq <= max(m.Read, m.Joined) {
 		return Answer{Code: wire.OK, Seq: m.Read}

@@ -23,6 +23,7 @@ func FindData(ask store.Asking, all raftfsm.IDKinds, kind raftfsm.IDKind) (strin
 	}{
 		{"a state", d.inStates},
 		{"a message that is set aside", func() (string, error) { return d.inIndex(store.SetAsideWithPrefix(prefix), d.isOfKind) }},
+		{"a job that waits", func() (string, error) { return d.inIndex(store.JobsWithPrefix(prefix), d.isOfKind) }},
 		{"a scheduled message", func() (string, error) { return d.inIndex(store.AllScheduled(), d.isOfKind) }},
 		{"a stored message that is not done", func() (string, error) { return d.inIndex(store.WakeList(kind.Prefix).Keys(), d.hasWork) }},
 		{"a stored message that is not done", d.inFeed},
@@ -58,7 +59,7 @@ func (d *dataSearch) hasWork(id wire.ClientID) (bool, error) {
 	if len(d.idle) == mostIdle {
 		clear(d.idle)
 	}
-	_, pending, err := store.ReadPendingWork(d.ask, id)
+	_, pending, err := store.ReadPendingWork(d.ask, id, true)
 	d.idle[strings.Clone(id.ID)] = !pending
 	return pending, err
 }

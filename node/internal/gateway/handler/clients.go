@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -62,6 +63,8 @@ type Config struct {
 
 	// RecordKind precedes the registration of an id by which a program announces a kind, and may refuse it.
 	RecordKind func(ctx context.Context, instance wire.ClientID) *wire.Error
+	// Sessions yields those of the gateway.
+	Sessions iter.Seq[*gateway.Session]
 	// HolderConnected gets the id of each holder's connection. It must not wait.
 	HolderConnected func(wire.ClientID)
 }

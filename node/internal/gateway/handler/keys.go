@@ -46,23 +46,24 @@ func hasKey(s *gateway.Session, sender uint64, f *wire.Frame) bool {
 }
 
 // storedID returns the id of a message with keep. sender is as for hasKey.
-func (c *Clients) storedID(s *gateway.Session, sender uint64, f *wire.Frame) store.SendID {
-	if !hasKey(s, sender, f) {
-		id := wire.MessageID{Instance: sender, Counter: f.ID}
-		if f.Schedule != "" {
-			id = store.ScheduledID(id)
+func (c *Clients) storedID(s *gateway.Session, sender uint64, f *wire.Frame) (id store.SendID) {
+	byProgram := c.isProgram(s) || c.isWorkForItself(s, f)
+	switch {
+	case !hasKey(s, sender, f):
+		if id.MessageID = (wire.MessageID{Instance: sender, Counter: f.ID}); f.Schedule != "" {
+			id.MessageID = store.ScheduledID(id.MessageID)
 		}
-		return store.SendID{MessageID: id}
+	case f.Kind == wire.ToGroup || f.Open|f.Exclusive != 0 || !c.comparesKeys():
+		id = plainID(s, f)
+	default:
+		job, ofKind := c.jobOf(s, f)
+		job.Digest = digestOf(f)
+		if id = job.ID(); !ofKind && !byProgram { // only the recipient's queue can make it a job
+			id.MessageID, id.Job = plainID(s, f).MessageID, nil
+		}
 	}
-	if f.Kind == wire.ToGroup || f.Open|f.Exclusive != 0 || !c.comparesKeys() {
-		return plainID(s, f)
-	}
-	job, ofKind := c.jobOf(s, f)
-	if !ofKind && !job.Shared && !isWorkForItself(s, f) {
-		return plainID(s, f)
-	}
-	job.Digest = digestOf(f)
-	return job.ID()
+	id.Queueing.ByProgram = byProgram
+	return id
 }
 
 // askedID returns the id by which the store finds the direct message with the key of f, whether or not that was a job.

@@ -3,7 +3,6 @@ package handler
 import (
 	"context"
 	"fmt"
-	"math"
 	"strings"
 
 	"imroute/mesh/wire"
@@ -45,7 +44,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		}
 		a.replay.UseSync(c.Coordinator.ReaderOf(s, groups))
 		if works {
-			s.UseWorker(c.Coordinator.Work(s, groups, int(min(f.Limit, math.MaxInt32))))
+			s.UseWorker(c.Coordinator.Work(s, groups, workTerms(s, f)))
 			return
 		}
 	}

@@ -18,15 +18,15 @@ func senderOf(s *gateway.Session, f *wire.Frame) wire.ClientID {
 }
 
 // isWorkForItself reports whether a server's id stores an alarm for itself, or a job for its own handler. An id without
-// a sync from its read marks may be a user who writes notes to themselves.
-func isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
+// a kind or a sync from its read marks may be a user who writes notes to themselves.
+func (c *Clients) isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
 	switch {
 	case !isOwnUserOfServer(s, f):
 		return false
 	case f.Schedule != "":
 		return true
 	}
-	return !f.Schedules() && f.Open == 0 && f.To == s.Client().ID && s.MaySyncUnread()
+	return !f.Schedules() && f.Open == 0 && f.To == s.Client().ID && (s.MaySyncUnread() || c.Coordinator.IsOfKind(s.Client()))
 }
 
 // isOwnUserOfServer reports whether a frame of a server's id is addressed to that id's own user.

@@ -50,6 +50,8 @@ type Request struct {
 	ReleaseIdle bool `cbor:"211,keyasint,omitempty"` // release the ids that Surplus names
 
 	By string `cbor:"212,keyasint,omitempty"` // with Start: the user against whose share the id counts, see Openers
+
+	Waiting int `cbor:"213,keyasint,omitempty"` // with Wakes: how many further ids have stored messages, and are not open
 }
 
 // Reply is the instance's answer.

@@ -135,11 +135,10 @@ func (s *Starter) run(kind raftfsm.IDKind, st *start) {
 	defer cancel()
 	instances := s.onDemandInstances(kind)
 	if st.first.Wakes {
-		instances = onlySyncing(instances)
+		instances = s.wakingInstances(kind.Prefix)
 	}
-	syncs := slices.ContainsFunc(instances, func(d raftfsm.Device) bool { return Syncs(d.Client) })
 	st.route, st.why = s.place(ctx, st.first, instances)
-	if st.why == errFull && syncs && !st.first.Wakes { // anybody's stored messages may have filled them with ids that are idle now
+	if st.why == errFull && !st.first.Wakes && s.Syncs(kind.Prefix) { // anybody's stored messages may have filled them with ids that are idle now
 		s.ReleaseIdle(ctx, kind.Prefix)
 		clock.Sleep(ctx, IdleTime)
 		st.route, st.why = s.place(ctx, st.first, s.onDemandInstances(kind))

@@ -25,17 +25,30 @@ func (q Request) Limit(limit int) int {
 	return limit
 }
 
-func onlySyncing(all []raftfsm.Device) []raftfsm.Device {
-	return slices.DeleteFunc(all, func(d raftfsm.Device) bool { return !Syncs(d.Client) })
+// IsCrowded reports whether an instance that has load ids has too little room for those that wait. It then releases the id of
+// this start as soon as that has done its jobs.
+func (q Request) IsCrowded(load, limit int) bool { return q.Wakes && load+q.Waiting >= q.Limit(limit) }
+
+func syncs(d raftfsm.Device) bool { return Syncs(d.Client) }
+
+// Syncs reports whether an instance of a kind has Sync.
+func (s *Starter) Syncs(prefix string) bool {
+	return slices.ContainsFunc(s.onDemandInstances(raftfsm.IDKind{Prefix: prefix}), syncs)
 }
 
-func (s *Starter) syncingInstances(prefix string) []raftfsm.Device {
-	return onlySyncing(s.onDemandInstances(raftfsm.IDKind{Prefix: prefix}))
+// wakingInstances returns those instances of a kind that take stored messages. Those with Sync take more of them, so the
+// others count only without these, and only once jobs have a queue.
+func (s *Starter) wakingInstances(prefix string) []raftfsm.Device {
+	all := s.onDemandInstances(raftfsm.IDKind{Prefix: prefix})
+	if !slices.ContainsFunc(all, syncs) && s.cfg.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel {
+		return all
+	}
+	return slices.DeleteFunc(all, func(d raftfsm.Device) bool { return !syncs(d) })
 }
 
-// NewestInstance returns the highest epoch among those instances of a kind that take stored messages, or 0.
+// NewestInstance returns the highest epoch among those instances, or 0.
 func (s *Starter) NewestInstance(prefix string) (newest wire.Epoch) {
-	for _, instance := range s.syncingInstances(prefix) {
+	for _, instance := range s.wakingInstances(prefix) {
 		newest = max(newest, instance.Epoch)
 	}
 	return newest
@@ -44,15 +57,15 @@ func (s *Starter) NewestInstance(prefix string) (newest wire.Epoch) {
 var errOtherKind = wire.Errorf(wire.NotOwner, "the id is not of this kind")
 
 // Wake is Start for an id of the kind with a prefix, at an instance that takes stored messages. Its error is NotOwner if
-// the id belongs to a kind with a longer prefix, or can belong to none.
-func (s *Starter) Wake(ctx context.Context, prefix, id string) *wire.Error {
+// the id belongs to a kind with a longer prefix, or can belong to none. waiting is Request.Waiting.
+func (s *Starter) Wake(ctx context.Context, prefix, id string, waiting int) *wire.Error {
 	switch kind, ok := s.openedBy(wire.ClientID{ID: id}); {
 	case !startable(id), len(kind.Prefix) > len(prefix):
 		return errOtherKind
 	case !ok, kind.Prefix != prefix: // this node's table does not have the kind yet, or any more
 		return errNoKind
 	default:
-		_, why := s.await(ctx, s.join(kind, Request{Start: id, Wakes: true}), nil)
+		_, why := s.await(ctx, s.join(kind, Request{Start: id, Wakes: true, Waiting: waiting}), nil)
 		return why
 	}
 }
@@ -70,7 +83,7 @@ func (s *Starter) ReleaseIdle(ctx context.Context, prefix string) {
 	if due {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		s.askAll(ctx, s.syncingInstances(prefix), Request{ReleaseIdle: true})
+		s.askAll(ctx, s.wakingInstances(prefix), Request{ReleaseIdle: true})
 	}
 }
 

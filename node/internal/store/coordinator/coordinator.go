@@ -95,8 +95,11 @@ type Coordinator struct {
 
 	nextSender uint64 // owned by keepWriting, see retireSenders
 
-	readers readers
-	wakers  wakers
+	jobsDeferred atomic.Bool // see ExpectsJobs
+
+	suspects suspects
+	readers  readers
+	wakers   wakers
 }
 
 // New returns a Coordinator that ends with ctx. Attach must follow, and Start if the cluster stores messages.

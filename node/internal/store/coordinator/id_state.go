@@ -88,8 +88,15 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 	if call.Message != nil {
 		saving.Receipt, saving.Reply = store.ReceiptOf(call.Message, k.cfg.Clock.Now()), store.ReplyToStore(call.Message, call.Reply)
 	}
+	committed := func() {}
+	if call.Message != nil && call.Message.At != 0 && k.hasQueues() {
+		saving.Finishes = true
+		saving.Marks, committed = k.beginCommit(id, store.At(call.Message.At))
+	}
 	a, err := k.doForState(ctx, saving.Op(id))
 	switch a.Code {
+	case wire.OK:
+		committed()
 	case wire.Superseded:
 		return none, wire.Errorf(a.Code, "the state has changed since this holder loaded it: another holder has it, or it was deleted or restored")
 	case wire.Gone:

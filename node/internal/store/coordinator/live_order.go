@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/nostore"
 	"imroute/node/internal/routing/ownership"
@@ -34,11 +35,16 @@ func (k *Coordinator) HasGiven(s ownership.Holder, position uint64) bool {
 	if !k.HasDispatched(position) {
 		return false
 	}
-	r := k.syncedReader(s)
-	if r == nil {
-		return true
+	for _, r := range k.readersOf(wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}) {
+		if sessionOf(r) == s && (r.synced.Load() || r.s != s) && !r.hasReached(position) {
+			return k.storeIsAway()
+		}
 	}
+	return true
+}
+
+func (r *Reader) hasReached(position uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.behind || r.at >= store.At(position) || r.work.letsLivePassLocked() || k.storeIsAway()
+	return !r.behind || r.at >= store.At(position) || r.work.letsLivePassLocked()
 }

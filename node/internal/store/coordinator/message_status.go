@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"imroute/mesh/wire"
@@ -38,19 +40,15 @@ const (
 
 var (
 	errNotStored = wire.Errorf(wire.Gone, "this sender has no stored message with that key for this recipient: "+
-		"it was never stored, has been deleted, or is scheduled and not due yet")
+		"it was never stored, has been deleted, was finished more than a day ago, or is scheduled and not due yet")
 	errBegun = wire.Errorf(wire.Refused, "the message cannot be cancelled: its recipient has started to handle it, or may have")
 )
 
-// find returns an op of the sender on the message, and the message's position. Only a transaction can look a message up
+// find completes an op of the sender on a chat message, and returns it with the message's position. Only a transaction can look a message up
 // by its id, so find repeats the send in a form that stores nothing: see Refuse.
-func (k *Coordinator) find(ctx context.Context, m SentMessage) (store.Op, store.At, error) {
-	op := store.Op{Kind: store.Send, Tenant: m.From.Tenant, From: m.From.ID, To: store.Address{Name: m.To}}
+func (k *Coordinator) find(ctx context.Context, m SentMessage, op store.Op) (store.Op, store.At, error) {
 	if why := k.CanWake(); why != nil {
 		return op, 0, why
-	}
-	if err := op.Check(); err != nil {
-		return op, 0, wire.Errorf(wire.BadRequest, "%v", err)
 	}
 	if err := k.learnOfStore(ctx); err != nil {
 		return op, 0, wire.ErrorOf(err, wire.Unavailable)
@@ -75,8 +73,8 @@ func (k *Coordinator) find(ctx context.Context, m SentMessage) (store.Op, store.
 	case a.Code == wire.Unknown, a.Code == wire.Unavailable:
 		return op, 0, wire.Errorf(wire.Unavailable, "the store could not look the message up")
 	case a.Code == wire.BadRequest && m.OrFrom != "": // the ID names a message of another conversation
-		m.From.ID, m.OrFrom = m.OrFrom, ""
-		return k.find(ctx, m)
+		op.From, m.OrFrom = m.OrFrom, ""
+		return k.find(ctx, m, op)
 	}
 	return op, 0, errNotStored
 }
@@ -93,12 +91,53 @@ func (k *Coordinator) authorOf(ctx context.Context, at store.At, user string) (s
 	return r.Changes[0].From, nil
 }
 
+// recordOf returns nil unless the message is a job whose key the store remembers.
+func (k *Coordinator) recordOf(ctx context.Context, m SentMessage) (*store.JobRecord, error) {
+	if m.ID.Queueing.Key == 0 || !k.hasQueues() {
+		return nil, nil
+	}
+	if err := k.learnOfStore(ctx); err != nil {
+		return nil, wire.ErrorOf(err, wire.Unavailable)
+	}
+	return store.ReadJobRecord(k.asking(ctx), wire.ClientID{Tenant: m.From.Tenant, ID: m.To}, m.ID.Queueing.Key)
+}
+
+// locate is find, and also finds a job that is no chat message, or no longer one. The op then has no Seq.
+func (k *Coordinator) locate(ctx context.Context, m SentMessage) (op store.Op, at store.At, record *store.JobRecord, err error) {
+	op = store.Op{Kind: store.Send, Tenant: m.From.Tenant, From: m.From.ID, To: store.Address{Name: m.To}}
+	if err := op.Check(); err != nil {
+		return op, 0, nil, wire.Errorf(wire.BadRequest, "%v", err)
+	}
+	if record, err = k.recordOf(ctx, m); err != nil {
+		return op, 0, nil, err
+	}
+	if record == nil || record.Seq != 0 {
+		if found, at, err := k.find(ctx, m, op); record == nil || !errors.Is(err, errNotStored) {
+			return found, at, record, err
+		}
+	}
+	return op, record.At, record, nil
+}
+
 // StatusOf returns the status of a message. Its error is Gone if the store does not have the message.
 func (k *Coordinator) StatusOf(ctx context.Context, m SentMessage) (MessageStatus, error) {
-	op, at, err := k.find(ctx, m)
+	op, at, record, err := k.locate(ctx, m)
 	if err != nil {
 		return MessageStatus{}, err
 	}
+	if op.Seq != 0 {
+		return k.statusInChat(ctx, &op, at)
+	}
+	status := MessageStatus{State: record.State, Seq: record.Seq, Attempts: record.Attempts, Error: record.Error}
+	if status.State != wire.MessageWaiting {
+		return status, nil
+	}
+	progress, err := store.ReadProgress(k.asking(ctx), &op)
+	status.addAttempts(progress.Devices, at, record.Retrying)
+	return status, err
+}
+
+func (k *Coordinator) statusInChat(ctx context.Context, op *store.Op, at store.At) (MessageStatus, error) {
 	// A message that is set aside counts as read, so the mark must be read before the verdict.
 	page, err := k.read(ctx, store.PageQuery{Tenant: op.Tenant, User: store.UserOf(op.From), With: op.To, After: op.Seq - 1, Forward: true, Limit: 1})
 	if err != nil {
@@ -107,36 +146,40 @@ func (k *Coordinator) StatusOf(ctx context.Context, m SentMessage) (MessageStatu
 	if len(page.Changes) == 0 || page.Changes[0].Seq != op.Seq {
 		return MessageStatus{}, errNotStored
 	}
-	verdict, devices, err := store.ReadVerdict(k.asking(ctx), &op)
+	progress, err := store.ReadProgress(k.asking(ctx), op)
 	status := MessageStatus{State: wire.MessageWaiting, Seq: op.Seq}
-	switch {
+	switch verdict := progress.Verdict; {
 	case page.Changes[0].Gone:
 		status.State = wire.MessageCancelled
 	case page.Changes[0].Withheld: // the recipient blocks the sender, who must not notice that
 	case verdict != nil && !verdict.Retrying:
-		status.State, status.Attempts, status.Error = wire.MessageFailed, verdict.Attempts, verdict.Error
-	case verdict == nil && page.Heads[0].Seen >= op.Seq:
+		status.State, status.Attempts, status.Error = cmp.Or(verdict.State, wire.MessageFailed), verdict.Attempts, verdict.Error
+	case verdict == nil && (page.Heads[0].Seen >= op.Seq || progress.HasReceipt):
 		status.State = wire.MessageDone
 	default:
-		for _, a := range devices {
-			if f := a.FailureOf(at); f != nil {
-				status.Attempts, status.Error = f.Attempts, f.Error
-			} else if at <= a.Begun && verdict == nil {
-				status.Attempts = max(status.Attempts, 1)
-			}
-		}
-		if status.Error == holderEnded { // it is recorded before the attempt, and so may not be true
-			status.Error = ""
-		}
+		status.addAttempts(progress.Devices, at, verdict != nil)
 	}
 	return status, err
 }
 
-// Cancel recalls a message unless its recipient has begun it. The error is Refused in that case, and Gone if the store
-// does not have the message. Cancel may be repeated.
+// addAttempts completes the status of a message that waits. One that an operator has retried begins without attempts.
+func (s *MessageStatus) addAttempts(devices []store.Attempts, at store.At, retrying bool) {
+	for _, a := range devices {
+		if f := a.FailureOf(at); f != nil {
+			s.Attempts, s.Error = f.Attempts, f.LastError()
+		} else if at <= a.Begun && !retrying {
+			s.Attempts = max(s.Attempts, 1)
+		}
+	}
+}
+
+// Cancel ends a message unless its recipient has begun it, and recalls it if it is in a chat. The error is Refused in the
+// first case, and Gone if the store does not have the message. Cancel may be repeated.
 func (k *Coordinator) Cancel(ctx context.Context, m SentMessage) (MessageStatus, error) {
-	op, _, err := k.find(ctx, m)
-	op.Kind = store.Cancel
+	op, at, _, err := k.locate(ctx, m)
+	if op.Kind = store.Cancel; k.hasQueues() {
+		op = store.CancelJobOp(op, at, m.ID.Queueing.Key)
+	}
 	for waited := time.Duration(0); err == nil; waited += cancelPoll {
 		var answers []store.Answer
 		if answers, err = k.DoAll(ctx, defaultTimeout, op); err != nil {

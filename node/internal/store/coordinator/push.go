@@ -44,6 +44,8 @@ type pusher struct {
 	mayNotify func(user wire.ClientID, from string) bool // nil: everybody may
 	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
 	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
+	// takesJobs reports whether a user is a program's id, which has no phone to wake. Nil: nobody is.
+	takesJobs func(ctx context.Context, user wire.ClientID) (bool, error)
 
 	at          store.At                       // the last change that follow has handled
 	unconfirmed map[wire.ClientID]*unconfirmed // of users who are connected, or were a moment ago
@@ -98,6 +100,9 @@ func (k *Coordinator) push(ctx context.Context, c store.Storage) error {
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
 		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Clock,
+		takesJobs: func(ctx context.Context, user wire.ClientID) (bool, error) {
+			return k.takesJobs(askingWriter(ctx, c), user)
+		},
 		at: noted, unconfirmed: map[wire.ClientID]*unconfirmed{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -278,6 +283,12 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *unconfirmed)
 // notify adds an event for each message that a user has not read, unless its conversation is muted. That includes
 // the user's part of the backlog.
 func (p *pusher) notify(ctx context.Context, user wire.ClientID, messages []*store.Change) error {
+	if p.takesJobs != nil && user.ID != "" {
+		if takes, err := p.takesJobs(ctx, user); err != nil || takes {
+			p.backlog.take(user, nil)
+			return err
+		}
+	}
 	b, err := p.readBadge(ctx, user)
 	if err != nil {
 		return err

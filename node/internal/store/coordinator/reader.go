@@ -71,6 +71,8 @@ type Reader struct {
 	synced atomic.Bool   // the client used sync, and not only fetch
 	joined atomic.Bool   // see AwaitsGroups
 
+	closing atomic.Bool // see Coordinator.closed
+
 	fetched  atomic.Bool   // the client has asked for a page or a list, which have messages too
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
 	follows  atomic.Bool   // that sync asked for the revisions of messages
@@ -160,19 +162,26 @@ func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 func (k *Coordinator) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
 	for _, r := range k.readersOf(user) {
-		if r.s != s {
-			continue
+		if sessionOf(r) == s {
+			k.closed(r)
 		}
-		k.formerMembers.close(r)
-		k.writerConn.Unwant(writerconn.ChangesOf(user))
-		r.mu.Lock()
-		r.ended, r.wantsRecounts, r.later, r.size = true, false, nil, 0
-		r.work.closedLocked()
-		r.visits.clear()
-		r.mu.Unlock()
-		if !r.synced.Load() {
-			r.End()
-		}
+	}
+}
+
+// closed may be repeated.
+func (k *Coordinator) closed(r *Reader) {
+	if r.closing.Swap(true) {
+		return
+	}
+	k.formerMembers.close(r)
+	k.writerConn.Unwant(writerconn.ChangesOf(wire.ClientID{Tenant: r.s.Client().Tenant, ID: r.s.Client().User()}))
+	r.mu.Lock()
+	r.ended, r.wantsRecounts, r.later, r.size = true, false, nil, 0
+	r.work.closedLocked()
+	r.visits.clear()
+	r.mu.Unlock()
+	if !r.synced.Load() || sessionOf(r) != r.s {
+		r.End()
 	}
 }
 
@@ -200,7 +209,13 @@ func (k *Coordinator) begins(at store.At) {
 		k.replied.Store(0)
 	}
 	for _, r := range k.allReaders() {
-		r.askAgain()
+		r.mu.Lock()
+		r.askAgainLocked()
+		r.work.missedChangesLocked()
+		r.mu.Unlock()
+	}
+	if k.hasQueues() && k.jobsDeferred.Swap(false) { // they may have missed their first jobs
+		k.group.Go(k.clients.ServeAllJobs)
 	}
 }
 
@@ -236,8 +251,8 @@ func (r *Reader) offer(c *live) {
 	if removes(&c.Change) {
 		r.recordRemovalLocked(&c.Change)
 	}
-	if c.Kind == store.Retry && c.From == r.s.Client().ID {
-		r.work.retryLocked()
+	if (c.Kind == store.Retry || c.Kind == store.Revisit) && c.From == r.s.Client().ID {
+		r.work.restartLocked()
 	}
 	if c.Kind == store.Leave && c.At > r.at && r.behind {
 		// Leave now, or later messages of the group would be queued. A read in progress may include
@@ -473,6 +488,7 @@ func (r *Reader) passLaterLocked() bool {
 	}
 	r.behind, r.later, r.size = false, nil, 0
 	r.planDeletedUsersLocked()
+	r.work.caughtUpLocked()
 	return true
 }
 

@@ -18,7 +18,7 @@ var noMessage = []wire.Ref{{Kind: wire.ToGroup, To: "-", Seq: math.MaxInt64}}
 // op stores nothing, and finds an earlier attempt also if that is still on its way to the writer.
 func (k *Coordinator) Refuse(end routing.Sender, m *wire.Forward, id store.SendID, why *wire.Error) {
 	counter := m.Counter
-	op := sendOf(m, id)
+	op := k.sendOf(m, id)
 	op.Refs = noMessage
 	k.Do(op, defaultTimeout, func(a store.Answer, failed *wire.Error) {
 		switch {

@@ -95,7 +95,7 @@ func (r *Reader) recordRemovalLocked(c *store.Change) {
 		gone.edit, gone.text = c.At, slices.Clone(c.Payload)
 	}
 	if store.TraitsOf(c.Kind).Removes != store.FormerText {
-		r.work.removeLocked(func(j job) bool { return j.with == gone.with && (j.seq == gone.seq || gone.all && j.seq < gone.seq) })
+		r.work.removedLocked(gone.with, gone.seq, gone.all)
 	}
 	for _, l := range r.later {
 		if gone.apply(&l.Change, user) {
@@ -163,7 +163,7 @@ func (r *Reader) tryStored(c *store.Change, since *removals, fetch uint64) (wire
 	f := store.FrameOf(c, user)
 	if fetch != 0 {
 		f.Type, f.Re = wire.TypeEntry, fetch
-	} else if c.Kind == store.Send {
+	} else if c.Kind == store.Send || c.Kind == store.Queued {
 		f.Replayed = 1
 	} else if removes(c) && len(r.watches) > 1 { // a fetch may have an older reply
 		r.recordRemovalLocked(c)

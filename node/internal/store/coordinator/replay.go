@@ -14,7 +14,8 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 	if err != nil {
 		return 0, err
 	}
-	user := r.s.Client().User()
+	user, w := r.s.Client().User(), r.worker()
+	w.expectJobs()
 	replay := store.NewReplay(user, reply)
 	for {
 		changes, more, err := replay.Next(r.askForPage)
@@ -27,10 +28,10 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 		had := included{}
 		for i := range changes {
 			c := &changes[i]
-			own := c.Sender == r.sender && !revises(c) // the client has got its result
+			own := r.hasMade(c) && !revises(c)
 			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && had.has(c, user))
 			if wanted && !r.marks.covers(c, user) && (c.Kind == store.Leave || r.may(c.To)) && !r.withheld(reply, c) {
-				if err := r.passVisits(c.At - 1); err != nil {
+				if err := r.passOthers(w, c.At-1, removed); err != nil {
 					return passed, err
 				}
 				if err := r.queueStored(c, removed, 0); err != nil {
@@ -44,9 +45,17 @@ func (r *Reader) passReply(reply *store.Reply, removed *removals, upsets uint64)
 			passed = c.At
 		}
 		if !more {
-			return passed, r.passVisits(reply.At)
+			return passed, r.passOthers(w, reply.At, removed)
 		}
 	}
+}
+
+// passOthers queues the jobs and the changes of visited groups up to a position. w may be nil.
+func (r *Reader) passOthers(w *Worker, upTo store.At, removed *removals) error {
+	if err := w.passJobs(upTo, removed); err != nil {
+		return err
+	}
+	return r.passVisits(upTo)
 }
 
 // passHeads queues the heads of a reply. It keeps back those of groups that the user has left and joined

@@ -51,6 +51,11 @@ func (k *Coordinator) handleChange(s Session, groups Groups, id uint64, op store
 			k.Do(op, defaultTimeout, answer)
 		})
 		return
+	case store.Read:
+		if op.To.Kind == wire.ToClient && k.hasQueues() {
+			user := wire.ClientID{Tenant: op.Tenant, ID: store.UserOf(op.From)}
+			op.Queueing = &store.Queueing{OfKind: k.IsOfKind(user), ByProgram: k.clients.IsHeld(s)}
+		}
 	case store.Recall:
 		k.inSteps(k.Recall, op, defaultTimeout, answer)
 		return

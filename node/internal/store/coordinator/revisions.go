@@ -5,6 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
 )
 
 // This file decides which sessions get the revisions of messages.
@@ -93,15 +94,22 @@ func (s *visibility) covered(c *store.Change) bool {
 // knows reports whether the client can read the frames of store.Format6.
 func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 
+// hasMade reports whether the client has got the result of a change. An id's job for itself comes in another name.
+func (r *Reader) hasMade(c *store.Change) bool {
+	return c.Sender == r.sender && (c.From != handover.StoredSender || c.To.Name != r.s.Client().User())
+}
+
 // getsLocked reports whether a change is for this session, as far as that depends on its kind.
 func (r *Reader) getsLocked(c *store.Change) bool {
 	traits := store.TraitsOf(c.Kind)
 	switch {
-	case c.Kind == store.Retry: // it is for the node
+	case c.Kind == store.Retry, c.Kind == store.Revisit: // it is for the node
 		return false
+	case c.Kind == store.Queued:
+		return r.work != nil && c.To.Name == r.s.Client().ID
 	case r.takesAsMessage(c):
 		may, _ := r.visibility.covers(c)
-		return (may || r.visibility.covered(c)) && !c.Gone && c.Sender != r.sender
+		return (may || r.visibility.covered(c)) && !c.Gone && !r.hasMade(c)
 	case beginsStream(c) && !r.follows.Load():
 		return false
 	case traits.Format >= store.Format6 && !r.knows(), traits.Revises && !r.follows.Load():
@@ -109,7 +117,7 @@ func (r *Reader) getsLocked(c *store.Change) bool {
 	case traits.Format >= store.Format7 && !store.Ends(c.Kind) && r.revision.Load() < wire.StreamRevision:
 		return false
 	case !traits.Revises:
-		return c.Sender != r.sender
+		return !r.hasMade(c)
 	}
 	may, _ := r.visibility.covers(c)
 	return may && !c.Gone

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/base/work"
 	"imroute/node/internal/routing"
@@ -32,17 +33,34 @@ func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id store.Sen
 			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year))
 	default:
 		op := k.messageOf(m, id)
-		op.Kind, op.Scheduling = store.Schedule, &s
+		setScheduling(&op, store.Schedule, s)
 		k.Do(op, timeout, answer)
 	}
+}
+
+func setScheduling(op *store.Op, kind store.Kind, s store.Scheduling) {
+	if op.Kind, op.Scheduling = kind, &s; op.Queueing != nil {
+		op.Queueing.Sent = 0
+	} else {
+		s.Holder = 0 // it needs the same format
+	}
+}
+
+// isOfFormerHolder reports whether an op is an id's call for its own schedule, and the id has moved on since.
+func (k *Coordinator) isOfFormerHolder(op *store.Op) bool {
+	if op.Scheduling == nil || op.Scheduling.Holder == 0 || op.Kind != store.Schedule && op.Kind != store.Unschedule {
+		return false
+	}
+	route, found := k.cfg.Table.Lookup(wire.ClientID{Tenant: op.Tenant, ID: op.To.Name})
+	return found && route.Epoch > op.Scheduling.Holder
 }
 
 // Unschedule removes the scheduled message that has a key and m's recipient. The outcome is wire.Stored, with the count 1
 // if there was such a message.
 func (k *Coordinator) Unschedule(end routing.Sender, m *wire.Forward, s store.Scheduling, timeout time.Duration) {
 	counter := m.Counter
-	op := sendOf(m, store.SendID{})
-	op.Kind, op.Scheduling = store.Unschedule, &s
+	op := k.sendOf(m, store.SendID{})
+	setScheduling(&op, store.Unschedule, s)
 	k.Do(op, timeout, func(a store.Answer, why *wire.Error) {
 		switch {
 		case why == nil && a.Code == wire.OK:
@@ -226,6 +244,8 @@ func (k *Coordinator) sendDue(found store.DueWork) (someLeft bool, _ error) {
 	var refusals []*wire.Error // of each op
 	for i, why := range k.checkDue(found.Messages) {
 		if op := found.Messages[i]; why == nil {
+			// A message from before there were queues has no Queueing, and only a chat remembers its key.
+			k.setQueueing(&op, *cmp.Or(op.Queueing, &store.Queueing{ByProgram: !op.Scheduling.Own, InChat: true}))
 			ops, refusals = append(ops, op), append(refusals, nil)
 		} else if why.Code == wire.Forbidden {
 			ops, refusals = append(ops, store.DropOf(&op)), append(refusals, why)
@@ -246,6 +266,8 @@ func (k *Coordinator) sendDue(found store.DueWork) (someLeft bool, _ error) {
 			k.clients.RefusedDue(op, wire.Errorf(refusals[i].Code, "its scheduled message is deleted: %s", refusals[i].Text))
 		case a.Code == wire.BadRequest: // its key has been used in another conversation since
 			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is deleted: %s", reasons[a.Code]))
+		case a.Code == wire.Forbidden:
+			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is deleted: %s", access.TextUninvited))
 		case a.Code == wire.Full:
 			k.clients.RefusedDue(op, wire.Errorf(a.Code, "its scheduled message is postponed: %s", store.LimitOf(a)))
 		}

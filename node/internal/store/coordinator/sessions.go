@@ -51,6 +51,12 @@ type Clients interface {
 	// MaySendDue is the policy's method for the Send of a scheduled message. RefusedDue reports that one was not stored.
 	MaySendDue(ctx context.Context, op *store.Op) *wire.Error
 	RefusedDue(op *store.Op, why *wire.Error)
+	// ServeJobs gives a session a Worker, unless it has one or is about to get one. It returns false if the session cannot
+	// have any, and must not block. ServeAllJobs does that for each session for which ExpectsJobs is true.
+	ServeJobs(s ownership.Holder) bool
+	ServeAllJobs()
+	// IsHeld reports whether a session is that of an id which a program holds.
+	IsHeld(s Session) bool
 }
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
@@ -66,7 +72,12 @@ func (k *Coordinator) Send(end routing.Sender, m *wire.Forward, id store.SendID,
 	if !op.Exclusive { // the caller has asked for nothing that needs the later format
 		op.Author = 0
 	}
-	answer := func(a store.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
+	answer := func(a store.Answer, why *wire.Error) {
+		if why == nil && a.Code == wire.Forbidden { // see store.Queue
+			why = wire.Errorf(a.Code, access.TextUninvited)
+		}
+		end.Ended(counter, outcome(a, why))
+	}
 	if k.mayReachShares(&op) {
 		answer = k.alsoToShares(op, answer)
 	}
@@ -91,7 +102,7 @@ const maxIDRowsOp = 2*writerconn.MaxPayload + 4<<10
 
 // messageOf returns the op for a message, with a copy of its content.
 func (k *Coordinator) messageOf(m *wire.Forward, id store.SendID) store.Op {
-	op := sendOf(m, id)
+	op := k.sendOf(m, id)
 	op.SetContent(m.Props, m.Payload)
 	op.Streamed, op.Uninvited, op.Relay, op.Trace = m.Open, m.Uninvited, m.Relay, m.Trace
 	if t := m.Terms; t != nil {
@@ -102,14 +113,25 @@ func (k *Coordinator) messageOf(m *wire.Forward, id store.SendID) store.Op {
 
 // sendOf returns the op for a message, without its content. Conversations are between users, so only
 // a message whose Props name the device may go to one.
-func sendOf(m *wire.Forward, id store.SendID) store.Op {
+func (k *Coordinator) sendOf(m *wire.Forward, id store.SendID) store.Op {
 	to := strings.Clone(m.To)
 	if len(m.Props) > 0 && m.Kind == wire.ToClient {
 		to = store.UserOf(to)
 	}
-	return store.Op{
+	op := store.Op{
 		Kind: store.Send, Tenant: m.Tenant, From: m.From, To: store.AddressOf(m.Kind, to), Sender: id.Instance, ID: id.Counter,
 		JobKey: id.Job,
+	}
+	id.Queueing.Sent = k.cfg.Clock.Now().UnixMilli()
+	k.setQueueing(&op, id.Queueing)
+	return op
+}
+
+// setQueueing lets a direct message be a job, as soon as all nodes know of queues.
+func (k *Coordinator) setQueueing(op *store.Op, q store.Queueing) {
+	if op.To.Kind == wire.ToClient && k.hasQueues() {
+		q.OfKind = k.IsOfKind(wire.ClientID{Tenant: op.Tenant, ID: op.To.Name})
+		op.Queueing = &q
 	}
 }
 
@@ -159,6 +181,9 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	op.Withheld = k.withholds(&op)
 	if op.Kind == store.Leave {
 		op.FormerMarks = k.cfg.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel
+	}
+	if op.Kind == store.SetAside && k.hasQueues() {
+		op.Queueing = &store.Queueing{}
 	}
 	if refusedHere(&op) {
 		answer(store.Answer{}, nostore.ErrRefused)
@@ -302,11 +327,13 @@ func (k *Coordinator) dispatch(c *live) {
 				r.offer(c.encoded())
 			}
 		}
-		if l == nil || !isPlainMessage(&c.Change) || user != c.To.Name {
+		if l == nil || user != c.To.Name || !isPlainMessage(&c.Change) && c.Kind != store.Queued {
 			continue
 		}
 		// Clients that do not use sync.
-		k.giveToID(l, id, c)
+		if !k.giveAsJob(l, id, c) {
+			k.giveToID(l, id, c)
+		}
 		for _, device := range k.devices.of(id) {
 			k.giveToID(l, wire.ClientID{Tenant: c.Tenant, ID: device}, c)
 		}

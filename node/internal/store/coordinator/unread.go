@@ -17,13 +17,25 @@ func (k *Coordinator) ExpectUnread(s Session, groups Groups) *Reader {
 	return k.expect(s, groups, true)
 }
 
-// moveToMarks puts the reader before the oldest unread message. The caller has the turn.
-func (r *Reader) moveToMarks() (err error) {
-	var since store.At
-	if r.marks, since, err = r.readMarks(); err == nil {
-		r.reached(since, true)
+// moveToMarks puts the reader before the oldest unread message. The caller has the turn. It does nothing and returns false if
+// the user has no conversation that a reply of the store could tell of. An id without Sync gets no message up to before.
+func (r *Reader) moveToMarks(before store.At) (needsReply bool, _ error) {
+	w := r.worker()
+	if !w.terms.onlyJobs {
+		before = 0
 	}
-	return err
+	found, err := r.readMarks(before)
+	if err != nil {
+		return false, err
+	}
+	w.skipFormerMessages(found.former)
+	if len(found.read) == 0 && (w.terms.onlyJobs || !found.hasHeads && !r.visitedAtSync) {
+		r.marks = nil
+		return false, nil
+	}
+	r.marks = found
+	r.reached(found.since, true)
+	return true, nil
 }
 
 // learnOfStore precedes a read that must not miss the cluster's first message, which may have founded the store a
@@ -39,6 +51,10 @@ func (k *Coordinator) learnOfStore(ctx context.Context) error {
 type readMarks struct {
 	at   store.At                    // the last change at that moment
 	read map[store.Address]store.Seq // of the conversations that had unread messages
+
+	since    store.At     // a position before all of these
+	former   []store.Head // those of them that have earlier ones, which the reader does not want
+	hasHeads bool
 }
 
 // covers reports whether c brings a message that was read, or is the user's own. m may be nil.
@@ -50,40 +66,42 @@ func (m *readMarks) covers(c *store.Change, user string) bool {
 	return !hasUnread || c.Seq <= read || store.UserOf(c.From) == user
 }
 
-// readMarks returns the user's marks, and a position before all unread messages.
-func (r *Reader) readMarks() (*readMarks, store.At, error) {
+// readMarks returns the user's marks. The messages up to before do not count.
+func (r *Reader) readMarks(before store.At) (*readMarks, error) {
 	k, id := r.k, r.s.Client()
 	ctx, done, err := k.admit(k.admission.syncs)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer done()
 	if err := k.learnOfStore(ctx); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	joins := r.selfMade.joinsSoFar()
 	reply, err := k.read(ctx, store.SyncQuery{Tenant: id.Tenant, User: id.User(), SelfMade: true})
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if r.selfMade.replace(reply.SelfMade, joins); len(reply.SelfMade) > 0 {
 		done() // the hook may be slow
 		if err := r.askConsents(""); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
-	marks, since := &readMarks{at: reply.At, read: map[store.Address]store.Seq{}}, reply.At
+	marks := &readMarks{at: reply.At, since: reply.At, read: map[store.Address]store.Seq{}, hasHeads: len(reply.Heads) > 0}
 	for _, h := range reply.Heads {
 		if h.Unread == 0 || !r.may(h.To) {
 			continue
 		}
 		first, err := r.firstAfterMark(&h, reply.At)
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
-		marks.read[h.To], since = h.Read, min(since, first-1)
+		if marks.read[h.To], marks.since = h.Read, min(marks.since, max(first-1, before)); first <= before {
+			marks.former = append(marks.former, h)
+		}
 	}
-	return marks, since, nil
+	return marks, nil
 }
 
 // firstAfterMark returns the position of the first message after a head's read mark, or the highest position if

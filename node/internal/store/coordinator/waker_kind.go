@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -22,7 +23,8 @@ import (
 
 // Starter opens ids on demand; *ondemand.Starter implements it, and describes the methods.
 type Starter interface {
-	Wake(ctx context.Context, prefix, id string) *wire.Error
+	Wake(ctx context.Context, prefix, id string, waiting int) *wire.Error
+	Syncs(prefix string) bool
 	ReleaseIdle(ctx context.Context, prefix string)
 	NewestInstance(prefix string) wire.Epoch
 }
@@ -31,18 +33,21 @@ const (
 	wakeTick   = 500 * time.Millisecond // between two saves of the list, and two looks at the routes of its ids
 	maxWaking  = 64                     // starts at a time
 	maxAsleep  = 10_000                 // ids in memory that nobody holds; further ones wait in the store's list
-	crowdPause = 100 * time.Millisecond // between two starts while all fail, and while the instances are full
+	crowdPause = 100 * time.Millisecond // between two starts while all fail
 	warnAfter  = 3                      // failed starts of an id before health names it
 )
 
 // openPauses are those after the failed starts of an id.
 var openPauses = backoff.Policy{First: time.Second, Max: time.Minute, Jitter: backoff.Below}
 
-// kindWaker opens the ids of one kind that have unread messages. It follows the feed, so a message costs no further
+// fullPauses are those between the starts that find all instances full.
+var fullPauses = backoff.Policy{First: time.Millisecond, Max: crowdPause}
+
+// kindWaker opens the ids of one kind that have jobs or unread messages. It follows the feed, so a message costs no further
 // write, and an id without messages costs nothing. The first kindWaker of a kind reads the whole feed once.
 //
 // An id stays on the list until nobody holds it and nothing is unread. So it is also opened again if its instance dies.
-// store.WakeList has the rows from which the next writer continues.
+// The next writer continues from the index of jobs, and for the other messages from the rows of store.WakeList.
 //
 // The goroutine of run owns the fields after problem.
 type kindWaker struct {
@@ -65,27 +70,40 @@ type kindWaker struct {
 	fresh   []string        // the ids that are due because of a new message, which go first
 	due     []string        // the other ones
 
-	scan   store.Keys // the rest of the store's list, while it is being read
-	rescan bool       // the list has ids that are not in memory
+	scans  []store.Keys // the rest of the store's list and of its index of jobs, while they are being read
+	rescan bool         // they may have ids that are not in memory
+	missed bool         // an operator may have ended the pause of an id in memory
 
 	// A look at the routes finds nothing new while the routing table is at reviewed, and before reviewAt.
 	reviewed uint64
 	reviewAt time.Duration
 
 	starting    int
+	window      int // how many starts may run; it shrinks to the capacity that the instances have
 	failedInRow int
-	full        bool // the last start has found no instance with capacity
+	fullInRow   int
 	pausedUntil time.Duration
 	instance    wire.Epoch // the newest one
+	syncs       bool       // an instance has Sync, so the messages of groups count too
 }
 
 // sleeper is an id on the list.
 type sleeper struct {
+	listed   bool // the store's list has it, or is about to
 	queued   bool // it is in fresh or due, or is being started
 	changed  bool // a message has come since its start began
+	recalled bool // the message that it pauses for may be gone
 	until    time.Duration
 	failures int
 	why      string // of the last failure
+}
+
+// wakeRequest describes a start.
+type wakeRequest struct {
+	id           string
+	waiting      int // further ids
+	inGroups     bool
+	ignoresPause bool
 }
 
 // wakeResult is the outcome of a start.
@@ -98,7 +116,7 @@ type wakeResult struct {
 
 func newKindWaker(prefix string, c store.Storage, starter Starter, held func(string) bool, applied func() uint64, now func() time.Time) *kindWaker {
 	w := &kindWaker{
-		prefix: prefix, store: c, starter: starter, held: held, applied: applied, now: now, rescan: true,
+		prefix: prefix, store: c, starter: starter, held: held, applied: applied, now: now, rescan: true, window: maxWaking,
 		changes: make(chan struct{}, 1), woken: make(chan wakeResult, maxWaking), ids: map[string]*sleeper{}, unsaved: map[string]bool{},
 	}
 	w.members.Limit = 1000
@@ -111,7 +129,7 @@ func (w *kindWaker) run(ctx context.Context) (err error) {
 	defer starts.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if w.at, err = store.WakeList(w.prefix).Position(askingWriter(ctx, w.store)); err != nil {
+	if w.at, err = w.firstPosition(askingWriter(ctx, w.store)); err != nil {
 		return err
 	}
 	w.savedAt = w.at
@@ -137,6 +155,16 @@ func (w *kindWaker) run(ctx context.Context) (err error) {
 	return err
 }
 
+// firstPosition returns where the feed continues. A kind without Sync gets no message from before there were queues.
+func (w *kindWaker) firstPosition(ask store.Asking) (store.At, error) {
+	at, err := store.WakeList(w.prefix).Position(ask)
+	if err != nil || w.starter.Syncs(w.prefix) {
+		return at, err
+	}
+	work, err := store.ReadWork(ask, wire.ClientID{ID: w.prefix})
+	return max(at, work.Before), err
+}
+
 // follow reads the next page of the feed.
 func (w *kindWaker) follow(ctx context.Context) error {
 	if w.at >= w.store.Last() {
@@ -147,11 +175,14 @@ func (w *kindWaker) follow(ctx context.Context) error {
 		return err
 	}
 	for i := range changes {
+		if c := &changes[i]; c.At != w.at+1 || c.Kind == 0 && c.Time.IsZero() { // the changes that have no row are missing
+			w.rescan, w.missed = true, true
+		}
 		if err := w.notice(ctx, &changes[i]); err != nil {
 			return err
 		}
+		w.at = changes[i].At
 	}
-	w.at = changes[len(changes)-1].At
 	work.Wake(w.changes)
 	if len(w.unsaved) < store.MaxPage {
 		return nil
@@ -164,16 +195,22 @@ func (w *kindWaker) notice(ctx context.Context, c *store.Change) error {
 	isWork := isPlainMessage(c) && !c.Gone && !c.Imported && !c.Withheld
 	switch {
 	case c.Tenant != "":
-	case c.Kind == store.Retry:
-		w.list(c.From)
+	case c.Kind == store.Queued:
+		w.list(c.To.Name, false)
+	case c.Kind == store.Retry, c.Kind == store.Revisit:
+		w.endPause(c.From)
+		w.list(c.From, c.Kind == store.Retry)
+	case c.Kind == store.Recall && w.ids[c.To.Name] != nil:
+		w.endPause(c.To.Name)
+		w.ids[c.To.Name].recalled = true
 	case c.Kind == store.Join && strings.HasPrefix(c.From, w.prefix):
 		w.members.Put(c.To.Name, nil)
 	case isWork && c.To.Kind == wire.ToClient:
-		w.list(c.To.Name)
-	case isWork:
+		w.list(c.To.Name, true)
+	case isWork && w.syncs:
 		members, err := w.membersOf(ctx, c.To.Name)
 		for _, id := range members {
-			w.list(id)
+			w.list(id, true)
 		}
 		return err
 	}
@@ -206,21 +243,29 @@ func (w *kindWaker) membersOf(ctx context.Context, group string) ([]string, erro
 	}
 }
 
-// list takes an id that has got a message.
-func (w *kindWaker) list(id string) {
+func (w *kindWaker) endPause(id string) {
+	if s := w.ids[id]; s != nil && s.failures == 0 {
+		s.until, w.reviewAt = 0, 0
+	}
+}
+
+// list takes an id that has got a message. inChat says that the message may have no row in the id's queue.
+func (w *kindWaker) list(id string, inChat bool) {
 	if !strings.HasPrefix(id, w.prefix) {
 		return
 	}
 	s := w.ids[id]
-	if s == nil {
-		id = strings.Clone(id)
+	if id = strings.Clone(id); inChat && (s == nil || !s.listed) {
 		w.unsaved[id] = true
-		if w.asleep >= 2*maxAsleep {
-			w.rescan = true
-			return
-		}
+	}
+	if s == nil && w.asleep >= 2*maxAsleep {
+		w.rescan = true
+		return
+	}
+	if s == nil {
 		s = w.add(id)
 	}
+	s.listed = s.listed || inChat
 	if s.changed = true; !s.queued && clock.Now() >= s.until && !w.held(id) {
 		s.queued, w.fresh = true, append(w.fresh, id)
 	}
@@ -264,10 +309,11 @@ func (w *kindWaker) review(ctx context.Context) error {
 	}
 	applied, instance, now := w.applied(), w.starter.NewestInstance(w.prefix), clock.Now()
 	deployed := instance > w.instance // the new instance may be able to open what the others could not
-	crowded := w.asleep >= maxAsleep && (w.rescan || w.scan.From != nil)
-	if applied == w.reviewed && instance == w.instance && now < w.reviewAt && !crowded {
+	crowded, missed := w.asleep >= maxAsleep && (w.rescan || len(w.scans) > 0), w.missed
+	if applied == w.reviewed && instance == w.instance && now < w.reviewAt && !crowded && !missed {
 		return nil
 	}
+	w.syncs, w.missed = w.starter.Syncs(w.prefix), false
 	w.instance, w.asleep, w.reviewed, w.reviewAt = instance, 0, applied, math.MaxInt64
 	var failing []string
 	for id, s := range w.ids {
@@ -279,7 +325,7 @@ func (w *kindWaker) review(ctx context.Context) error {
 		}
 		switch {
 		case s.queued:
-		case now >= s.until, deployed && s.failures > 0:
+		case now >= s.until, deployed && s.failures > 0, missed && s.failures == 0:
 			s.queued, w.due = true, append(w.due, id)
 		case crowded: // ids that must wait give way to those that are only in the store's list
 			delete(w.ids, id)
@@ -292,23 +338,31 @@ func (w *kindWaker) review(ctx context.Context) error {
 	return nil
 }
 
-// readList takes further ids from the store's list, as far as they fit. It must follow a save.
+// readList takes further ids from the store's list and its index of jobs, as far as they fit. It must follow a save.
 func (w *kindWaker) readList(ctx context.Context) error {
-	if w.scan.From == nil && w.rescan {
-		w.scan, w.rescan = store.WakeList(w.prefix).Keys(), false
+	list := store.WakeList(w.prefix).Keys()
+	if len(w.scans) == 0 && w.rescan {
+		w.scans, w.rescan = []store.Keys{list, store.JobsWithPrefix(wire.ClientID{ID: w.prefix})}, false
 	}
-	for read := 0; w.scan.From != nil && w.asleep < maxAsleep && read < maxAsleep; read += store.MaxPage {
-		entries, err := store.ReadIndex(askingWriter(ctx, w.store), w.scan, store.MaxPage)
+	for read := 0; len(w.scans) > 0 && w.asleep < maxAsleep && read < maxAsleep; read += store.MaxPage {
+		scan := &w.scans[0]
+		entries, err := store.ReadIndex(askingWriter(ctx, w.store), *scan, store.MaxPage)
 		if err != nil {
 			return err
 		}
+		isList := bytes.Equal(scan.To, list.To)
 		for _, e := range entries {
-			if w.scan.From = store.Only(e.Position).To; w.ids[e.ID.ID] == nil {
-				w.add(e.ID.ID)
+			if scan.From = store.Only(e.Position).To; !isList {
+				scan.From = store.JobsOf(e.ID).To
 			}
+			s := w.ids[e.ID.ID]
+			if s == nil {
+				s = w.add(e.ID.ID)
+			}
+			s.listed, s.changed = s.listed || isList, true
 		}
 		if len(entries) < store.MaxPage {
-			w.scan = store.Keys{}
+			w.scans = w.scans[1:]
 		}
 	}
 	return nil
@@ -334,11 +388,11 @@ func (w *kindWaker) report(failing []string) {
 
 // startDue starts as many ids as it may. It returns how long the next one must wait, or 0.
 func (w *kindWaker) startDue(ctx context.Context, starts *sync.WaitGroup) time.Duration {
-	for w.starting < maxWaking && len(w.fresh)+len(w.due) > 0 {
+	for w.starting < w.window && len(w.fresh)+len(w.due) > 0 {
 		if wait := w.pausedUntil - clock.Now(); wait > 0 {
 			return wait
 		}
-		if w.failedInRow >= maxWaking || w.full {
+		if w.failedInRow >= maxWaking {
 			w.pausedUntil = clock.Now() + crowdPause
 		}
 		queue := &w.fresh
@@ -347,21 +401,23 @@ func (w *kindWaker) startDue(ctx context.Context, starts *sync.WaitGroup) time.D
 		}
 		id := (*queue)[0]
 		*queue = (*queue)[1:]
-		w.ids[id].changed = false
+		s := w.ids[id]
+		q := wakeRequest{id: id, waiting: len(w.fresh) + len(w.due), inGroups: w.syncs, ignoresPause: s.recalled}
+		s.changed, s.recalled = false, false
 		w.starting++
-		starts.Go(func() { w.woken <- w.start(ctx, id) })
+		starts.Go(func() { w.woken <- w.start(ctx, q) })
 	}
 	return 0
 }
 
 // start opens an id if a message waits for it. It runs on a goroutine of its own.
-func (w *kindWaker) start(ctx context.Context, id string) wakeResult {
-	result := wakeResult{id: id}
-	switch err := w.inspect(ctx, &result); {
+func (w *kindWaker) start(ctx context.Context, q wakeRequest) wakeResult {
+	result := wakeResult{id: q.id}
+	switch err := w.inspect(ctx, q, &result); {
 	case err != nil:
 		result.why = wire.Errorf(wire.NotReady, "%v", err)
-	case !result.idle && result.pause <= 0 && !w.held(id):
-		result.why = w.starter.Wake(ctx, w.prefix, id)
+	case !result.idle && result.pause <= 0 && !w.held(q.id):
+		result.why = w.starter.Wake(ctx, w.prefix, q.id, q.waiting)
 	}
 	if result.why != nil && result.why.Code == wire.Overloaded {
 		w.starter.ReleaseIdle(ctx, w.prefix)
@@ -370,17 +426,16 @@ func (w *kindWaker) start(ctx context.Context, id string) wakeResult {
 }
 
 // inspect finds out whether nothing waits for an id, and otherwise how long its next message must wait.
-func (w *kindWaker) inspect(ctx context.Context, result *wakeResult) error {
+func (w *kindWaker) inspect(ctx context.Context, q wakeRequest, result *wakeResult) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	work, pending, err := store.ReadPendingWork(askingWriter(ctx, w.store), wire.ClientID{ID: result.id})
-	if err != nil || len(work.Retries) > 0 {
+	work, pending, err := store.ReadPendingWork(askingWriter(ctx, w.store), wire.ClientID{ID: q.id}, q.inGroups)
+	if result.idle = !pending; err != nil || q.ignoresPause {
 		return err
 	}
-	for _, f := range work.Failures {
-		result.pause = max(result.pause, min(time.UnixMilli(f.Until).Sub(w.now()), retryPauses.Max))
+	if f := work.NextFailure(); f != nil {
+		result.pause = pauseOf(f, w.now())
 	}
-	result.idle = !pending
 	return nil
 }
 
@@ -391,17 +446,22 @@ func (w *kindWaker) settle(result wakeResult) {
 	w.starting--
 	switch why := result.why; {
 	case result.idle && s.changed:
-		w.list(result.id)
+		w.list(result.id, false)
 	case result.idle, why != nil && why.Code == wire.NotOwner:
-		w.full = false // the pause is for starts, and the next id may need none either
-		delete(w.ids, result.id)
-		w.unsaved[result.id] = false
-	case result.pause > 0:
+		if delete(w.ids, result.id); s.listed {
+			w.unsaved[result.id] = false
+		}
+	case result.pause > 0 && !s.changed:
 		s.until = now + result.pause
+	case result.pause > 0: // an operator may have ended it meanwhile
 	case why == nil:
-		s.failures, w.failedInRow, w.full = 0, 0, false
+		s.failures, w.failedInRow, w.fullInRow, w.window = 0, 0, 0, min(w.window+1, maxWaking)
 	case why.Code == wire.Overloaded:
-		s.queued, w.due, w.full = true, append(w.due, result.id), true
+		s.queued, w.due, w.window = true, append(w.due, result.id), max(w.starting, 1)
+		if w.starting == 0 {
+			w.pausedUntil = now + fullPauses.Pause(w.fullInRow)
+			w.fullInRow++
+		}
 	case why.Code == wire.Unavailable:
 		s.until, s.why = now+openPauses.Pause(s.failures), why.Text
 		s.failures++

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
 )
 
 // This file has the rules for the stored messages of a held id, for the holders in all languages. A holder asks before
-// it begins each message, and reports how that has ended. Its node counts the attempts, marks what is done, and sets
-// aside what keeps failing. node/hold/DESIGN.md explains why.
+// it begins each message, and reports how that has ended. Its node counts the attempts, and has the store finish what is
+// done. node/hold/DESIGN.md explains why.
 
 // WorkSession is a session whose holder asks before each stored message. *gateway.Session implements it.
 type WorkSession interface {
@@ -22,28 +22,29 @@ type WorkSession interface {
 	Epoch() wire.Epoch
 	// CaughtUp is called when all messages that have waited are in the session's queue.
 	CaughtUp()
+	// Rests is called once, when the holder has had stored messages, and has none left that it could begin.
+	Rests()
 	// AnswerHolder sends the result of one of the holder's questions.
 	AnswerHolder(id uint64, code wire.Code, attempt int)
 	// MarkVisitedRead stands for the read mark in a group of which the user is no member.
 	MarkVisitedRead(group string, seq uint64)
+	// Process is a comparable value that all sessions of the holder's process share.
+	Process() any
+	// EndedInOrder reports whether the session's end was a move or a release, and no loss of its holder.
+	EndedInOrder() bool
 }
 
-// retryPauses are those after the failed attempts at a message.
-var retryPauses = backoff.Policy{First: 500 * time.Millisecond, Max: time.Minute}
-
-const (
-	// reserveTime is for how much work messages are reserved in advance. They cannot be cancelled meanwhile.
-	reserveTime = 250 * time.Millisecond
-	// holderEnded is the error of an attempt whose holder has reported nothing.
-	holderEnded = "the holder ended while it had the message"
-)
+// reserveTime is for how much work messages are reserved in advance. They cannot be cancelled meanwhile.
+const reserveTime = 250 * time.Millisecond
 
 // job is a stored message that the holder has been sent, and has not finished.
 type job struct {
-	with  store.Address
-	seq   store.Seq
-	at    store.At
-	visit *ownership.Multicast // of a group that the id only visits, which the store cannot send again; otherwise nil
+	store.JobName
+
+	stored    int64                // its time, in milliseconds
+	scheduled bool                 // it can be replaced until it begins
+	skipped   bool                 // it must not begin, and only waits for its turn to be finished
+	visit     *ownership.Multicast // of a group that the id only visits, which the store cannot send again; otherwise nil
 }
 
 // phase is how far the first job is.
@@ -56,17 +57,18 @@ const (
 )
 
 // Worker leads the holder of an id through its stored messages. The Reader sends them in rounds: each begins with a
-// reset frame, and at the read marks. A failure ends the round, so the holder drops the stored messages that it has
-// and goes on with the live ones. The next round follows the pause.
+// reset frame, and with the oldest message that is not finished. A failure ends the round, so the holder drops the stored
+// messages that it has and goes on with the live ones. The next round follows the pause.
 //
-// Invariant: only the first job may begin, and only after the store has recorded that. So the marked messages are a
+// Invariant: only the first job may begin, and only if the store's record covers it. So the finished messages are a
 // prefix of the stored order, and no attempt goes uncounted.
 //
-// Reader.mu guards the fields after s. The methods of a nil Worker do nothing where the Reader calls them.
+// Reader.mu guards the fields after source. The methods of a nil Worker do nothing where the Reader calls them.
 type Worker struct {
-	r           *Reader
-	s           WorkSession
-	maxAttempts int // 0: a message that fails waits for the next holder
+	r      *Reader
+	s      WorkSession
+	terms  WorkTerms
+	source queueSource // owned by the goroutine that has the Reader's turn
 
 	round    uint32
 	halted   bool // the round is over
@@ -79,26 +81,40 @@ type Worker struct {
 	phase    phase
 	question uint64        // the id of the holder's frame while the phase is asked
 	began    time.Duration // of the running job
+	commit   commitOutcome // likewise
 	finished uint64        // jobs so far
 	ahead    int           // jobs that are reserved beyond the present one
+	rested   bool          // see WorkSession.Rests
 
-	// These describe the attempts that have ended, also those of former holders.
-	loaded   bool
-	begun    store.At
-	failures []store.Failed
-
-	next   nextRound
-	record workRecord
+	past    pastAttempts
+	suspect suspicion
+	next    nextRound
+	record  workRecord
 }
+
+// commitOutcome says how much of the end of a job its handler's commit has stored.
+type commitOutcome uint8
+
+const (
+	notCommitted commitOutcome = iota
+	needsMark
+	needsNothing
+)
 
 // sentLocked notes a change that the Reader has queued for the holder.
 func (w *Worker) sentLocked(c *store.Change) {
-	if w == nil || !bringsMessage(&c.Op) || c.Gone || c.Imported {
+	if w == nil {
 		return
 	}
-	if user := w.s.Client().User(); store.UserOf(c.From) != user {
-		w.addLocked(job{with: c.Seen(user), seq: c.Seq, at: c.At})
+	user := w.s.Client().User()
+	j := job{JobName: store.JobName{At: c.At, With: c.Seen(user), Seq: c.Seq}, stored: c.Time.UnixMilli()}
+	switch {
+	case c.Kind == store.Queued:
+		j.With, j.scheduled = store.Address{Name: user}, c.Scheduling != nil
+	case !bringsMessage(&c.Op), c.Gone, c.Imported, store.UserOf(c.From) == user, w.terms.onlyJobs && c.To.Kind == wire.ToGroup:
+		return
 	}
+	w.addLocked(j)
 }
 
 // sentVisitLocked is sentLocked for a change of a group that the id only visits.
@@ -108,27 +124,63 @@ func (w *Worker) sentVisitLocked(c *ownership.Multicast) {
 	}
 	f := c.Content()
 	if f.Type == wire.TypeDeliver && f.Code != wire.Gone && f.Imported == 0 && store.UserOf(f.From) != w.s.Client().User() {
-		w.addLocked(job{with: store.AddressOf(f.Kind, f.To), seq: store.Seq(f.Seq), at: store.At(f.At), visit: c})
+		name := store.JobName{At: store.At(f.At), With: store.AddressOf(f.Kind, f.To), Seq: store.Seq(f.Seq)}
+		w.addLocked(job{JobName: name, stored: int64(f.Time), visit: c})
 	}
 }
 
 func (w *Worker) addLocked(j job) {
-	if j.at > w.lastSent { // the holder drops any other as a duplicate
-		w.jobs, w.lastSent = append(w.jobs, j), j.at
+	if j.At <= w.lastSent { // the holder drops it as a duplicate
+		return
+	}
+	j.skipped = j.skipped || w.terms.unasked
+	w.jobs, w.lastSent = append(w.jobs, j), j.At
+	if !w.retrying {
+		w.past.settleDoubt(&j)
+	}
+	w.passSkippedLocked()
+	w.limitStandingLocked()
+}
+
+// skipLocked keeps the jobs whose messages are gone from beginning.
+func (w *Worker) skipLocked(gone func(store.JobName) bool) {
+	for i := range w.jobs {
+		if j := &w.jobs[i]; gone(j.JobName) && (i > 0 || w.phase != running) {
+			j.skipped = true
+		}
+	}
+	if w.phase == asked && w.jobs[0].skipped {
+		w.answerLocked(wire.Gone, 0)
+	}
+	w.passSkippedLocked()
+	w.endRoundIfDueLocked()
+}
+
+// passSkippedLocked finishes the skipped jobs that have reached the front.
+func (w *Worker) passSkippedLocked() {
+	for w.phase == waiting && len(w.jobs) > 0 && w.jobs[0].skipped {
+		w.recordLocked(store.Finished{}, nil)
+		w.dropFirstLocked()
 	}
 }
 
-// removeLocked takes out the jobs whose messages are gone, except one that is running.
-func (w *Worker) removeLocked(gone func(job) bool) {
-	if w == nil || len(w.jobs) == 0 {
+// removedLocked follows a recall, or with all the deletion of the messages up to seq. A job outlasts a deletion, but the
+// holder may have lost its text, so it must come again.
+func (w *Worker) removedLocked(with store.Address, seq store.Seq, all bool) {
+	if w == nil {
 		return
 	}
-	first := w.jobs[0]
-	if w.phase == asked && gone(first) {
-		w.answerLocked(wire.Gone, 0)
+	gone := func(j store.JobName) bool {
+		return j.With == with && j.Seq != 0 && (j.Seq == seq || all && j.Seq < seq)
 	}
-	w.jobs = slices.DeleteFunc(w.jobs, func(j job) bool { return gone(j) && (w.phase != running || j.at != first.at) })
-	w.endRoundIfDueLocked()
+	switch {
+	case w.halted && slices.ContainsFunc(w.past.failures, func(f store.Failed) bool { return gone(f.Name) }):
+		w.restartLocked()
+	case all && with.Kind != wire.ToGroup && slices.ContainsFunc(w.jobs, func(j job) bool { return gone(j.JobName) }):
+		w.restartLocked()
+	case len(w.jobs) > 0:
+		w.skipLocked(gone)
+	}
 }
 
 // Begin answers whether the holder may begin a message that it has got in a round:
@@ -137,14 +189,13 @@ func (w *Worker) removeLocked(gone func(job) bool) {
 //	Gone         skip this message
 //	Unavailable  the round is over: skip all its messages
 func (w *Worker) Begin(question uint64, round uint32, position uint64) {
-	at := store.At(position)
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	i, known := slices.BinarySearchFunc(w.jobs, at, func(j job, at store.At) int { return cmp.Compare(j.at, at) })
+	i, known := slices.BinarySearchFunc(w.jobs, store.At(position), func(j job, at store.At) int { return cmp.Compare(j.At, at) })
 	switch {
 	case w.halted || round != w.round:
 		w.s.AnswerHolder(question, wire.Unavailable, 0)
-	case !known:
+	case !known || w.jobs[i].skipped:
 		w.s.AnswerHolder(question, wire.Gone, 0)
 	case w.phase != waiting:
 		w.s.AnswerHolder(question, wire.BadRequest, 0)
@@ -160,51 +211,25 @@ func (w *Worker) Begin(question uint64, round uint32, position uint64) {
 // decideLocked answers the holder's question, or has the store record the attempt first.
 func (w *Worker) decideLocked() {
 	past := w.pastLocked(w.jobs[0])
-	pause := min(time.UnixMilli(past.Until).Sub(w.r.k.cfg.Clock.Now()), retryPauses.Max)
+	pause := pauseOf(&past, w.r.k.cfg.Clock.Now())
 	switch {
-	case w.retries() && past.Attempts >= w.maxAttempts:
+	case w.retries() && past.Attempts >= w.terms.MaxAttempts:
 		w.answerLocked(wire.Gone, 0)
 		w.setAsideLocked(past)
 	case w.retries() && pause > 0:
 		w.haltLocked(pause)
-	case w.isFirstAttemptLocked(w.jobs[0]) && w.jobs[0].at <= w.record.reserved:
+		w.restLocked()
+	case past.Deaths > 0 && !w.takeTurnLocked(&past):
+	case w.isFirstAttemptLocked(w.jobs[0]) && w.record.covers(&w.jobs[0]):
 		w.grantLocked()
 	default:
 		w.saveLocked()
 	}
 }
 
-// retries reports whether failed messages are tried again.
-func (w *Worker) retries() bool { return w.maxAttempts > 0 }
-
-// pastLocked describes the attempts at a job that have ended.
-func (w *Worker) pastLocked(j job) store.Failed {
-	if f := (&store.Attempts{Failures: w.failures}).FailureOf(j.at); f != nil {
-		return *f
-	}
-	if j.at <= w.begun && !w.retrying {
-		return store.Failed{At: j.at, Attempts: 1, Error: holderEnded}
-	}
-	return store.Failed{At: j.at}
-}
-
-// isFirstAttemptLocked reports whether Attempts.Reserved alone can count an attempt at a job. Any other one needs an entry
-// in Attempts.Failures.
-func (w *Worker) isFirstAttemptLocked(j job) bool {
-	return !w.retrying && w.pastLocked(j).Attempts == 0
-}
-
-// failureLocked describes the first job as it would be if its present attempt failed now.
-func (w *Worker) failureLocked(why string) store.Failed {
-	f := w.pastLocked(w.jobs[0])
-	f.Until = w.r.k.cfg.Clock.Now().Add(retryPauses.Pause(f.Attempts)).UnixMilli()
-	f.Attempts, f.Error = f.Attempts+1, why
-	return f
-}
-
 func (w *Worker) grantLocked() {
 	w.answerLocked(wire.OK, w.pastLocked(w.jobs[0]).Attempts+1)
-	w.phase, w.began = running, clock.Now()
+	w.phase, w.began, w.commit = running, clock.Now(), notCommitted
 }
 
 func (w *Worker) answerLocked(code wire.Code, attempt int) {
@@ -212,79 +237,75 @@ func (w *Worker) answerLocked(code wire.Code, attempt int) {
 	w.s.AnswerHolder(w.question, code, attempt)
 }
 
-// End takes the outcome of the message that the holder has asked for: None if it is done, Refused with the reason if it
-// has failed, and any other code if the handler was not called.
-func (w *Worker) End(at uint64, code wire.Code, why string) {
+// End takes the outcome of the message that the holder has asked for. A message that was committed is done, whatever its
+// handler has reported.
+func (w *Worker) End(at uint64, e handover.Ending) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	switch {
-	case w.phase == waiting || w.jobs[0].at != store.At(at):
-	case w.phase == asked, code != wire.None && code != wire.Refused:
+	case w.phase == waiting || w.jobs[0].At != store.At(at):
+	case w.phase == asked:
 		w.leaveLocked()
-	case code == wire.Refused:
-		w.failLocked(wire.Printable(why, wire.MaxStatusText))
+	case e.Code == wire.None || w.commit != notCommitted:
+		w.doneLocked(e.State == wire.MessageExpired)
+	case e.Code != wire.Refused:
+		w.leaveLocked()
+	case e.State == wire.MessageWaiting:
+		w.interruptLocked()
 	default:
-		w.doneLocked()
+		w.failLocked(e)
 	}
 }
 
 // doneLocked also adapts how many jobs are reserved in advance, so that a fast handler seldom waits for the store.
-func (w *Worker) doneLocked() {
-	j := w.jobs[0]
-	switch {
-	case w.retrying:
-		w.record.add(store.SetAsideMessage{At: j.at, With: j.with, Seq: j.seq}.Op(store.Retried, w.s.Client()))
-	case j.visit == nil:
-		id := w.s.Client()
-		w.record.add(store.Op{Kind: store.Read, Tenant: id.Tenant, From: id.ID, To: j.with, Seq: j.seq, Sender: w.r.sender})
+func (w *Worker) doneLocked(expired bool) {
+	if w.commit != needsNothing {
+		w.recordLocked(store.Finished{Expired: expired}, nil)
 	}
-	if w.maxAttempts != 1 { // after a crash, a reserved message would be set aside without any attempt
+	if w.terms.MaxAttempts != 1 { // after a crash, a reserved message would be set aside without any attempt
 		w.ahead = min(2*w.ahead+1, store.MaxReserved-1, int(reserveTime/max(clock.Now()-w.began, time.Millisecond)))
 	}
 	w.finishLocked()
 }
 
-func (w *Worker) failLocked(why string) {
-	f := w.failureLocked(why)
-	if w.retries() && f.Attempts >= w.maxAttempts {
-		w.setAsideLocked(f)
-		return
-	}
-	w.begun = max(w.begun, f.At)
-	w.failures = append(withoutFailureOf(w.failures, f.At), f)
-	if w.retries() {
-		w.haltLocked(retryPauses.Pause(f.Attempts - 1))
-	} else {
-		w.leaveLocked()
-	}
-}
-
-func withoutFailureOf(failures []store.Failed, at store.At) []store.Failed {
-	return slices.DeleteFunc(slices.Clone(failures), func(f store.Failed) bool { return f.At == at })
-}
-
-func (w *Worker) setAsideLocked(f store.Failed) {
-	j := w.jobs[0]
-	op := store.SetAsideMessage{Failed: f, With: j.with, Seq: j.seq}.Op(store.SetAside, w.s.Client())
-	op.Sender = w.r.sender
-	w.record.add(op)
-	w.r.k.warnOfSetAside(w.s.Client(), f)
-	w.finishLocked()
-}
-
 // finishLocked takes out the first job, which is done or set aside.
 func (w *Worker) finishLocked() {
+	w.dropFirstLocked()
+	w.passSkippedLocked()
+	w.endRoundIfDueLocked()
+}
+
+func (w *Worker) dropFirstLocked() {
 	j := w.jobs[0]
 	if j.visit != nil {
-		w.s.MarkVisitedRead(j.with.Name, uint64(j.seq))
+		w.s.MarkVisitedRead(j.With.Name, uint64(j.Seq))
 	}
-	if w.jobs = w.jobs[1:]; len(w.jobs) == 0 {
+	w.jobs, w.phase, w.finished = w.jobs[1:], waiting, w.finished+1
+	w.past.finish(j.At)
+	w.endTurnLocked()
+	if len(w.jobs) == 0 {
 		w.jobs = nil // an idle id keeps no memory
+		w.emptiedLocked()
 	}
-	w.failures = slices.DeleteFunc(w.failures, func(f store.Failed) bool { return f.At <= j.at })
-	w.phase, w.begun, w.finished = waiting, max(w.begun, j.at), w.finished+1
 	w.saveLocked()
-	w.endRoundIfDueLocked()
+}
+
+// emptiedLocked follows when the Reader has caught up, and when the last job is finished.
+func (w *Worker) emptiedLocked() {
+	if len(w.jobs) > 0 || w.r.behind {
+		return
+	}
+	w.markFormerMessagesLocked()
+	if w.finished > 0 {
+		w.restLocked()
+	}
+}
+
+func (w *Worker) restLocked() {
+	if !w.rested {
+		w.rested = true
+		w.s.Rests()
+	}
 }
 
 // Flush answers once the store has all that the holder has reported, and no further message is reserved.
@@ -308,14 +329,56 @@ func (w *Worker) Idle() time.Duration {
 	return clock.Now() - w.began
 }
 
+// Backlog returns the position of the last stored message that the holder has to do before a live one that is sent now, or 0.
+func (w *Worker) Backlog() uint64 {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if len(w.jobs) == 0 {
+		return 0
+	}
+	return uint64(w.lastSent)
+}
+
 // closedLocked follows the end of the session. It saves what is known, so that the next holder counts no attempt at
 // the messages that were only reserved.
 func (w *Worker) closedLocked() {
 	if w == nil {
 		return
 	}
-	if w.phase == running {
-		w.failLocked(holderEnded)
+	switch {
+	case w.phase != running:
+	case w.commit != notCommitted:
+		w.doneLocked(false)
+	case w.s.EndedInOrder():
+		w.interruptLocked()
+	default:
+		w.failedLocked(w.deathLocked())
 	}
 	w.leaveLocked()
+	w.r.k.suspects.forget(w)
+}
+
+// beginCommit precedes the commit of a stored message. It reports whether that may mark the message as read, which must not
+// pass the outcome of an earlier one. done follows if the commit has succeeded.
+func (k *Coordinator) beginCommit(id wire.ClientID, at store.At) (marks bool, done func()) {
+	for _, r := range k.readersOf(wire.ClientID{Tenant: id.Tenant, ID: id.User()}) {
+		r.mu.Lock()
+		w := r.work
+		runs := func() bool { return w != nil && w.phase == running && w.jobs[0].At == at && w.s.Client() == id }
+		found, outcome := runs(), needsMark
+		if found && (w.record.isSaved() || w.jobs[0].Seq == 0) {
+			marks, outcome = w.jobs[0].Seq != 0, needsNothing
+		}
+		r.mu.Unlock()
+		if found {
+			return marks, func() {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				if runs() {
+					w.commit = outcome
+				}
+			}
+		}
+	}
+	return false, func() {}
 }

@@ -13,34 +13,91 @@ import (
 // workRecord is what a Worker has stored, and still has to. One batch is on its way at a time, and the next one collects
 // what happens meanwhile.
 //
-// The store takes the ops in their order, and a reservation follows the marks of its batch. So wherever a crash cuts a
+// The store takes the ops in their order, and a reservation follows the outcomes of its batch. So wherever a crash cuts a
 // batch, the next holder repeats only the last messages, and without a gap between them.
 type workRecord struct {
-	ops      []store.Op // marks and other outcomes, in the order of their messages
-	saving   bool       // the goroutine of save runs
-	flush    uint64     // the holder's question that waits until all is saved; 0: none
-	former   wire.Epoch // see store.ReserveOp
+	outcomes []jobOutcome // in the order of their messages
+	sending  int          // further ones, which are on their way
+	saving   bool         // the goroutine of save runs
+	flush    uint64       // the holder's question that waits until all is saved; 0: none
+	former   wire.Epoch   // see store.Reservation
 	stored   store.Attempts
 	inDoubt  bool     // a batch has failed, so the store may have another record
 	reserved store.At // first attempts up to here may begin in this round
-	watching bool     // the timer of watchLocked runs
+	standing standing
+	watching bool // the timer of watchLocked runs
 }
 
-// add lets consecutive messages of one conversation share a mark.
-func (r *workRecord) add(op store.Op) {
-	if n := len(r.ops) - 1; n >= 0 && op.Kind == store.Read && r.ops[n].Kind == store.Read && r.ops[n].To == op.To {
-		r.ops[n].Seq = max(r.ops[n].Seq, op.Seq)
-		return
+// standing is a reservation of the jobs that are still to come. It spares an id that is mostly idle a write before each
+// job. The store refuses to cancel them, so a Worker gives it up as soon as jobs wait.
+type standing struct {
+	after store.At // the store's last change when it took the reservation; an earlier job may have been cancelled
+	until int64    // see store.Attempts; 0: there is none
+}
+
+const standingTime = 10 * time.Second
+
+// jobOutcome is how a job has ended.
+type jobOutcome struct {
+	store.Finished
+
+	failed  *store.Failed // nil unless it is set aside
+	retried bool
+}
+
+func (r *workRecord) isSaved() bool { return len(r.outcomes)+r.sending == 0 }
+
+// covers reports whether the first attempt at the first job needs no write. A standing reservation counts only while the
+// store has all earlier outcomes, so that a crash leaves just one job in doubt.
+func (r *workRecord) covers(j *job) bool {
+	return j.At <= r.reserved || j.At > r.standing.after && j.stored <= r.standing.until && !j.scheduled && r.isSaved()
+}
+
+// recordLocked notes the end of the first job.
+func (w *Worker) recordLocked(f store.Finished, failed *store.Failed) {
+	j := w.jobs[0]
+	if f.JobName = j.JobName; j.visit == nil || failed != nil {
+		w.record.outcomes = append(w.record.outcomes, jobOutcome{f, failed, w.retrying})
 	}
-	r.ops = append(r.ops, op)
+}
+
+// opsOf lets consecutive messages of one conversation share an op.
+func (w *Worker) opsOf(outcomes []jobOutcome, hasQueues bool) (ops []store.Op) {
+	id := w.s.Client()
+	for len(outcomes) > 0 {
+		first, n := outcomes[0], 1
+		isPlain := func(o jobOutcome) bool { return o.failed == nil && (hasQueues || !o.retried) && o.With == first.With }
+		for isPlain(first) && n < min(len(outcomes), store.MaxReserved) && isPlain(outcomes[n]) {
+			n++
+		}
+		var finished []store.Finished
+		for _, o := range outcomes[:n] {
+			finished = append(finished, o.Finished)
+		}
+		op, named := store.FinishOp(id, finished...), store.SetAsideMessage{At: first.At, With: first.With, Seq: first.Seq}
+		switch {
+		case first.failed != nil:
+			named.Failed = *first.failed
+			op = named.Op(store.SetAside, id)
+		case hasQueues:
+		case first.retried:
+			op = named.Op(store.Retried, id)
+		default:
+			op.Kind, op.Payload = store.Read, nil
+		}
+		op.Sender = w.r.sender
+		ops, outcomes = append(ops, op), outcomes[n:]
+	}
+	return ops
 }
 
 // reservation is the part of a batch that concerns the attempts.
 type reservation struct {
-	store.Attempts
-	jobs  []job // that it adds
-	round uint32
-	asked uint64 // the question that it answers; 0: none
+	store.Reservation
+
+	round  uint32
+	asked  uint64 // the question that it answers; 0: none
+	stands bool   // its Until is the Worker's own
 }
 
 // lastSaves is how often a batch is tried after the session has ended. If it fails, the next holder repeats more.
@@ -55,38 +112,42 @@ func (w *Worker) saveLocked() {
 
 // save stores batches until the store has everything.
 func (w *Worker) save() {
-	r, k := w.r, w.r.k
+	r, k, record := w.r, w.r.k, &w.record
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for failures := 0; failures < lastSaves && k.ctx.Err() == nil; {
-		outcomes, next := w.record.ops, w.reserveLocked()
-		if len(outcomes) == 0 && next == nil {
+		hasQueues := k.hasQueues()
+		outcomes, next := record.outcomes, w.reserveLocked(hasQueues)
+		ops := w.opsOf(outcomes, hasQueues)
+		switch {
+		case next != nil && hasQueues:
+			ops = append(ops, next.Op(w.s.Client()))
+		case next != nil:
+			ops = append(ops, next.OpWithoutQueue(w.s.Client()))
+		}
+		if len(ops) == 0 {
 			break
 		}
-		ops := slices.Clip(outcomes)
-		if next != nil {
-			ops = append(ops, store.ReserveOp(w.s.Client(), next.Attempts, w.record.former, refsOf(next.jobs)))
-		}
-		w.record.ops = nil
+		record.outcomes, record.sending = nil, len(outcomes)
 		r.mu.Unlock()
 		answers, ok := w.store(ops)
 		r.mu.Lock()
-		switch {
+		switch record.sending = 0; {
 		case !ok:
-			w.record.ops, w.record.inDoubt = append(outcomes, w.record.ops...), true
+			record.outcomes, record.inDoubt = append(outcomes, record.outcomes...), true
 			if r.ended {
 				failures++
 			}
-		case len(answers) > len(outcomes):
-			w.reservedLocked(next, answers[len(outcomes)])
 		case next != nil:
-			w.reservedLocked(next, store.Answer{Code: wire.OK})
+			w.reservedLocked(next, answers[len(ops)-1])
+		case w.phase == asked:
+			w.decideLocked()
 		}
 	}
-	w.record.saving = false
-	if w.record.flush != 0 {
-		w.s.AnswerHolder(w.record.flush, wire.OK, 0)
-		w.record.flush = 0
+	record.saving = false
+	if record.flush != 0 {
+		w.s.AnswerHolder(record.flush, wire.OK, 0)
+		record.flush = 0
 	}
 	w.beginRoundIfDueLocked()
 }
@@ -124,43 +185,49 @@ func storeOutcomes(ops []store.Op, do func([]store.Op) ([]store.Answer, error)) 
 }
 
 // reserveLocked returns the record that the store should have, or nil if it has a good enough one.
-func (w *Worker) reserveLocked() *reservation {
-	if !w.loaded {
+func (w *Worker) reserveLocked(hasQueues bool) *reservation {
+	if !w.past.loaded {
 		return nil
 	}
-	next := &reservation{round: w.round, Holder: w.s.Epoch(), Begun: w.begun, Failures: slices.Clone(w.failures)}
-	jobs, stored := w.jobs, &w.record.stored
-	if w.phase != waiting {
-		first := jobs[0]
-		jobs, next.Begun = jobs[1:], max(w.begun, first.at)
-		if w.phase == asked {
-			next.asked, next.jobs = w.question, []job{first}
-		}
-		switch recorded := stored.FailureOf(first.at); { // the entry stands for a crash, until the holder reports otherwise
-		case w.isFirstAttemptLocked(first):
-		case w.phase == running && recorded != nil:
-			next.Failures = append(withoutFailureOf(w.failures, first.at), *recorded)
-		default:
-			next.Failures = append(withoutFailureOf(w.failures, first.at), w.failureLocked(holderEnded))
-		}
+	record, stored := &w.record, &w.record.stored
+	next := &reservation{round: w.round, Former: record.former, Holder: w.s.Epoch()}
+	w.reserveFirstLocked(next)
+	w.reserveAheadLocked(next)
+	record.reserved = min(record.reserved, next.Reserved)
+	if next.stands = hasQueues && w.mayStandLocked(); !next.stands {
+		record.standing = standing{}
 	}
-	next.Reserved = next.Begun
-	bytes := 0
-	for _, j := range jobs[:min(w.ahead, len(jobs))] {
-		if bytes += len(j.with.Name) + refOverhead; bytes > maxReservedBytes || !w.isFirstAttemptLocked(j) {
-			break
-		}
-		if next.Reserved = j.at; j.at > w.record.reserved {
-			next.jobs = append(next.jobs, j)
-		}
+	next.Until = max(record.standing.until, w.past.doubt)
+	if next.stands && next.asked != 0 {
+		next.Until = w.r.k.cfg.Clock.Now().Add(standingTime).UnixMilli()
 	}
-	w.record.reserved = min(w.record.reserved, next.Reserved)
-	givesBack := w.ahead == 0 && (next.Reserved < stored.Reserved || w.phase == running && next.Begun > stored.Begun)
-	extends := len(next.jobs) > 0 && len(w.record.ops) > 0 // it rides with marks, and needs no batch of its own
-	if next.asked != 0 || givesBack || extends || w.record.inDoubt || !slices.Equal(next.Failures, stored.Failures) {
+	givesBack := next.Until < stored.Until ||
+		w.ahead == 0 && (next.Reserved < stored.Reserved || w.phase == running && next.Begun > stored.Begun)
+	// A few more jobs ride with outcomes. Many are worth a batch of their own, so that the holder need not wait for it.
+	extends := len(next.Messages) > 0 && len(record.outcomes) > 0 && record.standing.until == 0 || len(next.Messages) >= store.MaxReserved/2
+	if next.asked != 0 || givesBack || extends || record.inDoubt || !slices.Equal(next.Failures, stored.Failures) {
 		return next
 	}
 	return nil
+}
+
+// reserveFirstLocked notes the attempts so far, and the present one.
+func (w *Worker) reserveFirstLocked(next *reservation) {
+	next.Begun, next.Failures = w.past.begun, slices.Clone(w.past.failures)
+	if w.phase == waiting {
+		return
+	}
+	first := w.jobs[0]
+	if next.Begun = max(next.Begun, first.At); w.phase == asked {
+		next.asked, next.Messages = w.question, []store.JobName{first.JobName}
+	}
+	switch recorded := w.record.stored.FailureOf(first.At); { // the entry stands for a crash, until the holder reports otherwise
+	case w.isFirstAttemptLocked(first), w.phase == running && w.commit != notCommitted:
+	case w.phase == running && recorded != nil:
+		next.Failures = withFailure(w.past.failures, *recorded)
+	default:
+		next.Failures = withFailure(w.past.failures, w.deathLocked())
+	}
 }
 
 // These keep the names of the reserved messages within the limit of wire.CheckRefs.
@@ -169,30 +236,59 @@ const (
 	maxReservedBytes = 3 << 10
 )
 
-func refsOf(jobs []job) []store.Ref {
-	refs := make([]store.Ref, len(jobs))
-	for i, j := range jobs {
-		refs[i] = store.Ref{Kind: j.with.Kind, To: j.with.Name, Seq: uint64(j.seq)}
+// reserveAheadLocked adds the jobs that follow the present one.
+func (w *Worker) reserveAheadLocked(next *reservation) {
+	jobs, bytes := w.jobs, 0
+	if w.phase != waiting {
+		jobs = jobs[1:]
 	}
-	return refs
+	next.Reserved = next.Begun
+	for _, j := range jobs[:min(w.ahead, len(jobs))] {
+		if bytes += len(j.With.Name) + refOverhead; bytes > maxReservedBytes || j.scheduled || !w.isFirstAttemptLocked(j) {
+			return
+		}
+		if next.Reserved = j.At; j.At > w.record.reserved && (j.At <= w.record.standing.after || w.record.standing.until == 0) {
+			next.Messages = append(next.Messages, j.JobName)
+		}
+	}
+}
+
+// mayStandLocked reports whether the handler is fast enough for the jobs that it has.
+func (w *Worker) mayStandLocked() bool {
+	return w.ahead > 0 && len(w.jobs) <= w.ahead && !w.r.behind && !w.retrying
+}
+
+// limitStandingLocked follows a new job.
+func (w *Worker) limitStandingLocked() {
+	switch {
+	case w.record.standing.until == 0:
+	case w.mayStandLocked():
+		w.watchLocked()
+	default:
+		w.saveLocked()
+	}
 }
 
 // reservedLocked takes the store's answer to a reservation.
 func (w *Worker) reservedLocked(done *reservation, a store.Answer) {
 	w.record.stored, w.record.inDoubt = done.Attempts, false
 	if a.Code != wire.OK { // the id has a later holder, so this session is ending
-		w.loaded, w.record.reserved = false, 0
+		w.past.loaded, w.record.reserved, w.record.standing = false, 0, standing{}
 		return
 	}
-	for i, j := range done.jobs {
-		if a.Seq&(1<<i) != 0 {
-			w.removeLocked(func(other job) bool { return other.at == j.at })
-		}
+	if a.Seq != 0 {
+		w.skipLocked(func(j store.JobName) bool {
+			i := slices.Index(done.Messages, j)
+			return i >= 0 && a.Seq&(1<<i) != 0
+		})
 	}
 	if w.halted || done.round != w.round {
 		return
 	}
 	w.record.reserved = done.Reserved
+	if done.stands && done.asked != 0 {
+		w.record.standing = standing{a.At, done.Until}
+	}
 	switch {
 	case w.phase != asked:
 	case done.asked == w.question:
@@ -205,24 +301,21 @@ func (w *Worker) reservedLocked(done *reservation, a store.Answer) {
 
 // watchLocked gives the reserved messages back if the holder stalls, so that their senders can still cancel them.
 func (w *Worker) watchLocked() {
-	if w.record.watching || w.record.stored.Reserved <= max(w.begun, w.record.stored.Begun) {
+	record := &w.record
+	reserves := record.stored.Reserved > max(w.past.begun, record.stored.Begun) || record.standing.until != 0 && len(w.jobs) > 0
+	if record.watching || !reserves {
 		return
 	}
 	finished := w.finished
-	w.record.watching = true
+	record.watching = true
 	time.AfterFunc(reserveTime, func() {
 		w.r.mu.Lock()
 		defer w.r.mu.Unlock()
-		if w.record.watching = false; w.finished != finished {
+		if record.watching = false; w.finished != finished {
 			w.watchLocked()
 			return
 		}
 		w.ahead = 0
 		w.saveLocked()
 	})
-}
-
-func (k *Coordinator) warnOfSetAside(id wire.ClientID, f store.Failed) {
-	k.log.Write(slog.LevelWarn, "set aside", "a stored message is set aside, because it keeps failing", "client", id.String(),
-		"err", f.Error, "hint", "`imctl failed list` shows it")
 }

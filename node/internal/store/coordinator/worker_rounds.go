@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -23,19 +24,36 @@ type nextRound struct {
 // errHalted ends the Reader's part of a round.
 var errHalted = errors.New("the round of stored messages is over")
 
-// Work gives a holder the unread messages of its user, and from then on what is new. The holder asks before each one.
-// With maxAttempts 0, a message that fails and all later ones wait for the next holder. Work does not block.
+// WorkTerms says how a holder takes its stored messages.
+type WorkTerms struct {
+	MaxAttempts int // 0: a message that fails, and all later ones, wait for the next holder
+	// Queue is what the store is to know of an id without a kind.
+	Queue store.Queue
+
+	onlyJobs bool // see job_session.go
+	unasked  bool // likewise
+}
+
+// Work gives a holder the jobs of its id and the unread messages of its user, and from then on what is new. The holder asks
+// before each one. Work does not block.
 //
 // It does not count as the session's one query, because the handler may read the history during its backlog.
-func (k *Coordinator) Work(s WorkSession, groups Groups, maxAttempts int) *Worker {
+func (k *Coordinator) Work(s WorkSession, groups Groups, terms WorkTerms) *Worker {
 	r := k.ReaderOf(s, groups)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.work == nil {
-		r.work = &Worker{r: r, s: s, maxAttempts: maxAttempts, halted: true, next: nextRound{due: true}}
+		r.work = &Worker{r: r, s: s, terms: terms, halted: true, next: nextRound{due: true}}
 		r.behind = true
 		r.work.beginRoundIfDueLocked()
 	}
+	return r.work
+}
+
+// worker returns nil unless the session's holder asks before each message.
+func (r *Reader) worker() *Worker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	return r.work
 }
 
@@ -56,7 +74,9 @@ func (w *Worker) stopLocked() {
 			w.r.visits.insert(j.visit)
 		}
 	}
-	w.halted, w.phase, w.jobs, w.ahead, w.record.reserved = true, waiting, nil, 0, 0
+	w.halted, w.phase, w.jobs, w.ahead = true, waiting, nil, 0
+	w.record.reserved, w.record.standing = 0, standing{}
+	w.endTurnLocked()
 	w.r.behind, w.r.missed = true, true
 	if w.next.timer != nil {
 		w.next.timer.Stop()
@@ -81,16 +101,24 @@ func (w *Worker) haltLocked(pause time.Duration) {
 	})
 }
 
-// retryLocked follows an operator's wish to try a message again, which only a new round can bring.
-func (w *Worker) retryLocked() {
+// restartLocked follows a change that only a new round can bring, such as an operator's wish to try a message again.
+func (w *Worker) restartLocked() {
 	if w != nil {
 		w.outdated = true
 		w.endRoundIfDueLocked()
 	}
 }
 
+// missedChangesLocked follows when this node has missed changes, and so perhaps an operator's decision. Nothing else would
+// end a pause early.
+func (w *Worker) missedChangesLocked() {
+	if w != nil && w.halted && w.round > 0 {
+		w.restartLocked()
+	}
+}
+
 func (w *Worker) endRoundIfDueLocked() {
-	if w.phase != running && (w.outdated || !w.halted && w.complete && len(w.jobs) == 0) {
+	if w.phase != running && !w.next.never && (w.outdated || !w.halted && w.complete && len(w.jobs) == 0) {
 		w.haltLocked(0)
 	}
 }
@@ -110,7 +138,7 @@ func (w *Worker) runRound() {
 	}
 }
 
-// beginRound returns Reader.syncs if the Reader is to send what follows the read marks.
+// beginRound returns Reader.syncs if the Reader is to send what follows.
 func (w *Worker) beginRound() (syncs int, err error) {
 	r := w.r
 	r.turn <- struct{}{}
@@ -118,7 +146,7 @@ func (w *Worker) beginRound() (syncs int, err error) {
 	r.begin(&wire.Frame{After: 1}) // without a limit, also if the store is still empty
 	r.mu.Lock()
 	w.round++
-	w.halted, w.next.starting = w.next.never, false
+	w.halted, w.next.starting, r.missed = w.next.never, false, false
 	w.outdated, w.retrying, w.complete, w.lastSent = false, false, false, 0
 	reset := &wire.Frame{Type: wire.TypeReset, Count: w.round}
 	r.mu.Unlock()
@@ -126,79 +154,88 @@ func (w *Worker) beginRound() (syncs int, err error) {
 		return 0, errEnded
 	}
 	for {
-		if err = w.sendRetries(); err == nil {
-			err = r.moveToMarks()
-		}
+		err = w.findStart()
 		if err == nil || errors.Is(err, errHalted) || errors.Is(r.recordFailure(err), errEnded) || !clock.Sleep(r.k.ctx, retryAfter) {
 			return r.syncs, err
 		}
 	}
 }
 
-// sendRetries reads the id's rows. If an operator wants messages tried again, it sends these and returns errHalted: they
-// are older than the read marks, so they get a round of their own.
-func (w *Worker) sendRetries() error {
+// findStart puts the Reader before the oldest message that is not finished. If an operator wants messages tried again, it
+// sends these instead and returns errHalted: they are older than those that are finished, so they get a round of their own.
+func (w *Worker) findStart() error {
 	r := w.r
 	removed, stop := r.watchRemovals()
 	defer stop()
-	work, err := w.load()
-	if err != nil || len(work.Retries) == 0 {
+	dispatched := store.At(r.k.position.Load()) // later changes wait in the Reader
+	work, retrying, err := w.load()
+	if err != nil {
 		return err
 	}
-	for _, m := range work.Retries {
-		done := m.Op(store.Retried, w.s.Client())
-		reply, err := r.askForPage(store.OneMessageQuery(&done))
-		if err != nil {
-			return err
-		}
-		if len(reply.Changes) == 0 || reply.Changes[0].Gone || !r.may(m.With) { // nothing is left to try
-			r.mu.Lock()
-			w.record.add(done)
-			r.mu.Unlock()
-			continue
-		}
-		c := &reply.Changes[0]
-		c.At, c.Streamed = m.At, false // a streamed message has the position of its end
-		if err := r.queueStored(c, removed, 0); err != nil {
+	if retrying {
+		return w.sendRetries(work.Retries, removed)
+	}
+	w.source.page, w.source.after = work.First, 0
+	if needsReply, err := r.moveToMarks(work.Before); err != nil || needsReply {
+		return err
+	}
+	r.awaitVisits(dispatched)
+	if err := w.passJobs(dispatched, removed); err != nil {
+		return err
+	}
+	w.source.page = store.JobPage{}
+	r.reached(dispatched, false)
+	return nil
+}
+
+func (w *Worker) sendRetries(retries []store.SetAsideMessage, removed *removals) error {
+	for i := range retries {
+		if err := w.sendRetry(&retries[i], removed); err != nil {
 			return err
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
 	w.complete = true
 	w.endRoundIfDueLocked()
 	return errHalted
 }
 
-// load reads the id's rows. The attempts count only in the first round: from then on, this Worker knows them best.
-func (w *Worker) load() (store.Work, error) {
+// load reads the id's rows. An operator may have changed the failures since the last round.
+func (w *Worker) load() (work store.Work, retrying bool, _ error) {
 	k := w.r.k
 	ctx, done, err := k.admit(k.admission.syncs)
 	if err != nil {
-		return store.Work{}, err
+		return work, false, err
 	}
 	defer done()
 	if err := k.learnOfStore(ctx); err != nil {
-		return store.Work{}, err
+		return work, false, err
 	}
-	work, err := store.ReadWork(k.asking(ctx), w.s.Client())
-	if err != nil {
-		return work, err
+	if work, err = store.ReadWork(k.asking(ctx), w.s.Client()); err != nil {
+		return work, false, err
 	}
+	w.openQueue(work.Queue)
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if !w.loaded {
-		w.loaded, w.begun, w.failures = true, work.Reserved, work.Failures
-		w.record.former, w.record.stored = work.Holder, work.Attempts
-		w.record.stored.Failures = withoutFailureOf(work.Failures, 0)
+	if !w.past.loaded {
+		w.past, w.record.former = pastAttempts{loaded: true, begun: work.Reserved, doubt: work.Until}, work.Holder
 	}
-	if len(work.Retries) == 0 && w.retrying { // an earlier try of this round has sent some
-		w.complete = true
-		w.endRoundIfDueLocked()
-		return work, errHalted
+	if w.lastSent == 0 { // otherwise an earlier try of this round has sent some messages
+		w.past.failures, w.record.stored = slices.Clone(work.Failures), work.Attempts
+		w.retrying = len(work.Retries) > 0
 	}
-	w.retrying = len(work.Retries) > 0
-	return work, nil
+	return work, w.retrying, nil
+}
+
+// openQueue has the store treat the direct messages to an id without a kind as jobs. Until then they wait in their
+// conversations, so a failure is left to the next round or holder.
+func (w *Worker) openQueue(stored *store.Queue) {
+	k, id := w.r.k, w.s.Client()
+	if stored != nil && *stored == w.terms.Queue || w.terms.onlyJobs || id.ID != id.User() || !k.hasQueues() || k.IsOfKind(id) {
+		return
+	}
+	k.Do(w.terms.Queue.Op(id), stateTimeout, func(store.Answer, *wire.Error) {})
 }
 
 // asking returns a function that reads the current state of the store.

@@ -201,7 +201,7 @@ func (b *batch) finish() error {
 	var row []byte // Pebble copies it
 	b.rows = make([][2][]byte, 0, len(b.Fresh)+len(b.Senders)+len(b.Members))
 	for i := range b.Fresh {
-		if c := &b.Fresh[i]; c.Kind != 0 {
+		if c := &b.Fresh[i]; store.HasRow(c) {
 			row = store.AppendRow(row[:0], c)
 			b.set(key(rowChange, nil, uint64(c.At)), row)
 			if c.Kind == store.Send {

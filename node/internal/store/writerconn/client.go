@@ -413,11 +413,11 @@ func (r *request) refusedBy(code wire.Code) bool {
 	switch code {
 	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest, store.Reopens:
 		return false
-	case wire.Superseded: // a load after the first attempt hides whether that attempt has saved the state
-		return r.op.Kind == store.SaveState || r.op.Kind == store.ClearState
+	case wire.Superseded: // a later holder hides whether the first attempt has saved the state, or the schedule
+		return r.op.Kind == store.SaveState || r.op.Kind == store.Commit || r.op.Kind == store.ClearState || r.op.Scheduling != nil
 	}
 	// The refusals of an author stay true: the message is gone, or another user's.
-	return store.TraitsOf(r.op.Kind).Maker != store.Author || code == wire.Full
+	return store.TraitsOf(r.op.Kind).Maker != store.Author && r.op.Kind != store.CancelJob || code == wire.Full
 }
 
 const perhapsStored = "the message may be stored: retry it with the same id"

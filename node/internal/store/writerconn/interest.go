@@ -58,6 +58,9 @@ func audienceOf(c *store.Change, buf []Interest) audience {
 		if inGroup {
 			return audience{interests: append(buf, MessagesOf(groupOf(c)), GroupsOf(c.Tenant))}
 		}
+		if c.Kind == store.Queued {
+			return audience{interests: append(buf, InboxOf(to))}
+		}
 		return audience{interests: append(buf, ChangesOf(from), InboxOf(to))}
 	case store.Holders:
 		if inGroup { // former members need these too, and they are rare

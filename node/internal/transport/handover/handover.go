@@ -3,8 +3,11 @@
 package handover
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
+
+	"imroute/mesh/wire"
 )
 
 // StoredSender is the name under which all instances of a program store messages.
@@ -60,17 +63,38 @@ const (
 	Skipped  uint32 = 25 // the handler was not called
 
 	// In a sync that begins at the read marks. Its limit is the most attempts at a message; with 0, one that fails waits
-	// for the next holder. Each round of messages follows a reset frame, whose count numbers it.
+	// for the next holder. Each round of messages follows a reset frame, whose count numbers it. The node also begins
+	// such rounds by itself, for the jobs of an id of a kind that has no sync. Their reset and deliver frames have this value.
 	Work uint32 = 30
 
 	// In a ping after such a sync.
 	Begin uint32 = 31 // with id, at and the round in count; the result says whether that message may begin
-	End   uint32 = 32 // with at, and with code and text unless the message is done
+	End   uint32 = 32 // with at, and the fields of an Ending
 	Flush uint32 = 33 // with id; the result comes when the store has all outcomes
+
+	// In a pong, once: the id has had stored messages, and has none left that it could begin.
+	Rests uint32 = 34
+
+	// In a ping of a Go program's id that gets no rounds, with at, to and seq: its handler has finished this direct message.
+	Handled uint32 = 35
 )
 
-// DefaultAttempts is how often a stored message is tried, unless a holder names a number.
-const DefaultAttempts = 10
+// NoAttemptLimit is the limit of a sync whose messages are tried until they work.
+const NoAttemptLimit = math.MaxInt32
+
+// Ending is what the step End says.
+type Ending struct {
+	// Code is None if the message is done, Refused if it has failed, and any other code if the handler was not called.
+	Code wire.Code
+	Text string // why it has failed
+	// State is the frame's claim. With None, wire.MessageExpired says that the message was too old for the handler. With
+	// Refused, wire.MessageFailed says that it will never work, and wire.MessageWaiting that a move has cut the attempt short.
+	State string
+	Pause time.Duration // before the next attempt; 0: the node decides
+}
+
+// MaxPause is the longest pause that a handler can ask for.
+const MaxPause = 30 * 24 * time.Hour
 
 // When and how often a holder reports Stuck.
 const (

@@ -1,0 +1,48 @@
+package store
+
+// A scheduled job that is due may wait in its queue for long, and can be replaced or removed until its handler begins. A
+// rule must name its rows before it has read any, so a link leads from the schedule's key to the job:
+//
+//	l schedule at → the job's row, without its message
+//
+// A holder reserves such a job only when it begins it. So Attempts.Begun says whether it is too late.
+const rowDueLink = 'l'
+
+func dueLinkKey(schedule uint64, at At) []byte {
+	return keyWith(string(rowDueLink), schedule, uint64(at))
+}
+
+// linkDueJob completes a job that has no message yet. o is its Send without the Scheduling.
+func (d *Txn[K]) linkDueJob(o *Op, due *Scheduling, at At, job *queuedJob) {
+	scheduled := *o
+	scheduled.Scheduling = due
+	job.Schedule = ScheduleRow(&scheduled).hash()
+	d.putIDRow(o.To.Name, dueLinkKey(job.Schedule, at), IDRow{Value: encoded(job)})
+}
+
+func (d *Txn[K]) needDueJobs(o *Op) {
+	d.needIDRows(o.To.Name, keyWith(string(rowDueLink), ScheduleRow(o).hash()))
+	d.needIDRow(o.To.Name, attemptsKey(o.To.Name))
+}
+
+// dropDueJobs cancels the jobs with the key of a Schedule or an Unschedule that have not begun, and reports whether there
+// was one.
+func (d *Txn[K]) dropDueJobs(o *Op) (dropped bool) {
+	if o.Queueing == nil {
+		return false
+	}
+	id := o.To.Name
+	for _, link := range d.idRows(id, keyWith(string(rowDueLink), ScheduleRow(o).hash())) {
+		at := positionIn(link.Key)
+		if at <= d.attemptsOf(id).Begun {
+			continue
+		}
+		key, job := keyAt(rowJob, at), decoded[queuedJob](link.Value)
+		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
+		d.dropEntries(id, key, &IDRow{Index: []byte{indexOfJobs}})
+		d.dropJobParts(id, at, job)
+		d.recordKey(id, at, job, cancelled, true)
+		dropped = true
+	}
+	return dropped
+}
