@@ -1,7 +1,9 @@
 package ops
 
 import (
+	"cmp"
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,15 +17,16 @@ import (
 
 func newFailedCmd(a *kit.App) *cobra.Command {
 	retry := newFailedResolveCmd(a, (*admin.Client).RetryFailed, "retried", &cobra.Command{
-		Use: "retry ID|PATTERN", Short: "Deliver messages that were set aside again",
-		Long: `Retry delivers each message to its id again, ahead of the messages that are waiting, and resets
-its count of attempts. If the id belongs to a kind, the id is started first.`,
+		Use: "retry ID|PATTERN", Short: "Try failed messages again now",
+		Long: `Retry delivers each message that is set aside to its id again, ahead of the messages that are waiting,
+and resets its count of attempts. A message that is still failing gets its next attempt at once. If the id
+belongs to a kind, the id is started first.`,
 		Example: "  imctl failed retry order-17 --at 4711\n  imctl failed retry 'order-*'",
 	})
 	discard := newFailedResolveCmd(a, (*admin.Client).DiscardFailed, "discarded", &cobra.Command{
-		Use: "discard ID|PATTERN", Short: "Give up messages that are set aside",
-		Long: `Discard takes messages off the list, so they can no longer be retried. They stay in their
-conversations, and their senders still see them as failed.`,
+		Use: "discard ID|PATTERN", Short: "Give up failed messages",
+		Long: `Discard takes messages off the list, so they are not tried again, and the later messages of
+their ids go on. Their senders see them as failed. Chat messages stay in their conversations.`,
 		Example: "  imctl failed discard order-17 --at 4711\n  imctl failed discard '*'",
 	})
 	return kit.Group("failed", "List, retry or discard stored messages that keep failing", newFailedListCmd(a), retry, discard)
@@ -42,10 +45,14 @@ func newFailedListCmd(a *kit.App) *cobra.Command {
 	var of admin.FailedSelection
 	var cursor string
 	c := &cobra.Command{
-		Use: "list [ID|PATTERN]", Short: "List the messages that ids have set aside", Args: cobra.MaximumNArgs(1),
-		Long: `If an id with Sync fails to handle a stored message several times, the cluster sets that message
-aside. List shows these messages of all ids, of one id, or of those that match a pattern such as 'order-*'. The
-text of each is message SEQ in the id's conversation with FROM: see "imctl history".`,
+		Use: "list [ID|PATTERN]", Short: "List the messages that ids have set aside, or are still failing at", Args: cobra.MaximumNArgs(1),
+		Long: `List shows the failed messages of all ids, of one id, or of those that match a pattern such as 'order-*'.
+
+  retrying   it will be tried again, and the id's later messages wait
+  blocked    its process has died again and again, so it waits for you
+  set_aside  its error was permanent or its attempts are used up, and the id has gone on
+
+The text of a chat message is message SEQ in the id's conversation with FROM: see "imctl history".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				selectFailed(&of, args[0])
@@ -62,16 +69,22 @@ text of each is message SEQ in the id's conversation with FROM: see "imctl histo
 
 func printFailed(a *kit.App, page admin.FailedMessages) {
 	if len(page.Messages) == 0 {
-		a.Printf("no messages are set aside\n")
+		a.Printf("no messages have failed\n")
 		return
 	}
-	t := kit.NewTable("ID", "AT", "FROM", "SEQ", "SET ASIDE", "ATTEMPTS", "ERROR")
+	t := kit.NewTable("ID", "AT", "STATE", "FROM", "SEQ", "SINCE OR NEXT", "ATTEMPTS", "ERROR")
 	for _, m := range page.Messages {
-		from := m.Conversation.With
+		from, seq, when := cmp.Or(m.Conversation.With, "-"), "-", "-"
+		if m.Conversation.Seq != 0 {
+			seq = strconv.FormatUint(m.Conversation.Seq, 10)
+		}
+		if at := cmp.Or(m.Time, m.NextAttempt); !at.IsZero() {
+			when = at.Local().Format(time.DateTime)
+		}
 		if m.Conversation.Kind == wire.ToGroup {
 			from = "group " + from
 		}
-		t.Row(m.Client, m.At, from, m.Conversation.Seq, m.Time.Local().Format(time.DateTime), m.Attempts, m.Error)
+		t.Row(m.Client, m.At, m.State, from, seq, when, m.Attempts, m.Error)
 	}
 	a.Print(t.String())
 	if page.Next != "" {

@@ -123,7 +123,6 @@ const (
 const (
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
-	KeyRevision    = 6 // a Go program sends it in its login, because nodes of 0.10.0 give it no request with a key otherwise
 	JobRevision    = 7 // in the login of a holder that takes the jobs of an id without a sync, and knows the keys of schedules
 	MinRevision    = 6 // the lowest that the SDK accepts
 	NodeRevision   = 6 // that of this node

@@ -6,23 +6,34 @@ import (
 	"time"
 )
 
-// FailedMessage is a stored message that an id has set aside after its last attempt.
+// FailedMessage is a stored message that an id has set aside, or is still failing at.
 type FailedMessage struct {
-	Client       string     `json:"client"`       // the id that has failed
-	At           uint64     `json:"at,string"`    // names the message among those of the id
-	Conversation MessageRef `json:"conversation"` // as the id sees it
+	Client string `json:"client"`    // the id that has failed
+	At     uint64 `json:"at,string"` // names the message among those of the id
+	State  string `json:"state"`     // FailedSetAside, FailedRetrying or FailedBlocked
+	// as the id sees it; absent for a job that is no chat message
+	Conversation MessageRef `json:"conversation,omitzero"`
 	Attempts     uint32     `json:"attempts"`
-	Error        string     `json:"error"` // of the last attempt
-	Time         time.Time  `json:"time"`  // when it was set aside
+	Error        string     `json:"error"`                 // of the last attempt
+	Time         time.Time  `json:"time,omitzero"`         // when it was set aside
+	NextAttempt  time.Time  `json:"next_attempt,omitzero"` // of a message that is being retried
 }
 
-// FailedMessages is a page of the messages that are set aside, sorted by id, and the oldest of an id first.
+// The states of a FailedMessage.
+const (
+	FailedSetAside = "set_aside" // the id has gone on with its later messages
+	FailedRetrying = "retrying"  // it will be tried again, and the id's later messages wait
+	FailedBlocked  = "blocked"   // its holders have died again and again, so it and the later messages wait for an operator
+)
+
+// FailedMessages is a page of the messages that are set aside, and then of those that are still failing. Each part is sorted
+// by id, with the oldest of an id first.
 type FailedMessages struct {
 	Messages []FailedMessage `json:"messages"`
 	Next     string          `json:"next,omitempty"` // the cursor of the next page; absent: this is the last one
 }
 
-// FailedSelection names messages that are set aside: those of one id, or of all ids with a prefix.
+// FailedSelection names failed messages: those of one id, or of all ids with a prefix.
 type FailedSelection struct {
 	Tenant string  `json:"tenant,omitempty"`
 	Client string  `json:"client,omitempty"`
@@ -37,18 +48,19 @@ type FailedCount struct {
 	Deleted uint32 `json:"deleted,omitempty"`
 }
 
-// FailedMessages lists a page of the messages that are set aside. With an empty selection, it lists those of all ids.
+// FailedMessages lists a page of the failed messages. With an empty selection, it lists those of all ids.
 func (c *Client) FailedMessages(ctx context.Context, of FailedSelection, cursor string, limit int) (FailedMessages, error) {
 	return get[FailedMessages](ctx, c, "/v1/failed-messages",
 		"tenant", of.Tenant, "client", of.Client, "prefix", of.Prefix, "cursor", cursor, "limit", limit)
 }
 
-// RetryFailed gives messages to their ids again, with a new count of attempts.
+// RetryFailed gives messages to their ids again. One that was set aside gets a new count of attempts, and one that is
+// still failing need not wait for its next attempt.
 func (c *Client) RetryFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
 	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/retry", in: of, long: true})
 }
 
-// DiscardFailed gives messages up. They stay in their conversations, and their senders still see them as failed.
+// DiscardFailed gives messages up. Their senders see them as failed, and chat messages stay in their conversations.
 func (c *Client) DiscardFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
 	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/discard", in: of, long: true})
 }

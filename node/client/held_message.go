@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"time"
 
 	"imroute/node/internal/transport/handover"
@@ -17,6 +18,8 @@ func (m Message) Deadline() (deadline time.Time, ok bool) {
 	}
 	return m.via.base.Add(time.Duration(m.deadline)), true
 }
+
+var errPanicked = errors.New("the handler panicked")
 
 // handleHeld calls OnMessage for an id of package hold, and reports whether it has returned.
 func (c *Client) handleHeld(m *Message) (handled bool) {
@@ -39,7 +42,7 @@ func (c *Client) handleHeld(m *Message) (handled bool) {
 			return
 		}
 		value := recover()
-		c.dispatched.refuse(m.turn, "the handler panicked")
+		c.dispatched.refuse(m.turn, errPanicked)
 		if m.deadline != 0 {
 			m.ReplyFault(&Fault{FaultInternal, "the handler failed"})
 		}

@@ -13,7 +13,8 @@ type MessageState string
 const (
 	MessageWaiting   MessageState = wire.MessageWaiting   // the recipient has not finished it
 	MessageDone      MessageState = wire.MessageDone      // the recipient has handled it, or marked it as read
-	MessageFailed    MessageState = wire.MessageFailed    // it was set aside after its last attempt: see hold.Sync
+	MessageFailed    MessageState = wire.MessageFailed    // it was set aside or discarded: see hold.Sync
+	MessageExpired   MessageState = wire.MessageExpired   // it was older than hold.Sync.MaxAge, and was skipped
 	MessageCancelled MessageState = wire.MessageCancelled // it was cancelled or recalled
 )
 
@@ -21,12 +22,13 @@ const (
 type MessageStatus struct {
 	State    MessageState
 	Seq      uint64 // its number in the conversation
-	Attempts int    // that an id with hold.Sync has started, while the message waits or has failed
+	Attempts int    // that an id with a kind or hold.Sync has started, while the message waits or has failed
 	Error    string // of the last attempt, if that has failed
 }
 
 // MessageStatus returns the status of the message that this client id has stored for a recipient with KeepOnce(key).
-// The error has the code wire.Gone if that message was never stored, or has been deleted.
+// The error has the code wire.Gone if that message was never stored, or has been deleted. A job that is no chat
+// message has its status for 24 hours after its end.
 func (c *Client) MessageStatus(ctx context.Context, to, key string) (MessageStatus, error) {
 	result, err := c.askAbout(ctx, wire.Frame{Type: wire.TypeStatus, To: to}, key)
 	if err != nil {
@@ -36,7 +38,7 @@ func (c *Client) MessageStatus(ctx context.Context, to, key string) (MessageStat
 }
 
 // CancelMessage recalls such a message on the condition that its recipient has not started to handle it. If it returns
-// nil and the recipient is an id with hold.Sync, no handler has received the message or ever will. For any other
+// nil and the recipient is an id with a kind or hold.Sync, no handler has received the message or ever will. For any other
 // recipient, the cluster knows only that the recipient has not marked the message as read.
 //
 // The error has the code wire.Refused if the recipient has started, and otherwise as for MessageStatus. CancelMessage may

@@ -12,7 +12,8 @@ var errRefused = errors.New("the handler refused the message")
 // Refuse reports that the application could not handle the message, for example because a write to its device
 // has failed. A sender with wire.AckClient then gets wire.Refused with the text of err, and the caller of a request
 // gets a *Fault, which is err itself if err is a *Fault. Senders with other ack modes have already received their
-// result. A refused broadcast counts as missed. A stored message comes again if the id has hold.Sync.
+// result. A refused broadcast counts as missed. A stored message comes again if the id has a kind or hold.Sync:
+// see Permanent and RetryAfter.
 //
 // Call Refuse before the message is acknowledged, which happens when its handler returns: see Config.ManualAck.
 // A request can also be refused later. Refuse does not wait, and any goroutine may call it.
@@ -34,7 +35,7 @@ func (m Message) fail(err error, senderWaits bool) {
 	if m.via == nil {
 		return
 	}
-	m.via.dispatched.refuse(m.turn, err.Error())
+	m.via.dispatched.refuse(m.turn, err)
 	if senderWaits {
 		m.via.reply(m.From, m.ID, m.Trace, nil, err)
 	}
@@ -47,7 +48,7 @@ func (m *Message) refused() bool { return m.via.dispatched.isRefused(m.turn) }
 // the mark cannot be kept there. The value is the message's turn, which is even, plus 1 after a refusal.
 type lastDispatched struct {
 	value atomic.Uint64
-	why   atomic.Pointer[string] // of the last refusal
+	why   atomic.Pointer[error] // of the last refusal
 }
 
 // next returns the turn of the next message. It is never 0.
@@ -57,7 +58,7 @@ func (d *lastDispatched) next() uint64 {
 	return turn
 }
 
-func (d *lastDispatched) refuse(turn uint64, why string) {
+func (d *lastDispatched) refuse(turn uint64, why error) {
 	if turn != 0 && d.value.Load() == turn {
 		d.why.Store(&why)
 		d.value.CompareAndSwap(turn, turn+1)

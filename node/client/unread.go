@@ -18,6 +18,7 @@ import (
 type unread struct {
 	maxAge      time.Duration // 0: no limit
 	maxAttempts int           // see handover.Work
+	onlyJobs    bool          // the node has begun the rounds, and other stored messages come as to an id without a sync
 	round       atomic.Pointer[round]
 	unflushed   atomic.Bool // the node may still be storing an outcome
 
@@ -84,10 +85,18 @@ func (u *unread) syncLocked(s *session) {
 	if u == nil {
 		return
 	}
-	u.begin(nil)
+	if u.begin(nil); u.onlyJobs {
+		return
+	}
 	s.c.counter++
 	s.out.append(&wire.Frame{Type: wire.TypeSync, ID: s.c.counter, Handover: handover.Work, Limit: uint32(u.maxAttempts)})
 	s.kickLocked()
+}
+
+// beginJobRound takes a reset frame for which the id has not asked.
+func (s *session) beginJobRound(number uint32) {
+	s.c.unread.CompareAndSwap(nil, &unread{onlyJobs: true})
+	s.c.unread.Load().begin(&round{s: s, number: number})
 }
 
 // begin ends the present round. next may be nil.
@@ -98,8 +107,8 @@ func (u *unread) begin(next *round) {
 }
 
 // admits reports whether a message that has arrived goes into the inbox, and notes its round.
-func (u *unread) admits(m *Message) bool {
-	if u == nil || m.At == 0 {
+func (u *unread) admits(m *Message, isJob bool) bool {
+	if u == nil || m.At == 0 || u.onlyJobs && !isJob {
 		return true
 	}
 	m.round = u.round.Load()
@@ -113,8 +122,10 @@ func (c *Client) handleStored(m *Message) {
 	}
 	u, r := c.unread.Load(), m.round
 	switch {
-	case u == nil:
-		c.handleHeld(m)
+	case u == nil, u.onlyJobs && r == nil:
+		if c.handleHeld(m) && !m.refused() {
+			c.reportHandled(m)
+		}
 		return
 	case r == nil || r.over.Load():
 		return
@@ -132,28 +143,46 @@ func (c *Client) handleStored(m *Message) {
 	case wire.Gone:
 		c.noteHandler(m, handover.Skipped)
 	case wire.None: // the node may yet count this as an attempt
-		r.end(m, wire.Unavailable, "")
+		r.end(m, wire.Frame{Code: wire.Unavailable})
 		fallthrough
 	default:
 		r.over.Store(true)
 	}
 }
 
+// reportHandled lets the sender of a direct message see that it is done. That is left to the read marks if the id stands for a
+// person or a device.
+func (c *Client) reportHandled(m *Message) {
+	link, sender := c.cfg.Holder, userOf(m.From)
+	if link.Public || link.HidesSender || m.Kind == wire.ToGroup || m.Recalled || sender == userOf(c.cfg.Client) {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.cur; s != nil && s.handsOver {
+		s.out.append(&wire.Frame{Type: wire.TypePing, Handover: handover.Handled, At: m.At, To: sender, Seq: m.Seq})
+		s.kickLocked()
+	}
+}
+
 // attempt calls the handler, and reports the outcome also after a runtime.Goexit.
 func (u *unread) attempt(m *Message) {
-	c, done := m.via, false
+	c, done, expired := m.via, false, false
 	defer func() {
 		switch {
 		case m.refused():
-			m.round.end(m, wire.Refused, wire.Printable(*c.dispatched.why.Load(), wire.MaxStatusText))
+			m.round.end(m, failureStep(*c.dispatched.why.Load(), c.handlerContext().Err() != nil))
+		case expired:
+			m.round.end(m, wire.Frame{Claim: wire.MessageExpired})
 		case done:
 			u.done.add(m.At)
-			m.round.end(m, wire.None, "")
+			m.round.end(m, wire.Frame{})
 		default:
-			m.round.end(m, wire.Unavailable, "")
+			m.round.end(m, wire.Frame{Code: wire.Unavailable})
 		}
 	}()
-	if done = u.done.takeRepeat(m.At) || u.maxAge > 0 && m.Age() > u.maxAge; done {
+	done = u.done.takeRepeat(m.At)
+	if expired = !done && u.maxAge > 0 && m.Age() > u.maxAge; done || expired {
 		c.noteHandler(m, handover.Skipped)
 		return
 	}
@@ -186,9 +215,10 @@ func (r *round) ask(ctx context.Context, step wire.Frame) (_ wire.Code, attempt 
 	return wire.None, 0
 }
 
-// end sends the step End.
-func (r *round) end(m *Message, code wire.Code, why string) {
-	r.send(&wire.Frame{Handover: handover.End, At: m.At, Code: code, Text: why}, nil)
+// end sends the step End, with the fields of a handover.Ending.
+func (r *round) end(m *Message, step wire.Frame) {
+	step.Handover, step.At = handover.End, m.At
+	r.send(&step, nil)
 }
 
 // send gives a step to the node, by a call if that is possible: see calls.go. done is nil for a step without a result.

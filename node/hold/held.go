@@ -121,7 +121,8 @@ type state struct {
 	place place
 	mark  work.Mark // of the handlers, and of the goroutines that they start
 
-	openedBy string // see ondemand.Request.By; guarded by the lock of its kind
+	crowded  atomic.Bool // see ondemand.Request.IsCrowded
+	openedBy string      // see ondemand.Request.By; guarded by the lock of its kind
 
 	hasConn   atomic.Bool // handler is fixed, and has a Conn
 	closeOnce sync.Once   // of that Conn

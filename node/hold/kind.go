@@ -36,15 +36,16 @@ type Kind struct {
 	// most a tenth of Limit. Otherwise, outside development mode, the ids accept only servers, back ends, and clients whose
 	// token or ACL names them. While instances disagree, as in a rolling deploy, the kind is not public.
 	Public bool
-	// Sync makes a stored message open its id too, whenever nobody holds it: when the message arrives, after its
-	// instance has died, and after all instances were down. It is also the default for Handler.Sync. While such messages
-	// wait for instances that are near their Limit, ids with nothing to do are released regardless of Idle.
+	// Sync is the default for Handler.Sync, and makes a stored message to one of an id's persistent groups open the id too.
+	// A job opens its id also without Sync, whenever nobody holds it: when the job arrives, after its instance has died, and
+	// after all instances were down.
 	Sync *Sync
 	// Idle is the time without a message, a running handler or an open stream after which an id is released.
 	// Default 5 minutes; negative: never.
 	Idle time.Duration
 	// Limit is the maximum number of ids of this kind that this instance holds. If all instances are at their limits,
-	// calls to further ids fail with wire.Overloaded. Default 10,000.
+	// calls to further ids fail with wire.Overloaded. Default 10,000. While more ids have jobs than fit, each one is released
+	// as soon as it has done its own, regardless of Idle. So Limit also bounds the handlers that run at once.
 	Limit int
 	// MaxOpening limits the calls of Open that run at once in this instance. Further ids wait, or go to other
 	// instances. An Open that still runs after its context has ended does not count. Default: no limit.

@@ -121,6 +121,7 @@ func (h holder) Panicked(value any)           { h.held.onPanic("Message", value)
 func (h holder) Sealed(left time.Duration)    { h.held.onSealed(left) }
 func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
 func (h holder) Wanted(left time.Duration)    { h.held.onWanted(left) }
+func (h holder) Rests()                       { h.held.onRests() }
 func (h holder) Withdrawn()                   { h.held.onWithdrawn() }
 func (h holder) Due(left time.Duration)       { h.held.onDue(left) }
 func (h holder) EnterService() (leave func()) { return h.held.enterService() }

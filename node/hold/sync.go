@@ -14,26 +14,27 @@ import (
 // can log in under this name.
 const StoredSender = handover.StoredSender
 
-// Sync delivers the stored messages that have waited for an id to Handler.Message. All of them arrive, in the order in
-// which they were stored, and before later messages and requests to the id. Later messages and requests wait within
-// their time-outs, also while the store is unavailable. Recalled messages, those that are marked as read, and the id's
-// own messages to others are left out. A message that the id stores for itself arrives from StoredSender.
+// Sync gives an id a queue of jobs, as each id of a Kind has, and sets the rules of that queue. A job is a stored direct
+// message. It waits until Handler.Message has returned without refusing it, also while nobody holds the id, and whatever
+// retention rules say. Jobs run one at a time, in the order in which they were stored. An orderly move causes no duplicates.
+// After a crash, the last few may come again, with the same Message.ID, unless they were committed: see Held.Commit.
 //
-// A message is done when the handler has returned without refusing it, and the cluster then marks it as read. An orderly
-// move causes no duplicates. After a crash, the last few messages may come again, with the same Message.ID.
-//
-// If the handler calls Message.Refuse or panics, or if the holder stops, the message is delivered again: see
-// Message.Attempt. The pause doubles from half a second up to a minute. Later stored messages wait meanwhile, and live
-// ones and requests do not. An id with Handler.Conn does not try again: that message and all later stored ones wait for
+// If the handler calls Message.Refuse or panics, or if the holder dies, the job is tried again: see Message.Attempt. The pause
+// doubles from half a second up to a minute. Later jobs wait meanwhile, and live messages and requests do not. See also
+// client.Permanent and client.RetryAfter. An id with Handler.Conn does not try again: that job and all later ones wait for
 // the next holder.
 //
-// Read marks belong to a user, so ids such as "car/modem" and "car/radio" share their position. Leave Sync out if
-// the marks should record what people have read. Groups count if the id is a persistent member.
+// With Sync, the stored messages of the id's persistent groups count as jobs too, and live messages and requests wait within
+// their time-outs for the jobs that were stored before the id was opened, also while the store is unavailable. A message that
+// the id stores for itself arrives from StoredSender.
+//
+// A job that is also a chat message is marked as read when it is done. Read marks belong to a user, so ids such as "car/modem"
+// and "car/radio" share their position. Leave Sync out if the marks should record what people have read.
 type Sync struct {
-	// MaxAge marks older messages as done without the handler: see Message.Age. Default: no limit.
+	// MaxAge skips older jobs, whose status is then client.MessageExpired: see Message.Age. Default: no limit.
 	MaxAge time.Duration
-	// MaxAttempts is how often a message is tried. Then it is set aside for an operator, and the next one starts: see
-	// `imctl failed`. Default 10, which takes about three minutes.
+	// MaxAttempts is how often a job is tried. Then it is set aside for an operator, and the next one starts: see
+	// `imctl failed`. Default: no limit, so no job overtakes one that fails.
 	MaxAttempts int
 }
 
@@ -43,7 +44,7 @@ func (s *Sync) validate() error {
 	case s.MaxAge < 0:
 		return wire.Errorf(wire.BadRequest, "Sync.MaxAge is %v: want a positive time, or 0 for no limit", s.MaxAge)
 	case s.MaxAttempts < 0 || s.MaxAttempts > math.MaxInt32:
-		return wire.Errorf(wire.BadRequest, "Sync.MaxAttempts is %d: want 1 to %d, or 0 for the default", s.MaxAttempts, math.MaxInt32)
+		return wire.Errorf(wire.BadRequest, "Sync.MaxAttempts is %d: want 1 to %d, or 0 for no limit", s.MaxAttempts, math.MaxInt32)
 	}
 	return nil
 }
@@ -53,11 +54,25 @@ func (h *Held) beginSync(handler *Handler) {
 	if handler.Sync == nil {
 		return
 	}
-	maxAttempts := cmp.Or(handler.Sync.MaxAttempts, handover.DefaultAttempts)
+	maxAttempts := cmp.Or(handler.Sync.MaxAttempts, handover.NoAttemptLimit)
 	if handler.Conn != nil { // the failure is probably that of the connection, which only the next holder can replace
 		maxAttempts = 0
 	}
 	h.link.Sync(handler.Sync.MaxAge, maxAttempts)
+}
+
+// onRests gives the id's place to the next one with jobs, unless callers have come meanwhile.
+func (h *Held) onRests() {
+	if !h.crowded.Load() {
+		return
+	}
+	h.mu.Lock()
+	isUsed := h.streamingLocked() || h.began.Load() != 0 || h.link.Waiting() > 0
+	h.mu.Unlock()
+	if !isUsed {
+		h.noteReason("idle, and other ids had work")
+		h.letGo(handover.Release, wire.Bye)
+	}
 }
 
 // firstWorkWait is how long an id that has handled nothing may still be waiting for its first stored message.

@@ -10,7 +10,8 @@ import (
 	"imroute/node/internal/store"
 )
 
-// waitingMessages counts the stored messages that a client's user has not read. It returns nil if there are none.
+// waitingMessages counts a client's jobs, or the stored messages that its user has not read, whichever are more.
+// It returns nil if there are none.
 // The store keeps that total for a user with many conversations, so none of the direct ones is read.
 func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.WaitingMessages {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the route matters more
@@ -20,11 +21,15 @@ func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.W
 	if err == nil {
 		setAside, err = store.ReadIndex(s.asking(ctx), store.SetAsideOf(c, 0), store.MaxPage)
 	}
+	var jobs []store.IndexEntry
+	if err == nil {
+		jobs, err = store.ReadIndex(s.asking(ctx), store.JobsOf(c), store.MaxUnread)
+	}
 	if err != nil {
 		return &admin.WaitingMessages{Error: err.Error()}
 	}
-	waiting := admin.WaitingMessages{Count: uint32(store.Badge(reply.Heads)), SetAside: uint32(len(setAside))}
-	waiting.More = len(reply.Heads) >= store.BadgeHeads ||
+	waiting := admin.WaitingMessages{Count: uint32(max(store.Badge(reply.Heads), len(jobs))), SetAside: uint32(len(setAside))}
+	waiting.More = len(reply.Heads) >= store.BadgeHeads || len(jobs) >= store.MaxUnread ||
 		slices.ContainsFunc(reply.Heads, func(h store.Head) bool { return !h.Muted && h.Unread >= store.MaxUnread })
 	if waiting == (admin.WaitingMessages{}) {
 		return nil

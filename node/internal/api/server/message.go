@@ -43,7 +43,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m api.Message, err error) {
 			return m, err
 		}
 	}
-	m.From, m.Keyed = q.From, q.Key != ""
+	m.From, m.Keyed, m.ChosenID = q.From, q.Key != "", q.ID != ""
 	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null || schedules(q)
 	if q.Unschedule != "" && q.Payload == nil && q.PayloadB64 == nil {
 		q.Payload = new("")

@@ -57,6 +57,7 @@ type Holder interface {
 	Withdrawn()
 	Contested()
 	Due(left time.Duration)
+	Rests()
 }
 
 // Session is what a held id needs of its client, beside the methods for users.
