@@ -1,6 +1,7 @@
 package node
 
 import (
+	"imroute/node/internal/gateway"
 	"imroute/node/internal/gateway/handler"
 )
 
@@ -15,6 +16,6 @@ func (n *Node) newSessions() *handler.Clients {
 		Router: n.router, Presence: n.presence, Coordinator: n.keep, Seen: n.seen, Queues: n.stored,
 		Registrations: &n.metrics.registrations, Refusals: n.refusals,
 		RecordKind: n.recordKind, HolderConnected: n.noteHolder,
-		Sessions: func(yield func(*gateway.Session) bool) { n.gw.Sessions(yield) },
+		Sessions: func(yield func(*gateway.Session) bool) { n.gateway.Sessions(yield) },
 	})
 }
