@@ -201,6 +201,9 @@ func (n *fakeNode) LeaseLeft() time.Duration {
 	return time.Hour
 }
 
+func (*fakeNode) Ready(*Session)                {}
+func (*fakeNode) Handled(*Session, *wire.Frame) {}
+
 func (*fakeNode) ScreensMessages(*Session) bool { return false }
 
 func (n *fakeNode) Alternatives(transport string) []string {
