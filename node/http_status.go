@@ -3,6 +3,9 @@ package node
 import (
 	"errors"
 	"net/http"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
 )
 
 // HTTPStatus returns the status with which a web server should report the error of a call such as Request, Send or Dial,
@@ -12,14 +15,18 @@ import (
 //	400  an argument is invalid, such as the id
 //	403  the call is not allowed
 //	404  nobody holds the id, so nothing was delivered; or there is no such stored message
+//	409  a method of package durable has returned an error, so nothing has changed
 //	413  the payload is too large, also for an http.MaxBytesReader
 //	503  the call was not begun, and may be retried
 //	502  any other failure: the call may have been carried out
 func HTTPStatus(err error) int {
 	_, bodyTooLarge := errors.AsType[*http.MaxBytesError](err)
+	fault, isFault := errors.AsType[*client.Fault](err)
 	switch {
 	case err == nil:
 		return http.StatusOK
+	case isFault && fault.Code >= wire.FirstMethodFault:
+		return http.StatusConflict
 	case errors.Is(err, ErrTimeout), errors.Is(err, ErrUnknown): // whatever else it wraps
 		return http.StatusBadGateway
 	case errors.Is(err, ErrBadRequest):

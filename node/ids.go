@@ -22,6 +22,8 @@ type (
 	Kind = hold.Kind
 	// Message is what a Handler gets. It has From and Payload, and Reply answers a request.
 	Message = client.Message
+	// Outgoing is a message that Held.Commit or Held.Save stores together with the state.
+	Outgoing = client.Outgoing
 	// Sync is the type of Handler.Sync, which makes stored messages reach the handler.
 	Sync = hold.Sync
 	// Holder is an id that is online, with its ID, Instance and Description: see Node.List.

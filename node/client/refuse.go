@@ -35,7 +35,9 @@ func (m Message) fail(err error, senderWaits bool) {
 	if m.via == nil {
 		return
 	}
-	m.via.dispatched.refuse(m.turn, err)
+	if m.via.dispatched.refuse(m.turn, err); m.via.cfg.Holder != nil && m.refused() {
+		m.via.cfg.Holder.Refused(err)
+	}
 	if senderWaits {
 		m.via.reply(m.From, m.ID, m.Trace, nil, err)
 	}

@@ -287,18 +287,21 @@ func (u *unread) flush(ctx context.Context) {
 	}
 }
 
-// Age returns the time since the cluster stored the message, or 0 for a live one. For an id of package hold it is
-// measured by the cluster's clock, so a wrong clock of the program's machine does not matter. Other clients
-// compare Time with their own clock.
+// Now returns the cluster's time for an id of package hold, so a wrong clock of the program's machine does not matter. For other
+// clients it returns their own time.
+func (m Message) Now() time.Time {
+	if m.via != nil {
+		if slot := m.via.in.slot.Load(); slot != nil {
+			return slot.ClusterTime()
+		}
+	}
+	return time.Now()
+}
+
+// Age returns the time since the cluster stored the message, by Now, or 0 for a live one.
 func (m Message) Age() time.Duration {
 	if m.Time.IsZero() {
 		return 0
 	}
-	now := time.Now()
-	if m.via != nil {
-		if slot := m.via.in.slot.Load(); slot != nil {
-			now = slot.ClusterTime()
-		}
-	}
-	return max(now.Sub(m.Time), 0)
+	return max(m.Now().Sub(m.Time), 0)
 }

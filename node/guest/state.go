@@ -36,7 +36,7 @@ const (
 func (g programHost) State(ctx context.Context, call *handover.StateCall) (handover.StateResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateWait)
 	defer cancel()
-	if call.Step == handover.LoadState || len(call.Value)+len(call.Reply) > smallCall {
+	if call.Step == handover.LoadState || call.Size() > smallCall {
 		select {
 		case g.largeCalls <- struct{}{}:
 			defer func() { <-g.largeCalls }()

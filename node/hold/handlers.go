@@ -117,6 +117,7 @@ func (h *Held) endMessage(began time.Duration) {
 		h.slowEnded.Store(int64(now))
 	}
 	h.began.Store(0)
+	h.running.Store(nil)
 	h.handled.Add(1)
 	h.countHandled(now - began)
 }

@@ -24,6 +24,9 @@ type Handler struct {
 	// Message.Context ends with the id. Requests that have timed out or been cancelled are skipped: see
 	// Message.Deadline. Message.Refuse reports a failure to the sender.
 	Message func(client.Message)
+	// Load gets the id's state, or nil, before the first message and before Hold returns: see Held.Load. If it fails, so does
+	// Hold. Load may be nil.
+	Load func(id *Held, state []byte) error
 	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when Stream returns. It is
 	// cut if the id is lost first, if Stream panics, or by its method Abort: the caller then gets ErrCut instead of
 	// io.EOF. ctx ends with the id. Nil refuses streams.
@@ -55,8 +58,8 @@ type Handler struct {
 	Description string
 	// Groups are joined before the id is held.
 	Groups []string
-	// Sync also gives Message the stored messages that have waited for the id. With nil, it gets only those that are
-	// stored while the id is held.
+	// Sync also gives Message the stored messages that have waited for the id. With nil, an id without a kind gets only
+	// those that are stored while it is held.
 	Sync *Sync
 
 	// Finish saves the state before an orderly move: a release, a takeover, a drain, a leave or a close. By
@@ -133,13 +136,15 @@ type state struct {
 	handled   atomic.Uint64 // calls of Handler.Message that have ended
 	slowEnded atomic.Int64  // when the last one that took longer than a move may take has ended, by package clock
 
-	loaded atomic.Pointer[loaded] // nil before the first load
+	loaded       atomic.Pointer[loaded]         // nil before the first load
+	running      atomic.Pointer[runningMessage] // nil: there is none
+	retriedUntil atomic.Int64                   // see SkipRetry; by package clock
 
 	mu      sync.Mutex
 	kind    *kind         // nil: it was not started on demand. Fixed once opening is false
 	handler Handler       // fixed once opening is false
 	changed chan struct{} // closed at the next change; nil: nobody waits
-	opening bool          // Kind.Open has not succeeded yet
+	opening bool          // Kind.Open or Handler.Load has not succeeded yet
 	busy    int           // goroutines that run handlers, and calls of the program's own id
 	active  time.Time     // when a handler or a stream last ended
 

@@ -69,7 +69,7 @@ func (p *program) hold(ctx context.Context, id string, handler Handler, how logi
 	h.Client, err = client.Dial(ctx, client.Config{
 		Client: id, Addrs: []string{"this-node:1"}, Groups: handler.Groups, IfFree: how.ifFree, DisableReconnect: true,
 		OnMessage: h.onMessage, OnState: a.onState, DialContext: a.connect, Holder: &h.link, Logger: p.cfg.Log,
-		Propagator: p.cfg.Propagator,
+		Propagator: p.cfg.Propagator, Timeout: handover.CallTimeout,
 	})
 	if err != nil {
 		if cause := context.Cause(ctx); isFull(cause) || cause == errDrained {
@@ -88,16 +88,31 @@ func (p *program) hold(ctx context.Context, id string, handler Handler, how logi
 	case h.place.isBefore(p.moves.Load()):
 		p.goTask(h.followMove)
 	}
-	if how.step != handover.Paused {
-		h.leave()
+	if how.step == handover.Paused {
+		return h, nil
+	}
+	if err := h.finishOpening(ctx); err != nil {
+		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
 	return h, nil
+}
+
+// finishOpening lets the messages of a held id begin, or gives the id up if its state cannot be loaded.
+func (h *Held) finishOpening(ctx context.Context) error {
+	defer h.leave()
+	err := h.loadFor(ctx, &h.handler)
+	h.change(func() { h.opening, h.stopped = false, h.stopped || err != nil })
+	if err != nil {
+		h.letGo(handover.Release, wire.Bye)
+	}
+	return err
 }
 
 // newHeld returns a Held that is busy with its login, so that no move ends before it.
 func (p *program) newHeld(id string, handler Handler, how login) *Held {
 	h := &Held{state: &state{
-		program: p, name: id, handler: handler, sender: how.sender, opening: how.step == handover.Paused, busy: 1,
+		program: p, name: id, handler: handler, sender: how.sender, busy: 1,
+		opening: how.step == handover.Paused || handler.Load != nil,
 	}}
 	h.link = handover.Link{
 		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
@@ -121,6 +136,7 @@ func (h holder) Panicked(value any)           { h.held.onPanic("Message", value)
 func (h holder) Sealed(left time.Duration)    { h.held.onSealed(left) }
 func (h holder) TakenOver(left time.Duration) { h.held.onTakenOver(left) }
 func (h holder) Wanted(left time.Duration)    { h.held.onWanted(left) }
+func (h holder) Refused(why error)            { h.held.reportLateRefusal(why) }
 func (h holder) Rests()                       { h.held.onRests() }
 func (h holder) Withdrawn()                   { h.held.onWithdrawn() }
 func (h holder) Due(left time.Duration)       { h.held.onDue(left) }

@@ -74,8 +74,8 @@ func (p *program) Request(ctx context.Context, to client.Address, payload []byte
 	return self.Request(ctx, to, payload, opts...)
 }
 
-// callTimeout is that of a call without client.WithTimeout.
-const callTimeout = 5 * time.Second
+// loginAttempt limits one attempt to log the program's own id in.
+const loginAttempt = 5 * time.Second
 
 var errNoLogin = wire.Errorf(wire.Unavailable, "this program could not log in within the time-out: its node may have no quorum")
 
@@ -85,14 +85,14 @@ func (p *program) itselfFor(ctx context.Context, payload []byte, opts []client.S
 		return self, opts, nil
 	}
 	timeout := client.TimeoutOf(opts...)
-	if why := wire.CheckTimeout(cmp.Or(timeout, callTimeout), len(payload)); why != nil {
+	if why := wire.CheckTimeout(cmp.Or(timeout, handover.CallTimeout), len(payload)); why != nil {
 		return nil, nil, why
 	}
 	if _, bounded := ctx.Deadline(); bounded && timeout == 0 { // that deadline is the only time that the caller has named
 		self, err := p.itself(ctx)
 		return self, opts, err
 	}
-	end := time.Now().Add(cmp.Or(timeout, callTimeout))
+	end := time.Now().Add(cmp.Or(timeout, handover.CallTimeout))
 	ctx, cancel := context.WithDeadlineCause(ctx, end, errNoLogin)
 	defer cancel()
 	self, err := p.itself(ctx)
@@ -156,7 +156,7 @@ func (o *ownID) nameFreeLocked() bool { return o.named == nil || o.named.ctx.Err
 // get a login. An attempt that has run out of time is no error, because callers with more time try again.
 func (p *program) logInAndUnlock() <-chan error {
 	result := make(chan error, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), loginAttempt)
 	p.self.endLogin.Store(&cancel)
 	began := p.goTask(func() {
 		defer p.self.unlock()

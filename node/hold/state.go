@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/clock"
 	"imroute/node/internal/transport/handover"
 )
@@ -17,7 +17,9 @@ import (
 // loaded is what a holder knows of its state in the store. Its values never change.
 type loaded struct {
 	version uint64
-	size    int // of the value
+	size    int  // of the value
+	seen    bool // the value is empty, or Load has given it to the program
+	isOwn   bool // this holder has written the value
 
 	// These say which messages without a key may be retries of committed ones.
 	at          uint64        // stored messages up to this one
@@ -27,13 +29,13 @@ type loaded struct {
 }
 
 // Load returns the id's state, or nil if it has none. After Load, the store refuses writes from all former holders, and
-// retries of committed messages no longer reach Handler.Message. So call it in Kind.Open, or else before the first
-// message.
+// retries of committed messages no longer reach Handler.Message. So call it in Kind.Open, or use Handler.Load. A write that
+// begins before Load has returned is refused, unless the id has no state.
 //
 // Load, Save and Commit are safe for concurrent use, and run one at a time. They need a cluster with the store.
 func (h *Held) Load(ctx context.Context) (state []byte, err error) {
 	err = h.withState(ctx, func(*loaded) error {
-		state, err = h.load(ctx)
+		state, err = h.load(ctx, true)
 		return err
 	})
 	if err != nil {
@@ -42,13 +44,30 @@ func (h *Held) Load(ctx context.Context) (state []byte, err error) {
 	return state, nil
 }
 
-// Save replaces the id's state, and returns when a majority has it on disk. An empty state deletes it. The state may be
-// as large as a payload, but 1 MiB at most. Save keeps no reference to it.
+// loadFor gives the state to Handler.Load, if there is one.
+func (h *Held) loadFor(ctx context.Context, handler *Handler) error {
+	if handler.Load == nil {
+		return nil
+	}
+	state, err := h.Load(ctx)
+	if err != nil {
+		return err
+	}
+	return handler.Load(h, state)
+}
+
+// Save replaces the id's state and stores messages in its name, all or nothing. It returns when a majority has them on disk.
+// An empty state deletes it. The state may be as large as a payload, but 1 MiB at most. There may be 1,000 messages with
+// 4 MiB together. Save keeps no reference to its arguments.
 //
-// After an error with client.ErrUnknown, the state may have been saved. The id is then given up, as it is when the state
-// has changed in the store, so that the next holder loads it again. After any other error, nothing was written.
-func (h *Held) Save(ctx context.Context, state []byte) error {
-	if _, err := h.write(ctx, &handover.StateCall{Value: state}); err != nil {
+// The write does not end with ctx, so a caller that hangs up cannot leave its outcome open. After an error with
+// client.ErrUnknown, it may have taken effect. After any other error, nothing was written. In both cases the id is given up,
+// because the program's variables may differ from the store, and its next holder loads the state again.
+//
+// If the handler of a request with a key saves, a retry of that request is refused. Use Commit to give the retry its reply.
+func (h *Held) Save(ctx context.Context, state []byte, messages ...client.Outgoing) error {
+	if done, err := h.write(ctx, &handover.StateCall{Value: state}, messages); err != nil || done {
+		err = cmp.Or[error](err, errCommittedBefore)
 		return fmt.Errorf("saving the state of %q: %w", h.name, err)
 	}
 	return nil
@@ -56,16 +75,16 @@ func (h *Held) Save(ctx context.Context, state []byte) error {
 
 var errCommittedBefore = wire.Errorf(wire.Refused, "the message has been committed before, so its first reply counts")
 
-// Commit saves the state together with the fact that m is done, and then answers m with reply, if m is a request. A retry
-// of m gets that reply at any holder, and does not reach Handler.Message. A retry is a message that the cluster delivers
+// Commit is Save that also stores the fact that m is done, and then answers m with reply, if m is a request. So put all that
+// the handler sends into messages: it is then sent once, and only if the state has changed too.
+//
+// A retry of m gets that reply at any holder, and does not reach Handler.Message. A retry is a message that the cluster delivers
 // again, or a request with the same client.KeepOnce key within 24 hours. That key with another payload is refused.
 //
 // Errors are those of Save. After an error, Commit has already reported the failure to the sender, and a stored message
-// will come again. An id of a Kind is given up after any error, so a handler may change its variables before the call:
-// Kind.Open loads them again.
-func (h *Held) Commit(m client.Message, state, reply []byte) error {
-	ctx := m.Context()
-	done, err := h.write(ctx, &handover.StateCall{Value: state, Reply: reply, Message: h.nameOf(&m)})
+// will come again. After a success it never does: if the handler still refuses it, it is listed as failed.
+func (h *Held) Commit(m client.Message, state, reply []byte, messages ...client.Outgoing) error {
+	done, err := h.write(m.Context(), &handover.StateCall{Value: state, Reply: reply, Message: h.nameOf(&m)}, messages)
 	switch {
 	case err != nil:
 		refuse(m, err)
@@ -78,16 +97,7 @@ func (h *Held) Commit(m client.Message, state, reply []byte) error {
 		m.Reply(reply)
 		return nil
 	}
-	if h.isOfKind() {
-		h.abandonState(err)
-	}
 	return fmt.Errorf("committing the state of %q: %w", h.name, err)
-}
-
-func (h *Held) isOfKind() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.kind != nil
 }
 
 // withState runs one call for the state at a time, and only while the program holds the id.
@@ -111,7 +121,7 @@ func (h *Held) withState(ctx context.Context, call func(*loaded) error) error {
 	}
 }
 
-func (h *Held) load(ctx context.Context) ([]byte, error) {
+func (h *Held) load(ctx context.Context, seen bool) ([]byte, error) {
 	for {
 		epoch := h.State().Epoch
 		r, err := h.program.cfg.Host.State(ctx, &handover.StateCall{Step: handover.LoadState, ID: h.name, Epoch: epoch})
@@ -121,7 +131,7 @@ func (h *Held) load(ctx context.Context) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		known := &loaded{version: r.Version, size: len(r.Value), at: r.At}
+		known := &loaded{version: r.Version, size: len(r.Value), seen: seen || len(r.Value) == 0, at: r.At}
 		if r.Recent {
 			known.recentUntil = clock.Now() + handover.RetryWindow
 		}
@@ -132,37 +142,78 @@ func (h *Held) load(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// write carries out a save or a commit. done says that nothing has changed, because the message was committed before.
-func (h *Held) write(ctx context.Context, call *handover.StateCall) (done bool, err error) {
-	if most := handover.MaxState; max(len(call.Value), len(call.Reply)) > most { // a node may take less
-		return false, wire.Errorf(wire.TooLarge, "a state or reply of %d bytes: the store takes %d at most", max(len(call.Value), len(call.Reply)), most)
-	}
+var errUnseen = wire.Errorf(wire.Unavailable, "the id has a state that the program has not loaded yet, and a write would replace it: "+
+	"call Load in Kind.Open, or set Handler.Load")
+
+// write carries out a save or a commit. done says that nothing has changed, because the message was committed before. Unless
+// the program is still to load its variables, it gives the id up if those may now differ from the store.
+func (h *Held) write(ctx context.Context, call *handover.StateCall, messages []client.Outgoing) (done bool, err error) {
+	before := h.loaded.Load()
+	wasSeen := before != nil && before.seen
+	unfit := h.addMessages(ctx, call, messages)
+	ctx = h.ctx
 	err = h.withState(ctx, func(known *loaded) error {
-		if known == nil {
-			if _, err := h.load(ctx); err != nil {
-				return notWritten(err)
+		if known == nil && unfit == nil {
+			if _, err := h.load(ctx, false); err != nil {
+				unfit = notWritten(err)
 			}
 		}
-		done, err = h.writeOnce(ctx, call)
-		if hasCode(err, wire.Superseded) && h.loaded.Load().size == 0 { // the store drops an empty state after a while
-			if state, failed := h.load(ctx); failed == nil && state == nil {
-				done, err = h.writeOnce(ctx, call)
-			}
+		if unfit == nil && !wasSeen && h.loaded.Load().size > 0 && !h.loaded.Load().isOwn {
+			return errUnseen
 		}
-		if hasCode(err, wire.Superseded) || errors.Is(err, handover.ErrInDoubt) {
+		if err = unfit; err == nil {
+			done, err = h.writeLoaded(ctx, call)
+		}
+		if err != nil {
 			h.abandonState(err)
+		} else if done {
+			h.abandonState(errCommittedBefore)
 		}
 		return err
 	})
 	return done, err
 }
 
+// addMessages completes a call, or returns why the store would refuse it.
+func (h *Held) addMessages(ctx context.Context, call *handover.StateCall, messages []client.Outgoing) error {
+	if most := handover.MaxState; max(len(call.Value), len(call.Reply)) > most { // a node may take less
+		return wire.Errorf(wire.TooLarge, "a state or reply of %d bytes: the store takes %d at most", max(len(call.Value), len(call.Reply)), most)
+	}
+	if call.Step = handover.SaveState; len(messages) == 0 {
+		return nil
+	}
+	call.Step, call.Epoch, call.ForUser = handover.SaveAndSend, h.State().Epoch, h.link.Public || h.link.HidesSender
+	for i := range messages {
+		m, why := h.link.Outgoing(ctx, messages[i])
+		if why != nil {
+			return m.Refusal(i, why)
+		}
+		call.Messages = append(call.Messages, m)
+	}
+	return handover.CheckOutgoing(call.Messages)
+}
+
+func (h *Held) writeLoaded(ctx context.Context, call *handover.StateCall) (done bool, err error) {
+	running := h.running.Load()
+	concerned := running.completeCall(call)
+	done, err = h.writeOnce(ctx, call)
+	if hasCode(err, wire.Superseded) && h.loaded.Load().size == 0 { // the store drops an empty state after a while
+		if state, failed := h.load(ctx, false); failed == nil && state == nil {
+			done, err = h.writeOnce(ctx, call)
+		}
+	}
+	if concerned && err == nil && !done {
+		running.noteWrite(call)
+	}
+	return done, err
+}
+
 func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bool, _ error) {
 	next := *h.loaded.Load()
-	call.Step, call.ID, call.Version, call.Next = handover.SaveState, h.name, next.version, wire.NewID()
+	call.ID, call.Version, call.Next = h.name, next.version, wire.NewID()
 	call.Replaces = next.size
 	if m := call.Message; m != nil {
-		m.Suspect = next.suspects(m)
+		m.Suspect = h.suspects(&next, m)
 		next.at = max(next.at, m.At)
 	}
 	r, err := h.program.cfg.Host.State(ctx, call)
@@ -170,7 +221,7 @@ func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bo
 		return false, inDoubt(err)
 	}
 	if err == nil && !r.Done {
-		next.version, next.size = call.Next, len(call.Value)
+		next.version, next.size, next.isOwn = call.Next, len(call.Value), true
 		h.loaded.Store(&next)
 	}
 	return r.Done, err
@@ -200,89 +251,4 @@ func (h *Held) abandonState(why error) {
 	h.noteReason("its state could not be saved")
 	h.change(func() { h.stopped = true })
 	h.letGo(handover.Move, wire.Bye)
-}
-
-// refuse tells the sender of a message why it was not committed. The caller of a request learns whether it may have been.
-func refuse(m client.Message, err error) {
-	_, isRequest := m.Deadline()
-	switch {
-	case isRequest && errors.Is(err, handover.ErrInDoubt):
-		m.Refuse(&client.Fault{Code: wire.FaultLost, Text: err.Error()})
-	case isRequest && (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded) || hasCode(err, wire.Superseded)):
-		m.Refuse(&client.Fault{Code: wire.FaultDropped, Text: err.Error()})
-	default:
-		m.Refuse(err)
-	}
-}
-
-func (h *Held) nameOf(m *client.Message) *handover.MessageName {
-	name := &handover.MessageName{ID: m.ID, Key: m.Key, At: m.At, Digest: m.KeyCheck.Digest, FormerKey: m.KeyCheck.Former}
-	switch sender := (wire.ClientID{ID: m.From}).User(); {
-	case m.At == 0:
-	case m.Kind == wire.ToGroup:
-		name.Stored = wire.Ref{Kind: wire.ToGroup, To: m.Group, Seq: m.Seq}
-	case sender == h.ID().User() && m.To != "": // another device of this user has sent it
-		name.Stored = wire.Ref{To: m.To, Seq: m.Seq}
-	default:
-		name.Stored = wire.Ref{To: sender, Seq: m.Seq}
-	}
-	return name
-}
-
-// suspects reports whether a message may have been committed. The id's Client drops the retries of live messages that
-// it has had itself, so only those of former holders count.
-func (l *loaded) suspects(m *handover.MessageName) bool {
-	if m.At != 0 {
-		return m.At <= l.at
-	}
-	return m.Key != 0 || clock.Now() < l.recentUntil
-}
-
-var errNoKeys = errors.New(handover.TextNoKeys)
-
-// intercept deals with a message that must not reach the handler: it has been committed, or it has a key that nothing
-// would check.
-func (h *Held) intercept(m *client.Message) bool {
-	known := h.loaded.Load()
-	if known == nil && m.Key != 0 {
-		m.Refuse(errNoKeys)
-		return true
-	}
-	return known != nil && known.suspects(h.nameOf(m)) && h.answerRetry(*m)
-}
-
-var errKeyReused = &client.Fault{
-	Code: wire.FaultKeyReused,
-	Text: "this key has been used for another request to this recipient: each request needs its own, and a retry must have the same content",
-}
-
-var findPauses = backoff.Policy{First: 50 * time.Millisecond, Max: time.Second}
-
-// answerRetry returns false if the message has not been committed. Otherwise it sends the reply, or refuses the message
-// if the store cannot tell for as long as the sender waits.
-func (h *Held) answerRetry(m client.Message) bool {
-	ctx := m.Context()
-	if deadline, ok := m.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline)
-		defer cancel()
-	}
-	call := &handover.StateCall{Step: handover.FindReply, ID: h.name, Message: h.nameOf(&m)}
-	call.Message.Suspect = true
-	for try := 0; ; try++ {
-		r, err := h.program.cfg.Host.State(ctx, call)
-		switch {
-		case err == nil && r.KeyReused:
-			m.Refuse(errKeyReused)
-			return true
-		case err == nil && r.Done:
-			m.Reply(r.Value)
-			return true
-		case err == nil:
-			return false
-		case !clock.Sleep(ctx, findPauses.Pause(try)):
-			refuse(m, inDoubt(err))
-			return true
-		}
-	}
 }

@@ -50,7 +50,7 @@ type Failed struct {
 	Error    string `cbor:"3,keyasint,omitempty"` // of the last one
 	Until    int64  `cbor:"4,keyasint,omitempty"` // the next one waits until this time of the cluster, in milliseconds
 
-	// Only an entry of Attempts.Failures has the following fields.
+	// Only an entry of Attempts.Failures has the next four fields.
 
 	Name JobName `cbor:"5,keyasint,omitzero"`
 	// An attempt is recorded before it begins, with the error HolderEnded. Earlier is then the error of the attempt before.
@@ -59,6 +59,10 @@ type Failed struct {
 	// which the process had no other message that was under the same suspicion.
 	Deaths int `cbor:"7,keyasint,omitempty"`
 	Alone  int `cbor:"8,keyasint,omitempty"`
+
+	// Committed says that the handler has refused the message after its commit. It is then set aside only to be reported, and
+	// cannot be tried again. That belongs to Format11.
+	Committed bool `cbor:"9,keyasint,omitempty"`
 }
 
 // HolderEnded is the error of an attempt whose holder has reported nothing.
@@ -79,7 +83,9 @@ func (f *Failed) LastError() string {
 }
 
 // outcome returns what lasts after the last attempt.
-func (f *Failed) outcome() Failed { return Failed{At: f.At, Attempts: f.Attempts, Error: f.Error} }
+func (f *Failed) outcome() Failed {
+	return Failed{At: f.At, Attempts: f.Attempts, Error: f.Error, Committed: f.Committed}
+}
 
 // cancellation returns OK if no handler can have begun a message, Refused if one has, and Busy if that is not decided yet.
 func (a *Attempts) cancellation(at At, stored int64) wire.Code {

@@ -33,7 +33,9 @@ func ClaimOf(a Answer) string {
 }
 
 // ReadsMessage reports whether the rule of a kind needs more of its maker's message than its existence.
-func ReadsMessage(k Kind) bool { return kinds[k].Maker == Author || k == Abandon || k == Stall || k == CancelJob }
+func ReadsMessage(k Kind) bool {
+	return kinds[k].Maker == Author || k == Abandon || k == Stall || k == CancelJob
+}
 
 // isAuthor reports whether an op may add to a streamed message.
 func isAuthor(o *Op, s *State) bool {

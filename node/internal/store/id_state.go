@@ -78,22 +78,30 @@ type Saving struct {
 	// message as read too, and so all earlier ones of its conversation.
 	Finishes bool `cbor:"-"`
 	Marks    bool `cbor:"4,keyasint,omitempty"`
+	// Completes makes the op a Commit that replaces the receipt of an earlier save: see request_keys.go.
+	Completes bool `cbor:"5,keyasint,omitempty"`
+	// Parts make the op a Commit too: see commit_parts.go.
+	Parts []Op `cbor:"-"`
 }
 
 // Op returns the op for the state of an id.
 func (s *Saving) Op(id wire.ClientID) Op {
 	o := OpOfID(SaveState, id)
-	if len(s.Value) == 0 && s.Receipt == nil {
-		o.Kind = ClearState
-	}
-	if s.Finishes {
+	switch {
+	case s.Finishes || s.Completes || len(s.Parts) > 0:
 		o.Kind = Commit
+	case len(s.Value) == 0 && s.Receipt == nil:
+		o.Kind = ClearState
 	}
 	if s.Receipt != nil && s.Receipt.Seq != 0 {
 		o.To = s.Receipt.With
 	}
-	o.Sender, o.ID, o.Seq = s.Version, s.Next, Seq(s.Replaces)
-	o.Payload = encoded(s)
+	o.Sender, o.ID, o.Seq, o.Parts = s.Version, s.Next, Seq(s.Replaces), len(s.Parts)
+	payload := withParts{Saving: s}
+	for i := range s.Parts {
+		payload.Parts = append(payload.Parts, Change{Op: s.Parts[i]})
+	}
+	o.Payload = encoded(payload)
 	return o
 }
 
@@ -152,7 +160,7 @@ func (d *Txn[K]) needSaving(o *Op) {
 	d.needIDState(o)
 	saving := savingOf(o)
 	if r := saving.Receipt; r != nil {
-		if d.needReceipt(o.From, r); o.Kind == Commit {
+		if d.needReceipt(o.From, r); o.Kind == Commit && r.At != 0 {
 			d.needJob(o.From, r.job())
 		}
 	}
@@ -183,14 +191,13 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 		return Answer{Code: wire.OK}
 	case s == nil || s.Version != saving.Version:
 		return Answer{Code: wire.Superseded}
-	case r != nil && d.hasReceipt(o.From, r, &s.stateHead):
+	case r != nil && !saving.Completes && d.hasReceipt(o.From, r, &s.stateHead):
 		return Answer{Code: wire.Gone}
 	}
-	growth := len(saving.Value) - d.idStateSize(o.From)
-	if r != nil {
-		growth += r.size(o.From, saving.Reply)
+	if answer, refused := d.refusalOfParts(o); refused {
+		return answer
 	}
-	if growth > 0 && !d.take(o.Tenant, growth) {
+	if !d.takeForSaving(o, saving) {
 		return d.overQuota(o.Tenant)
 	}
 	s.Version, s.Value = saving.Next, saving.Value
@@ -201,13 +208,31 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	if hasValue := len(s.Value) > 0; fence != nil && hasValue != (fence.Index != nil) {
 		d.putFence(o.From, fence.Value, hasValue)
 	}
-	if o.Kind == Commit {
+	if o.Kind == Commit && r != nil && r.At != 0 {
 		d.finishJob(o.From, r.job(), Verdict{State: wire.MessageDone})
 	}
 	if saving.Marks {
 		d.markRead(&Op{Tenant: o.Tenant, From: o.From, To: o.To, Withheld: o.Withheld}, r.Seq)
 	}
+	d.applyParts(o)
 	return Answer{Code: wire.OK}
+}
+
+// takeForSaving counts the growth of a state against the quota, and returns false unless that and all parts fit. The job that
+// a commit finishes makes room, so that an id can work off the jobs that have filled the quota.
+func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) bool {
+	growth, freed := len(saving.Value)-d.idStateSize(o.From), 0
+	if r := saving.Receipt; r != nil {
+		growth += r.size(o.From, saving.Reply)
+		if n := d.attribute(d.namespaceOfID(o.From), idRowKey(o.From, keyAt(rowJob, r.At))); n != nil && o.Kind == Commit {
+			freed = n.Size
+		}
+	}
+	if needed := growth + d.partsSize(o) - freed; needed > 0 && !d.fits(o.Tenant, needed) {
+		return false
+	}
+	d.count(o.Tenant, max(growth, 0))
+	return true
 }
 
 func (d *Txn[K]) putIDState(id string, s *IDState) {

@@ -46,6 +46,16 @@ func (d *Txn[K]) recordKey(id string, at At, job *queuedJob, v Verdict, finished
 	d.putIDRow(id, jobRecordKey(job.Key), row)
 }
 
+// reviseRecord changes the verdict on a finished job.
+func (d *Txn[K]) reviseRecord(id string, key uint64, v Verdict) {
+	if row := d.idRow(id, jobRecordKey(key)); row != nil {
+		record := decoded[JobRecord](row.Value)
+		record.Verdict = v
+		row.Value = encoded(record)
+		d.putIDRow(id, jobRecordKey(key), *row)
+	}
+}
+
 // ReadJobRecord returns nil if the id has had no job with the key, or has finished it long ago.
 func ReadJobRecord(ask Asking, id wire.ClientID, key uint64) (*JobRecord, error) {
 	rows, err := ReadNamedIDRows(ask, IDRowName{id, jobRecordKey(key)})

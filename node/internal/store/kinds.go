@@ -87,7 +87,7 @@ const (
 	Queued      Kind = 81 // the change of a Send that is no chat message
 	ReserveJobs Kind = 82 // see Reservation
 	Finish      Kind = 83
-	Commit      Kind = 84 // a SaveState that also finishes its message
+	Commit      Kind = 84 // a SaveState that also finishes its message, or has parts
 	CancelJob   Kind = 85
 	Revisit     Kind = 86
 	GiveUp      Kind = 87

@@ -138,7 +138,7 @@ func (d *Txn[K]) enqueueAlone(o *Op, due *Scheduling) Answer {
 		return d.overQuota(o.Tenant)
 	}
 	c := d.add(*o, Place[K]{Conversation: d.conv})
-	c.Kind = Queued
+	c.Kind, c.Queueing = Queued, &Queueing{Key: o.Queueing.Key}
 	job := &queuedJob{Time: d.Time.UnixMilli(), Key: o.Queueing.Key, Digest: o.Queueing.Digest}
 	if due != nil {
 		c.Scheduling = &Scheduling{Key: due.Key, Due: due.Due}

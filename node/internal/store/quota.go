@@ -81,7 +81,7 @@ func (d *Txn[K]) count(tenant string, bytes int) {
 func (d *Txn[K]) fits(tenant string, bytes int) bool {
 	u := d.usage[tenant]
 	quota := access.Quota{Own: u.Quota, Default: d.usage[EveryTenant].Quota}
-	return quota.MayStore(u.Bytes, int64(bytes))
+	return d.reserved || quota.MayStore(u.Bytes, int64(bytes))
 }
 
 // HasRows reports whether a store has a change, a rule, a quota, or anything that counts for a quota.

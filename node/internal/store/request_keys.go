@@ -14,6 +14,9 @@ import (
 //
 // The rules of the store treat both the name and the value as opaque, so these rows need no later format. A receipt without
 // a digest was written by an earlier node or guest, and matches every content.
+//
+// A handler may save its state before it has a reply. That save writes a receipt with the inverse of the digest, so that no
+// retry changes the state again. A commit of the same request replaces it.
 const (
 	receiptWithDigest = 'd'
 	digestBytes       = 8
@@ -24,7 +27,11 @@ func ReplyToStore(m *handover.MessageName, reply []byte) []byte {
 	if m.Key == 0 || m.Digest == 0 {
 		return reply
 	}
-	return append(binary.BigEndian.AppendUint64(make([]byte, 0, digestBytes+len(reply)), m.Digest), reply...)
+	digest := m.Digest
+	if m.Unanswered {
+		digest = ^digest
+	}
+	return append(binary.BigEndian.AppendUint64(make([]byte, 0, digestBytes+len(reply)), digest), reply...)
 }
 
 // FindReply returns the reply that an id has committed for a message.
@@ -45,16 +52,19 @@ func FindReply(ask Asking, id wire.ClientID, m *handover.MessageName, now time.T
 		}
 	}
 	rows, err := ReadNamedIDRows(ask, names...)
+	var saved handover.StateResult // the commit's receipt may be in a later period
 	for i, row := range rows {
 		switch hasDigest := i < len(names)/len(forms); {
 		case row == nil:
 		case !hasDigest:
 			return handover.StateResult{Value: row.Value, Done: true}, nil
+		case ^m.Digest == binary.BigEndian.Uint64(row.Value):
+			saved.Unanswered = true
 		case m.Digest != 0 && m.Digest != binary.BigEndian.Uint64(row.Value):
 			return handover.StateResult{KeyReused: true}, nil
 		default:
 			return handover.StateResult{Value: row.Value[digestBytes:], Done: true}, nil
 		}
 	}
-	return handover.StateResult{}, err
+	return saved, err
 }

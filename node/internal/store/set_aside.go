@@ -60,7 +60,7 @@ func (m *SetAsideMessage) Waiting(id wire.ClientID) (_ WaitingJob, ok bool, _ er
 // Op returns an op for the message:
 //
 //	SetAside  its last attempt has failed
-//	Retry     an operator wants it tried again; Gone if the message has been deleted
+//	Retry     an operator wants it tried again; Gone if the message has been deleted or committed
 //	Discard   an operator gives it up
 //	Retried   it is done after a Retry, in a store that may not have Format11 yet
 //
@@ -78,6 +78,7 @@ func (d *Txn[K]) needSetAside(o *Op) {
 	d.needIDRow(o.From, keyAt(rowRetry, At(o.ID)))
 	if o.Queueing != nil {
 		d.needJob(o.From, JobName{At: At(o.ID), Seq: o.Seq})
+		d.needIDRow(o.From, jobRecordKey(o.Queueing.Key))
 	}
 }
 
@@ -91,10 +92,12 @@ func (d *Txn[K]) hasText(seq Seq) bool {
 func (d *Txn[K]) setAside(o *Op) Answer {
 	at, member := At(o.ID), d.Members[d.maker(o)]
 	job, isRetry := d.waitingJob(o.From, at)
-	if job == nil && !isRetry && (o.Seq == 0 || member != nil && member.Read >= o.Seq) {
+	m := SetAsideMessage{Failed: *decoded[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli(), Job: job}
+	if m.Committed {
+		d.reviseRecord(o.From, o.Queueing.Key, Verdict{State: wire.MessageFailed, Failed: m.Failed})
+	} else if job == nil && !isRetry && (o.Seq == 0 || member != nil && member.Read >= o.Seq) {
 		return Answer{Code: wire.OK}
 	}
-	m := SetAsideMessage{Failed: *decoded[Failed](o.Payload), With: o.To, Seq: o.Seq, Time: d.Time.UnixMilli(), Job: job}
 	m.Until = 0
 	row := IDRow{Value: encoded(m), Index: []byte{indexOfSetAside}}
 	for _, key := range [][]byte{keyAt(rowJob, at), keyAt(rowRetry, at)} {
@@ -124,8 +127,9 @@ func (d *Txn[K]) retry(o *Op) Answer {
 	if row == nil {
 		return Answer{Code: wire.Superseded}
 	}
-	job := decoded[SetAsideMessage](row.Value).Job
-	if !d.hasText(o.Seq) && (job == nil || job.Seq != 0 && d.attribute(d.conv, jobCopyKey(job.Seq)) == nil) {
+	m := decoded[SetAsideMessage](row.Value)
+	job := m.Job
+	if m.Committed || !d.hasText(o.Seq) && (job == nil || job.Seq != 0 && d.attribute(d.conv, jobCopyKey(job.Seq)) == nil) {
 		return Answer{Code: wire.Gone}
 	}
 	d.dropIDRow(o.From, keyAt(rowSetAside, at))

@@ -108,8 +108,9 @@ type Op struct {
 	// The following fields belong to format 11, and no change has them.
 
 	JobKey *JobKey // a Send or a Schedule follows the rule of job_keys.go
-	// Queueing is set in the ops of a direct conversation that may concern a job: see queue.go.
+	// Queueing is set in the ops of a direct conversation that may concern a job: see queue.go. A Queued keeps its Key.
 	Queueing *Queueing
+	Parts    int // of a Commit: see commit_parts.go
 	// FormerMarks lets a Leave note that the membership was self-made, and a DeleteLastSeen delete all such notes.
 	FormerMarks bool
 }

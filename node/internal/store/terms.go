@@ -30,6 +30,7 @@ type terms struct {
 	JobKey      *JobKey   `cbor:"230,keyasint,omitempty"`
 	FormerMarks bool      `cbor:"231,keyasint,omitempty"`
 	Queueing    *Queueing `cbor:"232,keyasint,omitempty"`
+	Parts       int       `cbor:"233,keyasint,omitempty"`
 }
 
 func termsOf(o *Op) terms {
@@ -37,7 +38,7 @@ func termsOf(o *Op) terms {
 		Stamp: o.Stamp, IfVersion: o.IfVersion, SelfMade: o.SelfMade, Relay: o.Relay, Trace: o.Trace, Scheduling: o.Scheduling,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
 		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
-		JobKey: o.JobKey, FormerMarks: o.FormerMarks, Queueing: o.Queueing,
+		JobKey: o.JobKey, FormerMarks: o.FormerMarks, Queueing: o.Queueing, Parts: o.Parts,
 	}
 }
 
@@ -46,7 +47,7 @@ func setTerms(o *Op, t terms) {
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
 	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
 	o.Trace, o.Scheduling, o.JobKey, o.FormerMarks = t.Trace, t.Scheduling, t.JobKey, t.FormerMarks
-	o.Queueing = t.Queueing
+	o.Queueing, o.Parts = t.Queueing, t.Parts
 }
 
 func hasTerms(o *Op) bool { return termsOf(o) != terms{} }

@@ -25,12 +25,20 @@ func Touched(o *Op) int {
 	return 0
 }
 
-// FreesSpace reports whether an op that needs space deletes a state, or gives back much more than it takes. A full store
-// takes it, or a handler that always commits could not delete its state.
+// FreesSpace reports whether an op that needs space deletes a state, finishes a job, or gives back much more than it takes. A
+// full store takes it, or a handler that always commits could neither delete its state nor work off its jobs.
 func FreesSpace(o *Op) bool {
-	const shortReply = 1 << 10 // its receipt expires
-	if o.Kind != SaveState && o.Kind != Commit || Touched(o) == 0 {
+	const (
+		shortReply  = 1 << 10      // its receipt expires
+		smallGrowth = MessageBytes // of a state, which the row of a job makes up for
+	)
+	if o.Kind != SaveState && o.Kind != Commit || o.Parts > 0 {
 		return false
 	}
-	return Touched(o) > 2*(MessageBytes+len(o.Payload)) || len(o.Payload) <= shortReply && len(savingOf(o).Value) == 0
+	if Touched(o) > 2*(MessageBytes+len(o.Payload)) {
+		return true
+	}
+	s := savingOf(o)
+	deletes := Touched(o) > 0 && len(o.Payload) <= shortReply && len(s.Value) == 0
+	return deletes || o.Kind == Commit && s.Receipt != nil && s.Receipt.At != 0 && len(s.Value) <= Touched(o)+smallGrowth
 }

@@ -203,6 +203,9 @@ func (o *Op) checkConversation(in Scope) error {
 			return err
 		}
 	}
+	if err := checkParts(o); err != nil {
+		return err
+	}
 	for _, r := range o.Refs {
 		if err := (&Op{Kind: Send, From: "x", To: Address{r.Kind, r.To}}).Check(); err != nil {
 			return fmt.Errorf("refs: %w", err)

@@ -40,10 +40,14 @@ type Txn[K comparable] struct {
 	forgotten map[K]Seq        // the messages up to here are deleted by this Txn
 	usage     map[string]Usage // see Limit; nil: there are no quotas
 
-	ops          []Op
-	in           []K    // the conversation of each op
-	conv         K      // that of the op in hand
-	tenant       string // likewise
+	reserved bool // the op in hand is a part, for which its commit has checked the quota
+
+	ops          []Op        // followed by their parts
+	firstPart    map[int]int // of each op that has some
+	index        int         // of the op in hand
+	in           []K         // the conversation of each op
+	conv         K           // that of the op in hand
+	tenant       string      // likewise
 	conversation func(tenant, user string, with Address) K
 	user         func(tenant, user string) K
 	lastUser     wire.ClientID // see namespaceOfID
@@ -80,6 +84,8 @@ type Membership struct {
 
 // NewTxn returns a Txn whose rows are empty. Its functions make the keys of the store.
 func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with Address) K, user func(tenant, user string) K) *Txn[K] {
+	own := len(ops)
+	ops = WithParts(ops)
 	n := len(ops)
 	d := &Txn[K]{
 		Tops: make(map[K]Top, n), Senders: make(map[uint64]Latest, n), Members: map[[2]K]*Membership{},
@@ -87,8 +93,14 @@ func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with 
 		Fresh: make([]Change, 0, n), // Sent and Named refer to its elements, so they never move
 		ops:   ops, in: make([]K, n), conversation: conversation, user: user,
 	}
-	for i := range ops {
+	for i, next := 0, own; i < n; i++ {
 		o := &ops[i]
+		if o.Parts > 0 {
+			if d.firstPart == nil {
+				d.firstPart = map[int]int{}
+			}
+			d.firstPart[i], next = next, next+o.Parts
+		}
 		if need := kinds[o.Kind].need; need != nil {
 			d.conv, d.tenant = conversation(o.Tenant, UserOf(o.From), o.To), o.Tenant
 			d.in[i], d.Tops[d.conv] = d.conv, Top{}
@@ -218,7 +230,7 @@ func (d *Txn[K]) Apply(i int) Answer {
 	case traits.rule == nil:
 		return Answer{Code: wire.OK}
 	}
-	d.conv, d.tenant = d.in[i], o.Tenant
+	d.index, d.conv, d.tenant = i, d.in[i], o.Tenant
 	if code := d.refusal(o, traits.Maker); code != wire.None {
 		return Answer{Code: code}
 	}

@@ -46,6 +46,14 @@ func (m *Mark) OnCaller() bool {
 	return set != nil && set.address == currentLabels()
 }
 
+// CurrentMark returns a comparable value that stands for the caller's Mark or labels, or nil if it has neither.
+func CurrentMark() any {
+	if labels := currentLabels(); labels != nil {
+		return labels
+	}
+	return nil
+}
+
 // InRun reports whether Run of any Mark is on the caller's own stack, whatever has become of the labels.
 func InRun() bool {
 	callers := make([]uintptr, 64)

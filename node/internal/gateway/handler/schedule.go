@@ -30,7 +30,7 @@ func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f
 // MaySendDue implements coordinator.Clients.
 func (c *Clients) MaySendDue(ctx context.Context, op *store.Op) *wire.Error {
 	from := wire.ClientID{Tenant: op.Tenant, ID: op.From}
-	if op.Scheduling.ByJoinHook {
+	if op.Scheduling != nil && op.Scheduling.ByJoinHook {
 		if why := c.Policy.ScreenDue(ctx, from, op.To.Name); why != nil {
 			return why
 		}

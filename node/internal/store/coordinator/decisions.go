@@ -16,11 +16,10 @@ func (w *writer) withDecisions(c store.Storage, ops []store.Op) ([]store.Op, err
 	hides := w.k.cfg.Accounts.Hides()
 	restricted := rules.Restricts() || hides != nil
 	var speeches, open []mqttstate.Speech // open has the messages to groups that are not for members only
-	for i := range ops {
-		op := &ops[i]
+	for _, op := range store.WithParts(ops) {
 		speech := mqttstate.Speech{Client: wire.ClientID{Tenant: op.Tenant, ID: op.From}, Topic: op.To.Name}
 		switch {
-		case !restricted || !bringsMessage(op) || op.To.Kind != wire.ToGroup:
+		case !restricted || !bringsMessage(&op) || op.To.Kind != wire.ToGroup:
 		case rules.ForMembersOnly(op.Tenant, op.To.Name):
 			speeches = append(speeches, speech)
 		case hides != nil, rules.PrivateByDefault():

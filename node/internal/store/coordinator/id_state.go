@@ -22,7 +22,7 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 	switch {
 	case call.Step == handover.LoadState:
 		return k.loadState(ctx, id, call.Epoch)
-	case call.Step == handover.SaveState:
+	case call.Step == handover.SaveState, call.Step == handover.SaveAndSend:
 		return k.saveState(ctx, id, call)
 	case call.Step == handover.FindReply && call.Message != nil:
 		return store.FindReply(k.asking(ctx), id, call.Message, k.cfg.Clock.Now())
@@ -79,14 +79,18 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 	case len(call.Reply) > most:
 		return none, wire.Errorf(wire.TooLarge, "a reply of %d bytes: a commit takes %d at most", len(call.Reply), most)
 	}
-	release, err := k.saves.take(ctx, len(call.Value)+len(call.Reply))
+	release, err := k.saves.take(ctx, call.Size())
 	if err != nil {
 		return none, err
 	}
 	defer release()
 	saving := store.Saving{Version: call.Version, Next: call.Next, Replaces: call.Replaces, Value: call.Value, Reply: call.Reply}
-	if call.Message != nil {
-		saving.Receipt, saving.Reply = store.ReceiptOf(call.Message, k.cfg.Clock.Now()), store.ReplyToStore(call.Message, call.Reply)
+	if saving.Parts, err = k.partsOf(ctx, call); err != nil {
+		return none, err
+	}
+	if m := call.Message; m != nil {
+		saving.Receipt, saving.Reply = store.ReceiptOf(m, k.cfg.Clock.Now()), store.ReplyToStore(m, call.Reply)
+		saving.Completes = m.WasSaved && k.hasQueues()
 	}
 	committed := func() {}
 	if call.Message != nil && call.Message.At != 0 && k.hasQueues() {
@@ -94,13 +98,22 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 		saving.Marks, committed = k.beginCommit(id, store.At(call.Message.At))
 	}
 	a, err := k.doForState(ctx, saving.Op(id))
-	switch a.Code {
-	case wire.OK:
+	switch {
+	case a.Code == wire.OK:
 		committed()
-	case wire.Superseded:
+		for i := range saving.Parts {
+			if part := &saving.Parts[i]; part.Kind == store.Send && k.mayReachShares(part) {
+				k.clients.KeptToShares(part)
+			}
+		}
+	case a.Seq != 0:
+		return none, refusalByStore(call.Messages, a)
+	case a.Code == wire.Superseded:
 		return none, wire.Errorf(a.Code, "the state has changed since this holder loaded it: another holder has it, or it was deleted or restored")
-	case wire.Gone:
+	case a.Code == wire.Gone:
 		return handover.StateResult{Done: true}, nil
+	case a.Code == wire.Full && len(call.Messages) > 0:
+		return none, wire.Errorf(a.Code, "the state and its %d messages do not fit: %s", len(call.Messages), store.LimitOf(a))
 	}
 	return none, err
 }

@@ -66,13 +66,19 @@ func (w *writer) fitting(batch []written) int {
 }
 
 func mayFanOut(op *store.Op) bool {
-	return op.Kind == store.Command || bringsMessage(op) && op.To.Kind == wire.ToGroup
+	return op.Kind == store.Command || op.Parts > 0 || bringsMessage(op) && op.To.Kind == wire.ToGroup
 }
 
 func reachOf(l *mqttstate.State, op *store.Op) mqttstate.Reach {
 	switch {
 	case op.Kind == store.Command:
 		return l.Reach(wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.Payload)
+	case op.Parts > 0:
+		var reach mqttstate.Reach
+		for _, part := range store.PartsOf(op) {
+			reach.Entries += reachOf(l, &part).Entries
+		}
+		return reach
 	case mayFanOut(op):
 		return mqttstate.Reach{Tenant: op.Tenant, Name: op.To.Name, Entries: l.Subscribers(op.Tenant, op.To.Name)}
 	}

@@ -22,20 +22,28 @@ import (
 func (k *Coordinator) Schedule(end routing.Sender, m *wire.Forward, id store.SendID, s store.Scheduling, timeout time.Duration) {
 	counter := m.Counter
 	answer := func(a store.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
+	if why := k.refusalOfSchedule(m.Payload, &s); why != nil {
+		answer(store.Answer{}, why)
+		return
+	}
+	op := k.messageOf(m, id)
+	setScheduling(&op, store.Schedule, s)
+	k.Do(op, timeout, answer)
+}
+
+// refusalOfSchedule returns which limit a scheduled message exceeds, or nil.
+func (k *Coordinator) refusalOfSchedule(payload []byte, s *store.Scheduling) *wire.Error {
 	const year = 365 * 24 * time.Hour
 	switch due := time.UnixMilli(s.Due); {
-	case len(m.Payload) > store.MaxScheduledPayload:
-		answer(store.Answer{}, wire.Errorf(wire.TooLarge, "a scheduled message has at most %d bytes", store.MaxScheduledPayload))
+	case len(payload) > store.MaxScheduledPayload:
+		return wire.Errorf(wire.TooLarge, "a scheduled message has at most %d bytes", store.MaxScheduledPayload)
 	case uint64(s.Due) == wire.DueOf(time.Time{}):
-		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time is zero, or before 1970: set it, or give the present time to send at once"))
+		return wire.Errorf(wire.BadRequest, "the due time is zero, or before 1970: set it, or give the present time to send at once")
 	case due.Sub(k.cfg.Clock.Now()).Abs() > store.MaxScheduleDistance:
-		answer(store.Answer{}, wire.Errorf(wire.BadRequest, "the due time %s is more than %d years from now",
-			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year))
-	default:
-		op := k.messageOf(m, id)
-		setScheduling(&op, store.Schedule, s)
-		k.Do(op, timeout, answer)
+		return wire.Errorf(wire.BadRequest, "the due time %s is more than %d years from now",
+			due.UTC().Format(time.RFC3339), store.MaxScheduleDistance/year)
 	}
+	return nil
 }
 
 func setScheduling(op *store.Op, kind store.Kind, s store.Scheduling) {

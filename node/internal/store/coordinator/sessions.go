@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/routing/ownership"
 	"imroute/node/internal/store"
 	"imroute/node/internal/store/writerconn"
+	"imroute/node/internal/transport/handover"
 	"imroute/raftfsm"
 )
 
@@ -48,7 +49,8 @@ type Clients interface {
 	// AnnounceRoom is access.Guard.AnnounceRoom, and MayActFor is the policy's method.
 	AnnounceRoom(group wire.Topic, done func(error))
 	MayActFor(ctx context.Context, user wire.ClientID, group string) *wire.Error
-	// MaySendDue is the policy's method for the Send of a scheduled message. RefusedDue reports that one was not stored.
+	// MaySendDue is the policy's method for a message without a session: a scheduled one, or a part of a commit.
+	// RefusedDue reports that one was not stored.
 	MaySendDue(ctx context.Context, op *store.Op) *wire.Error
 	RefusedDue(op *store.Op, why *wire.Error)
 	// ServeJobs gives a session a Worker, unless it has one or is about to get one. It returns false if the session cannot
@@ -97,8 +99,8 @@ func (k *Coordinator) alsoToShares(op store.Op, answer func(store.Answer, *wire.
 	}
 }
 
-// maxIDRowsOp bounds the payload of an op for the rows of an id. The largest one has a state and a reply.
-const maxIDRowsOp = 2*writerconn.MaxPayload + 4<<10
+// maxIDRowsOp bounds the payload of an op for the rows of an id. The largest one has a state, a reply and messages.
+const maxIDRowsOp = 2*writerconn.MaxPayload + handover.MaxOutgoingBytes + handover.MaxOutgoing*(2<<10)
 
 // messageOf returns the op for a message, with a copy of its content.
 func (k *Coordinator) messageOf(m *wire.Forward, id store.SendID) store.Op {
@@ -181,9 +183,6 @@ func (k *Coordinator) Do(op store.Op, timeout time.Duration, answer func(store.A
 	op.Withheld = k.withholds(&op)
 	if op.Kind == store.Leave {
 		op.FormerMarks = k.cfg.Table.FeatureLevel() >= raftfsm.ProgramFeatureLevel
-	}
-	if op.Kind == store.SetAside && k.hasQueues() {
-		op.Queueing = &store.Queueing{}
 	}
 	if refusedHere(&op) {
 		answer(store.Answer{}, nostore.ErrRefused)

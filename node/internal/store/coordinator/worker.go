@@ -42,6 +42,7 @@ type job struct {
 	store.JobName
 
 	stored    int64                // its time, in milliseconds
+	key       uint64               // of its record, if it is no chat message; otherwise 0
 	scheduled bool                 // it can be replaced until it begins
 	skipped   bool                 // it must not begin, and only waits for its turn to be finished
 	visit     *ownership.Multicast // of a group that the id only visits, which the store cannot send again; otherwise nil
@@ -110,7 +111,7 @@ func (w *Worker) sentLocked(c *store.Change) {
 	j := job{JobName: store.JobName{At: c.At, With: c.Seen(user), Seq: c.Seq}, stored: c.Time.UnixMilli()}
 	switch {
 	case c.Kind == store.Queued:
-		j.With, j.scheduled = store.Address{Name: user}, c.Scheduling != nil
+		j.With, j.key, j.scheduled = store.Address{Name: user}, c.Queueing.Key, c.Scheduling != nil
 	case !bringsMessage(&c.Op), c.Gone, c.Imported, store.UserOf(c.From) == user, w.terms.onlyJobs && c.To.Kind == wire.ToGroup:
 		return
 	}
@@ -237,8 +238,7 @@ func (w *Worker) answerLocked(code wire.Code, attempt int) {
 	w.s.AnswerHolder(w.question, code, attempt)
 }
 
-// End takes the outcome of the message that the holder has asked for. A message that was committed is done, whatever its
-// handler has reported.
+// End takes the outcome of the message that the holder has asked for. A message that was committed never comes again.
 func (w *Worker) End(at uint64, e handover.Ending) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
@@ -246,6 +246,10 @@ func (w *Worker) End(at uint64, e handover.Ending) {
 	case w.phase == waiting || w.jobs[0].At != store.At(at):
 	case w.phase == asked:
 		w.leaveLocked()
+	case e.Code == wire.Refused && w.commit != notCommitted:
+		f := w.failureLocked(wire.Printable("after its commit: "+e.Text, wire.MaxStatusText), 0)
+		f.Committed = true
+		w.setAsideLocked(f)
 	case e.Code == wire.None || w.commit != notCommitted:
 		w.doneLocked(e.State == wire.MessageExpired)
 	case e.Code != wire.Refused:

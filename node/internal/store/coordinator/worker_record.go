@@ -43,6 +43,7 @@ type jobOutcome struct {
 
 	failed  *store.Failed // nil unless it is set aside
 	retried bool
+	key     uint64 // see job
 }
 
 func (r *workRecord) isSaved() bool { return len(r.outcomes)+r.sending == 0 }
@@ -57,7 +58,7 @@ func (r *workRecord) covers(j *job) bool {
 func (w *Worker) recordLocked(f store.Finished, failed *store.Failed) {
 	j := w.jobs[0]
 	if f.JobName = j.JobName; j.visit == nil || failed != nil {
-		w.record.outcomes = append(w.record.outcomes, jobOutcome{f, failed, w.retrying})
+		w.record.outcomes = append(w.record.outcomes, jobOutcome{f, failed, w.retrying, j.key})
 	}
 }
 
@@ -78,7 +79,9 @@ func (w *Worker) opsOf(outcomes []jobOutcome, hasQueues bool) (ops []store.Op) {
 		switch {
 		case first.failed != nil:
 			named.Failed = *first.failed
-			op = named.Op(store.SetAside, id)
+			if op = named.Op(store.SetAside, id); hasQueues {
+				op.Queueing = &store.Queueing{Key: first.key}
+			}
 		case hasQueues:
 		case first.retried:
 			op = named.Op(store.Retried, id)

@@ -56,12 +56,13 @@ func (s *Store) resolveOps(ops []store.Op) error {
 	if done == nil {
 		return nil
 	}
+	ops = store.WithParts(ops)
 	users := make([]wire.ClientID, len(ops))
 	for i := range ops {
 		users[i] = wire.ClientID{Tenant: ops[i].Tenant, ID: store.UserOf(ops[i].From)}
 		if ops[i].Scheduling != nil {
 			users = append(users, store.ScheduleRow(&ops[i]).ID)
-		} else if store.ConcernsIDRows(ops[i].Kind) && ops[i].To.Kind == wire.ToClient {
+		} else if (store.ConcernsIDRows(ops[i].Kind) || ops[i].Queueing != nil) && ops[i].To.Kind == wire.ToClient {
 			users = append(users, wire.ClientID{Tenant: ops[i].Tenant, ID: ops[i].To.Name})
 		}
 	}

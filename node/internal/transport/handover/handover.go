@@ -102,6 +102,9 @@ const (
 	StuckEvery = 10 * time.Second
 )
 
+// CallTimeout is that of a Go program's call without client.WithTimeout. It outlasts the failover of a node or a guest.
+const CallTimeout = 20 * time.Second
+
 // NoLimit stands for the time of a taker that has named none. It exceeds the time of any move.
 const NoLimit = time.Hour
 

@@ -46,6 +46,8 @@ type Holder interface {
 	EnterService() (leave func())
 	// Panicked is called by a deferred function of the handler of messages.
 	Panicked(value any)
+	// Refused is called when the handler of messages refuses the one that it has.
+	Refused(why error)
 	// Detached reports whether the id outlasts the end of its session, and is going to call Relogin.
 	Detached() bool
 
@@ -81,6 +83,8 @@ type Session interface {
 	// Relogin makes one attempt to continue in a new session, which replaces the present one if there is any. It takes
 	// the id from no other holder.
 	Relogin(context.Context) error
+	// Outgoing checks a client.Outgoing, and returns its form for a StateCall.
+	Outgoing(ctx context.Context, message any) (Outgoing, *wire.Error)
 	// Abort ends the session without waiting for the node.
 	Abort(wire.Code)
 }

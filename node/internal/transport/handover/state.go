@@ -14,13 +14,15 @@ const (
 	LoadState StateStep = 1 // give the state a new version, and return both
 	FindReply StateStep = 2 // return the reply that was committed for Message
 	SaveState StateStep = 3 // replace the state; with Message, also record that it is done
+	// SaveAndSend is SaveState with Messages. A node that would drop them does not know this step.
+	SaveAndSend StateStep = 4
 )
 
 // StateCall is what a Go program asks its node about the state of an id. node/hold/DESIGN.md has the rules.
 type StateCall struct {
 	Step  StateStep  `cbor:"1,keyasint"`
 	ID    string     `cbor:"2,keyasint"`
-	Epoch wire.Epoch `cbor:"3,keyasint,omitempty"` // of the session that loads
+	Epoch wire.Epoch `cbor:"3,keyasint,omitempty"` // of the session that loads or sends
 
 	// A save needs the state to have Version, and gives it the random version Next. So it may be repeated.
 	Version uint64 `cbor:"4,keyasint,omitempty"`
@@ -31,7 +33,13 @@ type StateCall struct {
 
 	Message *MessageName `cbor:"7,keyasint,omitempty"`
 	Reply   []byte       `cbor:"8,keyasint,omitempty"`
+
+	Messages []Outgoing `cbor:"10,keyasint,omitempty"`
+	ForUser  bool       `cbor:"11,keyasint,omitempty"` // the id stands for a person or a device
 }
+
+// Size returns about how many bytes a call has.
+func (c *StateCall) Size() int { return len(c.Value) + len(c.Reply) + sizeOf(c.Messages) }
 
 // MessageName identifies a message and all its retries.
 type MessageName struct {
@@ -48,6 +56,11 @@ type MessageName struct {
 	// These are the wire.KeyCheck of a request with a Key.
 	Digest    uint64 `cbor:"6,keyasint,omitempty"`
 	FormerKey uint64 `cbor:"7,keyasint,omitempty"`
+
+	// Unanswered says that the handler of a request with a Digest saves its state, and has no reply yet. WasSaved says that
+	// it has done so before.
+	Unanswered bool `cbor:"8,keyasint,omitempty"`
+	WasSaved   bool `cbor:"9,keyasint,omitempty"`
 }
 
 // StateResult answers a StateCall. A save with an outdated version fails with wire.Superseded.
@@ -56,6 +69,8 @@ type StateResult struct {
 	Done  bool   `cbor:"2,keyasint,omitempty"` // the message was committed before
 	// KeyReused says that another request was committed under the key of the message.
 	KeyReused bool `cbor:"20,keyasint,omitempty"`
+	// Unanswered says that the handler of the request has saved its state, and has committed no reply.
+	Unanswered bool `cbor:"21,keyasint,omitempty"`
 
 	// A load also has these.
 	Version uint64 `cbor:"3,keyasint,omitempty"`
