@@ -1,0 +1,104 @@
+package durable
+
+import (
+	"cmp"
+	"context"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+	"imroute/node/hold"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/clock"
+	"imroute/node/internal/transport/handover"
+)
+
+var retryPauses = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second, Jitter: backoff.Below}
+
+// Call runs a method of an id, and returns its reply. It waits through a failover, for 20 s unless ctx or client.WithTimeout
+// says otherwise, and the turn is stored at most once. If the method has failed, errors.Is finds the innermost error that it
+// has returned. After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same
+// client.KeepOnce key.
+//
+// A method may call other ids to read. To change one, it uses Turn.Send, which is a part of its own turn.
+func Call[S, A, R any](
+	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
+) (reply R, _ error) {
+	c, err := callOf(method, arg)
+	if err != nil {
+		return reply, err
+	}
+	if t := runningTurn(ctx); t != nil {
+		if c.Callers = append(slices.Clone(t.callers), t.id); slices.Contains(c.Callers, id) {
+			return reply, wire.Errorf(wire.BadRequest, "%s would wait for itself: call the method directly, or use Turn.Send",
+				strings.Join(append(c.Callers, id), " calls "))
+		}
+	}
+	answer, err := request(ctx, n, id, c, opts)
+	if err != nil {
+		return reply, errorOf(err)
+	}
+	if err := json.Unmarshal(answer, &reply, lenient); err != nil {
+		return reply, fmt.Errorf("%w: %s of %q has succeeded, but its reply is not a %T: %w", client.ErrUnknown, c.Method, id, reply, err)
+	}
+	return reply, nil
+}
+
+// request sends a call again while its id has no holder, or has lost it. A retry without a key names the first attempt, under
+// which the id stores the reply of each of them.
+func request(ctx context.Context, n hold.IDs, id string, c *call, opts []client.SendOption) ([]byte, error) {
+	end := time.Now().Add(cmp.Or(client.TimeoutOf(opts...), handover.CallTimeout))
+	var inDoubt error
+	for try := 0; ; try++ {
+		payload, err := c.payload()
+		if err != nil {
+			return nil, err
+		}
+		reply, err := n.Request(ctx, client.ToClient(id), payload, opts...)
+		switch _, isFault := errors.AsType[*client.Fault](err); {
+		case err == nil || isFault:
+			return reply.Payload, err
+		case errors.Is(err, client.ErrUnknown):
+			if inDoubt = err; !client.HasKey(opts...) {
+				c.First = cmp.Or(c.First, reply.ID)
+			}
+		case errors.Is(err, client.ErrTimeout):
+			return nil, err
+		case !errors.Is(err, client.ErrUnavailable):
+			return nil, cmp.Or(inDoubt, err)
+		}
+		pause := retryPauses.Pause(try)
+		left := time.Until(end) - pause
+		if left < retryPauses.First || !clock.Sleep(ctx, pause) {
+			return nil, cmp.Or(inDoubt, err)
+		}
+		opts = append(slices.Clip(opts), client.WithTimeout(left))
+	}
+}
+
+// Send stores a job that runs a method of an id, and returns without waiting for that. The jobs of an id run in order, and each
+// is stored as one turn. A job whose method fails is tried again, and later ones wait: see client.Permanent and
+// client.RetryAfter. The options are those of a stored message, such as client.KeepOnce and client.Schedule.
+//
+// Send refuses the context of a turn, because the job would stay if that turn failed. Use Turn.Send there.
+func Send[S, A, R any](
+	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
+) error {
+	if runningTurn(ctx) != nil {
+		return wire.Errorf(wire.BadRequest, "a method must use Turn.Send, so that its job is sent once, and only with its new state")
+	}
+	c, err := callOf(method, arg)
+	if err != nil {
+		return err
+	}
+	payload, err := c.payload()
+	if err == nil {
+		_, err = n.Send(ctx, id, payload, append([]client.SendOption{client.Keep()}, opts...)...)
+	}
+	return err
+}

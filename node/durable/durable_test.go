@@ -1,0 +1,246 @@
+package durable_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"imroute/node"
+	"imroute/node/client"
+	"imroute/node/durable"
+	"imroute/node/local"
+)
+
+var errFunds = errors.New("insufficient funds")
+
+type wallet struct {
+	Balance int
+	Alarms  map[string]int
+}
+
+type payment struct {
+	To     string
+	Amount int
+}
+
+func (w *wallet) Credit(_ *durable.Turn, amount int) (int, error) {
+	w.Balance += amount
+	return w.Balance, nil
+}
+
+func (w *wallet) Get(*durable.Turn, durable.None) (wallet, error) { return *w, nil }
+
+// Transfer changes and sends before it checks, as a careless method would.
+func (w *wallet) Transfer(t *durable.Turn, p payment) (int, error) {
+	w.Balance -= p.Amount
+	t.Send(p.To, (*wallet).Credit, p.Amount)
+	if w.Balance < 0 {
+		return 0, fmt.Errorf("paying %d: %w", p.Amount, errFunds)
+	}
+	return w.Balance, nil
+}
+
+func (w *wallet) Panic(t *durable.Turn, to string) (durable.None, error) {
+	w.Balance = -1
+	t.Send(to, (*wallet).Credit, 1000)
+	panic("as the test wants")
+}
+
+func (w *wallet) Remind(t *durable.Turn, name string) (durable.None, error) {
+	t.Schedule("never", t.Now(), t.ID(), (*wallet).Ring, "removed")
+	t.Unschedule("never", t.ID())
+	t.Schedule("alarm", t.Now().Add(time.Hour), t.ID(), (*wallet).Ring, "replaced")
+	t.Schedule("alarm", t.Now().Add(10*time.Millisecond), t.ID(), (*wallet).Ring, name)
+	return durable.None{}, nil
+}
+
+func (w *wallet) Ring(_ *durable.Turn, name string) (durable.None, error) {
+	w.Alarms[name]++
+	return durable.None{}, nil
+}
+
+func (w *wallet) Close(t *durable.Turn, tell string) (durable.None, error) {
+	t.Delete()
+	t.Publish(client.ToGroup(tell), []byte("closed"))
+	t.Publish(client.ToClient(tell), []byte("closed"))
+	return durable.None{}, nil
+}
+
+type instanceKey struct{}
+
+// Ask calls another wallet. With a negative amount, it uses a context of its own.
+func (w *wallet) Ask(t *durable.Turn, p payment) (int, error) {
+	ctx, n := t.Context(), t.Context().Value(instanceKey{}).(node.Instance)
+	if p.Amount < 0 {
+		ctx = context.Background()
+	}
+	return durable.Call(ctx, n, p.To, (*wallet).Credit, max(p.Amount, 0))
+}
+
+func startWallets(t *testing.T) *node.Node {
+	n := local.Start(t)
+	if err := durable.Declare[wallet](context.WithValue(t.Context(), instanceKey{}, n), n, "wallet-*"); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func mustCall[A, R any](t *testing.T, n node.Instance, id string, method func(*wallet, *durable.Turn, A) (R, error), arg A, opts ...client.SendOption) R {
+	t.Helper()
+	reply, err := durable.Call(t.Context(), n, id, method, arg, opts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reply
+}
+
+func awaitWallet(t *testing.T, n node.Instance, id string, reached func(wallet) bool) wallet {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+		w := mustCall(t, n, id, (*wallet).Get, durable.None{})
+		if reached(w) {
+			return w
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s stays %+v", id, w)
+		}
+	}
+}
+
+func TestFailedTurnChangesAndSendsNothing(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	mustCall(t, n, "wallet-ann", (*wallet).Credit, 10)
+
+	_, err := durable.Call(t.Context(), n, "wallet-ann", (*wallet).Transfer, payment{"wallet-bob", 11})
+	if !errors.Is(err, errFunds) || errors.Is(err, errors.New("another one")) || node.HTTPStatus(err) != http.StatusConflict {
+		t.Errorf("a declined transfer: %v", err)
+	}
+	if _, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Panic, "wallet-bob"); err == nil {
+		t.Error("a panic is answered as a success")
+	}
+	_, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Transfer, payment{"walet-bob", 1})
+	if err == nil || !strings.Contains(err.Error(), `message 1, to "walet-bob"`) {
+		t.Errorf("a transfer to an id of no kind: %v", err)
+	}
+
+	if left := mustCall(t, n, "wallet-ann", (*wallet).Transfer, payment{"wallet-bob", 3}); left != 7 {
+		t.Errorf("%d is left, want 7", left)
+	}
+	if bob := awaitWallet(t, n, "wallet-bob", func(w wallet) bool { return w.Balance > 0 }); bob.Balance != 3 {
+		t.Errorf("the recipient has %d, want 3", bob.Balance)
+	}
+}
+
+func TestKeyCountsOnce(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	for range 2 {
+		if got := mustCall(t, n, "wallet-ann", (*wallet).Credit, 5, client.KeepOnce("call")); got != 5 {
+			t.Errorf("the balance is %d, want 5", got)
+		}
+		if err := durable.Send(t.Context(), n, "wallet-bob", (*wallet).Credit, 5, client.KeepOnce("job")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := mustCall(t, n, "wallet-bob", (*wallet).Credit, 1); got != 6 {
+		t.Errorf("after a job that was sent twice and a call, the balance is %d, want 6", got)
+	}
+}
+
+func TestRetryGetsTheReplyOfItsFirstAttempt(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	first, err := n.Request(t.Context(), client.ToClient("wallet-ann"), []byte(`{"Credit": 5}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	retry := fmt.Appendf(nil, `{"Credit": 5, "@first": %q}`, first.ID)
+	if reply, err := n.Request(t.Context(), client.ToClient("wallet-ann"), retry); err != nil || string(reply.Payload) != "5" {
+		t.Errorf("the retry got %q, %v", reply.Payload, err)
+	}
+	for range 2 { // here the first attempt has not arrived
+		if reply, err := n.Request(t.Context(), client.ToClient("wallet-bob"), retry); err != nil || string(reply.Payload) != "5" {
+			t.Errorf("a retry without a first attempt got %q, %v", reply.Payload, err)
+		}
+	}
+}
+
+func TestTurnSchedulesReplacesAndRemoves(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	mustCall(t, n, "wallet-ann", (*wallet).Remind, "rung")
+	if w := awaitWallet(t, n, "wallet-ann", func(w wallet) bool { return w.Alarms["rung"] > 0 }); len(w.Alarms) != 1 {
+		t.Errorf("these alarms have rung: %v", w.Alarms)
+	}
+}
+
+func TestTurnDeletesAndPublishes(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	got := make(chan string, 2)
+	_, err := n.Hold(t.Context(), "ann", node.Handler{Groups: []string{"ann"}, Message: func(m node.Message) { got <- m.From + " " + string(m.Payload) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustCall(t, n, "wallet-ann", (*wallet).Credit, 5)
+	mustCall(t, n, "wallet-ann", (*wallet).Close, "ann")
+	for range 2 {
+		if m := <-got; m != "wallet-ann closed" {
+			t.Errorf("got %q", m)
+		}
+	}
+	if w := mustCall(t, n, "wallet-ann", (*wallet).Get, durable.None{}); w.Balance != 0 {
+		t.Errorf("the deleted state is %+v", w)
+	}
+}
+
+func TestCallFromTurnOnlyReads(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	mustCall(t, n, "wallet-bob", (*wallet).Credit, 5)
+	if got := mustCall(t, n, "wallet-ann", (*wallet).Ask, payment{"wallet-bob", 0}); got != 5 {
+		t.Errorf("a turn has read %d, want 5", got)
+	}
+	for p, want := range map[payment]string{
+		{"wallet-bob", 1}: "Use Turn.Send", {"wallet-ann", 0}: "would wait for itself", {"wallet-ann", -1}: "would wait for itself",
+	} {
+		if _, err := durable.Call(t.Context(), n, "wallet-ann", (*wallet).Ask, p); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: got %v, want %q", p, err, want)
+		}
+	}
+}
+
+func TestBadCallsNameTheirCause(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	for payload, want := range map[string]string{
+		`hello`:                       "not a call",
+		`{"Credit": 1, "Get": {}}`:    "one method",
+		`{"Debit": 1}`:                `no method "Debit", only Ask, Close`,
+		`{"Credit": "1"}`:             "the argument of Credit",
+		`{"Transfer": {"amuont": 1}}`: "amuont",
+	} {
+		if _, err := n.Request(t.Context(), client.ToClient("wallet-ann"), []byte(payload)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", payload, err, want)
+		}
+	}
+}
+
+func TestTryShowsWhatATurnSends(t *testing.T) {
+	w := wallet{Balance: 5}
+	if _, sent, err := durable.Try(t.Context(), "wallet-ann", &w, (*wallet).Transfer, payment{"wallet-bob", 6}); !errors.Is(err, errFunds) || sent != nil || w.Balance != 5 {
+		t.Errorf("a declined transfer: %v, %v, %+v", err, sent, w)
+	}
+	left, sent, err := durable.Try(t.Context(), "wallet-ann", &w, (*wallet).Transfer, payment{"wallet-bob", 2})
+	if err != nil || left != 3 || w.Balance != 3 || len(sent) != 1 {
+		t.Fatalf("a transfer: %d, %v, %v, %+v", left, sent, err, w)
+	}
+	if s := sent[0]; s.To != client.ToClient("wallet-bob") || s.Method != "Credit" || string(s.Payload) != "2" {
+		t.Errorf("it has sent %+v", s)
+	}
+}
