@@ -37,6 +37,16 @@ func TestDataMustSuitEveryReader(t *testing.T) {
 	}
 }
 
+func TestEndOfAJobMayHaveAClaim(t *testing.T) {
+	end := Frame{Type: TypePing, Handover: 32, At: 7, Code: Refused, Claim: MessageFailed}
+	if err := end.Validate(true); err != nil {
+		t.Errorf("the end of a job is refused: %v", err)
+	}
+	if ping := (Frame{Type: TypePing, Claim: MessageFailed}); ping.Validate(true) == nil {
+		t.Error("an ordinary ping may have a claim")
+	}
+}
+
 func TestWrongTermsAreRefused(t *testing.T) {
 	for want, f := range map[string]Frame{
 		"set keep":         {Data: "1"},
