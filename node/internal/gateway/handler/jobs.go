@@ -54,5 +54,11 @@ func (c *Clients) IsHeld(session coordinator.Session) bool {
 
 // isProgram reports whether a session sends in the name of a program, and not in that of a person or a device.
 func (c *Clients) isProgram(s *gateway.Session) bool {
-	return sharesKeys(s) || s.OfServer() && (!s.StandsForUser() || c.Coordinator.IsOfKind(s.Client()))
+	return sharesKeys(s) || c.storesAsServer(s) && (!s.StandsForUser() || c.Coordinator.IsOfKind(s.Client()))
+}
+
+// storesAsServer reports whether a session's stored messages count as a server's. In development mode, the holder of a kind
+// needs no server's token, and its jobs and alarms must work as in production.
+func (c *Clients) storesAsServer(s *gateway.Session) bool {
+	return s.OfServer() || s.Leased() && c.Coordinator.IsOfKind(s.Client())
 }

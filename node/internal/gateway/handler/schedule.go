@@ -13,8 +13,8 @@ import (
 
 // schedule carries out a send frame that schedules m, or removes a scheduled message. The policy has allowed it.
 func (c *Clients) schedule(s *gateway.Session, sender uint64, m *wire.Forward, f *wire.Frame, timeout time.Duration) {
-	scheduling := store.Scheduling{Own: !s.OfServer(), Call: wire.Stamp{Caller: sender, Number: f.ID}}
-	if isOwnUserOfServer(s, f) && f.To == s.Client().ID && s.HandsOver() {
+	scheduling := store.Scheduling{Own: !c.storesAsServer(s), Call: wire.Stamp{Caller: sender, Number: f.ID}}
+	if c.isOwnUserOfServer(s, f) && f.To == s.Client().ID && s.HandsOver() {
 		scheduling.Holder = s.Epoch()
 	}
 	if f.Unschedule != "" {

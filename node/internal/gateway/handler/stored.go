@@ -65,7 +65,7 @@ func (c *Clients) messageStatus(s *gateway.Session, a *state, f *wire.Frame) {
 	}
 	send := &wire.Frame{Keep: 1, To: f.To, Instance: f.Instance, ID: f.ID}
 	m := coordinator.SentMessage{From: senderOf(s, send), To: strings.Clone(f.To), ID: c.askedID(s, a.sender, send)}
-	if isOwnUserOfServer(s, f) { // the session may have changed since isWorkForItself chose the message's sender
+	if c.isOwnUserOfServer(s, f) { // the session may have changed since isWorkForItself chose the message's sender
 		m.OrFrom = handover.StoredSender
 	}
 	c.Coordinator.AnswerStatus(s, f.ID, m, f.End != 0)

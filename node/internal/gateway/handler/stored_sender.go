@@ -21,7 +21,7 @@ func senderOf(s *gateway.Session, f *wire.Frame) wire.ClientID {
 // a kind or a sync from its read marks may be a user who writes notes to themselves.
 func (c *Clients) isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
 	switch {
-	case !isOwnUserOfServer(s, f):
+	case !c.isOwnUserOfServer(s, f):
 		return false
 	case f.Schedule != "":
 		return true
@@ -30,8 +30,8 @@ func (c *Clients) isWorkForItself(s *gateway.Session, f *wire.Frame) bool {
 }
 
 // isOwnUserOfServer reports whether a frame of a server's id is addressed to that id's own user.
-func isOwnUserOfServer(s *gateway.Session, f *wire.Frame) bool {
-	return s.OfServer() && f.Kind != wire.ToGroup && f.To == s.Client().User()
+func (c *Clients) isOwnUserOfServer(s *gateway.Session, f *wire.Frame) bool {
+	return c.storesAsServer(s) && f.Kind != wire.ToGroup && f.To == s.Client().User()
 }
 
 // sharedName returns the id of a session, or the name of all instances if it is that of a program.
