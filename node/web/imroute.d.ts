@@ -667,7 +667,10 @@ export interface Result {
   missed: number;
   /** Up to 16 of them. */
   missedIds: string[];
-  /** Of a stored message: its number in the conversation, and among all changes. Otherwise "". */
+  /**
+   * Of a stored message: its number in the conversation, and among all changes. Otherwise "". A server's job for an id of a
+   * kind is in no conversation, so it has only `at`.
+   */
   seq: string;
   at: string;
   text: string;
@@ -804,7 +807,7 @@ export interface Message {
   readonly id: string;
   readonly epoch: string;
   readonly wantsAck: boolean;
-  /** Number of a stored message in its conversation. Compare as BigInt. Otherwise "". */
+  /** Number of a stored message in its conversation. Compare as BigInt. It is "" for a live one, and for a job that is no chat message. */
   readonly seq: string;
   /** Number of a stored message among all changes: see `Sync.since`. Otherwise "". */
   readonly at: string;

@@ -29,6 +29,7 @@ var npmFiles = map[string]string{
 	"holder/check.js":      "node/web/holder/check.js",
 	"holder/connection.js": "node/web/holder/connection.js",
 	"holder/due.js":        "node/web/holder/due.js",
+	"holder/failures.js":   "node/web/holder/failures.js",
 	"holder/gaps.js":       "node/web/holder/gaps.js",
 	"holder/held.js":       "node/web/holder/held.js",
 	"holder/holding.js":    "node/web/holder/holding.js",

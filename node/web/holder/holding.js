@@ -14,6 +14,7 @@ import { Due } from "./due.js";
 import { Held } from "./held.js";
 import { sentNow } from "./lease.js";
 import { Mailbox } from "./mailbox.js";
+import { JOB_REVISION, Work } from "./work.js";
 
 /** The steps of an orderly move, in the field handover. */
 const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, wanted: 9, withdrawn: 10, stuck: 12, due: 16, working: 17 };
@@ -48,7 +49,7 @@ export class Holding {
   arriving;
   /** @type {Pick<KindStats, "failedStarts" | "failures" | "handled" | "handlerTime"> | undefined} of its kind */
   counts;
-  /** @type {import("./work.js").Work | undefined} if its kind has sync */
+  /** @type {Work | undefined} if its kind has sync, or the node has begun a round of jobs */
   work;
   /** @type {Promise<void>} */
   ready;
@@ -180,9 +181,8 @@ export class Holding {
   /** With its age, a login that has waited through an outage does not replace one that the user has made since. */
   loginFields() {
     const age_ms = Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1);
-    const timing = this.fenced
-      ? { ...(this.#ifFree ? {} : { age_ms }), handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
-      : { age_ms, sent: String(sentNow()) };
+    const offer = { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout, revision: JOB_REVISION };
+    const timing = this.fenced ? { ...(this.#ifFree ? {} : { age_ms }), ...offer } : { age_ms, sent: String(sentNow()) };
     const fields = { ...timing, ...(this.#hidesSender && { hides_sender: true }), ...(this.#public && { public: true }) };
     if (this.#ifFree) return { ...fields, if_free: true };
     if (!this.#first || this.#holdTimeout >= HOLD_TIMEOUT) return fields;
@@ -208,7 +208,8 @@ export class Holding {
 
   /** @param {Frame} f a frame that its client gets unless the result is true */
   tookWork(f) {
-    if (!this.work || !(f.type === "reset" || (f.type === "deliver" && f.at))) return false;
+    if (f.type === "reset" && f.handover) this.work ??= new Work(this.logins.core);
+    if (!this.work?.takes(f)) return false;
     const call = f.type === "reset" ? this.work.beginRound(f) : this.work.callOf(f);
     if (call && !this.error) this.#mailbox.add(call);
     return true;
@@ -288,7 +289,8 @@ export class Holding {
       await this.context.turns?.next();
       return this.owns() && this.#leaving !== "stopped" && this.#leaving !== "finished";
     };
-    return this.work?.attempt(call, mayBegin, (attempt) => this.#handlers.onMessage?.(call.message, { deadline: Infinity, attempt }));
+    const wasCut = () => this.error !== null && this.#leaving !== "no";
+    return this.work?.attempt(call, { handlers: this.#handlers, mayBegin, wasCut });
   }
 
   /** @type {import("./mailbox.js").Recipient["handled"]} */

@@ -77,6 +77,21 @@ export interface HolderConfig extends Pick<Config, "tenant" | "binary" | "timeou
   log?: Log;
 }
 
+/**
+ * Says that no retry can fix a job. If `onMessage` throws it, also as the `cause` of another error, the cluster sets the
+ * job aside for an operator, and the id goes on with its next one. For any other message, it counts like any error.
+ */
+export class PermanentError extends Error {}
+
+/**
+ * Says that the next attempt at a job must wait for `pause`, up to 30 days. `onMessage` throws it like a `PermanentError`,
+ * and the id stays open. Its later jobs wait too, so schedule a new message to let them pass.
+ */
+export class RetryAfterError extends Error {
+  constructor(pause: number, message?: string, options?: ErrorOptions);
+  readonly pause: number;
+}
+
 export interface Handlers {
   /**
    * Gets the messages, one at a time and in order: the next one waits for the promise that it returns. Then
@@ -84,10 +99,13 @@ export interface Handlers {
    * only this message, call `message.replyFault`.
    *
    * Requests that have timed out or been cancelled are skipped. `deadline` is the time-out by
-   * `performance.now()`, and `Infinity` for other messages. `attempt` counts from 1 for a stored message
-   * of a kind with `sync`, and is otherwise 0.
+   * `performance.now()`, and `Infinity` for other messages.
+   *
+   * A stored direct message to an id of a kind is a job. It opens the id, and is done when the handler returns. After a throw
+   * or `replyFault`, it comes again after a growing pause, and later jobs wait: see `PermanentError` and `RetryAfterError`.
+   * `attempt` counts from 1 for a job, and is otherwise 0. `schedule` is set if a program has scheduled the job.
    */
-  onMessage?(message: Message, call: { deadline: number; attempt: number }): unknown;
+  onMessage?(message: Message, call: { deadline: number; attempt: number; schedule?: { key: string; due: Date } }): unknown;
   /**
    * Saves the state before an orderly move: a release, a takeover, a drain or `Holder.close`. By then
    * `onMessage` has handled all that was delivered, and the id can still send. It is not called after a
@@ -171,9 +189,9 @@ export interface KindOptions {
   /** Makes the other instances release their ids beyond the average, so that their next calls start them here. */
   rebalance?: boolean;
   /**
-   * Makes a stored message open its id, and gives `onMessage` those that have waited, in their order. If the handler
-   * throws or calls `replyFault`, the message comes again after a growing pause. After `maxAttempts`, by default 10,
-   * it is set aside for an operator.
+   * Makes the stored messages of an id's persistent groups count as jobs too, and makes live messages and requests wait for
+   * the jobs that were stored before the id was opened. After `maxAttempts`, a job is set aside for an operator, and the next
+   * one starts. By default there is no limit.
    */
   sync?: boolean | { maxAttempts?: number };
 }
@@ -187,7 +205,7 @@ export interface KindStats {
   /** Calls of `open` that have succeeded. */
   starts: number;
   failedStarts: number;
-  /** Calls of `onMessage` and `onFinish` that have thrown. */
+  /** Calls of `onMessage` and `onFinish` that have thrown, and so have ended their id. */
   failures: number;
   /** Calls of `onMessage` that have ended. */
   handled: number;

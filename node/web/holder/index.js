@@ -15,6 +15,7 @@ import { SWEEP_EVERY, SeenByIDs } from "./seen.js";
 import { Turns } from "./turns.js";
 import { Uplinks } from "./uplinks.js";
 
+export { PermanentError, RetryAfterError } from "./failures.js";
 export { signer } from "./signer.js";
 
 const CLOSE_TIMEOUT = 10_000;

@@ -8,7 +8,7 @@ import { Work } from "./work.js";
 
 const IDLE = 300_000;
 const LIMIT = 10_000;
-const MAX_ATTEMPTS = 10;
+const NO_ATTEMPT_LIMIT = 2 ** 31 - 1;
 const OPEN_TIMEOUT = 29_000; // the node waits for 30 s
 
 export class Kind {
@@ -18,7 +18,7 @@ export class Kind {
 
   #open;
   #idle;
-  #maxAttempts; // 0: stored messages do not open its ids
+  #maxAttempts; // 0: the kind has no sync
   #freeTurns; // further calls of open that may run
   /** @type {(() => void)[]} ids that wait for their turn to open */
   #waiting = [];
@@ -38,8 +38,8 @@ export class Kind {
     for (const [name, n] of Object.entries({ limit, maxOpening })) {
       if (!Number.isInteger(n) || n < 1 || n > 100_000) throw new RangeError(`${name} is ${n}: want 1 to 100000`);
     }
-    const { maxAttempts = MAX_ATTEMPTS } = typeof sync === "object" ? sync : {};
-    if (!Number.isInteger(maxAttempts) || maxAttempts < 1 || maxAttempts >= 2 ** 31) throw new RangeError(`maxAttempts is ${maxAttempts}: want 1 or more`);
+    const { maxAttempts = NO_ATTEMPT_LIMIT } = typeof sync === "object" ? sync : {};
+    if (!Number.isInteger(maxAttempts) || maxAttempts < 1 || maxAttempts > NO_ATTEMPT_LIMIT) throw new RangeError(`maxAttempts is ${maxAttempts}: want 1 or more`);
     this.#maxAttempts = sync ? maxAttempts : 0;
     this.prefix = pattern.slice(0, -1);
     this.declaration = { type: "declare", to: pattern, limit, rebalance, ...(sync && { keep: true }), ...(isPublic && { public: true }) };

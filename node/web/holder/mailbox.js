@@ -9,7 +9,12 @@ const MAX_CANCELLED = 1024;
 
 /**
  * A message that waits. Its deadline is on the monotonic clock, and Infinity unless it is a request.
- * @typedef {{message: Message, deadline: number, frame?: import("./types.js").Frame, round?: import("./work.js").Round}} Call
+ * @typedef {object} Call
+ * @property {Message} message
+ * @property {number} deadline
+ * @property {import("./types.js").Frame} [frame]
+ * @property {import("./work.js").Round} [round] of a job
+ * @property {{key: string, due: Date}} [schedule] of a job that was scheduled
  */
 
 /**

@@ -1,15 +1,20 @@
 // @ts-check
-// The stored messages of an id whose kind has sync. The node has the rules: the id asks it before each message, and
-// reports the outcome.
+// The jobs of a fenced id. The node has the rules: the id asks it before each job, and reports the outcome. An id whose kind
+// has sync asks for its rounds, which have all its stored messages. For any other id, the node begins rounds with only the jobs.
 
 /** @import { Core } from "../sdk/core.js" */
+/** @import { Handlers } from "./index.js" */
 /** @import { Call } from "./mailbox.js" */
 /** @import { Frame } from "./types.js" */
 import { Buffer } from "node:buffer";
 import * as sdk from "../imroute.js";
+import { decisionOf } from "./failures.js";
 
 /** The SDK's types hide the constructor of Message from applications. */
-const { Message, codes } = /** @type {typeof sdk & {Message: new (...args: unknown[]) => sdk.Message}} */ (sdk);
+const { Message, codes, faults } = /** @type {typeof sdk & {Message: new (...args: unknown[]) => sdk.Message}} */ (sdk);
+
+/** In a login, it tells the node that the id takes the rounds which the node begins. */
+export const JOB_REVISION = 7;
 
 const STEP = { work: 30, begin: 31, end: 32, flush: 33 };
 const MAX_TEXT = 250; // characters of an error; the node takes 1024 bytes of valid UTF-8
@@ -17,6 +22,14 @@ const MAX_TEXT = 250; // characters of an error; the node takes 1024 bytes of va
 /**
  * The messages after one reset frame. Those that have not begun when it is over come again, or go to the next holder.
  * @typedef {{number: number, over: boolean}} Round
+ */
+
+/**
+ * What an attempt needs of its id.
+ * @typedef {object} Runner
+ * @property {Handlers} handlers
+ * @property {() => Promise<boolean>} mayBegin the id's last check
+ * @property {() => boolean} wasCut whether a move has aborted the id's signal
  */
 
 export class Work {
@@ -30,9 +43,9 @@ export class Work {
 
   /**
    * @param {Core} core
-   * @param {number} maxAttempts
+   * @param {number} maxAttempts of a kind with sync; 0 if the node begins the rounds
    */
-  constructor(core, maxAttempts) {
+  constructor(core, maxAttempts = 0) {
     this.#core = core;
     this.#maxAttempts = maxAttempts;
   }
@@ -40,6 +53,12 @@ export class Work {
   /** Asks for the messages that have waited. It must precede the step that opens the id. */
   start() {
     this.#core.write({ type: "sync", id: this.#core.exchanges.nextID(), handover: STEP.work, limit: this.#maxAttempts });
+  }
+
+  /** @param {Frame} f a frame of the node */
+  takes(f) {
+    const isStored = f.type === "reset" || (f.type === "deliver" && Boolean(f.at));
+    return isStored && (this.#maxAttempts > 0 || f.handover === STEP.work);
   }
 
   /** @param {Frame} f a reset */
@@ -60,16 +79,18 @@ export class Work {
       else this.#core.sender.reply(m, payload, fault);
     };
     const message = new Message(() => {}, reply, f, this.#core.user);
-    return { message, deadline: Infinity, round: this.#round };
+    const schedule = f.schedule ? { key: String(f.schedule), due: new Date(Number(f.due)) } : undefined;
+    return { message, deadline: Infinity, round: this.#round, schedule };
   }
 
   /**
-   * Calls a handler if the node allows that, and reports its outcome. Rejects with what the handler throws.
+   * Calls the handler if the node allows that, and reports its outcome. Rejects with what the handler throws, unless
+   * that is its decision about the job.
    * @param {Call} call
-   * @param {() => Promise<boolean>} mayBegin the id's last check
-   * @param {(attempt: number) => unknown} handler
+   * @param {Runner} runner
    */
-  async attempt({ message: { at }, round }, mayBegin, handler) {
+  async attempt({ message, round, schedule }, { handlers, mayBegin, wasCut }) {
+    const { at } = message;
     if (!round || round.over) return;
     this.#unflushed = true;
     const answer = await this.#ask({ handover: STEP.begin, at, count: round.number });
@@ -79,16 +100,36 @@ export class Work {
     }
     if (!(await mayBegin())) {
       round.over = true;
-      return this.#end(at, codes.unavailable);
+      return this.#end(at, { code: codes.unavailable });
     }
+    /** @type {(text: string, decision?: object) => void} a handler may take the abort of its signal for a permanent error */
+    const fail = (text, decision) => {
+      const fields = wasCut() ? { claim: "waiting" } : decision;
+      this.#end(at, { code: codes.refused, text: Buffer.from(text.slice(0, MAX_TEXT)).toString(), ...fields });
+    };
     this.#refusal = undefined;
     try {
-      await handler(Number(answer.count));
+      this.#tellListeners(message, handlers);
+      await handlers.onMessage?.(message, { deadline: Infinity, attempt: Number(answer.count), schedule });
     } catch (err) {
-      this.#end(at, codes.refused, String(err instanceof Error ? err.message : err));
+      const decision = decisionOf(err);
+      fail(String(err instanceof Error ? err.message : err), decision);
+      if (decision) return;
       throw err;
     }
-    this.#end(at, this.#refusal === undefined ? 0 : codes.refused, this.#refusal);
+    if (this.#refusal === undefined) this.#end(at);
+    else fail(this.#refusal);
+  }
+
+  /**
+   * Without sync, listeners get a job as they get any other message. A job that nobody has received must not count as done.
+   * @param {sdk.Message} message
+   * @param {Handlers} handlers
+   */
+  #tellListeners(message, { onMessage }) {
+    if (this.#maxAttempts > 0) return;
+    const isHeard = this.#core.events.emit("message", message).length > 0;
+    if (!isHeard && !onMessage) message.replyFault(faults.internal, "the id has no onMessage");
   }
 
   /** Resolves when the store has the outcomes so far, or the session has ended. */
@@ -97,9 +138,8 @@ export class Work {
     this.#unflushed = false;
   }
 
-  /** @type {(at: string, code: number, text?: string) => void} */
-  #end(at, code, text = "") {
-    const failure = code ? { code, text: Buffer.from(text.slice(0, MAX_TEXT)).toString() } : {};
+  /** @type {(at: string, failure?: object) => void} */
+  #end(at, failure) {
     if (this.#core.session()) this.#core.write({ type: "ping", handover: STEP.end, at, ...failure });
   }
 

@@ -244,6 +244,7 @@ export class Outbox {
         this.#awaitsResult = true;
         const { seq } = await this.#attempt(entry, timeout, signal);
         entry.seq = seq;
+        if (!seq) return void this.discard(entry.shown.key); // a server's job is in no conversation
         if (entry.shown.error) entry.shown = Object.freeze({ ...entry.shown, error: null });
         return;
       } catch (err) {

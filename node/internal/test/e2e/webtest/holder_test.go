@@ -108,6 +108,22 @@ func TestKindWithSyncInJavaScript(t *testing.T) {
 	}
 }
 
+func TestJobsInJavaScript(t *testing.T) {
+	needsNode(t)
+	c := testcluster.Start(t, 1)
+	s := startScriptAt(t, "testdata/holder_cluster.mjs", c.Nodes[0].Addrs().ClientWS)
+	for _, story := range []string{
+		"decidesAboutJobs", "getsItsOwnJobs", "retriesWithoutLimit", "takesGroupsBesideJobs", "moveUsesNoAttempt", "outboxForgetsJobs",
+	} {
+		s.story(t, story)
+	}
+	page, err := c.API(c.Nodes[0]).FailedMessages(c.Ctx, admin.FailedSelection{}, "", 10)
+	must(t, err)
+	if m := page.Messages; len(m) != 1 || m[0].State != admin.FailedSetAside || m[0].Attempts != 1 || m[0].Error != "no such order" {
+		t.Errorf("these have failed: %+v", m)
+	}
+}
+
 func TestJobInJavaScriptFinishesInADrain(t *testing.T) {
 	needsNode(t)
 	c := testcluster.Start(t, 2, func(cfg *node.Config) { cfg.NonVoter = !cfg.Bootstrap })

@@ -2,10 +2,11 @@
 // Holders at a real node, for holder_test.go. Each line of the input names a story and its arguments.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { Client, faults } from "../../../../../web/imroute.js";
-import { Holder, signer } from "../../../../../web/holder/index.js";
+import { Holder, PermanentError, RetryAfterError, signer } from "../../../../../web/holder/index.js";
 import { PATIENCE, until } from "./until.mjs";
 
 const addrs = [process.argv[2]];
@@ -108,6 +109,138 @@ const stories = {
     await until(() => assert.deepEqual(begun, ["first 1", "refused 1", "refused 2", "throws 1", "throws 2", "last 1"]));
     assert.deepEqual(await jobs.close(), { unfinished: [] });
     await caller.close();
+  },
+
+  /** The kind has no sync. Another of its ids sends the jobs, so they are in no conversation. */
+  async decidesAboutJobs() {
+    /** @type {string[]} */
+    const begun = [];
+    /** @type {number[]} */
+    const limitedAt = [];
+    /** @type {unknown} */
+    let alarm;
+    /** @type {import("../../../../../web/holder/index.js").Handlers["onMessage"]} */
+    const onMessage = (m, { attempt, schedule }) => {
+      begun.push(`${m.text} ${attempt}`);
+      if (schedule) alarm = { ...schedule, seq: m.seq };
+      if (m.text === "limited") limitedAt.push(performance.now());
+      if (m.text === "limited" && attempt === 1) throw new RetryAfterError(1_500, "too many calls");
+      if (m.text === "flaky" && attempt < 12) throw new RetryAfterError(1);
+      if (m.text === "hopeless") throw new Error("no such order", { cause: new PermanentError() });
+    };
+    const jobs = new Holder({ addrs, fenced: true, timeout: 60_000 });
+    await jobs.declare("job-*", { open: () => ({ onMessage }) });
+    const shop = jobs.hold("job-shop");
+    for (const text of ["limited", "flaky", "hopeless"]) {
+      const { seq, at } = await shop.send("job-1", text, { keep: true });
+      assert.deepEqual([seq, at !== ""], ["", true]);
+    }
+    const schedule = { key: "watchdog", due: new Date(Date.now() + 100) };
+    await shop.send("job-1", "alarm", { schedule });
+    const flaky = Array.from({ length: 12 }, (_, i) => `flaky ${i + 1}`);
+    await until(() => assert.deepEqual(begun, ["limited 1", "limited 2", ...flaky, "hopeless 1", "alarm 1"]));
+    assert.ok(limitedAt[1] - limitedAt[0] > 1_400);
+    assert.deepEqual(alarm, { ...schedule, seq: "" });
+    assert.equal(jobs.kinds["job-*"].starts, 1);
+    assert.deepEqual(await jobs.close(), { unfinished: [] });
+  },
+
+  /** The holder has no token, as in development. */
+  async getsItsOwnJobs() {
+    /** @type {string[]} */
+    const begun = [];
+    const jobs = new Holder({ addrs, fenced: true, timeout: 60_000 });
+    await jobs.declare("own-*", {
+      open: (held) => ({
+        async onMessage(m, { schedule }) {
+          begun.push(schedule?.key ?? m.text);
+          if (m.text === "first") await held.send(held.id, "next", { keep: true });
+          if (m.text === "next") await held.send(held.id, "ring", { schedule: { key: "alarm", due: new Date() } });
+        },
+      }),
+    });
+    await jobs.hold("shop").send("own-1", "first", { keep: true });
+    await until(() => assert.deepEqual(begun, ["first", "next", "alarm"]));
+    await jobs.close();
+  },
+
+  async retriesWithoutLimit() {
+    let attempts = 0;
+    const jobs = new Holder({ addrs, fenced: true, timeout: 60_000 });
+    /** @type {import("../../../../../web/holder/index.js").Handlers["onMessage"]} */
+    const onMessage = (_, { attempt }) => {
+      attempts = attempt;
+      if (attempt < 12) throw new RetryAfterError(1);
+    };
+    await jobs.declare("sync-*", { sync: true, open: () => ({ onMessage }) });
+    await jobs.hold("shop").send("sync-1", "flaky", { keep: true });
+    await until(() => assert.equal(attempts, 12));
+    await jobs.close();
+  },
+
+  /** The id has only a listener. A group's stored message is no job, and may pass one that fails. */
+  async takesGroupsBesideJobs() {
+    /** @type {string[]} */
+    const heard = [];
+    const jobs = new Holder({ addrs, fenced: true, timeout: 60_000 });
+    await jobs.declare("member-*", {
+      async open(held) {
+        held.on("message", (m) => {
+          if (m.text === "job" && !heard.includes("news")) m.replyFault(faults.internal, "not yet");
+          else heard.push(m.text);
+        });
+        await held.join("news");
+        return {};
+      },
+    });
+    const shop = jobs.hold("shop");
+    await shop.join("news");
+    await shop.send("member-1", "job", { keep: true });
+    await until(() => assert.ok(jobs.kinds["member-*"].handled > 0));
+    await shop.send("news", "news", { kind: "group", keep: true });
+    await until(() => assert.deepEqual(heard, ["news", "job"]));
+    await jobs.close();
+  },
+
+  async moveUsesNoAttempt() {
+    /** @type {number[]} */
+    const attempts = [];
+    const start = async () => {
+      const jobs = new Holder({ addrs, fenced: true, timeout: 60_000, log: quiet });
+      await jobs.declare("slow-*", {
+        open: (held) => ({
+          finishTimeout: 200,
+          async onMessage(_, { attempt }) {
+            if (attempts.push(attempt) > 1) return;
+            await once(held.signal, "abort");
+            throw new PermanentError("aborted");
+          },
+        }),
+      });
+      return jobs;
+    };
+    const first = await start();
+    await first.hold("shop").send("slow-1", "long", { keep: true });
+    await until(() => assert.deepEqual(attempts, [1]));
+    assert.deepEqual(await first.close({ timeout: 1_000 }), { unfinished: ["slow-1"] });
+    const second = await start();
+    await until(() => assert.equal(attempts.length, 2));
+    assert.deepEqual(attempts, [1, 1]);
+    await second.close();
+  },
+
+  async outboxForgetsJobs() {
+    /** @type {string[]} */
+    const begun = [];
+    const jobs = new Holder({ addrs, fenced: true, timeout: 60_000 });
+    await jobs.declare("box-*", { open: () => ({ onMessage: (m) => begun.push(m.text) }) });
+    const shop = jobs.hold("box-shop", { sync: {} });
+    const thread = shop.inbox.thread("box-1");
+    const unsubscribe = thread.subscribe(() => {});
+    for (const text of ["first", "second"]) thread.enqueue(text);
+    await until(() => assert.deepEqual([begun, thread.getSnapshot().outbox], [["first", "second"], []]));
+    unsubscribe();
+    await jobs.close();
   },
 
   /** The first job goes on until the story finishesJobs. */
