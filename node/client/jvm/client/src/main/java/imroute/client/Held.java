@@ -77,8 +77,8 @@ public final class Held extends Endpoint {
     if (session.shared.resume && options.resume && !holder.fenced) { // a fenced id has one login
       session.resume = new Resume(session);
     }
-    if (kind != null && kind.maxAttempts > 0) {
-      session.work = new Work(session, kind.maxAttempts);
+    if (holder.fenced) {
+      session.work = new Work(session, kind == null ? 0 : kind.maxAttempts);
     }
     if (options.sync) {
       session.sync().position = options.since;
@@ -137,7 +137,8 @@ public final class Held extends Endpoint {
   /** The id ends after its queue, so that the callers of waiting requests get their answers. */
   private void endBroken() {
     Runnable end = () -> end(released());
-    session.receiver.afterQueued(session.work == null ? end : () -> whenSettled(end));
+    boolean hasJobs = session.work != null && session.work.hasRounds();
+    session.receiver.afterQueued(hasJobs ? () -> whenSettled(end) : end);
   }
 
   /** Runs a task when the id's calls have their results, and the store has its outcomes. */
@@ -212,6 +213,7 @@ public final class Held extends Endpoint {
       frame.put("public", options.sender == HoldOptions.Sender.SHOWN);
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);
+      frame.putInt("revision", Work.REVISION);
     } else {
       frame.putLong("sent", link.sentNow());
     }

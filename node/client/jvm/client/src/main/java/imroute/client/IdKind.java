@@ -5,6 +5,11 @@ import java.util.Objects;
 /**
  * Ids that start on demand: a message to one that nobody holds opens it in one of the holders that
  * have declared the kind. A kind never changes: each setter returns a new one.
+ *
+ * <p>A stored direct message to such an id is a job. It opens the id, and is done when the listener
+ * returns. If the listener throws or calls {@link Message#fail}, the job comes again after a
+ * growing pause, and later jobs wait: see {@link PermanentException} and {@link
+ * RetryAfterException}.
  */
 public final class IdKind {
   /** Opens one id. */
@@ -22,7 +27,7 @@ public final class IdKind {
   final HoldOptions options;
   final long idleMillis;
 
-  /** 0 means that stored messages do not open its ids. */
+  /** 0 means that the kind has no sync. */
   final int maxAttempts;
 
   private final int limit;
@@ -88,15 +93,14 @@ public final class IdKind {
   }
 
   /**
-   * Makes a stored message open its id, and gives the listener those that have waited, in their
-   * order. If the listener throws or calls {@link Message#fail}, the message comes again after a
-   * growing pause. After 10 attempts, it is set aside for an operator.
+   * Makes the stored messages of an id's persistent groups count as jobs too, and makes live
+   * messages and requests wait for the jobs that were stored before the id was opened.
    */
   public IdKind sync() {
-    return sync(10);
+    return sync(Integer.MAX_VALUE);
   }
 
-  /** Is {@link #sync()} with another number of attempts. */
+  /** Is {@link #sync()}, and sets a job aside for an operator after so many attempts. */
   public IdKind sync(int maxAttempts) {
     Settings.positive("maxAttempts", maxAttempts);
     return new IdKind(pattern, opener, options, idleMillis, limit, rebalance, maxAttempts);

@@ -8,7 +8,8 @@ public interface Listener {
   /**
    * Takes a message. A live one is acknowledged when this returns, and not if it throws. A stored
    * one moves the position in both cases. If it throws for a request, the caller gets the fault 1.
-   * An id of a fenced holder ends if it throws for a live message.
+   * An id of a fenced holder ends if it throws, except with a {@link PermanentException} or a
+   * {@link RetryAfterException} for a job.
    */
   void onMessage(Message message) throws Exception;
 

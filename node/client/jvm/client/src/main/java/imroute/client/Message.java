@@ -28,7 +28,7 @@ public final class Message {
   private volatile boolean refused;
 
   /** Why the listener has refused it or has failed. */
-  volatile String failure = "";
+  volatile Failure failure = Failure.UNKNOWN;
 
   /** See {@link #getAttempt}. Set before the listener gets the message. */
   int attempt;
@@ -156,17 +156,30 @@ public final class Message {
     return frame.getStringOrNull("traceparent");
   }
 
-  /** Returns the number of a stored message in its conversation, or 0 for a live one. */
+  /**
+   * Returns the number of a stored message in its conversation. It is 0 for a live one, and for a
+   * job that is no chat message.
+   */
   public long getSeq() {
     return seq;
   }
 
   /**
-   * Returns how often an id of a kind with {@link IdKind#sync} has been given this stored message,
-   * from 1 on and across its holders. Otherwise it returns 0.
+   * Returns how often an id of a kind has been given this job, from 1 on and across its holders.
+   * For other messages it returns 0.
    */
   public int getAttempt() {
     return attempt;
+  }
+
+  /** Returns the key under which a program has scheduled this job, or null. */
+  public @Nullable String getScheduleKey() {
+    return frame.getStringOrNull("schedule");
+  }
+
+  /** Returns the due time of such a job, since 1970, or 0. */
+  public long getDueMillis() {
+    return frame.getLong("due");
   }
 
   /** Returns the position of a stored message among all changes, or 0 for a live one. */
@@ -262,14 +275,26 @@ public final class Message {
    * belong to the SDKs.
    *
    * <p>Before its listener has returned, any other live message is refused this way. A sender with
-   * {@link Ack#CLIENT} then gets {@code REFUSED} with the text.
+   * {@link Ack#CLIENT} then gets {@code REFUSED} with the text. A job comes again: see {@link
+   * IdKind}.
    */
   public void fail(int fault, String text) {
-    failure = text;
+    failure = Failure.refusal(text);
     refused = true;
     if (attempt == 0) { // otherwise the sender does not wait, and the node learns of the failure
       answer(Payload.of(text), Math.max(Faults.HANDLER_FAILED, fault));
     }
+  }
+
+  /** Notes what the listener has thrown. Returns whether that only refuses a job. */
+  boolean takeThrown(Throwable thrown) {
+    Failure why = Failure.of(thrown);
+    failure = why;
+    if (attempt == 0 || !why.isDecision()) {
+      return false;
+    }
+    refused = true;
+    return true;
   }
 
   boolean isRefused() {

@@ -330,6 +330,9 @@ final class Outbox {
         result -> {
           entry.seq = result.getLong("seq");
           unsave(entry);
+          if (entry.seq == 0) { // a server's job is in no conversation
+            unlist(entry);
+          }
           sendNext(entry.to);
         };
     call.onFailure = why -> failed(entry, why);

@@ -363,8 +363,10 @@ final class Receiver {
       }
       handled = true;
     } catch (Throwable e) {
-      message.failure = e.toString();
-      shared.loop.report(e);
+      handled = message.takeThrown(e);
+      if (!handled) {
+        shared.loop.report(e);
+      }
     }
     endHandling();
     then.accept(handled);
@@ -395,10 +397,9 @@ final class Receiver {
   private void await(Message message, CompletionStage<?> stage, Consumer<Boolean> then) {
     CompletableFuture<Boolean> outcome = new CompletableFuture<>();
     stage.whenComplete((value, error) -> {
-      if (error != null) {
-        message.failure = Outcome.unwrap(error).toString();
-      }
-      if (outcome.complete(error == null) && error != null) {
+      if (error == null || message.takeThrown(Outcome.unwrap(error))) {
+        outcome.complete(true);
+      } else if (outcome.complete(false)) {
         shared.loop.report(Outcome.unwrap(error));
       }
     });

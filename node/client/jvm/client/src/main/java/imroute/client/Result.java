@@ -53,7 +53,10 @@ public final class Result {
     return frame.getStrings("missed_ids");
   }
 
-  /** Returns the number of a stored message in its conversation. */
+  /**
+   * Returns the number of a stored message in its conversation. It is 0 for a server's job for an
+   * id of a kind, which is in no conversation.
+   */
   public long getSeq() {
     return frame.getLong("seq");
   }

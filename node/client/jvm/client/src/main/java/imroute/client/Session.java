@@ -374,7 +374,7 @@ final class Session {
           calls.part(from, frame.getLong("id"), frame);
         } else if (frame.type().equals("leave") && !frame.getString("kind").equals("group")) {
           memberships().ended(frame);
-        } else if (frame.type().equals("reset") && work != null) {
+        } else if (frame.type().equals("reset") && work != null && work.takes(frame)) {
           work.beginRound(frame);
         } else if (sync != null) {
           sync.receive(frame);
@@ -405,7 +405,7 @@ final class Session {
     } else if (frame.getString("kind").equals("service")) {
       memberships().request(frame);
       from.returnCredit();
-    } else if (delivery.isStored && work != null) {
+    } else if (delivery.isStored && work != null && work.takes(frame)) {
       work.deliver(from, delivery);
     } else if (delivery.isStored && sync != null) {
       sync.deliver(from, delivery);

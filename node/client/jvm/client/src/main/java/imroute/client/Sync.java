@@ -318,7 +318,7 @@ final class Sync {
       show(Recipient.group(sent.getString("to")).frame("leave"));
     } else if (keep && type.equals("join")) {
       show(Recipient.group(sent.getString("to")).frame("head"));
-    } else if (keep && type.equals("send") && !SendOptions.schedules(sent)) {
+    } else if (keep && type.equals("send") && !SendOptions.schedules(sent) && result.has("seq")) {
       show(Recipient.of(sent).frame("head").putLong("seq", result.getLong("seq")).put("own", true));
     }
   }

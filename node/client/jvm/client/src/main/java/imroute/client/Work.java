@@ -1,13 +1,18 @@
 package imroute.client;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stored messages of an id whose kind has {@link IdKind#sync}. The node has the rules: the id
- * asks it before each message, and reports the outcome.
+ * The jobs of a fenced id. The node has the rules: the id asks it before each job, and reports the
+ * outcome. An id whose kind has {@link IdKind#sync} asks for its rounds, which have all its stored
+ * messages. For any other id, the node begins rounds with only the jobs.
  */
 final class Work {
+  /** In a login, it tells the node that the id takes the rounds which the node begins. */
+  static final int REVISION = 7;
+
   // The steps, in the field handover.
   private static final int WORK = 30;
   private static final int BEGIN = 31;
@@ -18,6 +23,8 @@ final class Work {
   private static final int MAX_TEXT = 250;
 
   private final Session session;
+
+  /** Of a kind with sync, or 0 if the node begins the rounds. */
   private final int maxAttempts;
 
   // Owned by the loop.
@@ -48,10 +55,21 @@ final class Work {
     this.maxAttempts = maxAttempts;
   }
 
-  /** Asks for the messages that have waited. It must precede the step that opens the id. */
+  /** With sync, asks for the messages that have waited. It must precede the step that opens. */
   void start(Channel channel) {
-    Frame sync = new Frame("sync").putLong("id", session.calls.nextId());
-    channel.write(sync.putInt("handover", WORK).putInt("limit", maxAttempts));
+    if (maxAttempts > 0) {
+      Frame sync = new Frame("sync").putLong("id", session.calls.nextId());
+      channel.write(sync.putInt("handover", WORK).putInt("limit", maxAttempts));
+    }
+  }
+
+  /** Returns whether a reset or the deliver of a stored message belongs to the rounds. */
+  boolean takes(Frame frame) {
+    return maxAttempts > 0 || frame.getInt("handover") == WORK;
+  }
+
+  boolean hasRounds() {
+    return round.number != 0;
   }
 
   void beginRound(Frame reset) {
@@ -129,18 +147,30 @@ final class Work {
   }
 
   void done(long at) {
-    write(step(END).putLong("at", at));
+    end(() -> step(END).putLong("at", at));
   }
 
-  void failed(long at, String why) {
+  void failed(long at, Failure failure) {
+    end(() -> describe(failure).putLong("at", at));
+  }
+
+  private Frame describe(Failure failure) {
+    String why = failure.text;
     int length = Math.min(why.codePointCount(0, why.length()), MAX_TEXT);
-    Frame end = step(END).putLong("at", at).putInt("code", Code.REFUSED.getNumber());
-    write(end.put("text", why.substring(0, why.offsetByCodePoints(0, length))));
+    Frame end = step(END).putInt("code", Code.REFUSED.getNumber());
+    end.put("text", why.substring(0, why.offsetByCodePoints(0, length)));
+    if (failure.kind == Failure.Kind.INTERRUPTED && (awaitsSeal || isSealed)) {
+      return end.put("claim", "waiting"); // a move uses no attempt
+    }
+    if (failure.kind == Failure.Kind.PERMANENT) {
+      return end.put("claim", "failed");
+    }
+    return end.putInt("retry_ms", failure.retryMillis);
   }
 
   void notBegun(Round of, long at) {
     of.isOver = true;
-    write(step(END).putLong("at", at).putInt("code", Code.UNAVAILABLE.getNumber()));
+    end(() -> step(END).putLong("at", at).putInt("code", Code.UNAVAILABLE.getNumber()));
   }
 
   /** Keeps the session's calls busy until the store has the outcomes so far. */
@@ -151,12 +181,13 @@ final class Work {
     }
   }
 
-  private void write(Frame end) {
+  /** Makes the step in the loop, and writes it. */
+  private void end(Supplier<Frame> step) {
     session.shared.loop.post(() -> {
       isOpen = false;
       Channel channel = session.channel();
       if (channel != null) {
-        channel.write(end);
+        channel.write(step.get());
       }
     });
   }

@@ -26,6 +26,7 @@ final class DueTest {
   private final Holder holder = Holder.builder().url(node.url()).fenced().start();
   private final FakeNode.Peer peer = node.accept();
   private final BlockingQueue<Long> begun = new LinkedBlockingQueue<>();
+  private final BlockingQueue<Thread> threads = new LinkedBlockingQueue<>();
   private final Semaphore mayReturn = new Semaphore(0);
 
   DueTest() throws IOException, InterruptedException {}
@@ -42,6 +43,7 @@ final class DueTest {
   private void beginJobs(long finishMillis) throws Exception {
     Listener listener =
         message -> {
+          threads.add(Thread.currentThread());
           begun.add(message.getAt());
           mayReturn.acquire();
         };
@@ -79,6 +81,20 @@ final class DueTest {
 
   private void seal() {
     peer.write("{'type':'goaway','slot':1,'handover':8,'timeout_ms':60000}");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anInterruptUsesNoAttemptDuringAMove(boolean moves) throws Exception {
+    beginJobs(100);
+    if (moves) {
+      askToMove();
+      expect(WORKING);
+    }
+    Await.next(threads).interrupt();
+    Frame end = expect(END);
+    assertEquals(Code.REFUSED, end.code());
+    assertEquals(moves ? "waiting" : "", end.getString("claim"));
   }
 
   @Test
