@@ -10,7 +10,7 @@ import (
 type FailedMessage struct {
 	Client string `json:"client"`    // the id that has failed
 	At     uint64 `json:"at,string"` // names the message among those of the id
-	State  string `json:"state"`     // FailedSetAside, FailedRetrying or FailedBlocked
+	State  string `json:"state"`     // set_aside, retrying or blocked
 	// as the id sees it; absent for a job that is no chat message
 	Conversation MessageRef `json:"conversation,omitzero"`
 	Attempts     uint32     `json:"attempts"`
@@ -75,8 +75,8 @@ type KeyedMessage struct {
 
 // MessageStatus reports the outcome of a stored message.
 type MessageStatus struct {
-	State    string `json:"state"` // waiting, done, failed or cancelled
-	Seq      uint64 `json:"seq,string"`
+	State    string `json:"state"`              // waiting, done, failed, expired or cancelled
+	Seq      uint64 `json:"seq,string"`         // its number in the conversation; 0 for a job that is no chat message
 	Attempts uint32 `json:"attempts,omitempty"` // that its id has started, while the message waits or has failed
 	Error    string `json:"error,omitempty"`    // of the last attempt, if that has failed
 }

@@ -1332,7 +1332,7 @@ components:
         - count
       type: object
     FailedMessage:
-      description: FailedMessage is a stored message that an id has set aside after its last attempt.
+      description: FailedMessage is a stored message that an id has set aside, or is still failing at.
       properties:
         at:
           description: names the message among those of the id
@@ -1347,10 +1347,21 @@ components:
           type: string
         conversation:
           $ref: '#/components/schemas/MessageRef'
-          description: as the id sees it
+          description: as the id sees it; absent for a job that is no chat message
         error:
           description: of the last attempt
           type: string
+        next_attempt:
+          description: of a message that is being retried
+          format: date-time
+          type: string
+        state:
+          description: set_aside, retrying or blocked. A value of FailedState, or one that a later release adds.
+          type: string
+          x-extensible-enum:
+            - set_aside
+            - retrying
+            - blocked
         time:
           description: when it was set aside
           format: date-time
@@ -1359,12 +1370,11 @@ components:
         - at
         - attempts
         - client
-        - conversation
         - error
-        - time
+        - state
       type: object
     FailedMessages:
-      description: FailedMessages is a page of the messages that are set aside, sorted by id, and the oldest of an id first.
+      description: FailedMessages is a page of the messages that are set aside, and then of those that are still failing. Each part is sorted by id, with the oldest of an id first.
       properties:
         messages:
           items:
@@ -1378,7 +1388,7 @@ components:
       type: object
     FailedSelection:
       additionalProperties: false
-      description: 'FailedSelection names messages that are set aside: those of one id, or of all ids with a prefix.'
+      description: 'FailedSelection names failed messages: those of one id, or of all ids with a prefix.'
       properties:
         at:
           description: 'with client: only this message'
@@ -1392,6 +1402,13 @@ components:
         tenant:
           type: string
       type: object
+    FailedState:
+      description: Whether a failed message will be tried again.
+      enum:
+        - set_aside
+        - retrying
+        - blocked
+      type: string
     FeedCursor:
       description: FeedCursor is a position of the feed that the cluster keeps under a name.
       properties:
@@ -2369,6 +2386,7 @@ components:
         - waiting
         - done
         - failed
+        - expired
         - cancelled
       type: string
     MessageStatus:
@@ -2383,15 +2401,17 @@ components:
           description: of the last attempt, if that has failed
           type: string
         seq:
+          description: its number in the conversation; 0 for a job that is no chat message
           pattern: ^[0-9]+$
           type: string
         state:
-          description: waiting, done, failed or cancelled. A value of MessageState, or one that a later release adds.
+          description: waiting, done, failed, expired or cancelled. A value of MessageState, or one that a later release adds.
           type: string
           x-extensible-enum:
             - waiting
             - done
             - failed
+            - expired
             - cancelled
       required:
         - seq
@@ -4165,7 +4185,7 @@ components:
           description: always the id that recipients see
           type: string
         seq:
-          description: 'of a stored message: its number in the conversation'
+          description: 'of a stored message: its number in the conversation; absent for a program''s job for an id of a kind'
           pattern: ^[0-9]+$
           type: string
         stream:
@@ -4957,7 +4977,7 @@ components:
         - version
       type: object
     WaitingMessages:
-      description: WaitingMessages counts the stored messages that a user has not marked as read, without those in muted conversations.
+      description: WaitingMessages counts an id's jobs, or the stored messages that its user has not marked as read, whichever are more. Unread messages in muted conversations do not count.
       properties:
         count:
           format: int64
@@ -6232,7 +6252,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: One page of the stored messages that ids have set aside
+      summary: One page of the stored messages that ids have set aside, or are still failing at
       x-scope: history
   /v1/failed-messages/discard:
     post:
@@ -6270,7 +6290,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Give up messages that are set aside
+      summary: Give up failed messages
       x-scope: history
   /v1/failed-messages/retry:
     post:
@@ -6308,7 +6328,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Give messages that are set aside to their ids again
+      summary: Try failed messages again now
       x-scope: history
   /v1/filters:
     get:
@@ -7278,7 +7298,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Whether a stored message with a key waits, is done, has failed or was cancelled
+      summary: Whether a stored message with a key waits, is done, has failed, has expired or was cancelled
       x-scope: send
   /v1/mqtt/publish:
     post:

@@ -93,7 +93,7 @@ type SendResult struct {
 	Missed    uint32   `json:"missed"`            // of a broadcast: recipients not reached
 	MissedIDs []string `json:"missed_ids,omitempty"`
 	Text      string   `json:"text,omitempty"` // why the message was refused
-	// of a stored message: its number in the conversation
+	// of a stored message: its number in the conversation; absent for a program's job for an id of a kind
 	Seq uint64 `json:"seq,omitzero,string"`
 	// of a stored message: its number among all changes
 	At uint64 `json:"at,omitzero,string"`

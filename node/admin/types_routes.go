@@ -82,7 +82,8 @@ type SavedState struct {
 	Error string `json:"error,omitempty"` // why the store could not be asked
 }
 
-// WaitingMessages counts the stored messages that a user has not marked as read, without those in muted conversations.
+// WaitingMessages counts an id's jobs, or the stored messages that its user has not marked as read, whichever are more.
+// Unread messages in muted conversations do not count.
 type WaitingMessages struct {
 	Count uint32 `json:"count"`
 	// there may be more: at most 1,000 count in each of at most 5,000 conversations

@@ -1,19 +1,31 @@
 // @ts-check
-// The stored messages that an id has set aside after its last attempt, as "imctl failed" lists, retries and discards them.
+// The stored messages that an id has set aside or is still failing at, as "imctl failed" lists, retries and discards them.
 
 import { may } from "./caller.js";
 import { drawPages, readPage } from "./lists.js";
 import { $, address, ask, call, cells, change, element, moment, number, query, rowLink, show } from "./page.js";
 import { inTenant } from "./tenants.js";
 
-/** @typedef {{client: string, at: string, conversation: {kind: string, with: string, seq: string}, attempts: number, error: string, time: string}} Failed */
+/**
+ * @typedef {object} Failed
+ * @property {string} client
+ * @property {string} at
+ * @property {string} state
+ * @property {{kind: string, with: string, seq: string}} [conversation] absent for a job that is no chat message
+ * @property {number} attempts
+ * @property {string} error
+ * @property {string} [time]
+ * @property {string} [next_attempt]
+ */
 
 const ACTIONS = {
-  retry: { verb: "Retry", text: "The id gets it again, ahead of the messages that wait.", done: "The message is retried." },
-  discard: { verb: "Discard", text: "It can no longer be retried, and its sender still sees it as failed.", done: "The message is discarded." },
+  retry: { verb: "Retry", text: "The id gets it again now, ahead of the messages that wait.", done: "The message is retried." },
+  discard: { verb: "Discard", text: "It is not tried again, and its sender sees it as failed.", done: "The message is discarded." },
 };
 
-const senderOf = (/** @type {Failed} */ { conversation: c }) => (c.kind === "group" ? `group ${c.with}` : c.with);
+const senderOf = (/** @type {NonNullable<Failed["conversation"]>} */ c) => (c.kind === "group" ? `group ${c.with}` : c.with);
+
+const nameOf = (/** @type {Failed} */ { at, conversation: c }) => (c ? `message ${c.seq} from ${senderOf(c)} to` : `job ${at} of`);
 
 /**
  * @param {Record<string, string>} params
@@ -31,10 +43,12 @@ export async function refreshFailed({ client, tenant }, current) {
   if (!page) return;
   drawPages("failed", page);
   show($("failed-list"), "tr", page.rows, (/** @type {Failed} */ m) => m.at, (/** @type {HTMLElement} */ tr, /** @type {Failed} */ m) => {
-    const { kind, with: other, seq } = m.conversation;
-    const link = rowLink(tr, senderOf(m), address({ client, tenant, kind, with: other, before: String(BigInt(seq) + 1n) }));
+    const c = m.conversation;
+    const from = c ? rowLink(tr, senderOf(c), address({ client, tenant, kind: c.kind, with: c.with, before: String(BigInt(c.seq) + 1n) })) : "a program";
+    const when = m.time ?? m.next_attempt;
     const buttons = tr.querySelector(".acts") ?? buttonsFor(m, tenant);
-    cells(tr, [link, seq, moment(m.time), number(m.attempts), m.error, buttons], ["From", "No.", "Time", "Attempts", "Error"]);
+    const values = [from, c?.seq ?? "", m.state.replace("_", " "), when ? moment(when) : "", number(m.attempts), m.error, buttons];
+    cells(tr, values, ["From", "No.", "State", "Since or next", "Attempts", "Error"]);
   });
 }
 
@@ -42,10 +56,10 @@ export async function refreshFailed({ client, tenant }, current) {
 function buttonsFor(m, tenant) {
   const buttons = element("span", "", { className: "acts" });
   for (const [action, { verb, text, done }] of Object.entries(ACTIONS)) {
-    const title = `${verb} message ${m.conversation.seq} from ${senderOf(m)} to ${m.client} ${inTenant(tenant)}?`;
+    const title = `${verb} ${nameOf(m)} ${m.client} ${inTenant(tenant)}?`;
     const outcome = (/** @type {{count: number, deleted?: number}} */ { count, deleted }) => {
       if (deleted) return "The message was recalled or deleted, so it can only be discarded.";
-      return count ? done : "The message is no longer set aside.";
+      return count ? done : "The message is no longer on the list.";
     };
     const resolve = () => change(`/v1/failed-messages/${action}`, { method: "POST", body: { tenant, client: m.client, at: m.at } }, outcome);
     buttons.append(element("button", `${verb}…`, { type: "button", className: "quiet", onclick: () => ask({ title, text, button: verb }, resolve) }));

@@ -156,9 +156,12 @@ class AsyncClient:
         key: str | None = None,
         data: Any = None,
     ) -> int:
-        """Stores a message once, and returns its number. A `key` makes your own retries safe."""
+        """Stores a message once, and returns its number. A `key` makes your own retries safe.
+
+        The number is 0 for a program's job for an id of a kind, which is in no conversation.
+        """
         body = _envelope(conversation) | payload_fields(payload) | given(keep=True, data=data)
-        return int((await self._send(body, key))["seq"])
+        return int((await self._send(body, key)).get("seq", 0))
 
     async def schedule(
         self,

@@ -3,6 +3,7 @@ import json
 import os
 import socket
 import threading
+import uuid
 from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -37,6 +38,15 @@ def test_token(client):
     assert "slots" not in claims
     token = client.token("app", server=True)
     assert json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["slots"]
+
+
+def test_job_has_no_number(nodes):
+    prefix = uuid.uuid4().hex + "-"
+    url = f"http://{nodes.split(',')[0]}/v1/kinds/{prefix}*"
+    httpx.put(url, headers={"Authorization": f"Bearer {KEY}"}, timeout=120).raise_for_status()
+    with imroute.Client(nodes.split(",")[0], KEY, timeout=120) as client:
+        assert client.send(direct(prefix + "1", prefix + "2"), "job") == 0
+        assert client.send(direct("ann", prefix + "2"), "chat") == 1
 
 
 def test_schedule(client):

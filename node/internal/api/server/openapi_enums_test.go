@@ -32,9 +32,10 @@ func enums(t *testing.T) []enum {
 		{"Ack", "The acknowledgement that a sender waits for", beside("types_clients.go", "AckNone"), "SendRequest.ack SendManyRequest.ack TraceStep.ack"},
 		{
 			"MessageState", "What has become of a stored message",
-			[]string{wire.MessageWaiting, wire.MessageDone, wire.MessageFailed, wire.MessageCancelled},
+			[]string{wire.MessageWaiting, wire.MessageDone, wire.MessageFailed, wire.MessageExpired, wire.MessageCancelled},
 			"MessageStatus.state",
 		},
+		{"FailedState", "Whether a failed message will be tried again", beside("failed_messages.go", "FailedSetAside"), "FailedMessage.state"},
 		{"AssignPolicy", "How a node is chosen for a client", strings.Fields("min-clients round-robin hash"), "Assignment.policy"},
 		{"AssignTransport", "What a client wants to connect with", strings.Fields("tcp ws mqtt"), "?transport Assignment.transport"},
 		{"ChangeType", "What happened in a stored conversation", beside("changes.go", "ChangeMessage"), "Change.type"},

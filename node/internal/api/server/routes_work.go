@@ -7,7 +7,7 @@ func workRoutes() []route {
 	return []route{
 		{
 			endpoint: "GET /v1/messages/status", query: "!to !key from tenant", scope: wire.ScopeSend, handler: noBody(messageStatus),
-			id: "getMessageStatus", summary: "Whether a stored message with a key waits, is done, has failed or was cancelled",
+			id: "getMessageStatus", summary: "Whether a stored message with a key waits, is done, has failed, has expired or was cancelled",
 			example: "?to=job-1&key=order-17",
 		},
 		{
@@ -17,15 +17,15 @@ func workRoutes() []route {
 		},
 		{
 			endpoint: "GET /v1/failed-messages", query: "client prefix " + pageQuery, scope: wire.ScopeHistory, handler: noBody(listFailed),
-			id: "listFailedMessages", summary: "One page of the stored messages that ids have set aside",
+			id: "listFailedMessages", summary: "One page of the stored messages that ids have set aside, or are still failing at",
 		},
 		{
 			endpoint: "POST /v1/failed-messages/retry", scope: wire.ScopeHistory, action: "failed.retry", long: true, handler: resolveFailed(true),
-			id: "retryFailedMessages", summary: "Give messages that are set aside to their ids again", example: `{"client":"job-1"}`,
+			id: "retryFailedMessages", summary: "Try failed messages again now", example: `{"client":"job-1"}`,
 		},
 		{
 			endpoint: "POST /v1/failed-messages/discard", scope: wire.ScopeHistory, action: "failed.discard", long: true, handler: resolveFailed(false),
-			id: "discardFailedMessages", summary: "Give up messages that are set aside", example: `{"client":"job-1"}`,
+			id: "discardFailedMessages", summary: "Give up failed messages", example: `{"client":"job-1"}`,
 		},
 	}
 }

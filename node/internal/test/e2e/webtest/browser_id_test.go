@@ -56,6 +56,15 @@ func TestBrowserConsoleID(t *testing.T) {
 		}
 	}
 
+	must(t, n.Declare(ctx, node.Kind{Pattern: "mail-*", Open: func(context.Context, *node.Held) (node.Handler, error) {
+		return node.Handler{Message: func(m node.Message) { m.Refuse(client.RetryAfter(time.Hour, errors.New("too many calls"))) }}, nil
+	}}))
+	must(t, failure(c.Admin.Send(ctx, admin.SendRequest{To: "mail-1", Payload: new("welcome"), Keep: true, TimeoutMS: 60_000})))
+	p.eval(`location.hash = "client=mail-1"`)
+	p.matches("#failed-list", `(?s)a program.*retrying.*too many calls`)
+	p.click("#failed-list button:last-child")
+	p.confirm("The message is discarded.", "Discard job ")
+
 	ann := dial(t, client.Config{Addrs: []string{n.Addrs().ClientTCP}, Client: "ann", Groups: []string{"news"}})
 	must(t, c.Admin.SetMuted(ctx, "", "news", "ann", true))
 	if r, err := ann.SendTo(ctx, client.ToGroup("news"), []byte("hi")); err == nil {
