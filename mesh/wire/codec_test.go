@@ -113,7 +113,7 @@ func TestFieldsBeforePayload(t *testing.T) {
 	want.Revised, want.Edited, want.Reactions = fields.Revised, fields.Edited, fields.Reactions
 	want.Open, want.Incomplete, want.Imported = 1, 1, 1
 	want.Schedule, want.Due, want.Unschedule = fields.Schedule, fields.Due, fields.Unschedule
-	want.Digest, want.FormerKey = fields.Digest, fields.FormerKey
+	want.Digest, want.FormerKey, want.Handover = fields.Digest, fields.FormerKey, fields.Handover
 	want.Data, want.Author, want.StoppableBy, want.Exclusive, want.Stopped = fields.Data, fields.Author, fields.StoppableBy, 1, 1
 	if diff := cmp.Diff(want, f); diff != "" {
 		t.Error(diff)
