@@ -15,7 +15,7 @@ var layers = [][]string{
 	{"node/auth", "node/passwd", "node/admin", "node/webhook", "node/web"},
 	{internal + "telemetry", internal + "transport", "node/client"},
 	{internal + "access", internal + "routing", internal + "hooks", internal + "store"},
-	{internal + "cluster", internal + "mqtt", internal + "wiring", "node/hold", internal + "program", "node/guest"},
+	{internal + "cluster", internal + "mqtt", internal + "wiring", "node/hold", internal + "program", "node/guest", "node/durable"},
 	{internal + "gateway", internal + "api"},
 	{"node", "node/member", "node/local", "cli", "docs/examples"},
 }

@@ -78,9 +78,9 @@ func (id *openID) handle(m client.Message) {
 	}
 }
 
-// replyToStore leaves out the reply to a job, for which nobody waits.
+// replyToStore leaves out the reply to a program's job, for which nobody waits.
 func replyToStore(reply []byte, m *client.Message) []byte {
-	if m.At != 0 {
+	if m.At != 0 && m.Seq == 0 {
 		return nil
 	}
 	return reply

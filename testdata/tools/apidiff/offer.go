@@ -12,6 +12,7 @@ var imroute = offer{
 		"./node/admin":   nil,
 		"./node/auth":    nil,
 		"./node/client":  nil,
+		"./node/durable": nil,
 		"./node/guest":   nil,
 		"./node/hold":    nil,
 		"./node/local":   nil,

@@ -33,14 +33,14 @@ func readDocs(t *testing.T, name string) string {
 func TestGuidesQuoteTheirExamples(t *testing.T) {
 	squeeze := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for _, quote := range []struct{ page, heading, example string }{
-		{"build/go-programs.md", "Several instances", "counters"},
-		{"build/go-programs.md", "Stop an instance", "counters"},
-		{"build/durable-ids.md", "State", "counters"},
-		{"build/gateway.md", "The program", "gateway"},
-		{"operate/deploy.md", "Nodes or guests", "gateway"},
+		{"build/go-programs.md", "Several instances", "counters/main.go"},
+		{"build/go-programs.md", "Stop an instance", "counters/main.go"},
+		{"build/durable-ids.md", "Turns", "shop/sales/order.go"},
+		{"build/gateway.md", "The program", "gateway/main.go"},
+		{"operate/deploy.md", "Nodes or guests", "gateway/main.go"},
 	} {
 		block := regexp.MustCompile("(?s)\n## " + quote.heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(readDocs(t, quote.page))
-		source := readDocs(t, "examples/"+quote.example+"/main.go")
+		source := readDocs(t, "examples/"+quote.example)
 		if block == nil || !strings.Contains(squeeze(source), squeeze(block[1])) {
 			t.Errorf("%q in %s does not show the example %s as it is", quote.heading, quote.page, quote.example)
 		}
