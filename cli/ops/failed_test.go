@@ -12,15 +12,22 @@ import (
 	"imroute/node/admin"
 )
 
-// TestFailed checks what the commands for messages that are set aside ask of the API, and what they print.
+// TestFailed checks what the commands for failed messages ask of the API, and what they print.
 func TestFailed(t *testing.T) {
 	const list, post = "GET /v1/failed-messages?", "POST /v1/failed-messages/"
 	when := time.Date(2030, 1, 2, 3, 4, 5, 0, time.Local)
 	page := admin.FailedMessages{Next: "abc", Messages: []admin.FailedMessage{
-		{Client: "order-1", At: 7, Conversation: admin.MessageRef{With: "shop", Seq: 2}, Attempts: 10, Error: "no stock", Time: when},
-		{Client: "order-2", At: 9, Conversation: admin.MessageRef{Kind: wire.ToGroup, With: "all", Seq: 4}, Attempts: 3, Error: "late", Time: when},
+		{
+			Client: "order-1", At: 7, State: admin.FailedSetAside, Conversation: admin.MessageRef{With: "shop", Seq: 2},
+			Attempts: 10, Error: "no stock", Time: when,
+		},
+		{
+			Client: "order-2", At: 9, State: admin.FailedRetrying, Conversation: admin.MessageRef{Kind: wire.ToGroup, With: "all", Seq: 4},
+			Attempts: 3, Error: "late", NextAttempt: when,
+		},
+		{Client: "order-3", At: 11, State: admin.FailedBlocked, Attempts: 4, Error: "died"},
 	}}
-	const none = "no messages are set aside"
+	const none = "no messages have failed"
 	for _, c := range []struct {
 		args      string
 		answer    any
@@ -32,8 +39,8 @@ func TestFailed(t *testing.T) {
 		{args: "list order-1 --tenant t", answer: admin.FailedMessages{}, request: list + "client=order-1&limit=1000&tenant=t", out: none},
 		{
 			args: "list order-* --cursor x", answer: page, request: list + "cursor=x&limit=1000&prefix=order-",
-			out: "ID AT FROM SEQ SET ASIDE ATTEMPTS ERROR order-1 7 shop 2 2030-01-02 03:04:05 10 no stock " +
-				"order-2 9 group all 4 2030-01-02 03:04:05 3 late more follow with --cursor abc",
+			out: "ID AT STATE FROM SEQ SINCE OR NEXT ATTEMPTS ERROR order-1 7 set_aside shop 2 2030-01-02 03:04:05 10 no stock " +
+				"order-2 9 retrying group all 4 2030-01-02 03:04:05 3 late order-3 11 blocked - - - 4 died more follow with --cursor abc",
 		},
 		{args: "retry order-1 --at 7", answer: admin.FailedCount{Count: 1}, request: post + `retry {"client":"order-1","at":"7"}`, out: "1 message retried"},
 		{

@@ -36,6 +36,9 @@ func TestTableIsComplete(t *testing.T) {
 		if Kind(kind) == Reappend || Kind(kind) == Stall || Kind(kind) == Retry { // the first is no op, and no client hears of the others
 			continue
 		}
+		if k.Transient && k.write == nil && k.Audience != Unheard && k.InFeed == "" { // its change has no row
+			continue
+		}
 		if isChange := k.In != NoConversation; slices.Contains(parts, !isChange) {
 			t.Errorf("kind %d has only some parts of a change: %v", kind, parts)
 		}

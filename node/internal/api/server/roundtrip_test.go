@@ -227,7 +227,7 @@ func TestCheckedMessage(t *testing.T) {
 	}
 	checker{t}.equal(check(aMessage), api.Message{
 		From: "ops", To: wire.ClientID{Tenant: "acme", ID: "bob/é"}, Payload: []byte("hi <&>\n"), Ack: wire.AckClient,
-		Timeout: 1500 * time.Millisecond, ID: wire.MessageID{Instance: 255, Counter: 7},
+		Timeout: 1500 * time.Millisecond, ID: wire.MessageID{Instance: 255, Counter: 7}, ChosenID: true,
 	})
 	m := check(admin.SendRequest{To: "bob", PayloadB64: new("AP8=")})
 	if m.ID.Instance == 0 || m.ID.Counter == 0 || string(m.Payload) != "\x00\xff" || m.Ack != wire.AckOwner || m.Timeout != admin.DefaultSendTimeout {

@@ -12,7 +12,7 @@ func TestAttemptsExpire(t *testing.T) {
 	inEachStore(t, func(t *testing.T, s testStore) {
 		id, other := wire.ClientID{Tenant: "t", ID: "order"}, wire.ClientID{Tenant: "t", ID: "order/packer"}
 		reserve := func(id wire.ClientID, at store.At) store.Op {
-			return store.ReserveOp(id, store.Attempts{Holder: 1, Reserved: at}, 0, nil)
+			return (&store.Reservation{Holder: 1, Reserved: at}).Op(id)
 		}
 		expire := func(after time.Duration, wantKept bool) {
 			t.Helper()
@@ -47,9 +47,14 @@ func TestReserveReportsRemovedMessages(t *testing.T) {
 		appendOps(t, s,
 			store.Op{Kind: store.Forget, From: "shop", To: to(sampleID.ID), Seq: 1},
 			store.Op{Kind: store.Cancel, From: "shop", To: to(sampleID.ID), Seq: 3})
-		jobs := []store.Ref{{To: "shop", Seq: 1}, {To: "shop", Seq: 2}, {To: "shop", Seq: 3}}
-		if a := appendOps(t, s, store.ReserveOp(sampleID, store.Attempts{Holder: 1, Reserved: 3}, 0, jobs))[0]; a.Seq != 0b101 {
-			t.Errorf("the answer is %v with the bits %03b", a.Code, a.Seq)
+		r := store.Reservation{Holder: 1, Reserved: 3}
+		for seq := range store.Seq(3) {
+			r.Messages = append(r.Messages, store.JobName{At: store.At(seq + 1), With: to("shop"), Seq: seq + 1})
+		}
+		for _, a := range appendOps(t, s, r.OpWithoutQueue(sampleID), r.Op(sampleID)) {
+			if a.Seq != 0b101 {
+				t.Errorf("the answer is %v with the bits %03b", a.Code, a.Seq)
+			}
 		}
 	})
 }

@@ -56,7 +56,8 @@ func tellIDRows(t *testing.T, s testStore) {
 	for _, op := range []store.Op{
 		h.op("1", live), h.op("2", keyed), h.op("3", stored),
 		sampleFailure(2).Op(store.SetAside, sampleID), sampleFailure(3).Op(store.SetAside, sampleID), sampleFailure(3).Op(store.Retry, sampleID),
-		store.ReserveOp(sampleID, sampleAttempts, 0, nil), store.WakeList("job-").Op(sampleID.ID, true), store.WakeList("job-").PositionOp(4),
+		(&store.Reservation{Attempts: sampleAttempts}).OpWithoutQueue(sampleID),
+		store.WakeList("job-").Op(sampleID.ID, true), store.WakeList("job-").PositionOp(4),
 		sampleSchedule(store.Schedule, 1),
 	} {
 		if a := appendOps(t, s, op)[0]; a.Code != wire.OK && a.Code != wire.Stored {
@@ -117,10 +118,11 @@ func TestFrozenOpsOfIDRows(t *testing.T) {
 	live, keyed, stored := sampleReceipts()
 	load, expire := store.LoadStateOp(sampleID), store.OpOfID(store.ExpireIDRows, sampleID)
 	load.ID = 3
+	reservation := store.Reservation{Attempts: sampleAttempts, Former: 4, Messages: []store.JobName{{With: to("shop"), Seq: 4}}}
 	ops := []store.Op{
 		sampleJob(1), load, h.op("1", live), h.op("2", keyed), h.op("3", stored), h.op("", nil), expire,
 		store.IDRowName{ID: sampleID, Key: []byte("s")}.DropOp(),
-		store.ReserveOp(sampleID, sampleAttempts, 4, []store.Ref{{To: "shop", Seq: 4}}), store.WakeList("job-").Op(sampleID.ID, true),
+		reservation.OpWithoutQueue(sampleID), store.WakeList("job-").Op(sampleID.ID, true),
 		{Kind: store.Cancel, From: "shop", To: to(sampleID.ID), Seq: 4},
 		sampleSchedule(store.Schedule, 1), sampleSchedule(store.Unschedule, 2), sampleSchedule(store.Send, 1),
 		store.DropOf(new(sampleSchedule(store.Send, 1))), store.OpOfID(store.ForgetSchedules, sampleID),

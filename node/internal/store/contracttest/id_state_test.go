@@ -85,13 +85,14 @@ func bytesOfTenant(t *testing.T, s testStore, tenant string) int64 {
 // expireAt deletes what has expired by some time.
 func expireAt(t *testing.T, s testStore, now time.Time) {
 	var expiries store.Expiries
-	for {
+	for range 1000 {
 		ops, _ := expiries.Look(askingOf(t, s), now)
 		if len(ops) == 0 {
 			return
 		}
 		appendOps(t, s, ops...)
 	}
+	t.Fatal("the expiry does not end")
 }
 
 func testIDState(t *testing.T, s testStore, tenant string, sender uint64, load func(wire.ClientID) store.Op) {

@@ -13,6 +13,7 @@ type emptyStore struct{ store.Storage }
 type oneInstance struct{ Starter }
 
 func (oneInstance) NewestInstance(string) wire.Epoch { return 1 }
+func (oneInstance) Syncs(string) bool                { return true }
 
 func TestWakerLooksAtRoutesOnlyAfterAChange(t *testing.T) {
 	applied, lookups, isHeld := uint64(1), 0, true

@@ -25,6 +25,7 @@ type story struct {
 	*rand.Rand
 	source *source
 	sent   []store.Op // the stored messages, with their numbers
+	jobs   []store.Op // those that are no chat messages
 	ids    uint64
 }
 
@@ -198,6 +199,51 @@ func (s *story) job(kind store.Kind) store.Op {
 	return failed.Op(kind, id)
 }
 
+// worker is an id of a kind, or one with a queue. It is a user too, so the queries ask for its rows.
+func (s *story) worker() wire.ClientID { return wire.ClientID{Tenant: pick(s, tenants), ID: users[2]} }
+
+// queueing makes the Send of a job.
+func (s *story) queueing(store.Kind) store.Op {
+	id := s.worker()
+	o := store.Op{Kind: store.Send, Tenant: id.Tenant, From: pick(s, users[:2]), To: store.Address{Name: id.ID}, Sender: 5, ID: s.nextID()}
+	o.Payload = s.text()
+	o.Queueing = &store.Queueing{OfKind: s.IntN(4) > 0, ByProgram: s.IntN(2) == 0, ChosenID: s.IntN(2) == 0, Sent: time.Now().UnixMilli()}
+	if s.IntN(2) == 0 {
+		key := store.Job{Tenant: id.Tenant, To: id.ID, Key: o.ID, Plain: 1e12 + o.ID, Digest: 2, Shared: true}.ID()
+		o.Sender, o.ID, o.JobKey = key.Instance, key.Counter, key.Job
+		o.Queueing.Key, o.Queueing.Digest = key.Queueing.Key, key.Queueing.Digest
+	}
+	return o
+}
+
+// queued stores a job, and makes an op on it after those that must come first.
+func (s *story) queued(kind store.Kind) store.Op {
+	sent := s.queueing(store.Send)
+	id, a := wire.ClientID{Tenant: sent.Tenant, ID: sent.To.Name}, s.apply(sent)
+	name := store.JobName{At: a.At, With: sent.To, Seq: a.Seq}
+	if a.Seq != 0 {
+		name.With.Name = sent.From
+	}
+	failure := store.Failed{At: name.At, Name: name, Attempts: 2, Error: "no"}
+	reservation := store.Reservation{Holder: wire.Epoch(s.nextID()), Failures: []store.Failed{failure}, Messages: []store.JobName{name}}
+	switch kind {
+	case store.ReserveJobs:
+		return reservation.Op(id)
+	case store.Finish:
+		return store.FinishOp(id, store.Finished{JobName: name, Expired: s.IntN(2) == 0, Unmarked: s.IntN(2) == 0})
+	case store.CancelJob:
+		return store.CancelJobOp(store.Op{Tenant: sent.Tenant, From: sent.From, To: sent.To, Seq: a.Seq}, a.At, sent.Queueing.Key)
+	case store.Commit:
+		s.apply(store.FenceStateOp(id))
+		state, _ := store.ReadIDState(s.asking, id)
+		receipt := &store.Receipt{With: name.With, Seq: name.Seq, At: name.At}
+		saving := store.Saving{Version: state.Version, Next: s.nextID(), Value: s.text(), Receipt: receipt, Finishes: true, Marks: a.Seq != 0}
+		return saving.Op(id)
+	}
+	s.apply(reservation.Op(id))
+	return name.Op(kind, id)
+}
+
 // saving loads the state of an id, and returns a save of it.
 func (s *story) saving(kind store.Kind) store.Op {
 	id := s.user()
@@ -278,12 +324,22 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.DropSchedule:    (*story).scheduled,
 	store.ForgetSchedules: func(s *story, kind store.Kind) store.Op { return store.OpOfID(kind, s.user()) },
 	store.Reserve: func(s *story, _ store.Kind) store.Op {
-		return store.ReserveOp(s.user(), store.Attempts{Holder: wire.Epoch(s.nextID()), Reserved: s.recent()}, 0, nil)
+		r := store.Reservation{Holder: wire.Epoch(s.nextID()), Reserved: s.recent()}
+		return r.OpWithoutQueue(s.user())
 	},
 	store.Wake: func(s *story, _ store.Kind) store.Op {
 		id := pick(s, users)
 		return pick(s, []store.Op{store.WakeList(id).Op(id, true), store.WakeList("job-").PositionOp(s.recent())})
 	},
+	store.OpenQueue:   func(s *story, _ store.Kind) store.Op { return store.Queue{ForUser: s.IntN(2) == 0}.Op(s.worker()) },
+	store.Queued:      (*story).queueing,
+	store.ReserveJobs: (*story).queued,
+	store.Finish:      (*story).queued,
+	store.Commit:      (*story).queued,
+	store.CancelJob:   (*story).queued,
+	store.Revisit:     (*story).queued,
+	store.GiveUp:      (*story).queued,
+
 	store.Cancel:   (*story).job,
 	store.SetAside: (*story).job,
 	store.Retry:    (*story).job,
@@ -323,7 +379,9 @@ func (s *story) apply(o store.Op) store.Answer {
 		return store.Answer{}
 	}
 	a := s.source.apply(o)
-	if o.Kind == store.Send && a.Code == wire.Stored {
+	if o.Kind == store.Send && a.Code == wire.Stored && a.Seq == 0 {
+		s.jobs = append(s.jobs, o)
+	} else if o.Kind == store.Send && a.Code == wire.Stored {
 		o.Seq = a.Seq
 		s.sent = append(s.sent, o)
 	}

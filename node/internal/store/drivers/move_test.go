@@ -51,7 +51,10 @@ func moveRandomHistories(t *testing.T, server *pgrig.Server) {
 	writer, reader := openDatabase(t, server), openDatabase(t, server)
 	random, kinds := rand.New(rand.NewPCG(seed.Of(t), 1)), slices.Sorted(maps.Keys(makers))
 	moved := map[store.Kind]bool{}
-	unmoved := func(k store.Kind) bool { return store.TraitsOf(k).Audience != store.Unheard && !moved[k] }
+	unmoved := func(k store.Kind) bool {
+		traits := store.TraitsOf(k)
+		return traits.Audience != store.Unheard && !traits.Transient && !moved[k]
+	}
 	for round := 0; !t.Failed() && (round < 4 || slices.ContainsFunc(kinds, unmoved)); round++ {
 		if round == 40 {
 			t.Fatalf("no history had a change of kind %d", kinds[slices.IndexFunc(kinds, unmoved)])
@@ -69,6 +72,7 @@ func moveRandomHistories(t *testing.T, server *pgrig.Server) {
 				moved[c.Kind] = true
 			}
 			same(t, "repeated messages", answersOf(t, s.source.Append, s.sent...), answersOf(t, writer.Append, s.sent...))
+			same(t, "repeated jobs", answersOf(t, s.source.Append, s.jobs...), answersOf(t, writer.Append, s.jobs...))
 
 			last := s.sent[len(s.sent)-1]
 			next := store.Op{Kind: store.Send, Tenant: last.Tenant, From: last.From, To: last.To, Sender: 9, ID: 1}
