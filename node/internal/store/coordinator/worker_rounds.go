@@ -180,11 +180,13 @@ func (w *Worker) findStart() error {
 		return err
 	}
 	r.awaitVisits(dispatched)
-	if err := w.passJobs(dispatched, removed); err != nil {
+	// This node's position may lag, and the writer leaves out the changes that were stored before the session began.
+	upTo := max(dispatched, work.Last)
+	if err := w.passJobs(upTo, removed); err != nil {
 		return err
 	}
 	w.source.page = store.JobPage{}
-	r.reached(dispatched, false)
+	r.reached(upTo, false)
 	return nil
 }
 
