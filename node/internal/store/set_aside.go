@@ -76,6 +76,9 @@ func (d *Txn[K]) needSetAside(o *Op) {
 	d.needMembers(o)
 	d.needIDRow(o.From, keyAt(rowSetAside, At(o.ID)))
 	d.needIDRow(o.From, keyAt(rowRetry, At(o.ID)))
+	if o.Kind == Retry && o.Seq != 0 {
+		d.needHead(d.conv, jobCopyKey(o.Seq))
+	}
 	if o.Queueing != nil {
 		d.needJob(o.From, JobName{At: At(o.ID), Seq: o.Seq})
 		d.needIDRow(o.From, jobRecordKey(o.Queueing.Key))
