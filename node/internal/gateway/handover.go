@@ -31,8 +31,8 @@ type move struct {
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 	unread  unreadPhase
-	worker  Worker // nil unless the holder asks before each stored message
 	deaf    bool   // the holder has no handler for messages
+	worker  Worker // nil unless the holder asks before each stored message
 
 	returned *returnedMessages // nil: there are none
 	due      *dueMove          // nil: the holder has not been sent the step Due
