@@ -63,6 +63,7 @@ func (q *jobQueue) alarm(kind store.Kind, text string, holder wire.Epoch) store.
 	o := q.job(text)
 	o.Kind, o.Queueing.Sent = kind, 0
 	o.Scheduling = &store.Scheduling{Key: "alarm", Due: 1, Call: wire.Stamp{Caller: uint64(holder), Number: o.ID}, Holder: holder}
+	o.Sender, o.ID = o.Sender+o.ID, 1
 	return o
 }
 

@@ -171,9 +171,8 @@ func TestIDFindsWhatItHasStoredForItself(t *testing.T) {
 		// Without Sync, an id's notes come from the id itself, and only its alarms come from hold.StoredSender.
 		store(notebook, "note")
 		store(notebook, "alarm", client.Schedule("alarm", time.Now()))
-		await(notebook, "alarm", client.MessageWaiting)
-		s.Must(notebook.CancelMessage(s.Ctx, "notebook", "alarm"))
-		await(notebook, "alarm", client.MessageCancelled)
+		await(notebook, "alarm", client.MessageDone)
+		s.expect("cancelling an alarm that has rung", resultCode(notebook.CancelMessage(s.Ctx, "notebook", "alarm")), wire.Refused)
 		if got, err := notebook.MessageStatus(s.Ctx, "notebook", "note"); err != nil || got.State == client.MessageCancelled {
 			t.Errorf("the note is %+v, %v", got, err)
 		}

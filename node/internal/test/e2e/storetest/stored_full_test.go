@@ -23,6 +23,9 @@ func TestRepeatInFullStore(t *testing.T) {
 	n := c.Found("n1", func(cfg *node.Config) { cfg.StoreMax = minStoreMax })
 	alice, bob, text := c.Dial("alice", n), client.ToClient("bob"), make([]byte, 1<<20)
 	first := alice.Stores(bob, "one", client.KeepOnce("order-1"))
+	c.Must(n.Declare(c.Ctx, node.Kind{Pattern: "order-*", SelfHeld: true}))
+	job, err := n.Send(c.Ctx, "order-1", nil, client.KeepOnce("charge"))
+	c.Must(err)
 	later := client.Schedule("later", time.Now().Add(time.Hour))
 	schedule(c, alice.Send, "bob", "kept", later)
 	for code := wire.Stored; code != wire.Full; {
@@ -43,5 +46,11 @@ func TestRepeatInFullStore(t *testing.T) {
 	}
 	if again := alice.Stores(bob, "one", client.KeepOnce("order-1")); again.At != first.At {
 		t.Errorf("the repeat is stored at %d, and the message at %d", again.At, first.At)
+	}
+	if again, err := n.Send(c.Ctx, "order-1", nil, client.KeepOnce("charge")); err != nil || again.At != job.At {
+		t.Errorf("the repeat is stored at %d (%v), and the job at %d", again.At, err, job.At)
+	}
+	if r, _ := n.Send(c.Ctx, "order-1", nil, client.KeepOnce("refund")); r.Code != wire.Full {
+		t.Errorf("a new job is %v", r.Code)
 	}
 }
