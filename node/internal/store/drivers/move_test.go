@@ -65,6 +65,7 @@ func moveRandomHistories(t *testing.T, server *pgrig.Server) {
 			if round%4 == 3 { // no change is left to supply a name
 				s.apply(store.Expiry{UpTo: s.source.Last()}.Op())
 			}
+			moment := s.source.Last()
 			must(t, writer.Restore(t.Context(), s.source.dump()))
 			sameAnswers(t, s.source, reader, users, groups)
 			sameUpkeep(t, s.source, writer)
@@ -72,7 +73,7 @@ func moveRandomHistories(t *testing.T, server *pgrig.Server) {
 				moved[c.Kind] = true
 			}
 			same(t, "repeated messages", answersOf(t, s.source.Append, s.sent...), answersOf(t, writer.Append, s.sent...))
-			same(t, "repeated jobs", answersOf(t, s.source.Append, s.jobs...), answersOf(t, writer.Append, s.jobs...))
+			same(t, "repeated jobs", repeatJobs(t, s.source.Append, s.jobs, moment), repeatJobs(t, writer.Append, s.jobs, moment))
 
 			last := s.sent[len(s.sent)-1]
 			next := store.Op{Kind: store.Send, Tenant: last.Tenant, From: last.From, To: last.To, Sender: 9, ID: 1}
@@ -81,6 +82,17 @@ func moveRandomHistories(t *testing.T, server *pgrig.Server) {
 			}
 		})
 	}
+}
+
+// repeatJobs leaves out the positions after a moment. A job whose record has expired gets one, which differs between stores.
+func repeatJobs(t *testing.T, add appendFunc, jobs []store.Op, moment store.At) []store.Answer {
+	answers := answersOf(t, add, jobs...)
+	for i := range answers {
+		if answers[i].At > moment {
+			answers[i].At = 0
+		}
+	}
+	return answers
 }
 
 func moveReleases(t *testing.T, server *pgrig.Server) {

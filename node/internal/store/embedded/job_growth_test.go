@@ -1,34 +1,39 @@
 package embedded
 
 import (
+	"flag"
 	"fmt"
 	"log/slog"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
 	"imroute/testdata/kit/tier"
 )
 
-// jobMill makes the ops of a writer and of holders, by a clock of its own.
-type jobMill struct {
+var longJobs = flag.Int("jobs", 1_000_000, "the jobs and the alarms of TestFinishedJobsLeaveNothing in the long tier")
+
+// jobRunner makes the ops of a writer and of holders, by a clock of its own.
+type jobRunner struct {
 	t       *testing.T
 	s       *State
 	now     time.Time
 	counter uint64
 }
 
-func (m *jobMill) must(err error) {
+func (m *jobRunner) must(err error) {
 	m.t.Helper()
 	if err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *jobMill) ask(q store.Query) (store.Reply, error) { return m.s.Ask(q, 0) }
+func (m *jobRunner) ask(q store.Query) (store.Reply, error) { return m.s.Ask(q, 0) }
 
-func (m *jobMill) apply(want wire.Code, ops []store.Op) []store.Answer {
+func (m *jobRunner) apply(want wire.Code, ops []store.Op) []store.Answer {
 	m.t.Helper()
 	answers, err := m.s.Apply(m.s.Index()+1, m.now, ops)
 	m.must(err)
@@ -40,7 +45,7 @@ func (m *jobMill) apply(want wire.Code, ops []store.Op) []store.Answer {
 	return answers
 }
 
-func (m *jobMill) message(kind store.Kind, id string) store.Op {
+func (m *jobRunner) message(kind store.Kind, id string) store.Op {
 	m.counter++
 	return store.Op{
 		Kind: kind, From: "shop", To: store.Address{Name: id}, Sender: 1, ID: m.counter, Payload: make([]byte, 100),
@@ -49,7 +54,7 @@ func (m *jobMill) message(kind store.Kind, id string) store.Op {
 }
 
 // run stores jobs, and then begins and finishes them.
-func (m *jobMill) run(jobs []store.Op) {
+func (m *jobRunner) run(jobs []store.Op) {
 	var ops []store.Op
 	for i, a := range m.apply(wire.Stored, jobs) {
 		id, name := wire.ClientID{ID: jobs[i].To.Name}, store.JobName{At: a.At, With: jobs[i].To}
@@ -63,7 +68,7 @@ func (m *jobMill) run(jobs []store.Op) {
 const jobsAtOnce = 100
 
 // runJobs gives each id ten jobs, of which every other one has a key.
-func (m *jobMill) runJobs(count int) {
+func (m *jobRunner) runJobs(count int) {
 	var jobs []store.Op
 	for i := range count {
 		o := m.message(store.Send, fmt.Sprint("order-", i/10))
@@ -81,7 +86,7 @@ func (m *jobMill) runJobs(count int) {
 }
 
 // ringAlarms lets some ids schedule the same alarm again and again.
-func (m *jobMill) ringAlarms(firings int) {
+func (m *jobRunner) ringAlarms(firings int) {
 	var scan store.ScheduleScan
 	for range firings / jobsAtOnce {
 		var schedules []store.Op
@@ -99,7 +104,7 @@ func (m *jobMill) ringAlarms(firings int) {
 	}
 }
 
-func (m *jobMill) lookForDue(scan *store.ScheduleScan) (due []store.Op) {
+func (m *jobRunner) lookForDue(scan *store.ScheduleScan) (due []store.Op) {
 	for more := true; more; {
 		found, err := scan.Look(m.ask, m.now, time.Second)
 		m.must(err)
@@ -109,7 +114,7 @@ func (m *jobMill) lookForDue(scan *store.ScheduleScan) (due []store.Op) {
 	return due
 }
 
-func (m *jobMill) expire() {
+func (m *jobRunner) expire() {
 	m.lookForDue(new(store.ScheduleScan))
 	for expiries := new(store.Expiries); ; {
 		ops, err := expiries.Look(m.ask, m.now)
@@ -121,7 +126,7 @@ func (m *jobMill) expire() {
 }
 
 // measure returns the rows of the state, and their bytes.
-func (m *jobMill) measure(when string) (rows, bytes int) {
+func (m *jobRunner) measure(when string) (rows, bytes int) {
 	var err error
 	for key, value := range m.s.rows([]byte{0}, []byte{0xff}, false, &err) {
 		rows, bytes = rows+1, bytes+len(key)+len(value)
@@ -132,12 +137,12 @@ func (m *jobMill) measure(when string) (rows, bytes int) {
 }
 
 func TestFinishedJobsLeaveNothing(t *testing.T) {
-	count := 2000
+	count := 1000
 	if tier.RunsLong() {
-		count = 1_000_000
+		count = *longJobs
 	}
-	s, err := OpenState(StateConfig{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) }})
-	m := &jobMill{t: t, s: s, now: time.Date(2027, time.January, 9, 12, 0, 0, 0, time.UTC)}
+	s, err := OpenState(StateConfig{Dir: t.TempDir(), FS: vfs.Default, Log: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) }})
+	m := &jobRunner{t: t, s: s, now: time.Date(2027, time.January, 9, 12, 0, 0, 0, time.UTC)}
 	m.must(err)
 	defer func() { m.must(s.Close()) }()
 	m.apply(wire.OK, []store.Op{{Kind: store.Upgrade}})

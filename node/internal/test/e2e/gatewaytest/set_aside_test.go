@@ -44,7 +44,10 @@ func TestOperatorRetriesAndDiscards(t *testing.T) {
 		})
 		kind.Sync.MaxAttempts, kind.Idle = 2, 10*time.Second
 		s.Must(s.nodes[1].Declare(s.Ctx, kind))
-		s.storeWithKeys("job-1", "a", "b", "c", "recalled", "good")
+		s.storeWithKeys("job-1", "a", "b", "c")
+		ann := s.Dial("ann", s.nodes[0])
+		recalled := ann.Stores(client.ToClient("job-1"), "recalled")
+		s.storeWithKeys("job-1", "good")
 		want := []string{"a", "a", "b", "b", "c", "c", "recalled", "recalled", "good"}
 		log.wants(want...)
 		failed := client.MessageStatus{State: client.MessageFailed, Attempts: 2, Error: "no such order"}
@@ -61,7 +64,7 @@ func TestOperatorRetriesAndDiscards(t *testing.T) {
 			page, err = api.FailedMessages(s.Ctx, admin.FailedSelection{Prefix: new("job-")}, page.Next, 3)
 			s.Must(err)
 		}
-		if len(listed) != 4 || listed[1].Client != "job-1" || listed[1].Conversation.Seq != 2 || listed[1].Error != failed.Error {
+		if len(listed) != 4 || listed[1].Client != "job-1" || listed[3].Conversation.Seq != recalled.Seq || listed[1].Error != failed.Error {
 			t.Fatalf("the list is %+v", listed)
 		}
 		count := func(want admin.FailedCount) func(admin.FailedCount, error) {
@@ -83,8 +86,7 @@ func TestOperatorRetriesAndDiscards(t *testing.T) {
 		count(admin.FailedCount{})(api.RetryFailed(s.Ctx, only(1)))
 		s.awaitStatus("job-1", "b", failed)
 
-		sender := s.hold(s.nodes[0], "node:all", node.Handler{})
-		s.Must(sender.Recall(s.Ctx, client.ToClient("job-1"), 4))
+		s.Must(ann.Recall(s.Ctx, client.ToClient("job-1"), recalled.Seq))
 		fixed.Store(true)
 		s.AwaitNoRoute(s.nodes[0], "job-1")
 		count(admin.FailedCount{Count: 2, Deleted: 1})(api.RetryFailed(s.Ctx, admin.FailedSelection{Prefix: new("")}))
