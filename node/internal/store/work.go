@@ -15,9 +15,9 @@ type Work struct {
 	Retries []SetAsideMessage // the oldest of those that an operator wants tried again
 	Queue   *Queue            // nil for an id of a kind, and for one without a queue
 	First   JobPage           // of its queue; it counts only without Retries
-	Last    At                // the store's last change when the rows were read
-	// Before is the last change from before there were queues. If there are none yet, it is Last.
+	// Before is the last change from before there were queues. If there are none yet, it is AsOf.
 	Before At
+	AsOf   At // the store's last change when it read the rows
 }
 
 // MaxRetries bounds Work.Retries.
@@ -26,7 +26,7 @@ const MaxRetries = 100
 // ReadWork returns the Work of an id.
 func ReadWork(ask Asking, id wire.ClientID) (w Work, _ error) {
 	in := namespaceOfID(id)
-	found, err := askRanges(notingPosition(ask, &w.Last), AttributesQuery{Cut: true, Ranges: []AttributeRange{
+	found, err := askRanges(notingPosition(ask, &w.AsOf), AttributesQuery{Cut: true, Ranges: []AttributeRange{
 		{Namespace: in, Keys: Only(idRowKey(id.User(), attemptsKey(id.ID)))},
 		{Namespace: in, Keys: Only(idRowKey(id.ID, queueKey))},
 		{Keys: Only(firstQueueingKey)},
@@ -46,7 +46,7 @@ func ReadWork(ask Asking, id wire.ClientID) (w Work, _ error) {
 	for _, row := range keyedIDRows(found[3]) {
 		w.Retries = append(w.Retries, *decoded[SetAsideMessage](row.Value))
 	}
-	w.Before = w.Last
+	w.Before = w.AsOf
 	for _, n := range found[2] {
 		w.Before = *decoded[At](n.Value)
 	}

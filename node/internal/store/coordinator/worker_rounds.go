@@ -167,7 +167,7 @@ func (w *Worker) findStart() error {
 	r := w.r
 	removed, stop := r.watchRemovals()
 	defer stop()
-	dispatched := store.At(r.k.position.Load()) // later changes wait in the Reader
+	dispatched := store.At(r.k.position.Load())
 	work, retrying, err := w.load()
 	if err != nil {
 		return err
@@ -179,9 +179,9 @@ func (w *Worker) findStart() error {
 	if needsReply, err := r.moveToMarks(work.Before); err != nil || needsReply {
 		return err
 	}
+	// The node's position may lag, and the writer sends it no changes from before the session. Later ones wait in the Reader.
+	upTo := max(dispatched, work.AsOf)
 	r.awaitVisits(dispatched)
-	// This node's position may lag, and the writer leaves out the changes that were stored before the session began.
-	upTo := max(dispatched, work.Last)
 	if err := w.passJobs(upTo, removed); err != nil {
 		return err
 	}

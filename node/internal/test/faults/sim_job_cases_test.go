@@ -3,6 +3,8 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"testing"
 
 	"imroute/node/client"
@@ -24,5 +26,39 @@ func TestGuestSetsJobAside(t *testing.T) {
 			}
 			return err
 		})
+	})
+}
+
+// The holder's node has no interest in an id's jobs before it opens the id, so its position in the store lags.
+func TestJobsDuringOpeningKeepTheirOrder(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		var mu sync.Mutex
+		handled := map[string][]byte{}
+		kind := hold.Kind{Pattern: "room-*", Open: func(_ context.Context, h *hold.Held) (hold.Handler, error) {
+			return hold.Handler{Message: func(m client.Message) {
+				mu.Lock()
+				defer mu.Unlock()
+				handled[h.ID().ID] = append(handled[h.ID().ID], m.Payload...)
+			}}, nil
+		}}
+		for i := range r.nodes {
+			r.ok(r.node(i).Declare(r.ctx, kind))
+		}
+		jobs := []byte("abcdefgh")
+		for room := range 20 {
+			id := fmt.Sprint("room-", room)
+			for _, job := range jobs {
+				_, err := r.node(room%3).Send(r.ctx, id, []byte{job}, client.Keep())
+				r.ok(err)
+			}
+			r.c.Await(t, "the jobs of "+id, startWait, func(context.Context) error {
+				mu.Lock()
+				defer mu.Unlock()
+				if !slices.Equal(handled[id], jobs) {
+					return fmt.Errorf("it has done %q", handled[id])
+				}
+				return nil
+			})
+		}
 	})
 }
