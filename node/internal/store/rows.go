@@ -18,6 +18,9 @@ type Rows interface {
 // HasRow reports whether a store writes a change of Txn.Fresh.
 func HasRow(c *Change) bool { return c.Kind != 0 && !kinds[c.Kind].Transient }
 
+// IsGap reports whether a change of a feed only stands for changes up to its position that have no row.
+func IsGap(c *Change) bool { return c.Kind == 0 && c.Time.IsZero() }
+
 // WriteChanges calls the method of rows for each change of Txn.Fresh, in their order.
 func WriteChanges(rows Rows, fresh []Change) error {
 	for i := range fresh {

@@ -272,7 +272,7 @@ func (k *Coordinator) doTogether(ctx context.Context, timeout time.Duration, ops
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Coordinator) dispatch(c *live) {
 	k.gathered.before(c)
-	if uint64(c.At) != k.position.Load()+1 {
+	if uint64(c.At) != k.position.Load()+1 || store.IsGap(&c.Change) {
 		k.gathered.endRun()
 		k.begins(c.At) // a restore changes memberships without Join or Leave changes
 	}

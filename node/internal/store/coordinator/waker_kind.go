@@ -175,7 +175,7 @@ func (w *kindWaker) follow(ctx context.Context) error {
 		return err
 	}
 	for i := range changes {
-		if c := &changes[i]; c.At != w.at+1 || c.Kind == 0 && c.Time.IsZero() { // the changes that have no row are missing
+		if c := &changes[i]; c.At != w.at+1 || store.IsGap(c) { // the changes that have no row are missing
 			w.rescan, w.missed = true, true
 		}
 		if err := w.notice(ctx, &changes[i]); err != nil {

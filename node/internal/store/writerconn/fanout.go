@@ -159,7 +159,7 @@ func (f *fanout) distribute(changes []store.Change, by *outlet) {
 // offerLocked takes the change that follows upto. Every node must learn of a gap in the numbers,
 // so that its sessions read the store again.
 func (o *outlet) offerLocked(c *store.Change, to audience) {
-	if !o.selective || to.all || c.At != o.upto+1 || o.hasAnyLocked(to.interests) {
+	if !o.selective || to.all || c.At != o.upto+1 || store.IsGap(c) || o.hasAnyLocked(to.interests) {
 		o.ready = append(o.ready, routed{o.upto, *c})
 		o.bytes += o.ready[len(o.ready)-1].cost()
 	}
