@@ -126,7 +126,10 @@ func (k *Coordinator) StatusOf(ctx context.Context, m SentMessage) (MessageStatu
 		return MessageStatus{}, err
 	}
 	if op.Seq != 0 {
-		return k.statusInChat(ctx, &op, at)
+		// Retention may delete the message at any moment, and the job outlasts it.
+		if status, err := k.statusInChat(ctx, &op, at); record == nil || !errors.Is(err, errNotStored) {
+			return status, err
+		}
 	}
 	status := MessageStatus{State: record.State, Seq: record.Seq, Attempts: record.Attempts, Error: record.Error}
 	if status.State != wire.MessageWaiting {
