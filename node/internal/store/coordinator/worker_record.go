@@ -37,6 +37,9 @@ type standing struct {
 
 const standingTime = 10 * time.Second
 
+// protects reports whether the store has refused to cancel a job ever since it was stored.
+func (s standing) protects(j *job) bool { return j.At > s.after && j.stored <= s.until && !j.scheduled }
+
 // jobOutcome is how a job has ended.
 type jobOutcome struct {
 	store.Finished
@@ -51,7 +54,7 @@ func (r *workRecord) isSaved() bool { return len(r.outcomes)+r.sending == 0 }
 // covers reports whether the first attempt at the first job needs no write. A standing reservation counts only while the
 // store has all earlier outcomes, so that a crash leaves just one job in doubt.
 func (r *workRecord) covers(j *job) bool {
-	return j.At <= r.reserved || j.At > r.standing.after && j.stored <= r.standing.until && !j.scheduled && r.isSaved()
+	return j.At <= r.reserved || r.standing.protects(j) && r.isSaved()
 }
 
 // recordLocked notes the end of the first job.
@@ -250,7 +253,7 @@ func (w *Worker) reserveAheadLocked(next *reservation) {
 		if bytes += len(j.With.Name) + refOverhead; bytes > maxReservedBytes || j.scheduled || !w.isFirstAttemptLocked(j) {
 			return
 		}
-		if next.Reserved = j.At; j.At > w.record.reserved && (j.At <= w.record.standing.after || w.record.standing.until == 0) {
+		if next.Reserved = j.At; j.At > w.record.reserved && !w.record.standing.protects(&j) {
 			next.Messages = append(next.Messages, j.JobName)
 		}
 	}
