@@ -136,7 +136,7 @@ func (w *Worker) addLocked(j job) {
 	}
 	j.skipped = j.skipped || w.terms.unasked
 	w.jobs, w.lastSent = append(w.jobs, j), j.At
-	if !w.retrying {
+	if !w.retrying && !j.skipped {
 		w.past.settleDoubt(&j)
 	}
 	w.passSkippedLocked()
