@@ -1,5 +1,7 @@
 package store
 
+import "time"
+
 // Tail has the latest changes of a store, without gaps. Other nodes and clients that come back read
 // most of what they need from there. Its owner locks it. The zero value is empty.
 type Tail struct {
@@ -45,10 +47,14 @@ func (t *Tail) dropFirst() {
 	t.size, *c = t.size-Size(c), Change{}
 }
 
-// Erase takes the payload of a message that was recalled or deleted.
+// Erase takes the payload of a message that was recalled or deleted. A deleted message that may be a job leaves a gap, because
+// its id must still get it.
 func (t *Tail) Erase(at At, deleted bool) {
 	if c := t.Find(at); c != nil {
 		t.size -= Size(c)
+		if deleted && c.Kind == Send && c.Queueing != nil {
+			c.Time = time.Time{}
+		}
 		if Withdraw(c); deleted {
 			c.Kind = 0
 		}

@@ -157,16 +157,16 @@ func (w *Worker) skipLocked(gone func(store.JobName) bool) {
 	w.endRoundIfDueLocked()
 }
 
-// passSkippedLocked finishes the skipped jobs that have reached the front.
+// passSkippedLocked finishes the skipped jobs that have reached the front. In an outdated round, a job may only have lost its text.
 func (w *Worker) passSkippedLocked() {
-	for w.phase == waiting && len(w.jobs) > 0 && w.jobs[0].skipped {
+	for w.phase == waiting && !w.outdated && len(w.jobs) > 0 && w.jobs[0].skipped {
 		w.recordLocked(store.Finished{}, nil)
 		w.dropFirstLocked()
 	}
 }
 
 // removedLocked follows a recall, or with all the deletion of the messages up to seq. A job outlasts a deletion, but the
-// holder may have lost its text, so it must come again.
+// holder may have lost its text, so it must come again. The same goes for the jobs that the Reader has yet to send.
 func (w *Worker) removedLocked(with store.Address, seq store.Seq, all bool) {
 	if w == nil {
 		return
@@ -174,10 +174,11 @@ func (w *Worker) removedLocked(with store.Address, seq store.Seq, all bool) {
 	gone := func(j store.JobName) bool {
 		return j.With == with && j.Seq != 0 && (j.Seq == seq || all && j.Seq < seq)
 	}
+	isSending := w.r.behind && !w.halted
 	switch {
 	case w.halted && slices.ContainsFunc(w.past.failures, func(f store.Failed) bool { return gone(f.Name) }):
 		w.restartLocked()
-	case all && with.Kind != wire.ToGroup && slices.ContainsFunc(w.jobs, func(j job) bool { return gone(j.JobName) }):
+	case all && with.Kind != wire.ToGroup && (isSending || slices.ContainsFunc(w.jobs, func(j job) bool { return gone(j.JobName) })):
 		w.restartLocked()
 	case len(w.jobs) > 0:
 		w.skipLocked(gone)
