@@ -126,9 +126,17 @@ func (k *Coordinator) StatusOf(ctx context.Context, m SentMessage) (MessageStatu
 		return MessageStatus{}, err
 	}
 	if op.Seq != 0 {
-		// Retention may delete the message at any moment, and the job outlasts it.
-		if status, err := k.statusInChat(ctx, &op, at); record == nil || !errors.Is(err, errNotStored) {
-			return status, err
+		// Retention may delete the message and its verdict at any moment. A job's record outlasts them.
+		inChat, why := k.statusInChat(ctx, &op, at)
+		seemsDone := why == nil && inChat.State == wire.MessageDone
+		if record == nil || !seemsDone && !errors.Is(why, errNotStored) {
+			return inChat, why
+		}
+		switch record, err = k.recordOf(ctx, m); {
+		case err != nil:
+			return MessageStatus{}, err
+		case record == nil, seemsDone && record.State != wire.MessageFailed && record.State != wire.MessageExpired:
+			return inChat, why
 		}
 	}
 	status := MessageStatus{State: record.State, Seq: record.Seq, Attempts: record.Attempts, Error: record.Error}
