@@ -7,200 +7,207 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"imroute/mesh/wire"
-	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/guest"
 	"imroute/node/hold"
 	"imroute/node/internal/base/clock"
 )
 
+// This file has the programs that do jobs. program_job_senders.go stores the jobs, and check_jobs.go has the rules.
+
 // jobPrefix begins the ids that get jobs.
 const jobPrefix = "queued-"
 
-// jobs checks that each stored job is done or set aside, unless it was cancelled before it began. Each id has one sender,
-// which numbers its jobs. Nothing but these jobs opens the ids.
-type jobs struct {
-	discard func(ctx context.Context, id string) (admin.FailedCount, error)
-	changes *atomic.Int64 // see Cluster.changes
+const (
+	syncedKind   = jobPrefix + "synced-"
+	plainKind    = jobPrefix + "plain-"   // has no Sync
+	limitedKind  = jobPrefix + "limited-" // has jobAttempts
+	heldWithSync = jobPrefix + "held"     // has Sync and no kind
 
-	mu      sync.Mutex
-	queues  map[string][]jobRecord // by id and number
-	settled map[client.MessageState]int
-	wrong   []Violation
-}
+	committingSuffix = "commits" // ends the ids whose handlers commit their jobs
+)
 
-type jobRecord struct {
-	attempt   int // the latest
-	completed bool
+// jobIDs are all ids that get jobs.
+var jobIDs = []string{
+	syncedKind + committingSuffix, plainKind + "returns", limitedKind + "returns",
+	heldWithSync, syncedKind + "returns", plainKind + committingSuffix,
 }
 
 const (
 	jobAttempts  = 3
-	jobsAtOnce   = 10
 	changesOfJob = 3 // in the store, at most: the message, its cancellation and the mark that it is done
 	jobPause     = 20 * time.Millisecond
-	jobsWait     = 2 * time.Minute // for the last jobs, after the load has ended
+	jobsIdle     = 300 * time.Millisecond // after which an id is released
+	longJob      = 7 * time.Second        // more than a move waits for the handler of a live message
+	askedPause   = 2 * time.Second
+	jobsWait     = 3 * time.Minute // for the last jobs, after the load has ended
 )
 
-// The number of a job says what happens to it. The poisoned ones are few, because each degrades the cluster's health.
-func jobIsPoisoned(number int) bool  { return number%50 == 4 }
-func jobFailsOnce(number int) bool   { return number%20 == 7 }
-func jobIsCancelled(number int) bool { return number%jobsAtOnce == jobsAtOnce-1 }
+// These begin the payloads of requests.
+const (
+	askForState  = "state"
+	askForOwnJob = "store "
+)
 
-func (j *jobs) failLocked(format string, args ...any) {
-	j.wrong = append(j.wrong, Violation{Check: "jobs", Text: fmt.Sprintf(format, args...)})
-}
+var errOnPurpose = errors.New("on purpose")
 
-func (j *jobs) kind() hold.Kind {
-	open := func(_ context.Context, h *hold.Held) (hold.Handler, error) {
-		return hold.Handler{Message: func(m client.Message) {
-			number, _ := strconv.Atoi(string(m.Payload))
-			if err := j.attempt(h.ID().ID, number, m.Attempt); err != nil {
-				m.Refuse(err)
-			}
-			time.Sleep(2 * jobPause)
-		}}, nil
-	}
-	return hold.Kind{Pattern: jobPrefix + "*", Sync: &hold.Sync{MaxAttempts: jobAttempts}, Open: open, Idle: 300 * time.Millisecond}
-}
-
-func (j *jobs) attempt(id string, number, attempt int) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	job := &j.queues[id][number]
-	if attempt <= job.attempt || attempt > jobAttempts {
-		j.failLocked("%s: job %d has attempt %d after attempt %d", id, number, attempt, job.attempt)
-	}
-	if later := slices.IndexFunc(j.queues[id][number:], func(r jobRecord) bool { return r.attempt > 0 }); later > 0 {
-		j.failLocked("%s: job %d first begins after job %d", id, number, number+later)
-	}
-	if job.attempt = attempt; jobIsPoisoned(number) || jobFailsOnce(number) && attempt == 1 {
-		return errors.New("on purpose")
-	}
-	job.completed = true
-	return nil
-}
-
-// send stores jobs for an id until ctx ends, some at a time. It follows each of them to its end, within finishing.
-func (j *jobs) send(ctx, finishing context.Context, from *guest.Guest, id string) {
-	until := func(number int, what string, step func(key string) error) bool {
-		var err error
-		for clock.Sleep(finishing, jobPause) {
-			if err = step(fmt.Sprint(id, "/", number)); err == nil {
-				return true
-			}
+// declare gives a program its part in the kinds.
+func (j *jobs) declare(ctx context.Context, at hold.Instance) error {
+	for _, k := range []hold.Kind{
+		{Pattern: syncedKind + "*", Sync: &hold.Sync{}},
+		{Pattern: plainKind + "*"},
+		{Pattern: limitedKind + "*", Sync: &hold.Sync{MaxAttempts: jobAttempts}},
+	} {
+		k.Open, k.Idle, k.Rebalance = j.open, jobsIdle, true
+		if err := at.Declare(ctx, k); err != nil {
+			return err
 		}
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.failLocked("%s: job %d was not %s: %v", id, number, what, err)
-		return false
-	}
-	for first := 0; ctx.Err() == nil; first += jobsAtOnce {
-		j.changes.Add(changesOfJob * jobsAtOnce)
-		j.mu.Lock()
-		j.queues[id] = append(j.queues[id], make([]jobRecord, jobsAtOnce)...)
-		j.mu.Unlock()
-		for number := first; number < first+jobsAtOnce; number++ {
-			if !until(number, "stored", func(key string) error { return storeJob(finishing, from, id, key, number) }) {
-				return
-			}
-		}
-		for number := first; number < first+jobsAtOnce; number++ {
-			if !until(number, "done or set aside", func(key string) error { return j.settle(finishing, from, id, key, number) }) {
-				return
-			}
-		}
-	}
-}
-
-func storeJob(ctx context.Context, from *guest.Guest, id, key string, number int) error {
-	_, err := from.Send(ctx, id, []byte(strconv.Itoa(number)), client.KeepOnce(key))
-	if err == nil && jobIsCancelled(number) {
-		_ = from.CancelMessage(ctx, id, key) // its status tells the outcome
-	}
-	return err
-}
-
-// settle compares the end of a job with what its handlers have done. It returns an error while the job waits.
-func (j *jobs) settle(ctx context.Context, from *guest.Guest, id, key string, number int) error {
-	status, err := from.MessageStatus(ctx, id, key)
-	if err == nil && status.State == client.MessageFailed {
-		_, err = j.discard(ctx, id)
-	}
-	if err == nil && status.State == client.MessageWaiting {
-		err = fmt.Errorf("it waits after %d attempts", status.Attempts)
-	}
-	if err != nil && wire.ErrorOf(err, wire.Unavailable).Code != wire.Gone {
-		return err
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	job := j.queues[id][number]
-	switch j.settled[status.State]++; {
-	case status.State == client.MessageDone && job.completed:
-	case status.State == client.MessageFailed && status.Attempts == jobAttempts:
-	case status.State == client.MessageCancelled && jobIsCancelled(number) && job.attempt == 0:
-	default:
-		j.failLocked("%s: job %d has the status %+v (%v), and its handlers report %+v", id, number, status, err, job)
 	}
 	return nil
 }
 
-func newJobs(c *Cluster) *jobs {
-	discard := func(ctx context.Context, id string) (count admin.FailedCount, err error) {
-		for _, n := range c.Nodes {
-			soon, cancel := context.WithTimeout(ctx, time.Second)
-			count, err = n.admin.DiscardFailed(soon, admin.FailedSelection{Client: id})
-			if cancel(); err == nil {
-				break
-			}
-		}
-		return count, err
+func (j *jobs) open(ctx context.Context, h *hold.Held) (_ hold.Handler, err error) {
+	w := &jobWorker{jobs: j, id: h.ID().ID, held: func() *hold.Held { return h }}
+	if commitsJobs(w.id) {
+		w.state, err = h.Load(ctx)
 	}
-	return &jobs{discard: discard, changes: &c.changes, queues: map[string][]jobRecord{}, settled: map[client.MessageState]int{}}
+	return hold.Handler{Message: w.handle}, err
 }
 
-// runJobs starts two programs that share a queue of jobs. They outlast the workload until its last jobs have ended.
+func commitsJobs(id string) bool { return strings.HasSuffix(id, committingSuffix) }
+
+// keepHolding takes the id heldWithSync whenever it is free, until ctx or the program ends.
+func (j *jobs) keepHolding(ctx context.Context, at hold.Instance) {
+	for clock.Sleep(ctx, jobPause) {
+		taken := make(chan *hold.Held, 1)
+		w := &jobWorker{jobs: j, id: heldWithSync, held: sync.OnceValue(func() *hold.Held { return <-taken })}
+		h, err := at.HoldWhenFree(ctx, heldWithSync, hold.Handler{Sync: &hold.Sync{}, Message: w.handle})
+		if taken <- h; err == nil {
+			select {
+			case <-h.Lost():
+			case <-ctx.Done():
+			}
+		}
+		select {
+		case <-at.Done():
+			return
+		default:
+		}
+	}
+}
+
+// jobWorker is one holder of an id.
+type jobWorker struct {
+	jobs  *jobs
+	id    string
+	held  func() *hold.Held // returns nil if Hold has failed
+	state []byte            // the numbers of the committed jobs, each followed by a space
+}
+
+func (w *jobWorker) handle(m client.Message) {
+	text := string(m.Payload)
+	if own, ok := strings.CutPrefix(text, askForOwnJob); ok {
+		w.storeOwnJob(m, own)
+		return
+	}
+	if text == askForState {
+		m.Reply(w.state)
+		return
+	}
+	number, _ := strconv.Atoi(text)
+	plan, call := w.jobs.began(w.id, number, m, slices.Contains(strings.Fields(string(w.state)), text))
+	err := plan.work(m.Context(), call)
+	if err != nil {
+		m.Refuse(err)
+	}
+	w.jobs.ended(w.id, number, m.Attempt, err, m.Context().Err() != nil)
+	if err == nil && commitsJobs(w.id) {
+		w.state = append(w.state, text+" "...)
+		_ = w.held().Commit(m, w.state, nil) // after an error, the next holder loads the state
+	}
+}
+
+func (w *jobWorker) storeOwnJob(m client.Message, text string) {
+	number, _ := strconv.Atoi(text)
+	h := w.held()
+	if h == nil {
+		m.Refuse(client.ErrUnavailable)
+		return
+	}
+	if _, err := h.Send(m.Context(), w.id, []byte(text), client.KeepOnce(keyOfJob(w.id, number))); err != nil {
+		m.Refuse(err)
+		return
+	}
+	m.Reply(nil)
+}
+
+// jobConduct is what the handler does with a job.
+type jobConduct string
+
+const (
+	succeeds         jobConduct = "succeeds"
+	takesLong        jobConduct = "takes long"
+	failsTwice       jobConduct = "fails twice"
+	asksForPause     jobConduct = "asks for a pause"
+	failsPermanently jobConduct = "fails permanently"
+	alwaysFails      jobConduct = "always fails" // only with a limit of attempts
+)
+
+// work stands for the handler's work at a job, which it has got for the call-th time.
+func (p jobPlan) work(ctx context.Context, call int) error {
+	length := jobPause
+	if p.conduct == takesLong && call == 1 {
+		length = longJob
+	}
+	switch {
+	case !clock.Sleep(ctx, length):
+		return context.Cause(ctx)
+	case p.conduct == alwaysFails, p.conduct == failsTwice && call <= 2:
+		return errOnPurpose
+	case p.conduct == asksForPause && call == 1:
+		return client.RetryAfter(askedPause, errOnPurpose)
+	case p.conduct == failsPermanently:
+		return client.Permanent(errOnPurpose)
+	}
+	return nil
+}
+
+// runJobs starts two programs that share the jobs of some ids. They outlast the workload until its last jobs have ended.
 func (w *Workload) runJobs(t testing.TB, join []string) {
 	t.Helper()
 	checker := newJobs(w.c)
 	w.programs.jobs = checker
 	finishing, finish := context.WithCancel(context.WithoutCancel(w.ctx))
-	var senders sync.WaitGroup
+	var senders, operator sync.WaitGroup
 	var guests []*guest.Guest
 	defer w.wg.Go(func() {
 		<-w.ctx.Done()
 		defer time.AfterFunc(jobsWait, finish).Stop()
 		senders.Wait()
 		finish()
+		operator.Wait()
 		for _, g := range guests {
 			g.Close()
 		}
 	})
-	for i := range 2 {
+	for _, id := range jobIDs[:2] {
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
 		g, err := guest.Start(ctx, guest.Config{Join: join, Cluster: programsCluster, Secret: programsSecret}, slog.New(slog.DiscardHandler))
 		if err == nil {
-			guests, err = append(guests, g), g.Declare(ctx, checker.kind())
+			guests, err = append(guests, g), checker.declare(ctx, g)
 		}
 		if cancel(); err != nil {
 			t.Fatal(err)
 		}
-		senders.Go(func() { checker.send(w.ctx, finishing, g, fmt.Sprint(jobPrefix, i)) })
+		sender := checker.newSender(t, g, id)
+		senders.Go(func() { sender.run(w.ctx, finishing) })
 	}
+	operator.Go(func() { checker.operate(finishing) })
 }
 
-func (j *jobs) violations() []Violation {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.settled[client.MessageDone] == 0 || j.settled[client.MessageFailed] == 0 {
-		j.failLocked("too little has happened: %v", j.settled)
-	}
-	return j.wrong
-}
+func keyOfJob(id string, number int) string { return fmt.Sprint(id, "/", number) }
