@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -24,15 +25,15 @@ type move struct {
 	knowsJobs   bool // see wire.JobRevision
 	syncsItself bool // the client keeps a position of its own
 
-	starting sync.Mutex // held in ServeJobs, before Session.mu
+	starting sync.Mutex             // held in ServeJobs, before Session.mu
+	worker   atomic.Pointer[Worker] // nil unless the holder asks before each stored message
 
 	// The other fields are guarded by Session.mu.
 	texts   *holderTexts
 	timeout time.Duration // that the holder needs to finish
 	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 	unread  unreadPhase
-	deaf    bool   // the holder has no handler for messages
-	worker  Worker // nil unless the holder asks before each stored message
+	deaf    bool // the holder has no handler for messages
 
 	returned *returnedMessages // nil: there are none
 	due      *dueMove          // nil: the holder has not been sent the step Due

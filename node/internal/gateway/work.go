@@ -9,23 +9,20 @@ import (
 )
 
 // Worker answers a holder that asks before each stored message; *coordinator.Worker implements it, and describes the
-// methods. They are called on the session's read goroutine, except Idle.
+// methods. They are called on the session's read goroutine, except Idle and HasBacklog.
 type Worker interface {
 	Begin(question uint64, round uint32, at uint64)
 	End(at uint64, e handover.Ending)
 	Flush(question uint64)
 	Idle() time.Duration
+	HasBacklog() bool
 }
 
 // AsksForWork reports whether f is the sync of a holder that asks before each stored message.
 func (h *move) AsksForWork(f *wire.Frame) bool { return f.Handover == handover.Work && h.HandsOver() }
 
 // UseWorker follows such a sync.
-func (h *move) UseWorker(w Worker) {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	h.worker = w
-}
+func (h *move) UseWorker(w Worker) { h.worker.Store(&w) }
 
 // ServeJobs gives a session without a sync the Worker that start returns, unless it has one. It does nothing while the session
 // opens, and returns false if the session cannot take jobs. start must not block.
@@ -34,7 +31,7 @@ func (h *move) ServeJobs(start func(asks bool) Worker) bool {
 	h.starting.Lock()
 	defer h.starting.Unlock()
 	s.mu.Lock()
-	served := h.worker != nil || h.unread != withoutSync || h.isPaused() || s.phase != open || s.closing
+	served := h.currentWorker() != nil || h.unread != withoutSync || h.isPaused() || s.phase != open || s.closing
 	s.mu.Unlock()
 	switch {
 	case s.Protocol() != nil, h.syncsItself:
@@ -71,9 +68,23 @@ func (h *move) Rests() {
 }
 
 func (h *move) currentWorker() Worker {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	return h.worker
+	if w := h.worker.Load(); w != nil {
+		return *w
+	}
+	return nil
+}
+
+// HasBacklog implements routing.JobHolder.
+func (h *move) HasBacklog() bool {
+	w := h.currentWorker()
+	return w != nil && w.HasBacklog()
+}
+
+// WaitsBehindJobs implements routing.EarlyCaller. A guest of an older release takes the frame for an ordinary pong.
+func (s *Session) WaitsBehindJobs(counter uint64) {
+	if _, isProgram := s.Program(); isProgram {
+		s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.BehindJobs, ID: counter})
+	}
 }
 
 // workStep takes one of the steps Begin, End and Flush.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/transport/handover"
 )
 
 // A back end that asks over HTTP has no session, so the table cannot tell where its answer must go, and the name that
@@ -49,11 +50,13 @@ type asker struct {
 	kind       wire.Kind
 	end        chan Answer // capacity 1
 	handedOver atomic.Bool
+	behindJobs atomic.Bool
 }
 
 // Ended takes the outcome of the request, which the answer may have overtaken.
 func (a *asker) Ended(_ uint64, o wire.Outcome) {
 	if o.Code == wire.Delivered {
+		a.behindJobs.Store(o.Text == handover.TextBehindJobs)
 		a.handedOver.Store(true)
 	} else {
 		a.finish(Answer{Outcome: o})
@@ -95,6 +98,9 @@ func (r *Router) Ask(ctx context.Context, m *wire.Forward, timeout time.Duration
 		end.Code, end.Text = wire.Timeout, "it is not known whether the request arrived"
 		if a.handedOver.Load() {
 			end.Text = "the request was handed over, but not answered within the time-out"
+		}
+		if a.behindJobs.Load() {
+			end.Text += "; " + handover.TextBehindJobs
 		}
 	case <-ctx.Done():
 		end.Outcome = cancelled

@@ -193,12 +193,19 @@ func (r *Router) say(st wire.Status)   { r.answered(r.Self, st) }
 func (in *inbound) say(st wire.Status) { in.lane.Say(&st) }
 
 // programReceipts adds takenByProgram.
-type programReceipts struct{ receipts }
+type programReceipts struct {
+	receipts
+
+	behindJobs bool
+}
 
 func (p programReceipts) Receipt(to wire.ClientID, ref uint64, code wire.Code) {
-	if code == wire.Delivered {
-		p.say(wire.Status{Ref: ref, Code: code, Index: takenByProgram})
-	} else {
+	switch {
+	case code != wire.Delivered:
 		p.receipts.Receipt(to, ref, code)
+	case p.behindJobs:
+		p.say(wire.Status{Ref: ref, Code: code, Index: takenBehindJobs})
+	default:
+		p.say(wire.Status{Ref: ref, Code: code, Index: takenByProgram})
 	}
 }

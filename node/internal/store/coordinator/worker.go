@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -66,10 +67,11 @@ const (
 //
 // Reader.mu guards the fields after source. The methods of a nil Worker do nothing where the Reader calls them.
 type Worker struct {
-	r      *Reader
-	s      WorkSession
-	terms  WorkTerms
-	source queueSource // owned by the goroutine that has the Reader's turn
+	r       *Reader
+	s       WorkSession
+	terms   WorkTerms
+	hasJobs atomic.Bool // jobs is not empty
+	source  queueSource // owned by the goroutine that has the Reader's turn
 
 	round    uint32
 	halted   bool // the round is over
@@ -136,6 +138,7 @@ func (w *Worker) addLocked(j job) {
 	}
 	j.skipped = j.skipped || w.terms.unasked
 	w.jobs, w.lastSent = append(w.jobs, j), j.At
+	w.hasJobs.Store(true)
 	if !w.retrying && !j.skipped {
 		w.past.settleDoubt(&j)
 	}
@@ -290,6 +293,7 @@ func (w *Worker) dropFirstLocked() {
 	w.endTurnLocked()
 	if len(w.jobs) == 0 {
 		w.jobs = nil // an idle id keeps no memory
+		w.hasJobs.Store(false)
 		w.emptiedLocked()
 	}
 	w.saveLocked()
@@ -334,15 +338,8 @@ func (w *Worker) Idle() time.Duration {
 	return clock.Now() - w.began
 }
 
-// Backlog returns the position of the last stored message that the holder has to do before a live one that is sent now, or 0.
-func (w *Worker) Backlog() uint64 {
-	w.r.mu.Lock()
-	defer w.r.mu.Unlock()
-	if len(w.jobs) == 0 {
-		return 0
-	}
-	return uint64(w.lastSent)
-}
+// HasBacklog reports whether a live message that is sent now waits behind stored ones. It takes no lock.
+func (w *Worker) HasBacklog() bool { return w.hasJobs.Load() }
 
 // closedLocked follows the end of the session. It saves what is known, so that the next holder counts no attempt at
 // the messages that were only reserved.

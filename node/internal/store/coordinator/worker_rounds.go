@@ -75,6 +75,7 @@ func (w *Worker) stopLocked() {
 		}
 	}
 	w.halted, w.phase, w.jobs, w.ahead = true, waiting, nil, 0
+	w.hasJobs.Store(false)
 	w.record.reserved, w.record.standing = 0, standing{}
 	w.endTurnLocked()
 	w.r.behind, w.r.missed = true, true

@@ -77,7 +77,13 @@ const (
 
 	// In a ping of a Go program's id that gets no rounds, with at, to and seq: its handler has finished this direct message.
 	Handled uint32 = 35
+
+	// In a pong to a Go program, with id: this request is not taken yet, because its recipient has stored jobs to do.
+	BehindJobs uint32 = 36
 )
+
+// TextBehindJobs is the text of a Delivered result for a request that follows stored jobs, and a part of its time-out's text.
+const TextBehindJobs = "it waited behind the id's stored jobs"
 
 // NoAttemptLimit is the limit of a sync whose messages are tried until they work.
 const NoAttemptLimit = math.MaxInt32
