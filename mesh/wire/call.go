@@ -70,6 +70,8 @@ const (
 
 	CallDeposit CallKind = 90 // node → node: keep this payload for the messages that follow, or drop it
 
+	CallStates CallKind = 93 // node → node: list this holder of a state, or close those whose state was replaced
+
 	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
 
 	CallMoves CallKind = 210 // node → node: expect successors for these ids, or let their returned messages go first

@@ -136,6 +136,7 @@ type state struct {
 	handled   atomic.Uint64 // calls of Handler.Message that have ended
 	slowEnded atomic.Int64  // when the last one that took longer than a move may take has ended, by package clock
 
+	beganLoad    atomic.Bool
 	loaded       atomic.Pointer[loaded]         // nil before the first load
 	running      atomic.Pointer[runningMessage] // nil: there is none
 	retriedUntil atomic.Int64                   // see SkipRetry; by package clock

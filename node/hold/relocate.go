@@ -219,6 +219,11 @@ func (h *Held) relogin(ctx context.Context, next *slot) error {
 	if h.place.detached.Load() { // another holder may have come and gone meanwhile, and fenced the former epoch
 		h.epoch.Store(uint64(h.State().Epoch))
 	}
+	if h.isStateReplaced(ctx) {
+		h.lose(errStateReplaced)
+		h.link.Abort(wire.Kicked)
+		return errStateReplaced
+	}
 	// After a pause of the process, only the lease shows that the former slot has not lasted until now.
 	continuous := h.hasConn.Load() || h.program.LeaseLeft() > 0
 	if !continuous || h.ctx.Err() != nil || !h.place.adopt(next) {

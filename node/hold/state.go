@@ -32,6 +32,8 @@ type loaded struct {
 // retries of committed messages no longer reach Handler.Message. So call it in Kind.Open, or use Handler.Load. A write that
 // begins before Load has returned is refused, unless the id has no state.
 //
+// If an operator deletes or restores the state, the id is lost with client.ErrKicked before that command returns.
+//
 // Load, Save and Commit are safe for concurrent use, and run one at a time. They need a cluster with the store.
 func (h *Held) Load(ctx context.Context) (state []byte, err error) {
 	err = h.withState(ctx, func(*loaded) error {
@@ -122,6 +124,7 @@ func (h *Held) withState(ctx context.Context, call func(*loaded) error) error {
 }
 
 func (h *Held) load(ctx context.Context, seen bool) ([]byte, error) {
+	h.beganLoad.Store(true)
 	for {
 		epoch := h.State().Epoch
 		r, err := h.program.cfg.Host.State(ctx, &handover.StateCall{Step: handover.LoadState, ID: h.name, Epoch: epoch})
@@ -140,6 +143,32 @@ func (h *Held) load(ctx context.Context, seen bool) ([]byte, error) {
 		}
 		return r.Value, nil
 	}
+}
+
+// checkTime limits how long an outage of the store delays an id that changes its node.
+const checkTime = time.Second
+
+var errStateReplaced = wire.Errorf(wire.Kicked, "its state was deleted, restored or loaded by another holder while the id changed its node")
+
+// isStateReplaced follows a login at another node, and precedes the next handler. That node must know of the state, so that it
+// releases the id after a deletion or a restore. One of these may also have happened between the two sessions.
+func (h *Held) isStateReplaced(ctx context.Context) bool {
+	if !h.beganLoad.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	known := h.loaded.Load()
+	call := &handover.StateCall{Step: handover.CheckState, ID: h.name, Epoch: h.State().Epoch}
+	var expected uint64
+	if known != nil && known.size > 0 {
+		expected, call.Replaces = known.version, known.size
+	}
+	r, err := h.program.cfg.Host.State(ctx, call)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	overlapped := h.usesState || h.loaded.Load() != known // such a call changes the version, and notices a replaced state itself
+	return err == nil && known != nil && known.void == nil && !overlapped && r.Version != expected
 }
 
 var errUnseen = wire.Errorf(wire.Unavailable, "the id has a state that the program has not loaded yet, and a write would replace it: "+

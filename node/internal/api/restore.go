@@ -71,6 +71,10 @@ func (s *Service) restore(ctx context.Context, h *backupHead, backup io.Reader, 
 		if err := s.restoreConversations(ctx, held, h.Conversations); err != nil {
 			return cmp.Or(unclosed, err)
 		}
+	} else if replace && s.Coordinator.InDatabase() { // its own tools may have restored the database
+		if err := s.releaseRestored(ctx); err != nil {
+			return err
+		}
 	}
 	if replace && h.Cluster == s.Table.ClusterID() { // this cluster still has its keys and bans
 		if err := s.closeGroups(ctx, saved, unset); err != nil {
@@ -171,19 +175,34 @@ func (s *Service) restoreConversations(ctx context.Context, backup io.Reader, si
 	}
 	defer s.Stored.AnnounceRestore() // also if the outcome is unknown
 	if err = s.Coordinator.Restore(ctx, backup, size); err == nil {
-		return nil
+		return s.releaseRestored(ctx)
 	}
 	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
 		return err // nothing was changed
 	}
 	if now, err := s.storeTimeline(ctx, restoreWait); err == nil && now > before {
-		return nil
+		return s.releaseRestored(ctx)
 	}
+	_ = s.releaseRestored(ctx) // the error below has the same remedy
 	return &admin.Error{
 		Code: wire.Unknown, Hint: "run the command again, with --replace",
 		Text: "the conversations may be restored, but keys and bans are not: " + err.Error(),
 	}
 }
+
+// releaseRestored goes on if the caller has left, because open ids would otherwise answer from their former state.
+func (s *Service) releaseRestored(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWait)
+	defer cancel()
+	if err := s.Coordinator.ReleaseRestored(ctx); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but open ids may still have their former state, "+
+			"and keys and bans are not restored: %v", err).WithHint("run the command again, with --replace")
+	}
+	return nil
+}
+
+// releaseWait outlasts the lease of a node that does not answer.
+const releaseWait = time.Minute
 
 // storeTimeline waits until a majority follows a writer, and returns a number that each restore raises.
 func (s *Service) storeTimeline(ctx context.Context, wait time.Duration) (store.At, error) {

@@ -89,6 +89,7 @@ type Coordinator struct {
 	firstWaitEnds time.Duration
 
 	loads, saves stateBudget
+	openStates   openStates
 
 	admission admission
 	starts    startSearch
@@ -117,6 +118,7 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleMaintenance)))
 	cfg.Mesh.Handle(wire.CallBackground, wire.Answer(k.handleBackground))
+	cfg.Mesh.Handle(wire.CallStates, wire.Answer(k.handleStates))
 	cfg.Mesh.Handle(wire.CallElected, k.handleElected)
 	cfg.Webhook.Recheck(k.stillDue)
 	return k

@@ -24,6 +24,8 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 		return k.loadState(ctx, id, call.Epoch)
 	case call.Step == handover.SaveState, call.Step == handover.SaveAndSend:
 		return k.saveState(ctx, id, call)
+	case call.Step == handover.CheckState:
+		return k.checkState(ctx, id, call)
 	case call.Step == handover.FindReply && call.Message != nil:
 		return store.FindReply(k.asking(ctx), id, call.Message, k.cfg.Clock.Now())
 	}
@@ -34,6 +36,7 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 // comes later then, and makes that version void. So the fence needs neither a clock nor stored epochs, which another
 // cluster with the same database would not continue.
 func (k *Coordinator) loadState(ctx context.Context, id wire.ClientID, epoch wire.Epoch) (none handover.StateResult, _ error) {
+	k.listState(ctx, id, epoch)
 	size, err := k.fenceState(ctx, id)
 	if err != nil {
 		return none, err

@@ -160,8 +160,8 @@ func (r *Reader) AwaitsGroups() bool { return !r.joined.Load() }
 
 // Closed records the end of a session. It must follow Opened. The Reader of a session that uses sync stays until its End.
 func (k *Coordinator) Closed(s Session) {
-	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
-	for _, r := range k.readersOf(user) {
+	k.openStates.remove(s)
+	for _, r := range k.readersOf(userOfID(s.Client())) {
 		if sessionOf(r) == s {
 			k.closed(r)
 		}

@@ -76,6 +76,7 @@ type Worker struct {
 	round    uint32
 	halted   bool // the round is over
 	outdated bool // the round ends with the running job
+	rereads  bool // the store has other rows than the Worker knows: see rereadLocked
 	retrying bool // the round has only messages that an operator wants tried again
 	complete bool // and all of them have been sent
 	jobs     []job
@@ -351,7 +352,7 @@ func (w *Worker) closedLocked() {
 	case w.phase != running:
 	case w.commit != notCommitted:
 		w.doneLocked(false)
-	case w.s.EndedInOrder():
+	case w.s.EndedInOrder(), w.rereads:
 		w.interruptLocked()
 	default:
 		w.failedLocked(w.deathLocked())

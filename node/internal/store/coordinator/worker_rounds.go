@@ -118,6 +118,24 @@ func (w *Worker) missedChangesLocked() {
 	}
 }
 
+// rereadLocked follows when an operator has replaced the id's rows. What the Worker knows of attempts is void then, so it
+// records none before the next round has read them again.
+func (w *Worker) rereadLocked() {
+	w.rereads, w.past.loaded = true, false
+	w.restartLocked()
+}
+
+// eachWorker calls visit under the lock of each Worker of this node.
+func (k *Coordinator) eachWorker(visit func(*Worker)) {
+	for _, r := range k.allReaders() {
+		r.mu.Lock()
+		if r.work != nil {
+			visit(r.work)
+		}
+		r.mu.Unlock()
+	}
+}
+
 func (w *Worker) endRoundIfDueLocked() {
 	if w.phase != running && !w.next.never && (w.outdated || !w.halted && w.complete && len(w.jobs) == 0) {
 		w.haltLocked(0)
@@ -149,6 +167,9 @@ func (w *Worker) beginRound() (syncs int, err error) {
 	w.round++
 	w.halted, w.next.starting, r.missed = w.next.never, false, false
 	w.outdated, w.retrying, w.complete, w.lastSent = false, false, false, 0
+	if w.rereads {
+		w.rereads, w.past = false, pastAttempts{}
+	}
 	reset := &wire.Frame{Type: wire.TypeReset, Count: w.round}
 	r.mu.Unlock()
 	if r.queue(reset) != wire.None {

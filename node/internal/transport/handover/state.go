@@ -16,6 +16,9 @@ const (
 	SaveState StateStep = 3 // replace the state; with Message, also record that it is done
 	// SaveAndSend is SaveState with Messages. A node that would drop them does not know this step.
 	SaveAndSend StateStep = 4
+	// CheckState follows each further login of an id that has loaded its state. It tells the node of that state, as a load does,
+	// and returns its present version, or 0 if it is empty. It takes Epoch and Replaces.
+	CheckState StateStep = 5
 )
 
 // StateCall is what a Go program asks its node about the state of an id. node/hold/DESIGN.md has the rules.
