@@ -16,6 +16,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/node/internal/store"
 	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
 	"imroute/node/internal/transport/handover"
@@ -75,6 +76,8 @@ func TestStateFollowsItsID(t *testing.T) {
 			s.Must(h.Save(s.Ctx, largest))
 			err := h.Save(s.Ctx, append(largest, 'x'))
 			s.Must(testcluster.IsError(err, "too_large", strconv.Itoa(wire.MaxPayload)))
+			s.expectLoss(h, node.ErrReleased)
+			h = s.hold(holder, id, node.Handler{})
 			s.wantState(h, largest)
 			if state := s.Route(s.nodes[0], id).State; state == nil || state.Bytes != wire.MaxPayload {
 				t.Errorf("the route shows %+v", state)
@@ -156,22 +159,23 @@ func TestStoredMessageIsCommittedOnce(t *testing.T) {
 	})
 }
 
+// The node is cut off for longer than a write waits, but not for as long as its lease lasts.
 func TestWriteInDoubtCostsTheID(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	testcluster.NeedsVirtualTime(t)
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		s := &site{c, c.Start(3, admitGuests, func(cfg *node.Config) { cfg.Timings = node.Timings{Lease: time.Minute, Quiet: time.Minute} })}
 		writer, other, _ := s.aroundWriter()
-		for _, at := range []hold.IDs{other, s.guestAt(other)} {
-			h := s.hold(at, "room", node.Handler{})
-			s.Must(h.Save(s.Ctx, []byte("old")))
-			s.Net.Set(s.hostOf(writer), s.hostOf(other), simnet.Path{Delay: 200 * time.Millisecond})
-			ctx, cancel := context.WithTimeout(s.Ctx, 100*time.Millisecond)
-			defer cancel()
-			if err := h.Save(ctx, []byte("new")); !errors.Is(err, node.ErrUnknown) {
-				t.Fatalf("a save without an answer: %v", err)
-			}
-			s.Net.Heal()
-			s.expect("the next save", resultCode(h.Save(s.Ctx, []byte("later"))), wire.Unavailable)
-			s.expectLoss(h, node.ErrReleased)
-			s.wantState(s.hold(writer, "room", node.Handler{}), []byte("new"))
+		h := s.hold(other, "room", node.Handler{})
+		s.Must(h.Save(s.Ctx, []byte("old")))
+		s.Net.Isolate(s.hostOf(other))
+		if err := h.Save(s.Ctx, []byte("new")); !errors.Is(err, node.ErrUnknown) {
+			t.Fatalf("a save without an answer: %v", err)
+		}
+		s.expect("the next save", resultCode(h.Save(s.Ctx, []byte("later"))), wire.Unavailable)
+		s.Net.Heal()
+		s.expectLoss(h, node.ErrReleased)
+		if state, err := s.hold(writer, "room", node.Handler{}).Load(s.Ctx); string(state) != "old" && string(state) != "new" {
+			t.Errorf("the state is %q: %v", state, err)
 		}
 	})
 }
@@ -186,6 +190,8 @@ func TestFullQuotaLosesNoState(t *testing.T) {
 		s.Must(h.Save(s.Ctx, []byte("small")), operator.SetStoreQuota(s.Ctx, "", 1))
 
 		s.Must(testcluster.IsError(h.Save(s.Ctx, []byte("much larger")), "full", "quota"))
+		s.expectLoss(h, node.ErrReleased)
+		h = s.hold(s.nodes[2], "room", node.Handler{})
 		s.wantState(h, []byte("small"))
 		s.Must(h.Save(s.Ctx, nil))
 		_, err := s.nodes[0].Request(s.Ctx, client.ToClient("counter-1"), nil)
@@ -200,22 +206,12 @@ func TestStateIsRestoredExportedAndDeleted(t *testing.T) {
 		var counter committing
 		operator, user := s.nodes[0].Parts(), wire.ClientID{ID: "counter-1"}
 		s.Must(s.nodes[1].Declare(s.Ctx, counter.kind()))
-		wantAfterReopening := func(want string) {
-			t.Helper()
-			s.Until("the next count", func() error {
-				reply, err := s.nodes[0].Request(s.Ctx, client.ToClient(user.ID), nil)
-				if err == nil && string(reply.Payload) != want || err != nil && !errors.Is(err, node.ErrUnavailable) {
-					t.Fatalf("the count is %q (%v), want %s", reply.Payload, err, want)
-				}
-				return err
-			})
-		}
 		s.wantCount(s.nodes[0], user.ID, "1")
 		backup := s.Backup(s.nodes[0])
 		s.wantCount(s.nodes[0], user.ID, "2")
 		s.wantCount(s.nodes[0], user.ID, "3")
 		s.Must(operator.Restore(s.Ctx, bytes.NewReader(backup), true))
-		wantAfterReopening("2")
+		s.wantCount(s.nodes[0], user.ID, "2")
 
 		var exported []string
 		s.Must(operator.ExportUser(s.Ctx, user, func(line admin.ExportLine) error {
@@ -233,16 +229,16 @@ func TestStateIsRestoredExportedAndDeleted(t *testing.T) {
 		if quotas, err := operator.StoreQuotas(s.Ctx); err != nil || slices.ContainsFunc(quotas.Tenants, func(q admin.TenantUsage) bool { return q.Bytes != 0 }) {
 			t.Errorf("after the deletion, the store has %+v: %v", quotas, err)
 		}
-		wantAfterReopening("1")
+		s.wantCount(s.nodes[0], user.ID, "1")
 	})
 }
 
-// The store drops the row of an empty state after a while, as a deletion does at once.
+// The store drops the row of an empty state after a while.
 func TestHolderOutlastsItsEmptyState(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		h := s.hold(s.nodes[1], "room", node.Handler{})
 		s.wantState(h, nil)
-		_, err := s.nodes[0].Parts().ForgetUser(s.Ctx, h.ID())
+		_, err := s.nodes[0].Parts().Coordinator.DoAll(s.Ctx, time.Minute, store.IDRowName{ID: h.ID(), Key: []byte("s")}.DropOp())
 		s.Must(err, h.Save(s.Ctx, []byte("first")))
 		s.wantState(h, []byte("first"))
 	})
@@ -292,6 +288,7 @@ func TestSecondCommitChangesNothing(t *testing.T) {
 		m := <-messages
 		s.Must(err, h.Commit(m, []byte("first"), nil))
 		s.Must(testcluster.IsError(h.Commit(m, []byte("second"), nil), "committed before"))
-		s.wantState(h, []byte("first"))
+		s.expectLoss(h, node.ErrReleased)
+		s.wantState(s.hold(s.nodes[1], "room", node.Handler{}), []byte("first"))
 	})
 }

@@ -50,14 +50,13 @@ func (s *smallStore) hold(id string, handler node.Handler) *node.Held {
 
 // fill calls write with rising numbers until the store stays full, and returns the number of calls.
 func (s *smallStore) fill(write func(i int) error) (calls int) {
-	probe := s.hold("probe", node.Handler{})
 	for ; calls < 5000; calls++ {
 		if err := write(calls); err == nil {
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
 		time.Sleep(5 * time.Second) // for a compaction
-		if errors.Is(probe.Save(s.Ctx, []byte("x")), node.ErrFull) {
+		if errors.Is(s.probe(), node.ErrFull) {
 			return calls + 1
 		}
 	}
@@ -65,9 +64,17 @@ func (s *smallStore) fill(write func(i int) error) (calls int) {
 	return 0
 }
 
-func (s *smallStore) takesWrites() {
+// probe holds its id anew, because a failed write gives that up.
+func (s *smallStore) probe() error {
 	h := s.hold("probe", node.Handler{})
-	s.Until("the store takes writes", func() error { return h.Save(s.Ctx, []byte("x")) })
+	if _, err := h.Load(s.Ctx); err != nil {
+		return err
+	}
+	return h.Save(s.Ctx, []byte("x"))
+}
+
+func (s *smallStore) takesWrites() {
+	s.Until("the store takes writes", s.probe)
 	s.Until("its files have shrunk", func() error {
 		if size := s.n.Parts().Coordinator.Status().Bytes; size >= minStoreMax {
 			return fmt.Errorf("%d bytes", size)
