@@ -49,7 +49,7 @@ func (c *Config) outboundCertificates() map[string]string {
 }
 
 func (n *Node) certificates() []api.CertificateSource {
-	return api.SurveyCertificates(n.files.Certificates(), n.wall.Now())
+	return api.SurveyCertificates(n.files.Certificates(), n.wall.Actual())
 }
 
 func (n *Node) certificateHints() (hints []string) {
@@ -62,7 +62,7 @@ func (n *Node) certificateHints() (hints []string) {
 		case outbound[source.Name] != "":
 			remedy = "replace the file, and restart the node"
 		}
-		hints = append(hints, source.Hints(n.name, remedy, n.wall.Now())...)
+		hints = append(hints, source.Hints(n.name, remedy, n.wall.Actual())...)
 	}
 	return hints
 }

@@ -56,12 +56,13 @@ type parts struct {
 	Watches  *presence.Presence
 	Backends *hooks.Backends
 	Files    *reload.Files
+	Skip     *system.Skip         // nil unless package local has started the node
 	Routed   *routing.Incarnation // nil between two incarnations
 }
 
 func (n *Node) parts() parts {
 	return parts{
 		Service: n.api, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
-		Backends: n.backends, Files: n.files, Routed: n.routed(), End: n.end,
+		Backends: n.backends, Files: n.files, Routed: n.routed(), End: n.end, Skip: n.cfg.Host.Skip,
 	}
 }

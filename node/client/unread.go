@@ -291,6 +291,9 @@ func (u *unread) flush(ctx context.Context) {
 // clients it returns their own time.
 func (m Message) Now() time.Time {
 	if m.via != nil {
+		if h := m.via.cfg.Holder; h != nil && h.Skip != nil { // the next pong would bring a test's time too late
+			return time.Now().Add(h.Skip.Total())
+		}
 		if slot := m.via.in.slot.Load(); slot != nil {
 			return slot.ClusterTime()
 		}

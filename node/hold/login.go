@@ -117,7 +117,7 @@ func (p *program) newHeld(id string, handler Handler, how login) *Held {
 	h.link = handover.Link{
 		Holder: holder{h}, Login: how.step, Timeout: handler.FinishTimeout, Syncs: handler.Sync != nil,
 		Description: handler.Description, HidesSender: handler.hidesSender(), Public: handler.isPublic(), Deaf: handler.Message == nil,
-		Outcomes: &p.counts.outcomes,
+		Outcomes: &p.counts.outcomes, Skip: p.cfg.Skip,
 	}
 	h.link.Began, h.link.OfConn = clock.Now(), handler.Conn != nil
 	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))

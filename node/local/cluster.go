@@ -49,8 +49,9 @@ type machine struct {
 func StartCluster(t TB, changes ...func(*node.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Nodes: make([]*node.Node, 3)}
+	skip := new(system.Skip)
 	for i := range c.Nodes {
-		c.machines = append(c.machines, newMachine(fmt.Sprint("n", i+1), t.TempDir(), changes))
+		c.machines = append(c.machines, newMachine(fmt.Sprint("n", i+1), t.TempDir(), skip, changes))
 	}
 	t.Cleanup(c.stop)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -61,11 +62,12 @@ func StartCluster(t TB, changes ...func(*node.Config)) *Cluster {
 	return c
 }
 
-func newMachine(name, data string, changes []func(*node.Config)) *machine {
+func newMachine(name, data string, skip *system.Skip, changes []func(*node.Config)) *machine {
 	m := &machine{}
 	m.cfg = node.Config{
 		Name: name, Data: data, MinFreeDisk: 1, Mesh: node.Bind{Bind: "127.0.0.1:0"}, Timings: timings,
-		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: clusterName, Secret: secret}, Host: &system.Host{ListenPacket: m.listen},
+		Discover: node.Discover{Mode: node.DiscoverOff, Cluster: clusterName, Secret: secret},
+		Host:     &system.Host{ListenPacket: m.listen, Skip: skip},
 	}
 	for _, change := range changes {
 		change(&m.cfg)

@@ -2,8 +2,10 @@ package local_test
 
 import (
 	"testing"
+	"time"
 
 	"imroute/node"
+	"imroute/node/client"
 	"imroute/node/local"
 )
 
@@ -21,4 +23,21 @@ func Example() {
 		t.Fatal(err)
 	}
 	<-room.Lost()
+}
+
+// A test checks a reminder that is due tomorrow, without waiting for it.
+func ExampleAdvance() {
+	var t *testing.T // of your test
+
+	n := local.Start(t)
+	reminded := make(chan struct{})
+	if _, err := n.Hold(t.Context(), "order-7", node.Handler{Message: func(node.Message) { close(reminded) }}); err != nil {
+		t.Fatal(err)
+	}
+	tomorrow := local.Now(n).Add(24 * time.Hour)
+	if _, err := n.Send(t.Context(), "order-7", []byte("remind"), client.Schedule("reminder", tomorrow)); err != nil {
+		t.Fatal(err)
+	}
+	local.Advance(t, n, 24*time.Hour)
+	<-reminded
 }

@@ -1,5 +1,5 @@
 // Package local starts real nodes inside a test, for Go programs that hold ids: one with [Start], or three that can
-// fail with [StartCluster].
+// fail with [StartCluster]. [Advance] lets hours pass at once.
 package local
 
 import (
@@ -8,6 +8,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/guest"
+	"imroute/node/internal/base/system"
 )
 
 // TB is the part of testing.TB that this package needs.
@@ -30,12 +31,14 @@ func Start(t TB) *node.Node {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	n, err := node.Start(ctx, node.Config{
+	cfg := node.Config{
 		Name: "local", Data: t.TempDir(), MinFreeDisk: 1, Bootstrap: true, Mesh: node.Bind{Bind: "127.0.0.1:0"},
 		Discover: node.Discover{Cluster: clusterName, Secret: secret},
 		// The node leads after one to two heartbeats.
 		Timings: node.Timings{Heartbeat: 10 * time.Millisecond, Election: 10 * time.Millisecond, Renew: 50 * time.Millisecond},
-	}, nil)
+		Host:    &system.Host{Skip: new(system.Skip)},
+	}
+	n, err := node.Start(ctx, cfg, nil)
 	if err != nil {
 		t.Fatalf("starting a node for the test: %v", err)
 	}
@@ -54,7 +57,8 @@ func Join(t TB, n *node.Node) *guest.Guest {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	g, err := guest.Start(ctx, guest.Config{Join: []string{n.Addrs().Mesh}, Cluster: clusterName, Secret: secret}, nil)
+	cfg := guest.Config{Join: []string{n.Addrs().Mesh}, Cluster: clusterName, Secret: secret, Skip: n.Parts().Skip}
+	g, err := guest.Start(ctx, cfg, nil)
 	if err != nil {
 		t.Fatalf("starting a guest for the test: %v", err)
 	}

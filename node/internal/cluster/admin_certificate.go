@@ -40,7 +40,7 @@ func (m *Member) AdminCertificate(h *tls.ClientHelloInfo) (*tls.Certificate, err
 	case <-m.adminCert.ready:
 	case <-h.Context().Done():
 	}
-	if c := m.adminCert.cert.Load(); c != nil && m.Clock.Now().Before(c.Leaf.NotAfter) {
+	if c := m.adminCert.cert.Load(); c != nil && m.Clock.Actual().Before(c.Leaf.NotAfter) {
 		return c, nil
 	}
 	return &m.self.Identity().Cert, nil
@@ -61,12 +61,12 @@ func (m *Member) keepAdminCertificate(ctx context.Context) {
 		wait := adminCertAgain
 		c := m.adminCert.cert.Load()
 		if c != nil { // leave time for three tries, however short the certificate is valid
-			wait = min(wait, max(time.Second, c.Leaf.NotAfter.Sub(m.Clock.Now())/3))
+			wait = min(wait, max(time.Second, c.Leaf.NotAfter.Sub(m.Clock.Actual())/3))
 		}
 		if !clock.Sleep(ctx, wait) {
 			return
 		}
-		now := m.Clock.Now()
+		now := m.Clock.Actual()
 		if c != nil && now.After(c.Leaf.NotBefore) && c.Leaf.NotAfter.Sub(now) > c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3 &&
 			bytes.Equal(c.Leaf.AuthorityKeyId, m.self.Identity().Cert.Leaf.AuthorityKeyId) { // the same CA
 			continue

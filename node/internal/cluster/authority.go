@@ -88,7 +88,7 @@ func (m *Member) Problems() (out []string) {
 
 // misdatedCA reports whether the CA of this node's certificate has expired, or is not valid yet.
 func (m *Member) misdatedCA() bool {
-	chain, now := m.self.Identity().Cert.Certificate, m.Clock.Now()
+	chain, now := m.self.Identity().Cert.Certificate, m.Clock.Actual()
 	ca, err := x509.ParseCertificate(chain[len(chain)-1])
 	return err == nil && (now.Before(ca.NotBefore) || now.After(ca.NotAfter))
 }

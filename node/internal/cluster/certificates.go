@@ -87,7 +87,7 @@ func (m *Member) maySign(from wire.NodeID, q *secretsRequest) (crypto.PublicKey,
 // issue signs a certificate that the node from asked for.
 func (m *Member) issue(from wire.NodeID, ca *identity.CA, q *secretsRequest, pub crypto.PublicKey) ([]byte, error) {
 	m.log.Info("signed a certificate", "peer", q.SignNode, "names", q.SignNames, "asked_by", from)
-	ca = ca.At(m.Clock.Now())
+	ca = ca.At(m.Clock.Actual())
 	if len(q.SignNames) > 0 {
 		return ca.IssueServer(q.SignNames, pub, m.self.cfg.CertValidity)
 	}
@@ -160,11 +160,11 @@ func (m *Member) keepSecrets(ctx context.Context) {
 			}
 		}
 		id := m.self.Identity()
-		if id.NeedsRenewal(m.Clock.Now()) {
+		if id.NeedsRenewal(m.Clock.Actual()) {
 			if err := m.renewCertificate(ctx, id); err != nil {
 				m.log.Warn("renewing the certificate failed, it is tried again", "err", err, "expires", id.NotAfter())
 				// That leaves time for three tries, however short the certificate is valid.
-				wait = min(time.Minute, max(time.Second, id.NotAfter().Sub(m.Clock.Now())/3))
+				wait = min(time.Minute, max(time.Second, id.NotAfter().Sub(m.Clock.Actual())/3))
 			}
 		}
 	}

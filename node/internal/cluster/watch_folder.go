@@ -40,7 +40,7 @@ func (m *Member) watchFolder(ctx context.Context) {
 		if err == nil && m.BeforeWrite != nil {
 			err = m.BeforeWrite()
 		}
-		walltime.NoteRun(dir.Path(), m.Clock.Now())
+		walltime.NoteRun(dir.Path(), m.Clock.Actual())
 		if count%syncEvery == 0 || synced != nil {
 			synced = datadir.SyncDir(dir.Path())
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/system"
 	"imroute/node/internal/routing/quorum"
 	"imroute/node/internal/routing/registry"
 	"imroute/node/internal/transport/handover"
@@ -25,6 +26,7 @@ type Config struct {
 	Registry Registry
 
 	Propagator tracing.Propagator
+	Skip       *system.Skip // nil outside tests
 }
 
 // Host is the node or the guest around a program.

@@ -17,6 +17,8 @@ type Host struct {
 	Listen func(ctx context.Context, network, addr string) (net.Listener, error)
 	// Now reads the machine's time of day.
 	Now func() time.Time
+	// Skip is added to the cluster's time.
+	Skip *Skip
 	// BeforeWrite precedes each write to a Raft log, and each probe of the disk. It may block or fail.
 	BeforeWrite func() error
 	// FreeDisk returns the free bytes on the disk of the data folder.

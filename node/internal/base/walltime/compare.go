@@ -42,7 +42,7 @@ func (c *Clock) Reading() Reading {
 		r.System = system.UnixMilli()
 	}
 	if e.confirmed {
-		r.Confirmed, r.Lead = cluster.UnixMilli(), max(cluster.Sub(c.Passed()), 0)
+		r.Confirmed, r.Lead = cluster.UnixMilli(), max(cluster.Sub(c.passed()), 0)
 	}
 	return r
 }

@@ -19,6 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/base/clock"
+	"imroute/node/internal/base/system"
 )
 
 const (
@@ -63,6 +64,10 @@ type Caller interface {
 
 // Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Load.
 type Clock struct {
+	// Skip is nil outside tests, and fixed before the first use. Only Now and Passed add it. So the comparison of clocks sees
+	// no jump, and the time counts as having passed.
+	Skip *system.Skip
+
 	system func() time.Time // nil: time.Now
 	folder Folder
 	raft   Raft
@@ -124,19 +129,31 @@ func (c *Clock) Attach(raft Raft, nodes Caller, log *slog.Logger) {
 }
 
 // Now returns the cluster's time. It may jump, so do not measure durations with it.
-func (c *Clock) Now() time.Time {
+func (c *Clock) Now() time.Time { return c.withSkip(c.Actual()) }
+
+func (c *Clock) withSkip(t time.Time) time.Time {
+	if c.Skip == nil || t.IsZero() {
+		return t
+	}
+	return t.Add(c.Skip.Total())
+}
+
+// Actual is Now without Skip, for what is compared with a machine's clock: certificates, and the dates of files.
+func (c *Clock) Actual() time.Time {
 	_, cluster := c.read()
 	return cluster
 }
 
 // Passed returns a time that the clocks of a majority of the voters have reached. Now follows a machine's clock that is
 // a few seconds ahead, so whatever must never happen early goes by Passed. It is the zero time until the Clock is Settled.
-func (c *Clock) Passed() time.Time {
+func (c *Clock) Passed() time.Time { return c.withSkip(c.passed()) }
+
+func (c *Clock) passed() time.Time {
 	e := c.estimate.Load()
 	if !e.settled {
 		return time.Time{}
 	}
-	now, majority := c.Now(), e.origin.Add(clock.Now()-e.lead)
+	now, majority := c.Actual(), e.origin.Add(clock.Now()-e.lead)
 	if now.Before(majority) {
 		return now
 	}

@@ -114,6 +114,7 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	k.admission = newAdmission()
 	k.loads, k.saves = newStateBudget(), newStateBudget()
 	k.prover.init(k)
+	k.wakers.skipped = make(chan struct{}, 1)
 	k.compares = make(chan struct{}, comparesAtOnce)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleMaintenance)))

@@ -28,6 +28,8 @@ type wakers struct {
 	mu     sync.Mutex
 	byKind map[string]*kindWaker
 
+	skipped chan struct{} // capacity 1: a test has skipped time
+
 	recount  atomic.Bool  // an op may have changed the number of messages that are set aside
 	setAside atomic.Int64 // that number, up to MaxCounted; 0 unless this node writes
 
@@ -67,7 +69,13 @@ func (k *Coordinator) CanWake() *wire.Error {
 
 // keepWaking calls wakeKinds while this node writes.
 func (k *Coordinator) keepWaking() {
-	for clock.Tick(k.ctx, wakeTick) {
+	for {
+		select {
+		case <-time.After(clock.UntilTick(wakeTick)):
+		case <-k.wakers.skipped:
+		case <-k.ctx.Done():
+			return
+		}
 		if c := k.elected(); c != nil {
 			k.wakeKinds(c)
 		}

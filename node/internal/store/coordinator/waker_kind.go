@@ -59,6 +59,8 @@ type kindWaker struct {
 	now     func() time.Time // of the cluster
 	changes chan struct{}    // capacity 1: the feed may have grown
 	woken   chan wakeResult  // capacity maxWaking
+	skips   chan struct{}    // capacity 1: skipped has grown
+	skipped atomic.Int64     // the time that a test has skipped since the last shortenPauses
 	problem atomic.Pointer[string]
 
 	at, savedAt store.At
@@ -119,6 +121,7 @@ func newKindWaker(prefix string, c store.Storage, starter Starter, held func(str
 		prefix: prefix, store: c, starter: starter, held: held, applied: applied, now: now, rescan: true, window: maxWaking,
 		changes: make(chan struct{}, 1), woken: make(chan wakeResult, maxWaking), ids: map[string]*sleeper{}, unsaved: map[string]bool{},
 	}
+	w.skips = make(chan struct{}, 1)
 	w.members.Limit = 1000
 	return w
 }
@@ -146,6 +149,9 @@ func (w *kindWaker) run(ctx context.Context) (err error) {
 		case result := <-w.woken:
 			w.settle(result)
 		case <-tick.C:
+			err = w.review(ctx)
+		case <-w.skips:
+			w.shortenPauses()
 			err = w.review(ctx)
 		case <-resume:
 		case <-ctx.Done():

@@ -86,6 +86,7 @@ type Worker struct {
 	question uint64        // the id of the holder's frame while the phase is asked
 	began    time.Duration // of the running job
 	commit   commitOutcome // likewise
+	skipped  time.Duration // by a test, before that job began
 	finished uint64        // jobs so far
 	ahead    int           // jobs that are reserved beyond the present one
 	rested   bool          // see WorkSession.Rests
@@ -209,7 +210,7 @@ func (w *Worker) Begin(question uint64, round uint32, position uint64) {
 		w.s.AnswerHolder(question, wire.Unavailable, 0)
 		w.haltLocked(retryAfter)
 	default:
-		w.phase, w.question = asked, question
+		w.phase, w.question, w.skipped = asked, question, w.r.k.cfg.Clock.Skip.Total()
 		w.decideLocked()
 	}
 }
@@ -236,6 +237,7 @@ func (w *Worker) decideLocked() {
 func (w *Worker) grantLocked() {
 	w.answerLocked(wire.OK, w.pastLocked(w.jobs[0]).Attempts+1)
 	w.phase, w.began, w.commit = running, clock.Now(), notCommitted
+	w.skipped = w.r.k.cfg.Clock.Skip.Total()
 }
 
 func (w *Worker) answerLocked(code wire.Code, attempt int) {

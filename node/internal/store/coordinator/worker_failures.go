@@ -91,9 +91,11 @@ func (w *Worker) pastLocked(j job) store.Failed {
 }
 
 // failureLocked describes the first job as it would be if its present attempt failed now. pause may be 0.
+//
+// A test may skip time as soon as it has seen the handler fail, and before the node has. That time counts for the pause.
 func (w *Worker) failureLocked(why string, pause time.Duration) store.Failed {
 	f := w.pastLocked(w.jobs[0])
-	until := w.r.k.cfg.Clock.Now().Add(cmp.Or(pause, retryPauses.Pause(f.Attempts)))
+	until := w.r.k.cfg.Clock.Actual().Add(w.skipped + cmp.Or(pause, retryPauses.Pause(f.Attempts)))
 	return store.Failed{At: f.At, Name: f.Name, Attempts: f.Attempts + 1, Error: why, Until: until.UnixMilli()}
 }
 

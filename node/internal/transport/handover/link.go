@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/system"
 )
 
 // Link connects a held id with its client.
@@ -21,6 +22,7 @@ type Link struct {
 	HidesSender bool   // likewise
 	Public      bool   // goes with the login
 	Outcomes    *Outcomes
+	Skip        *system.Skip // nil outside tests
 
 	// Began is the time on package clock at which the program asked for the id. Each login names its age, so that one which
 	// was delayed replaces no newer one.
