@@ -62,18 +62,32 @@ func checkParts(o *Op) error {
 	return nil
 }
 
-// partsSize returns the most that the parts of the op in hand can take of the quota.
-func (d *Txn[K]) partsSize(o *Op) (size int) {
-	for i := range o.Parts {
-		switch part := &d.ops[d.firstPart[d.index]+i]; part.Kind {
-		case Send:
-			size += MessageBytes + len(part.Payload) + len(part.Data)
-		case Schedule:
-			size += idRowSize(ScheduleRow(part).Key, nil) + Size(&Change{Op: *part})
-		default: // a removal must not fail for its few bytes
+// mostBytes returns the most that a part can take of the quota.
+func mostBytes(part *Op) int {
+	switch part.Kind {
+	case Send:
+		return MessageBytes + len(part.Payload) + len(part.Data)
+	case Schedule:
+		return idRowSize(ScheduleRow(part).Key, nil) + Size(&Change{Op: *part})
+	default: // a removal must not fail for its few bytes
+		return 0
+	}
+}
+
+// refusalByQuota takes the bytes that the op in hand needs without its parts, which may be negative. The Seq of the answer
+// counts the first part that does not fit from 1, and is 0 if the state itself is too much.
+func (d *Txn[K]) refusalByQuota(o *Op, needed int) (_ Answer, refused bool) {
+	for parts := 0; parts <= o.Parts; parts++ {
+		if parts > 0 {
+			needed += mostBytes(&d.ops[d.firstPart[d.index]+parts-1])
+		}
+		if needed > 0 && !d.fits(o.Tenant, needed) {
+			answer := d.overQuota(o.Tenant)
+			answer.Seq = Seq(parts)
+			return answer, true
 		}
 	}
-	return size
+	return Answer{}, false
 }
 
 // refusalOfParts returns the answer to the first part of the op in hand that would be refused. Its Seq counts the parts from 1.

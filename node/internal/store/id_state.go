@@ -197,8 +197,8 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	if answer, refused := d.refusalOfParts(o); refused {
 		return answer
 	}
-	if !d.takeForSaving(o, saving) {
-		return d.overQuota(o.Tenant)
+	if answer, refused := d.takeForSaving(o, saving); refused {
+		return answer
 	}
 	s.Version, s.Value = saving.Next, saving.Value
 	if r != nil {
@@ -218,9 +218,9 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	return Answer{Code: wire.OK}
 }
 
-// takeForSaving counts the growth of a state against the quota, and returns false unless that and all parts fit. The job that
+// takeForSaving counts the growth of a state against the quota, unless that or a part does not fit. The job that
 // a commit finishes makes room, so that an id can work off the jobs that have filled the quota.
-func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) bool {
+func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) (_ Answer, refused bool) {
 	growth, freed := len(saving.Value)-d.idStateSize(o.From), 0
 	if r := saving.Receipt; r != nil {
 		growth += r.size(o.From, saving.Reply)
@@ -228,11 +228,11 @@ func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) bool {
 			freed = n.Size
 		}
 	}
-	if needed := growth + d.partsSize(o) - freed; needed > 0 && !d.fits(o.Tenant, needed) {
-		return false
+	if answer, refused := d.refusalByQuota(o, growth-freed); refused {
+		return answer, true
 	}
 	d.count(o.Tenant, max(growth, 0))
-	return true
+	return Answer{}, false
 }
 
 func (d *Txn[K]) putIDState(id string, s *IDState) {

@@ -105,7 +105,8 @@ func TestRefusedPartChangesNoRow(t *testing.T) {
 
 		t.Log("a quota")
 		appendOps(t, s, store.QuotaSetting{Bytes: bytesOfTenant(t, s, "") + 5000}.Op())
-		c.isRefused(with(sendPart(13, "dave", string(make([]byte, 5000)))), wire.Full, 0)
+		c.isRefused(with(sendPart(13, "dave", string(make([]byte, 5000)))), wire.Full, 3)
+		c.isRefused(c.commitOf(string(make([]byte, 6000)), sendPart(12, "bob", "hi")), wire.Full, 0)
 
 		t.Log("a former holder")
 		stale := with(sendPart(13, "dave", "late"))

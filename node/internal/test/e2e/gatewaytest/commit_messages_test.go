@@ -141,7 +141,8 @@ func (s *site) refusedWrites() []refusedWrite {
 	}
 	return []refusedWrite{
 		{
-			name: "quota", part: node.Outgoing{To: bob, Payload: make([]byte, 200<<10)}, code: wire.Full, texts: []string{"quota"},
+			name: "quota", part: node.Outgoing{To: bob, Payload: make([]byte, 200<<10)}, code: wire.Full,
+			texts: []string{`message 2, to "bob"`, "quota"},
 			prepare: func(*node.Held) func() {
 				s.Must(operator.SetStoreQuota(s.Ctx, "", 100<<10))
 				return func() { s.Must(operator.RemoveStoreQuota(s.Ctx, "")) }
