@@ -87,7 +87,8 @@ func TestWriteSendsToIDsUsersAndGroups(t *testing.T) {
 			s.Must(h.Save(s.Ctx, []byte("first"), messages("saved")...))
 			expectOnce(id + ":saved")
 			for range 2 {
-				if reply, err := s.nodes[0].Request(s.Ctx, client.ToClient(id), []byte("second"), client.KeepOnce("k")); string(reply.Payload) != "done" {
+				reply, err := s.nodes[0].Request(s.Ctx, client.ToClient(id), []byte("second"), client.KeepOnce("k"))
+				if string(reply.Payload) != "done" {
 					t.Fatalf("%s answers %q: %v", id, reply.Payload, err)
 				}
 			}
@@ -113,7 +114,8 @@ func TestWriteSchedulesAndRemoves(t *testing.T) {
 		s.placements(func(id string, holder hold.IDs) {
 			h := s.hold(holder, id, node.Handler{})
 			soon, later := time.Now().Add(5*time.Second), time.Now().Add(10*time.Second)
-			s.Must(h.Save(s.Ctx, []byte("1"), outgoing(box, "removed", client.Schedule("a", soon)), outgoing(box, "replaced", client.Schedule("b", soon))))
+			s.Must(h.Save(s.Ctx, []byte("1"),
+				outgoing(box, "removed", client.Schedule("a", soon)), outgoing(box, "replaced", client.Schedule("b", soon))))
 			s.Must(h.Save(s.Ctx, []byte("2"), outgoing(box, "", client.Unschedule("a")), outgoing(box, "due", client.Schedule("b", later))))
 			if s.expectText(boxes, id+":due"); time.Until(later) > time.Millisecond {
 				t.Errorf("the message is %v early", time.Until(later))
@@ -155,13 +157,22 @@ func (s *site) refusedWrites() []refusedWrite {
 				return func() {}
 			},
 		},
-		{name: "size", part: node.Outgoing{To: bob, Payload: make([]byte, wire.MaxPayload+1)}, code: wire.TooLarge, texts: []string{`message 2, to "bob"`}},
+		{
+			name: "size", part: node.Outgoing{To: bob, Payload: make([]byte, wire.MaxPayload+1)},
+			code: wire.TooLarge, texts: []string{`message 2, to "bob"`},
+		},
 		{
 			name: "schedule-size", code: wire.TooLarge, texts: []string{`message 2, to "bob"`, "scheduled"},
 			part: outgoing(bob, string(make([]byte, store.MaxScheduledPayload+1)), client.Schedule("k", time.Now())),
 		},
-		{name: "key", prepare: usesKey(bob), part: outgoing(bob, "other", client.KeepOnce("k")), code: wire.BadRequest, texts: []string{`message 2, to "bob"`, "key"}},
-		{name: "no-kind", part: node.Outgoing{To: client.ToClient("bux-1"), ToKind: true}, code: wire.Offline, texts: []string{`message 2, to "bux-1"`}},
+		{
+			name: "key", prepare: usesKey(bob), part: outgoing(bob, "other", client.KeepOnce("k")),
+			code: wire.BadRequest, texts: []string{`message 2, to "bob"`, "key"},
+		},
+		{
+			name: "no-kind", part: node.Outgoing{To: client.ToClient("bux-1"), ToKind: true},
+			code: wire.Offline, texts: []string{`message 2, to "bux-1"`},
+		},
 	}
 }
 
