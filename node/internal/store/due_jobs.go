@@ -20,6 +20,13 @@ func (d *Txn[K]) linkDueJob(o *Op, due *Scheduling, at At, job *queuedJob) {
 	d.putIDRow(o.To.Name, dueLinkKey(job.Schedule, at), IDRow{Value: encoded(job)})
 }
 
+// unlinkDueJob deletes a job's link, which need not have been read. job may be nil.
+func (d *Txn[K]) unlinkDueJob(id string, at At, job *queuedJob) {
+	if job != nil && job.Schedule != 0 {
+		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, dueLinkKey(job.Schedule, at)))
+	}
+}
+
 func (d *Txn[K]) needDueJobs(o *Op) {
 	d.needIDRows(o.To.Name, keyWith(string(rowDueLink), ScheduleRow(o).hash()))
 	d.needIDRow(o.To.Name, attemptsKey(o.To.Name))

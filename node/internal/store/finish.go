@@ -119,9 +119,7 @@ func (d *Txn[K]) finishJob(id string, name JobName, verdict Verdict) {
 
 // dropJobParts deletes a job's link and the copy of its message, which need not have been read.
 func (d *Txn[K]) dropJobParts(id string, at At, job *queuedJob) {
-	if job.Schedule != 0 {
-		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, dueLinkKey(job.Schedule, at)))
-	}
+	d.unlinkDueJob(id, at, job)
 	if job.Seq != 0 {
 		d.dropAttribute(d.conversation(d.tenant, UserOf(id), Address{Name: job.With}), jobCopyKey(job.Seq))
 	}

@@ -111,6 +111,7 @@ func (d *Txn[K]) setAside(o *Op) Answer {
 	}
 	d.putIDRow(o.From, keyAt(rowSetAside, at), row)
 	d.recordKey(o.From, at, job, Verdict{State: wire.MessageFailed, Failed: m.Failed}, false)
+	d.unlinkDueJob(o.From, at, job) // the record that says that the job has begun may expire now
 	if o.Queueing != nil {
 		d.dropFailure(o.From, at)
 	}

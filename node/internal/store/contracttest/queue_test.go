@@ -34,6 +34,7 @@ func TestQueue(t *testing.T) {
 			{"failing", testFailingJob},
 			{"quota", testJobQuota},
 			{"large jobs", testLargeJobs},
+			{"alarm that is set aside", testAlarmSetAside},
 		} {
 			t.Run(test.name, func(t *testing.T) {
 				q := &jobQueue{t: t, s: s, id: wire.ClientID{Tenant: fmt.Sprint("tenant-", i), ID: "order-1"}}
@@ -203,6 +204,17 @@ func testDueJobs(q *jobQueue) {
 	q.must(err)
 	q.want("the schedule of the job", *work.First.Jobs[0].Message.Scheduling, fmt.Sprint(store.Scheduling{Key: "alarm", Due: 1}))
 	q.finish(begun, next)
+}
+
+// An id that has only set-aside jobs loses its record of attempts, which says that they have begun.
+func testAlarmSetAside(q *jobQueue) {
+	alarm := q.ring("alarm")
+	q.reserve(store.Attempts{Holder: 1, Reserved: alarm.At, Begun: alarm.At}, alarm)
+	q.does(wire.OK, q.failureOp(store.SetAside, alarm))
+	q.expireAfter(3 * time.Hour)
+	q.does(wire.Gone, q.alarm(store.Unschedule, "", 1))
+	q.does(wire.OK, q.failureOp(store.Retry, alarm))
+	q.finish(alarm)
 }
 
 func testScheduleFence(q *jobQueue) {
