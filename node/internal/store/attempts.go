@@ -198,22 +198,33 @@ func (d *Txn[K]) isSuperseded(id string, holder, former wire.Epoch) bool {
 
 func (d *Txn[K]) needReservation(o *Op) {
 	d.needIDRow(UserOf(o.From), attemptsKey(o.From))
-	for _, m := range decoded[Reservation](o.Payload).Messages {
-		d.needIDRow(o.From, keyAt(rowRetry, m.At))
-		if d.needIDRow(o.From, keyAt(rowJob, m.At)); m.Seq != 0 {
-			conv := d.conversation(o.Tenant, UserOf(o.From), m.With)
-			d.Named[Place[K]{conv, m.Seq}] = nil
-			d.needHead(conv, jobCopyKey(m.Seq))
-			d.needHead(conv, receiptKey(o.From, m.Seq))
-		}
+	r := decoded[Reservation](o.Payload)
+	for _, m := range r.Messages {
+		d.needWaiting(o.From, m)
+	}
+	for _, f := range r.Failures {
+		d.needWaiting(o.From, f.Name)
 	}
 }
 
+func (d *Txn[K]) needWaiting(id string, m JobName) {
+	d.needIDRow(id, keyAt(rowRetry, m.At))
+	if d.needIDRow(id, keyAt(rowJob, m.At)); m.Seq != 0 {
+		conv := d.conversation(d.tenant, UserOf(id), m.With)
+		d.Named[Place[K]{conv, m.Seq}] = nil
+		d.needHead(conv, jobCopyKey(m.Seq))
+		d.needHead(conv, receiptKey(id, m.Seq))
+	}
+}
+
+// reserveJobs ignores the failure of a message that has ended. A node reports one if the holder dies while its commit is on
+// the way, and the id may never have another holder to clear it.
 func (d *Txn[K]) reserveJobs(o *Op) Answer {
 	r := decoded[Reservation](o.Payload)
 	if d.isSuperseded(o.From, r.Holder, r.Former) {
 		return Answer{Code: wire.Superseded}
 	}
+	r.Failures = slices.DeleteFunc(r.Failures, func(f Failed) bool { return f.Name.At != 0 && !d.isWaiting(o.From, f.Name) })
 	d.putAttempts(o.From, &r.Attempts)
 	answer := Answer{Code: wire.OK, At: d.Last}
 	for i, m := range r.Messages {
@@ -224,7 +235,7 @@ func (d *Txn[K]) reserveJobs(o *Op) Answer {
 	return answer
 }
 
-// isWaiting reports whether a message that needReservation has named is still to be handled.
+// isWaiting reports whether a message that needWaiting has named is still to be handled.
 func (d *Txn[K]) isWaiting(id string, m JobName) bool {
 	hasRow := d.idRow(id, keyAt(rowJob, m.At)) != nil
 	if m.Seq == 0 {

@@ -35,6 +35,7 @@ func TestQueue(t *testing.T) {
 			{"quota", testJobQuota},
 			{"large jobs", testLargeJobs},
 			{"alarm that is set aside", testAlarmSetAside},
+			{"failure after the end", testFailureAfterEnd},
 		} {
 			t.Run(test.name, func(t *testing.T) {
 				q := &jobQueue{t: t, s: s, id: wire.ClientID{Tenant: fmt.Sprint("tenant-", i), ID: "order-1"}}
@@ -312,6 +313,30 @@ func testFailingJob(q *jobQueue) {
 		q.finish(job) // the holder skips the chat message, and marks it as read
 		q.knows("poison", "failed")
 		q.expireAfter(25 * time.Hour)
+	}
+}
+
+// fails records a failed attempt at a job.
+func (q *jobQueue) fails(job store.JobName) {
+	q.t.Helper()
+	q.reserve(store.Attempts{Holder: 1, Failures: []store.Failed{{At: job.At, Name: job, Attempts: 1, Error: store.HolderEnded}}})
+}
+
+func (q *jobQueue) countFailing() int {
+	q.t.Helper()
+	messages, _, err := store.ListFailing(q.ask, store.FailingOf(q.id), 9)
+	q.must(err)
+	return len(messages)
+}
+
+// A holder may die while its commit is on the way to the store. Its node then reports a failure.
+func testFailureAfterEnd(q *jobQueue) {
+	h := loadState(q.t, q.s, q.id)
+	for _, send := range []func(string) store.Op{q.job, q.fromAnn} {
+		job := q.store(send("committed"))
+		q.does(wire.OK, q.commitOp(h, job, ""))
+		q.fails(job)
+		q.want("the failing jobs", q.countFailing(), "0")
 	}
 }
 
