@@ -141,6 +141,7 @@ func (d *Txn[K]) forgetJob(id string, key []byte) {
 	if job == nil {
 		return
 	}
+	d.dropFailure(id, positionIn(key))
 	if d.dropJobParts(id, positionIn(key), job); job.Key != 0 {
 		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, jobRecordKey(job.Key)))
 	}

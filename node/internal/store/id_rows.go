@@ -222,6 +222,7 @@ func (d *Txn[K]) needDroppedIDRow(o *Op) {
 	if name := d.idRowName(o.From, o.Payload); name.isSchedule() {
 		d.needScheduleNamed(name)
 	}
+	d.needIDRow(UserOf(o.From), attemptsKey(o.From)) // see forgetJob
 }
 
 func (d *Txn[K]) applyDropIDRow(o *Op) Answer {

@@ -36,6 +36,7 @@ func TestQueue(t *testing.T) {
 			{"large jobs", testLargeJobs},
 			{"alarm that is set aside", testAlarmSetAside},
 			{"failure after the end", testFailureAfterEnd},
+			{"failure of a deleted sender's job", testFailureOfDeletedSender},
 		} {
 			t.Run(test.name, func(t *testing.T) {
 				q := &jobQueue{t: t, s: s, id: wire.ClientID{Tenant: fmt.Sprint("tenant-", i), ID: "order-1"}}
@@ -338,6 +339,15 @@ func testFailureAfterEnd(q *jobQueue) {
 		q.fails(job)
 		q.want("the failing jobs", q.countFailing(), "0")
 	}
+}
+
+func testFailureOfDeletedSender(q *jobQueue) {
+	job := q.store(q.fromAnn("poison"))
+	q.fails(job)
+	q.want("the failing jobs", q.countFailing(), "1")
+	q.does(wire.OK, q.byAnn(store.Erase, job.Seq))
+	q.forget("ann")
+	q.want("after the deletion", q.countFailing(), "0")
 }
 
 func testJobQuota(q *jobQueue) {
