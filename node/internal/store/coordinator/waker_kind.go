@@ -37,6 +37,10 @@ const (
 	warnAfter  = 3                      // failed starts of an id before health names it
 )
 
+// pauseRecheck is the longest time between two looks at an id whose job waits for a retry. The deletion of a user may end
+// that job without a change that names the id.
+const pauseRecheck = time.Minute
+
 // openPauses are those after the failed starts of an id.
 var openPauses = backoff.Policy{First: time.Second, Max: time.Minute, Jitter: backoff.Below}
 
@@ -458,7 +462,7 @@ func (w *kindWaker) settle(result wakeResult) {
 			w.unsaved[result.id] = false
 		}
 	case result.pause > 0 && !s.changed:
-		s.until = now + result.pause
+		s.until = now + min(result.pause, pauseRecheck)
 	case result.pause > 0: // an operator may have ended it meanwhile
 	case why == nil:
 		s.failures, w.failedInRow, w.fullInRow, w.window = 0, 0, 0, min(w.window+1, maxWaking)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/store"
 )
 
@@ -31,4 +32,13 @@ func TestWakerLooksAtRoutesOnlyAfterAChange(t *testing.T) {
 	review(1, 0)
 	applied, isHeld = 2, false
 	review(2, 1)
+}
+
+func TestWakerLooksAgainDuringALongPause(t *testing.T) {
+	w := newKindWaker("job-", emptyStore{}, oneInstance{}, nil, nil, time.Now)
+	s := w.add("job-1")
+	w.settle(wakeResult{id: "job-1", pause: blockedPause})
+	if wait := s.until - clock.Now(); wait <= 0 || wait > time.Minute {
+		t.Errorf("the next look is in %v", wait)
+	}
 }
