@@ -99,12 +99,16 @@ func (w *Worker) failureLocked(why string, pause time.Duration) store.Failed {
 	return store.Failed{At: f.At, Name: f.Name, Attempts: f.Attempts + 1, Error: why, Until: until.UnixMilli()}
 }
 
-// deathLocked is failureLocked for the death of the holder.
+// deathLocked is failureLocked for the death of the holder. It blocks no job while the cluster has no queues, because an
+// operator could neither see nor resolve that.
 func (w *Worker) deathLocked() store.Failed {
 	past := w.pastLocked(w.jobs[0])
 	pause := retryPauses.Pause(past.Attempts)
 	if w.suspect.alone {
-		past.Alone, pause = past.Alone+1, max(pause, pauseAfterDeath)
+		pause = max(pause, pauseAfterDeath)
+		if w.r.k.hasQueues() {
+			past.Alone++
+		}
 	}
 	f := w.failureLocked(store.HolderEnded, pause)
 	f.Earlier, f.Deaths, f.Alone = past.LastError(), past.Deaths+1, past.Alone
