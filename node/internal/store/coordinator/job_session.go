@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/routing"
@@ -58,11 +59,16 @@ func (k *Coordinator) ServeJobs(s WorkSession, asks bool) *Worker {
 
 // giveAsJob reports whether the open session of an id gets a direct message through its Worker, or the id's next session does.
 func (k *Coordinator) giveAsJob(l *routing.Incarnation, id wire.ClientID, c *live) bool {
-	if c.Kind != store.Queued && !k.IsOfKind(id) {
+	if c.Kind != store.Queued && !k.IsOfKind(id) && !k.servesJobs(id) {
 		return false
 	}
 	open, _ := l.Holders(id)
 	return open == nil || k.clients.ServeJobs(open)
+}
+
+// servesJobs reports whether an id has a Worker without a sync. An id without a kind gets one for an alarm, if it once had Sync.
+func (k *Coordinator) servesJobs(id wire.ClientID) bool {
+	return slices.ContainsFunc(k.readersOf(id), func(r *Reader) bool { return sessionOf(r) != r.s && r.s.Client() == id })
 }
 
 // Handled notes that an id without a Worker has handled a direct message. That leaves the read marks alone. It does not block.

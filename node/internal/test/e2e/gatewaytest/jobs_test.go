@@ -165,6 +165,24 @@ func TestIDWithoutSyncReportsHandledJob(t *testing.T) {
 	})
 }
 
+// The id keeps its queue, so an alarm is still a job, and brings a Worker.
+func TestIDThatHadSyncGetsEachMessageOnce(t *testing.T) {
+	withSite(t, func(_ *testing.T, s *site) {
+		log := &commandLog{site: s}
+		former := s.hold(s.nodes[0], "job-1", log.handler(nil))
+		s.storeWithKeys("job-1", "with Sync")
+		s.awaitStatus("job-1", "with Sync", jobDone)
+		s.Must(former.Release())
+
+		s.hold(s.nodes[0], "job-1", node.Handler{Message: log.handler(nil).Message})
+		_, err := s.nodes[0].Send(s.Ctx, "job-1", []byte("alarm"), client.Schedule("alarm", time.Now()))
+		s.Must(err)
+		log.wants("with Sync", "alarm")
+		s.storeWithKeys("job-1", "later")
+		log.wantsOnly("with Sync", "alarm", "later")
+	})
+}
+
 func TestMessagesHandledBeforeQueuesDoNotRunAgain(t *testing.T) {
 	testcluster.Virtual(t, func(_ *testing.T, c *testcluster.Cluster) {
 		old := c.Found("n1", func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ProgramFeatureLevel - 1 })
