@@ -12,8 +12,9 @@ var foreignMethods = map[string]bool{
 	"program.Program": true, // every start of a node makes this assertion
 
 	"identity.interface{Equal(crypto.PublicKey) bool}": true,
-	"lane.tryStream": true, // quic-go
-	"kit.sliceValue": true, // pflag
+	"durable.interface{Unwrap() []error}":              true, // errors.Join
+	"lane.tryStream":                                   true, // quic-go
+	"kit.sliceValue":                                   true, // pflag
 }
 
 // TestNoMethodIsLookedUp fails for a type assertion to an interface of ours that the compiler checks

@@ -22,6 +22,7 @@ const (
 	ExportTypeMembership       = "membership"
 	ExportTypeMessage          = "message"
 	ExportTypeScheduled        = "scheduled" // by the user; the message has its due time
+	ExportTypeJob              = "job"       // for the user's id, and not done
 	ExportTypeMQTTSession      = "mqtt_session"
 	ExportTypeMQTTSubscription = "mqtt_subscription"
 	ExportTypeMQTTWill         = "mqtt_will"

@@ -1274,6 +1274,7 @@ components:
             - membership
             - message
             - scheduled
+            - job
             - mqtt_session
             - mqtt_subscription
             - mqtt_will
@@ -1308,6 +1309,7 @@ components:
         - membership
         - message
         - scheduled
+        - job
         - mqtt_session
         - mqtt_subscription
         - mqtt_will

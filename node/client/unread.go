@@ -288,8 +288,16 @@ func (u *unread) flush(ctx context.Context) {
 }
 
 // Now returns the cluster's time for an id of package hold, so a wrong clock of the program's machine does not matter. For other
-// clients it returns their own time.
+// clients it returns their own time. It is never before Due.
 func (m Message) Now() time.Time {
+	if now := m.estimateNow(); now.After(m.Due) {
+		return now
+	}
+	return m.Due
+}
+
+// estimateNow lags by the time that the last pong has taken.
+func (m *Message) estimateNow() time.Time {
 	if m.via != nil {
 		if h := m.via.cfg.Holder; h != nil && h.Skip != nil { // the next pong would bring a test's time too late
 			return time.Now().Add(h.Skip.Total())

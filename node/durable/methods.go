@@ -18,6 +18,8 @@ type methodSet struct {
 	state  reflect.Type
 	zero   []byte // the JSON of a new state
 	byName map[string]reflect.Method
+
+	mayShare bool // see pointsToStructs
 }
 
 // methodSets has the result of methodsOf for each type that has passed its checks.
@@ -28,7 +30,7 @@ func methodsOf(state reflect.Type) (*methodSet, error) {
 	if known, ok := methodSets.Load(state); ok {
 		return known.(*methodSet), nil
 	}
-	set := &methodSet{state: state, byName: map[string]reflect.Method{}}
+	set := &methodSet{state: state, byName: map[string]reflect.Method{}, mayShare: pointsToStructs(state)}
 	err := checkType(state, state.String())
 	if err == nil {
 		zero := reflect.New(state)

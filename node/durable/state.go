@@ -66,6 +66,9 @@ func makeMaps(v reflect.Value) {
 // encode returns what the store should have.
 func (s *decodedState) encode() (storedState, error) {
 	state, err := json.Marshal(s.value.Interface(), lenient)
+	if err == nil && s.set.mayShare {
+		err = sharingCheck{}.check(s.value)
+	}
 	switch {
 	case err != nil:
 		return storedState{}, fmt.Errorf("the new state: %w", err)

@@ -83,6 +83,7 @@ func TestTypesThatJSONWouldDamage(t *testing.T) {
 		}{},
 		"skip the field S.Mutex.":  struct{ sync.Mutex }{},
 		"S.Items.Any is the inter": struct{ Items []struct{ Any any } }{},
+		"the keys of S.Cells":      struct{ Cells map[item]string }{},
 		"S.Done is a chan":         struct{ Done chan int }{},
 		"S embeds time.Time": struct {
 			time.Time
@@ -95,6 +96,31 @@ func TestTypesThatJSONWouldDamage(t *testing.T) {
 	} {
 		if err := checkType(reflect.TypeOf(value), "S"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestSharedStructsAreRefused(t *testing.T) {
+	type auction struct {
+		Best           *item
+		Bids           []item
+		ByName         map[string]*item
+		Opened, Closed *time.Time
+	}
+	bids, now := []item{{}, {}}, time.Now()
+	for name, c := range map[string]struct {
+		state  auction
+		shares bool
+	}{
+		"an element of a list": {auction{Best: &bids[1], Bids: bids}, true},
+		"an element of a map":  {auction{Best: &bids[0], ByName: map[string]*item{"ann": &bids[0]}}, true},
+		"a copy":               {auction{Best: new(bids[1]), Bids: bids}, false},
+		"a time":               {auction{Opened: &now, Closed: &now}, false},
+	} {
+		set := &methodSet{mayShare: pointsToStructs(reflect.TypeFor[auction]())}
+		s := decodedState{set: set, value: reflect.ValueOf(&c.state)}
+		if _, err := s.encode(); (err != nil) != c.shares {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

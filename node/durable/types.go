@@ -40,7 +40,9 @@ func (visited typeCheck) check(t reflect.Type, path string) error {
 		return checkOwnForm(t, path)
 	}
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Map:
+		return cmp.Or(checkKey(t.Key(), path), visited.check(t.Elem(), path))
+	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return visited.check(t.Elem(), path)
 	case reflect.Struct:
 		return visited.checkFields(t, path, map[string]bool{})
@@ -51,6 +53,16 @@ func (visited typeCheck) check(t reflect.Type, path string) error {
 	default:
 		return nil
 	}
+}
+
+func checkKey(t reflect.Type, path string) error {
+	if t.Kind() != reflect.Pointer && implementsOne(t, marshalers) {
+		return checkOwnForm(t, path)
+	}
+	if zero := reflect.Zero(t); zero.CanInt() || zero.CanUint() || zero.CanFloat() || t.Kind() == reflect.String {
+		return nil
+	}
+	return fmt.Errorf("JSON cannot store the keys of %s: use strings or numbers, or give %s MarshalText and UnmarshalText", path, t)
 }
 
 // checkOwnForm checks a type that encodes itself.

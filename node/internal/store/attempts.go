@@ -98,6 +98,12 @@ func (a *Attempts) cancellation(at At, stored int64) wire.Code {
 	return wire.OK
 }
 
+// mayBeRunning reports whether the last attempt at a message has begun, and has no outcome.
+func (a *Attempts) mayBeRunning(at At) bool {
+	f := a.FailureOf(at)
+	return at <= a.Begun && (f == nil || f.Error == HolderEnded)
+}
+
 // FailureOf returns the entry of a message, or nil.
 func (a *Attempts) FailureOf(at At) *Failed {
 	if i := slices.IndexFunc(a.Failures, func(f Failed) bool { return f.At == at }); i >= 0 {

@@ -146,11 +146,13 @@ func (d *Txn[K]) refusalOfSchedule(part *Op, added map[string]uint64) Answer {
 }
 
 // applyParts follows the rest of the op in hand.
-func (d *Txn[K]) applyParts(o *Op) {
+func (d *Txn[K]) applyParts(o *Op, hasMessage bool) {
 	first := d.firstPart[d.index]
-	d.reserved = true
+	if d.reserved = true; hasMessage {
+		d.committer = o.From
+	}
 	for i := range o.Parts {
 		d.Apply(first + i)
 	}
-	d.reserved = false
+	d.reserved, d.committer = false, ""
 }

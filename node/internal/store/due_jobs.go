@@ -1,11 +1,13 @@
 package store
 
-// A scheduled job that is due may wait in its queue for long, and can be replaced or removed until its handler begins. A
-// rule must name its rows before it has read any, so a link leads from the schedule's key to the job:
+import "imroute/mesh/wire"
+
+// A scheduled job that is due may wait in its queue for long, also between its attempts. It can be replaced or removed unless
+// a handler may be running it. A rule must name its rows before it has read any, so a link leads from the schedule's key to the job:
 //
 //	l schedule at → the job's row, without its message
 //
-// A holder reserves such a job only when it begins it. So Attempts.Begun says whether it is too late.
+// A holder reserves such a job only when it begins it. So the id's Attempts say whether it may be running.
 const rowDueLink = 'l'
 
 func dueLinkKey(schedule uint64, at At) []byte {
@@ -32,17 +34,21 @@ func (d *Txn[K]) needDueJobs(o *Op) {
 	d.needIDRow(o.To.Name, attemptsKey(o.To.Name))
 }
 
-// dropDueJobs cancels the jobs with the key of a Schedule or an Unschedule that have not begun, and reports whether there
-// was one.
+// dropDueJobs cancels the jobs with the key of a Schedule or an Unschedule, and reports whether there was one. An id has one
+// message at a time, so while it commits another one, an attempt without an outcome is that of a holder that has died.
 func (d *Txn[K]) dropDueJobs(o *Op) (dropped bool) {
 	if o.Queueing == nil {
 		return false
 	}
 	id := o.To.Name
 	for _, link := range d.idRows(id, keyWith(string(rowDueLink), ScheduleRow(o).hash())) {
-		at := positionIn(link.Key)
-		if at <= d.attemptsOf(id).Begun {
+		at, attempts := positionIn(link.Key), d.attemptsOf(id)
+		if attempts.mayBeRunning(at) && d.committer != id {
 			continue
+		}
+		if at <= attempts.Begun { // later jobs may be waiting for the end of its pause
+			d.dropFailure(id, at)
+			d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: id})
 		}
 		key, job := keyAt(rowJob, at), decoded[queuedJob](link.Value)
 		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))

@@ -219,7 +219,7 @@ func (d *Txn[K]) revisit(o *Op) Answer {
 	}
 	f.Until, f.Alone = 0, min(f.Alone, MaxDeathsAlone-1)
 	d.putAttempts(o.From, a)
-	return Answer{Code: wire.OK, At: d.tellHolder(o)}
+	return Answer{Code: wire.OK, At: d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: o.From})}
 }
 
 // giveUp leaves the read mark to the id's holder, which skips a message with a receipt.
@@ -230,12 +230,12 @@ func (d *Txn[K]) giveUp(o *Op) Answer {
 	}
 	d.finishJob(o.From, JobName{At: f.At, Seq: o.Seq}, Verdict{State: wire.MessageFailed, Failed: f.outcome()})
 	d.putEmptyReceipt(o.From, o.Seq)
-	return Answer{Code: wire.OK, At: d.tellHolder(o)}
+	return Answer{Code: wire.OK, At: d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: o.From})}
 }
 
-// tellHolder makes the change by which an id's node, or the writer that opens the id, learns of an operator's decision.
-func (d *Txn[K]) tellHolder(o *Op) At {
-	return d.add(OpOfID(Revisit, wire.ClientID{Tenant: o.Tenant, ID: o.From}), Place[K]{Conversation: d.conv}).At
+// tellHolder makes the change by which an id's node, or the writer that opens the id, learns that a pause has ended early.
+func (d *Txn[K]) tellHolder(id wire.ClientID) At {
+	return d.add(OpOfID(Revisit, id), Place[K]{Conversation: d.conv}).At
 }
 
 func checkFinish(o *Op) error {

@@ -67,7 +67,7 @@ func LoadStateOp(id wire.ClientID) Op {
 type Saving struct {
 	Version uint64 `cbor:"-"`
 	Next    uint64 `cbor:"-"` // the new version
-	// Replaces is the length of the present value, as far as the holder knows. It changes no result: see Touched.
+	// Replaces is the length of the present value, as far as the holder knows, and of the job that ends. It changes no result: see Touched.
 	Replaces int `cbor:"-"`
 
 	Value   []byte   `cbor:"1,keyasint,omitempty"`
@@ -214,7 +214,7 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 	if saving.Marks {
 		d.markRead(&Op{Tenant: o.Tenant, From: o.From, To: o.To, Withheld: o.Withheld}, r.Seq)
 	}
-	d.applyParts(o)
+	d.applyParts(o, r != nil)
 	return Answer{Code: wire.OK}
 }
 

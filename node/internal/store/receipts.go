@@ -51,6 +51,8 @@ type Receipt struct {
 	With Address `cbor:"5,keyasint,omitzero"`
 	Seq  Seq     `cbor:"6,keyasint,omitempty"`
 	At   At      `cbor:"7,keyasint,omitempty"`
+	// Runs says that the holder has not finished the job. If that has left the queue, an operator has discarded it.
+	Runs bool `cbor:"8,keyasint,omitempty"`
 }
 
 // ReceiptOf names the receipt that a message gets if it is committed now, by the cluster's time.
@@ -129,7 +131,7 @@ func (d *Txn[K]) hasReceipt(id string, r *Receipt, head *stateHead) bool {
 		return d.attribute(d.conv, receiptKey(id, r.Seq)) != nil
 	case r.At != 0:
 		job, _ := d.waitingJob(id, r.At)
-		return job == nil && r.At <= head.At
+		return job == nil && (r.At <= head.At || r.Runs)
 	}
 	return slices.ContainsFunc(r.keys(), func(key []byte) bool { return d.idRow(id, key) != nil })
 }

@@ -143,7 +143,7 @@ func (d *Txn[K]) retry(o *Op) Answer {
 	d.putIDRow(o.From, keyAt(rowRetry, at), *row)
 	d.recordKey(o.From, at, job, Verdict{State: wire.MessageWaiting, Retrying: true}, false)
 	if !d.hasText(o.Seq) {
-		return Answer{Code: wire.OK, At: d.tellHolder(o)}
+		return Answer{Code: wire.OK, At: d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: o.From})}
 	}
 	c := d.add(Op{Kind: Retry, Tenant: o.Tenant, From: o.From, To: o.To, Seq: o.Seq}, Place[K]{Conversation: d.conv})
 	d.putAttribute(d.conv, Attribute{Key: verdictKey(o.From, o.Seq), Value: encoded(Verdict{Retrying: true}), At: c.At})

@@ -30,15 +30,19 @@ func Touched(o *Op) int {
 func FreesSpace(o *Op) bool {
 	const (
 		shortReply  = 1 << 10      // its receipt expires
-		smallGrowth = MessageBytes // of a state, which the row of a job makes up for
+		smallGrowth = MessageBytes // which the row of a job makes up for
 	)
-	if o.Kind != SaveState && o.Kind != Commit || o.Parts > 0 {
+	if o.Kind != SaveState && o.Kind != Commit {
 		return false
 	}
-	if Touched(o) > 2*(MessageBytes+len(o.Payload)) {
+	if Touched(o) > 2*((1+o.Parts)*MessageBytes+len(o.Payload)) {
 		return true
 	}
 	s := savingOf(o)
-	deletes := Touched(o) > 0 && len(o.Payload) <= shortReply && len(s.Value) == 0
-	return deletes || o.Kind == Commit && s.Receipt != nil && s.Receipt.At != 0 && len(s.Value) <= Touched(o)+smallGrowth
+	takes := len(s.Value)
+	for _, part := range PartsOf(o) {
+		takes += mostBytes(&part)
+	}
+	deletes := Touched(o) > 0 && len(o.Payload) <= shortReply && takes == 0
+	return deletes || o.Kind == Commit && s.Receipt != nil && s.Receipt.At != 0 && takes <= Touched(o)+smallGrowth
 }

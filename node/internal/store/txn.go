@@ -40,7 +40,8 @@ type Txn[K comparable] struct {
 	forgotten map[K]Seq        // the messages up to here are deleted by this Txn
 	usage     map[string]Usage // see Limit; nil: there are no quotas
 
-	reserved bool // the op in hand is a part, for which its commit has checked the quota
+	reserved  bool   // the op in hand is a part, for which its commit has checked the quota
+	committer string // the id of that commit, unless it is a save without a message
 
 	ops          []Op        // followed by their parts
 	firstPart    map[int]int // of each op that has some

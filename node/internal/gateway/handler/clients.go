@@ -88,9 +88,11 @@ type Clients struct {
 
 var (
 	// The router finds these on a sender.
-	_ routing.Session    = (*gateway.Session)(nil)
-	_ routing.Hider      = (*gateway.Session)(nil)
-	_ routing.Restricted = (*gateway.Session)(nil)
+	_ routing.Session     = (*gateway.Session)(nil)
+	_ routing.Hider       = (*gateway.Session)(nil)
+	_ routing.Restricted  = (*gateway.Session)(nil)
+	_ routing.JobHolder   = (*gateway.Session)(nil)
+	_ routing.EarlyCaller = (*gateway.Session)(nil)
 )
 
 // New returns Clients whose waits end with ctx.

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
 )
 
 func TestQueue(t *testing.T) {
@@ -34,6 +35,7 @@ func TestQueue(t *testing.T) {
 			{"failing", testFailingJob},
 			{"quota", testJobQuota},
 			{"large jobs", testLargeJobs},
+			{"alarm that has been tried", testTriedAlarm},
 			{"alarm that is set aside", testAlarmSetAside},
 			{"failure after the end", testFailureAfterEnd},
 			{"failure of a deleted sender's job", testFailureOfDeletedSender},
@@ -206,6 +208,27 @@ func testDueJobs(q *jobQueue) {
 	q.must(err)
 	q.want("the schedule of the job", *work.First.Jobs[0].Message.Scheduling, fmt.Sprint(store.Scheduling{Key: "alarm", Due: 1}))
 	q.finish(begun, next)
+}
+
+func testTriedAlarm(q *jobQueue) {
+	try := func(text, outcome string) {
+		job := q.ring(text)
+		failed := store.Failed{At: job.At, Name: job, Attempts: 1, Error: outcome}
+		q.reserve(store.Attempts{Holder: 1, Reserved: job.At, Begun: job.At, Failures: []store.Failed{failed}}, job)
+	}
+	try("failed", "the bank is down")
+	q.does(wire.OK, q.alarm(store.Unschedule, "", 1))
+	q.holds("")
+
+	try("in doubt", store.HolderEnded)
+	h := loadState(q.t, q.s, q.id)
+	saving := store.Saving{Version: h.version, Next: h.version + 1, Parts: []store.Op{q.alarm(store.Unschedule, "", 1)}}
+	q.does(wire.OK, saving.Op(q.id)) // the job's own handler may have saved
+	q.holds("in doubt")
+	saving = store.Saving{Version: saving.Next, Next: saving.Next + 1, Parts: []store.Op{q.alarm(store.Unschedule, "", 1)}}
+	saving.Receipt = store.ReceiptOf(&handover.MessageName{Key: 1}, time.Now())
+	q.does(wire.OK, saving.Op(q.id))
+	q.holds("")
 }
 
 // An id that has only set-aside jobs loses its record of attempts, which says that they have begun.

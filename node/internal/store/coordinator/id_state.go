@@ -98,7 +98,7 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 	committed := func() {}
 	if call.Message != nil && call.Message.At != 0 && k.hasQueues() {
 		saving.Finishes = true
-		saving.Marks, committed = k.beginCommit(id, store.At(call.Message.At))
+		committed = k.beginCommit(id, &saving)
 	}
 	a, err := k.doForState(ctx, saving.Op(id))
 	switch {

@@ -44,6 +44,7 @@ type job struct {
 
 	stored    int64                // its time, in milliseconds
 	key       uint64               // of its record, if it is no chat message; otherwise 0
+	size      int                  // of its payload, likewise
 	scheduled bool                 // it can be replaced until it begins
 	skipped   bool                 // it must not begin, and only waits for its turn to be finished
 	visit     *ownership.Multicast // of a group that the id only visits, which the store cannot send again; otherwise nil
@@ -115,7 +116,7 @@ func (w *Worker) sentLocked(c *store.Change) {
 	j := job{JobName: store.JobName{At: c.At, With: c.Seen(user), Seq: c.Seq}, stored: c.Time.UnixMilli()}
 	switch {
 	case c.Kind == store.Queued:
-		j.With, j.key, j.scheduled = store.Address{Name: user}, c.Queueing.Key, c.Scheduling != nil
+		j.With, j.key, j.size, j.scheduled = store.Address{Name: user}, c.Queueing.Key, len(c.Payload), c.Scheduling != nil
 	case !bringsMessage(&c.Op), c.Gone, c.Imported, store.UserOf(c.From) == user, w.terms.onlyJobs && c.To.Kind == wire.ToGroup:
 		return
 	}
@@ -363,20 +364,22 @@ func (w *Worker) closedLocked() {
 	w.r.k.suspects.forget(w)
 }
 
-// beginCommit precedes the commit of a stored message. It reports whether that may mark the message as read, which must not
-// pass the outcome of an earlier one. done follows if the commit has succeeded.
-func (k *Coordinator) beginCommit(id wire.ClientID, at store.At) (marks bool, done func()) {
+// beginCommit completes the commit of a stored message. That marks the message as read, unless the mark would pass the outcome
+// of an earlier one. done follows if the commit has succeeded.
+func (k *Coordinator) beginCommit(id wire.ClientID, saving *store.Saving) (done func()) {
+	at := saving.Receipt.At
 	for _, r := range k.readersOf(wire.ClientID{Tenant: id.Tenant, ID: id.User()}) {
 		r.mu.Lock()
 		w := r.work
 		runs := func() bool { return w != nil && w.phase == running && w.jobs[0].At == at && w.s.Client() == id }
 		found, outcome := runs(), needsMark
 		if found && (w.record.isSaved() || w.jobs[0].Seq == 0) {
-			marks, outcome = w.jobs[0].Seq != 0, needsNothing
+			saving.Marks, saving.Receipt.Runs, outcome = w.jobs[0].Seq != 0, w.jobs[0].Seq == 0, needsNothing
+			saving.Replaces += w.jobs[0].size
 		}
 		r.mu.Unlock()
 		if found {
-			return marks, func() {
+			return func() {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				if runs() {
@@ -385,5 +388,5 @@ func (k *Coordinator) beginCommit(id wire.ClientID, at store.At) (marks bool, do
 			}
 		}
 	}
-	return false, func() {}
+	return func() {}
 }

@@ -271,7 +271,7 @@ func TestRemovingAKind(t *testing.T) {
 		n = restartWith(c, "n1", store)
 		api := c.API(n)
 		c.Must(api.RemoveKind(c.Ctx, "a-*", false)) // the data is that of longer kinds
-		for pattern, has := range map[string]string{"a-state-*": "a state", "a-job-*": "a stored message", "a-alarm-*": "a scheduled message"} {
+		for pattern, has := range map[string]string{"a-state-*": "a state", "a-job-*": "a job that waits", "a-alarm-*": "a scheduled message"} {
 			c.Must(testcluster.IsError(api.RemoveKind(c.Ctx, pattern, false), has), api.RemoveKind(c.Ctx, pattern, true))
 		}
 		if err := api.RemoveKind(c.Ctx, "a-*", false); !admin.IsNotFound(err) {

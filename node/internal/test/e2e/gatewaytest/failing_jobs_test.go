@@ -1,6 +1,7 @@
 package gatewaytest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
@@ -179,5 +181,102 @@ func TestJobThatKillsItsProcessBlocksOnlyItsID(t *testing.T) {
 		s.Must(err)
 		poison.wants("poison", "poison", "poison", "poison", "poison", "later")
 		s.awaitFailed()
+	})
+}
+
+// A failed alarm waits for an hour, and so does the job behind it.
+func TestFailedAlarmCanBeRemovedOrReplaced(t *testing.T) {
+	for _, change := range []string{"removed by a sender", "removed by a commit", "replaced by a commit"} {
+		t.Run(change, func(t *testing.T) {
+			withSite(t, func(t *testing.T, s *site) {
+				log, n, self := &commandLog{site: s}, s.nodes[0], client.ToClient("job-1")
+				s.Must(s.nodes[1].Declare(s.Ctx, node.Kind{Pattern: "job-*", Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+					_, err := h.Load(ctx)
+					return log.handler(func(m node.Message) {
+						switch string(m.Payload) {
+						case "alarm":
+							m.Refuse(client.RetryAfter(time.Hour, errBank))
+						case "removed by a commit":
+							_ = h.Commit(m, nil, nil, node.Outgoing{To: self, Options: []client.SendOption{client.Unschedule("k")}})
+						case "replaced by a commit":
+							later := client.Schedule("k", m.Now().Add(time.Hour))
+							_ = h.Commit(m, nil, nil, node.Outgoing{To: self, Payload: []byte("later"), Options: []client.SendOption{later}})
+						}
+					}), err
+				}}))
+				_, err := n.Send(s.Ctx, "job-1", []byte("alarm"), client.Schedule("k", time.Now()))
+				s.Must(err)
+				s.awaitFailed("job-1 retrying 1")
+				s.storeWithKeys("job-1", "next")
+				time.Sleep(time.Second) // an attempt is listed from its start, and its failure follows
+				if change == "removed by a sender" {
+					result, err := n.Send(s.Ctx, "job-1", nil, client.Unschedule("k"))
+					if err != nil || result.Count != 1 {
+						t.Fatalf("the removal: %+v, %v", result, err)
+					}
+					log.wantsOnly("alarm", "next")
+				} else {
+					_, err = n.Request(s.Ctx, self, []byte(change))
+					s.Must(err)
+					log.wantsOnly("alarm", change, "next")
+				}
+				s.awaitFailed()
+			})
+		})
+	}
+}
+
+func TestDiscardedJobIsNotCommitted(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		running, discarded, committed := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+		s.Must(s.nodes[1].Declare(s.Ctx, node.Kind{Pattern: "job-*", Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+			_, err := h.Load(ctx)
+			return node.Handler{Message: func(m node.Message) {
+				if m.Attempt == 1 {
+					m.Refuse(errBank)
+					return
+				}
+				close(running)
+				<-discarded
+				committed <- h.Commit(m, []byte("paid"), nil)
+			}}, err
+		}}))
+		s.storeWithKeys("job-1", "pay")
+		<-running
+		_, err := s.API(s.nodes[0]).DiscardFailed(s.Ctx, admin.FailedSelection{Client: "job-1"})
+		close(discarded)
+		if s.Must(err); <-committed == nil {
+			t.Error("the commit has succeeded, and the job's status says that it has failed")
+		}
+	})
+}
+
+func TestExportHasTheJobsThatAreNotDone(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.Must(s.nodes[1].Declare(s.Ctx, (&commandLog{site: s}).kind(func(m node.Message) {
+			switch string(m.Payload) {
+			case "set aside":
+				m.Refuse(client.Permanent(errBank))
+			case "failing":
+				m.Refuse(client.RetryAfter(time.Hour, errBank))
+			}
+		})))
+		want := []string{"set aside", "failing"}
+		for i := range 20 { // more than a page
+			want = append(want, fmt.Sprint("waiting ", i))
+		}
+		s.storeWithKeys("job-1", append([]string{"done"}, want...)...)
+		s.Dial("ann", s.nodes[0]).Stores(client.ToClient("job-1"), "chat")
+		s.awaitFailed("job-1 set_aside 1", "job-1 retrying 1")
+		var jobs []string
+		s.Must(s.nodes[0].Parts().ExportUser(s.Ctx, wire.ClientID{ID: "job-1"}, func(line admin.ExportLine) error {
+			if line.Type == admin.ExportTypeJob {
+				jobs = append(jobs, *line.Message.Payload)
+			}
+			return nil
+		}))
+		if !slices.Equal(jobs, append(want, "chat")) {
+			t.Errorf("the export has %q", jobs)
+		}
 	})
 }
