@@ -12,11 +12,13 @@ import (
 type Outgoing struct {
 	To      Address // an id, a user or a group
 	Payload []byte
-	// Options may have KeepOnce, Schedule, Unschedule, WithData and WithTrace. No key is needed to send the message once.
+	// Options may have KeepOnce, Schedule, Unschedule, OnlyToKind, WithData and WithTrace. No key is needed to send the message once.
 	Options []SendOption
-	// ToKind refuses the message unless its recipient is an id of a kind. Otherwise a mistyped id is taken for a user who is away.
-	ToKind bool
 }
+
+// OnlyToKind stores the message, and refuses it with ErrOffline unless its recipient is an id of a kind. Otherwise a mistyped id
+// is taken for a user who is away. It is for nodes and guests, from feature level 18 on.
+func OnlyToKind() SendOption { return func(o *sendOptions) { o.keep, o.step = 1, handover.ToKind } }
 
 // Outgoing implements handover.Session. message is an Outgoing.
 func (h heldSession) Outgoing(ctx context.Context, message any) (handover.Outgoing, *wire.Error) {
@@ -26,7 +28,7 @@ func (h heldSession) Outgoing(ctx context.Context, message any) (handover.Outgoi
 	err := cmp.Or(m.To.kind.ValidateTo(m.To.to), h.c.message(&f, m.To, m.Payload, &o, m.Options))
 	out := handover.Outgoing{
 		Kind: m.To.kind, To: m.To.to, Payload: m.Payload, Key: o.key, Data: f.Data, Trace: f.Trace,
-		Schedule: cmp.Or(f.Schedule, f.Unschedule), Due: f.Due, Removes: f.Unschedule != "", ToKind: m.ToKind,
+		Schedule: cmp.Or(f.Schedule, f.Unschedule), Due: f.Due, Removes: f.Unschedule != "", ToKind: o.step == handover.ToKind,
 	}
 	switch {
 	case err != nil:

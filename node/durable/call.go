@@ -21,15 +21,15 @@ import (
 var retryPauses = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second, Jitter: backoff.Below}
 
 // Call runs a method of an id, and returns its reply. It waits through a failover, for 20 s unless ctx or client.WithTimeout
-// says otherwise, and the turn is stored at most once. If the method has failed, errors.Is finds the innermost error that it
-// has returned. After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same
+// gives it up to a minute, and the turn is stored at most once. If the method has failed, errors.Is finds the error that it has
+// returned, and those that this wraps, by their texts. After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same
 // client.KeepOnce key.
 //
 // A method may call other ids to read. To change one, it uses Turn.Send, which is a part of its own turn.
 func Call[S, A, R any](
 	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
 ) (reply R, _ error) {
-	c, err := callOf(method, arg)
+	c, err := callOf(n, id, method, arg)
 	if err != nil {
 		return reply, err
 	}
@@ -40,7 +40,12 @@ func Call[S, A, R any](
 		}
 	}
 	answer, err := request(ctx, n, id, c, opts)
-	if err != nil {
+	switch {
+	case errors.Is(err, client.ErrOffline):
+		return reply, fmt.Errorf("%w: no kind that has been declared matches %q", err, id)
+	case errors.Is(err, client.ErrTimeout) && len(c.Callers) > 0:
+		return reply, fmt.Errorf("%w (if %q was calling this id meanwhile, each has waited for the other: use Turn.Send)", err, id)
+	case err != nil:
 		return reply, errorOf(err)
 	}
 	if err := json.Unmarshal(answer, &reply, lenient); err != nil {
@@ -52,6 +57,9 @@ func Call[S, A, R any](
 // request sends a call again while its id has no holder, or has lost it. A retry without a key names the first attempt, under
 // which the id stores the reply of each of them.
 func request(ctx context.Context, n hold.IDs, id string, c *call, opts []client.SendOption) ([]byte, error) {
+	if deadline, ok := ctx.Deadline(); ok && client.TimeoutOf(opts...) == 0 && time.Until(deadline) > handover.CallTimeout {
+		opts = append(slices.Clip(opts), client.WithTimeout(min(time.Until(deadline), wire.MaxTimeout)))
+	}
 	end := time.Now().Add(cmp.Or(client.TimeoutOf(opts...), handover.CallTimeout))
 	var inDoubt error
 	for try := 0; ; try++ {
@@ -92,13 +100,13 @@ func Send[S, A, R any](
 	if runningTurn(ctx) != nil {
 		return wire.Errorf(wire.BadRequest, "a method must use Turn.Send, so that its job is sent once, and only with its new state")
 	}
-	c, err := callOf(method, arg)
+	c, err := callOf(n, id, method, arg)
 	if err != nil {
 		return err
 	}
 	payload, err := c.payload()
 	if err == nil {
-		_, err = n.Send(ctx, id, payload, append([]client.SendOption{client.Keep()}, opts...)...)
+		_, err = n.Send(ctx, id, payload, append([]client.SendOption{client.OnlyToKind()}, opts...)...)
 	}
 	return err
 }

@@ -38,19 +38,24 @@ func Declare[S any](ctx context.Context, n hold.Instance, pattern string, change
 	values := context.WithoutCancel(ctx)
 	kind.Open = func(ctx context.Context, h *hold.Held) (hold.Handler, error) {
 		state, err := h.Load(ctx)
-		id := &openID{methods: methods, held: h, values: values, state: storedState{json: state}}
+		id := &openID{methods: methods, instance: n, held: h, values: values, state: storedState{json: state}}
 		return hold.Handler{Message: id.handle}, err
 	}
-	return n.Declare(ctx, kind)
+	if err := n.Declare(ctx, kind); err != nil {
+		return err
+	}
+	noteDeclared(n, kind.Pattern, methods.state)
+	return nil
 }
 
 // openID is an id that this instance holds. It keeps the state only as JSON, and each turn gets a new value from that. So an
 // error needs no rollback, and a method finds the same value whether or not the id has moved since its last turn.
 type openID struct {
-	methods *methodSet
-	held    *hold.Held
-	values  context.Context // of Declare
-	state   storedState
+	methods  *methodSet
+	instance hold.IDs
+	held     *hold.Held
+	values   context.Context // of Declare
+	state    storedState
 }
 
 func (id *openID) handle(m client.Message) {
@@ -63,6 +68,7 @@ func (id *openID) handle(m client.Message) {
 		return
 	}
 	t := newTurn(withValues{m.Context(), id.values}, id.held.ID().ID, &m, c)
+	t.instance = id.instance
 	state, reply, err := id.methods.run(t, c, id.state)
 	changes := len(t.sent) > 0 || !bytes.Equal(state.json, id.state.json)
 	switch {

@@ -244,3 +244,49 @@ func TestTryShowsWhatATurnSends(t *testing.T) {
 		t.Errorf("it has sent %+v", s)
 	}
 }
+
+var (
+	errExpired = fmt.Errorf("the card has expired: %w", errFunds)
+	errStolen  = fmt.Errorf("the card is stolen: %w", errFunds)
+)
+
+type card struct{ Limit int }
+
+func (*card) Credit(*durable.Turn, int) (int, error) {
+	return 0, fmt.Errorf("charging: %w", errExpired)
+}
+
+func startWalletsAndCards(t *testing.T) *node.Node {
+	n := startWallets(t)
+	if err := durable.Declare[card](t.Context(), n, "card-*"); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func TestWrongIDIsRefused(t *testing.T) {
+	t.Parallel()
+	n, ctx := startWalletsAndCards(t), t.Context()
+	for id, want := range map[string]string{"card-1": `"card-1" is a durable_test.card`, "walet-ann": "no kind"} {
+		_, called := durable.Call(ctx, n, id, (*wallet).Credit, 1)
+		_, sentInTurn := durable.Call(ctx, n, "wallet-ann", (*wallet).Transfer, payment{id, 0})
+		sent := durable.Send(ctx, n, id, (*wallet).Credit, 1)
+		scheduled := durable.Send(ctx, local.Join(t, n), "walet-ann", (*wallet).Credit, 1, client.Schedule("k", time.Now()))
+		for _, err := range []error{called, sentInTurn, sent} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want %q", id, err, want)
+			}
+		}
+		if !errors.Is(scheduled, client.ErrOffline) {
+			t.Errorf("a guest's schedule for an id of no kind: %v", scheduled)
+		}
+	}
+}
+
+func TestErrorsThatWrapTheSameOneDiffer(t *testing.T) {
+	t.Parallel()
+	_, err := durable.Call(t.Context(), startWalletsAndCards(t), "card-1", (*card).Credit, 1)
+	if !errors.Is(err, errExpired) || !errors.Is(err, errFunds) || errors.Is(err, errStolen) {
+		t.Errorf("got %v", err)
+	}
+}

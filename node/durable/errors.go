@@ -3,6 +3,7 @@ package durable
 import (
 	"errors"
 	"hash/crc32"
+	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -41,7 +42,10 @@ func (e *remoteError) Unwrap() error { return e.fault }
 // Is never matches an error of the cluster, which would tell the caller something about its own call.
 func (e *remoteError) Is(target error) bool {
 	_, ofCluster := errors.AsType[*wire.Error](target)
-	return !ofCluster && faultOf(target) == e.fault.Code
+	if ofCluster || faultOf(target) != e.fault.Code {
+		return false
+	}
+	return errors.Unwrap(target) == nil || strings.Contains(e.fault.Text, target.Error()) // another error may wrap the same one
 }
 
 func isOfCall(err error) bool {

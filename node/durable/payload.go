@@ -6,8 +6,10 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"imroute/mesh/wire"
+	"imroute/node/hold"
 )
 
 // The options for states, arguments and replies. Names match in any case, as callers in other languages write them.
@@ -60,9 +62,12 @@ func parseCall(payload []byte) (*call, error) {
 	return c, nil
 }
 
-// callOf returns the call of a method that is given as (*S).Name.
-func callOf[S, A, R any](method func(*S, *Turn, A) (R, error), arg A) (*call, error) {
+// callOf returns the call of a method that is given as (*S).Name. n may be nil.
+func callOf[S, A, R any](n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A) (*call, error) {
 	name, err := nameOf(method)
+	if err == nil {
+		err = checkRecipient(n, id, reflect.TypeFor[S]())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 func Try[S, A, R any](
 	ctx context.Context, id string, state *S, method func(*S, *Turn, A) (R, error), arg A,
 ) (reply R, _ []Sent, _ error) {
-	c, err := callOf(method, arg)
+	c, err := callOf(nil, id, method, arg)
 	if err != nil {
 		return reply, nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/hold"
 	"imroute/node/internal/base/work"
 )
 
@@ -21,12 +22,13 @@ import (
 //
 // Its methods are safe for concurrent use. Those that send or delete panic once the method has returned.
 type Turn struct {
-	ctx     context.Context
-	id      string
-	message *client.Message
-	first   wire.MessageID // of the message's attempts
-	callers []string       // see call
-	over    atomic.Bool
+	ctx      context.Context
+	id       string
+	instance hold.IDs // nil in Try
+	message  *client.Message
+	first    wire.MessageID // of the message's attempts
+	callers  []string       // see call
+	over     atomic.Bool
 
 	mu      sync.Mutex
 	sent    []Sent
@@ -112,14 +114,14 @@ func (t *Turn) Key() string {
 
 // Send stores a job that runs a method of an id, which may be this one: see the function Send.
 func (t *Turn) Send[S, A, R any](to string, method func(*S, *Turn, A) (R, error), arg A) {
-	c, err := callOf(method, arg)
+	c, err := callOf(t.instance, to, method, arg)
 	t.addJob(Sent{To: client.ToClient(to)}, c, err)
 }
 
 // Schedule is Send at a due time. It replaces the job that this id has scheduled for the recipient with the same key, unless that
 // has begun.
 func (t *Turn) Schedule[S, A, R any](key string, due time.Time, to string, method func(*S, *Turn, A) (R, error), arg A) {
-	c, err := callOf(method, arg)
+	c, err := callOf(t.instance, to, method, arg)
 	s := Sent{To: client.ToClient(to), Key: key, Due: due}
 	s.outgoing.Options = []client.SendOption{client.Schedule(t.scheduleKey(key, to), due)}
 	t.addJob(s, c, err)
@@ -152,7 +154,7 @@ func (t *Turn) Delete() { t.change(func() { t.deletes = true }) }
 
 func (t *Turn) addJob(s Sent, c *call, err error) {
 	if err == nil {
-		s.Method, s.Payload, s.outgoing.ToKind = c.Method, c.Arg, true
+		s.Method, s.Payload, s.outgoing.Options = c.Method, c.Arg, append(s.outgoing.Options, client.OnlyToKind())
 		s.outgoing.Payload, err = c.payload()
 	}
 	t.add(s, err)

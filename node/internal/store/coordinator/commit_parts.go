@@ -98,8 +98,10 @@ func (k *Coordinator) refusalOfPart(ctx context.Context, m *handover.Outgoing, o
 			return why
 		}
 	}
-	if to := (wire.ClientID{ID: m.To}); m.ToKind && !k.IsOfKind(to) && (k.cfg.Quorum.Refresh(ctx) != nil || !k.IsOfKind(to)) {
-		return wire.Errorf(wire.Offline, "no kind that has been declared matches this id")
+	if m.ToKind {
+		if why := k.CheckOfKind(ctx, wire.ClientID{ID: m.To}); why != nil {
+			return why
+		}
 	}
 	if op.Kind == store.Unschedule {
 		return nil

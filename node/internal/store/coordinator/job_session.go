@@ -27,6 +27,22 @@ func (k *Coordinator) IsOfKind(id wire.ClientID) bool {
 	return ofKind && id.ID == id.User() && k.hasQueues()
 }
 
+// CheckOfKind returns nil for an id of a kind. Before it refuses another one, it makes sure that this node's table is current.
+func (k *Coordinator) CheckOfKind(ctx context.Context, id wire.ClientID) *wire.Error {
+	if k.IsOfKind(id) {
+		return nil
+	}
+	switch err := k.cfg.Quorum.Refresh(ctx); {
+	case err != nil:
+		return wire.Errorf(wire.Unavailable, "the id's kind could not be looked up: %v", err)
+	case !k.hasQueues():
+		return wire.Errorf(wire.Refused, "ids have queues only when all nodes have this release: finish the upgrade")
+	case !k.IsOfKind(id):
+		return wire.Errorf(wire.Offline, "no kind that has been declared matches this id")
+	}
+	return nil
+}
+
 // takesJobs reports whether a user is an id of a kind, or has a queue and stands for no person or device.
 func (k *Coordinator) takesJobs(ask store.Asking, user wire.ClientID) (bool, error) {
 	if ofKind := k.IsOfKind(user); ofKind || !k.hasQueues() {

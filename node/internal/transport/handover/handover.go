@@ -80,6 +80,9 @@ const (
 
 	// In a pong to a Go program, with id: this request is not taken yet, because its recipient has stored jobs to do.
 	BehindJobs uint32 = 36
+
+	// In a stored send: refuse the message unless its recipient is an id of a kind.
+	ToKind uint32 = 37
 )
 
 // TextBehindJobs is the text of a Delivered result for a request that follows stored jobs, and a part of its time-out's text.

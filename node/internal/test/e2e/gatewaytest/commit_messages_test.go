@@ -170,7 +170,7 @@ func (s *site) refusedWrites() []refusedWrite {
 			code: wire.BadRequest, texts: []string{`message 2, to "bob"`, "key"},
 		},
 		{
-			name: "no-kind", part: node.Outgoing{To: client.ToClient("bux-1"), ToKind: true},
+			name: "no-kind", part: node.Outgoing{To: client.ToClient("bux-1"), Options: []client.SendOption{client.OnlyToKind()}},
 			code: wire.Offline, texts: []string{`message 2, to "bux-1"`},
 		},
 	}
