@@ -69,7 +69,12 @@ type instance struct {
 // start runs a program until the end of the test.
 func start(t *testing.T, path string, args ...string) *child.Process {
 	t.Helper()
-	p, err := child.Start(exec.Command(path, args...), filepath.Join(t.TempDir(), "log"))
+	return startCommand(t, exec.Command(path, args...))
+}
+
+func startCommand(t *testing.T, cmd *exec.Cmd) *child.Process {
+	t.Helper()
+	p, err := child.Start(cmd, filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}

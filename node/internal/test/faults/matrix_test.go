@@ -34,7 +34,7 @@ type matrixLine struct {
 }
 
 func matrixFaults() []Fault {
-	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults(), holderFaults(), fleetFaults())
+	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults(), holderFaults(), fleetFaults(), shopFaults())
 }
 
 // TestFaultMatrix causes every fault once, each in a new cluster with its own seed. It writes
