@@ -19,12 +19,15 @@ type jobFailure struct {
 
 func (f *jobFailure) Unwrap() error { return f.error }
 
+func (f *jobFailure) Is(target error) bool { return target == handover.ErrTemporary && !f.permanent }
+
 // Permanent marks an error of a stored message that no retry can fix. If a handler refuses the message with it, the cluster
 // sets the message aside for an operator, and the id's next one begins. For any other message, the result counts like err.
 func Permanent(err error) error { return &jobFailure{error: cmp.Or(err, errRefused), permanent: true} }
 
 // RetryAfter marks an error of a stored message whose next attempt must wait for a time, up to 30 days. The id's later stored
-// messages wait too, so schedule a new message to let them pass. For any other message, the result counts like err.
+// messages wait too, so schedule a new message to let them pass. For any other message, the result counts like err, except that
+// package durable does not store it as the outcome of a call's key.
 func RetryAfter(pause time.Duration, err error) error {
 	return &jobFailure{error: cmp.Or(err, errRefused), pause: min(max(pause, time.Millisecond), handover.MaxPause)}
 }

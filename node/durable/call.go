@@ -22,8 +22,10 @@ var retryPauses = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second,
 
 // Call runs a method of an id, and returns its reply. It waits through a failover, for 20 s unless ctx or client.WithTimeout
 // gives it up to a minute, and the turn is stored at most once. If the method has failed, errors.Is finds the error that it has
-// returned, and those that this wraps, by their texts. After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same
-// client.KeepOnce key.
+// returned, and those that this wraps, by their texts.
+//
+// After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same client.KeepOnce
+// key. A key has one outcome, so its retries also get the method's error, unless that is from client.RetryAfter.
 //
 // A method may call other ids to read. To change one, it uses Turn.Send, which is a part of its own turn.
 func Call[S, A, R any](

@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/node/internal/transport/handover"
 )
 
 // None is the argument or the reply of a method that needs none.
@@ -71,17 +72,27 @@ func (id *openID) handle(m client.Message) {
 	t.instance = id.instance
 	state, reply, err := id.methods.run(t, c, id.state)
 	changes := len(t.sent) > 0 || !bytes.Equal(state.json, id.state.json)
+	hasOtherAttempts := m.Key != 0 || c.First != (wire.MessageID{}) // one may still arrive, and must find this outcome
 	switch {
+	case hasOtherAttempts && isFinal(err, &m):
+		_ = id.held.Decline(m, id.state.json, refusalOf(err, &m)) // after an error, the id is opened again
 	case err != nil:
 		m.Refuse(refusalOf(err, &m))
 	case changes && len(c.Callers) > 0 && m.Key == 0:
 		m.Refuse(errChangeFromTurn(c))
-	case !changes && m.Key == 0:
+	case !changes && !hasOtherAttempts:
 		id.state = state
 		m.Reply(reply)
 	case id.held.Commit(m, state.json, replyToStore(reply, &m), t.outgoing()...) == nil: // after an error, the id is opened again
 		id.state = state
 	}
+}
+
+// isFinal reports whether an error is the outcome of all attempts at a request. Only a key can outlast one Call, so only then
+// may a method leave the outcome open.
+func isFinal(err error, m *client.Message) bool {
+	_, ofMethod := errors.AsType[*methodError](err)
+	return ofMethod && (m.Key == 0 || !errors.Is(err, handover.ErrTemporary))
 }
 
 // replyToStore leaves out the reply to a program's job, for which nobody waits.

@@ -152,6 +152,54 @@ func TestKeyCountsOnce(t *testing.T) {
 	}
 }
 
+// Postpone fails as if an outside service were down while the wallet is empty.
+func (w *wallet) Postpone(*durable.Turn, durable.None) (int, error) {
+	if w.Balance == 0 {
+		return 0, client.RetryAfter(time.Second, errFunds)
+	}
+	return w.Balance, nil
+}
+
+func TestDeclinedCallStaysDeclined(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	retry := []byte(`{"Transfer": {"To": "wallet-bob", "Amount": 3}, "@first": "0000000000000001.1"}`)
+	for _, isEmpty := range []bool{true, false} {
+		_, err := durable.Call(t.Context(), n, "wallet-ann", (*wallet).Transfer, payment{"wallet-bob", 3}, client.KeepOnce("gift"))
+		if !errors.Is(err, errFunds) {
+			t.Errorf("an attempt with a key: %v", err)
+		}
+		if _, err := n.Request(t.Context(), client.ToClient("wallet-ann"), retry); node.HTTPStatus(err) != http.StatusConflict {
+			t.Errorf("an attempt without a key: %v", err)
+		}
+		_, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Postpone, durable.None{}, client.KeepOnce("later"))
+		if errors.Is(err, errFunds) != isEmpty || !isEmpty && err != nil {
+			t.Errorf("an attempt that may fail temporarily: %v", err)
+		}
+		mustCall(t, n, "wallet-ann", (*wallet).Credit, 10)
+	}
+	if w := mustCall(t, n, "wallet-ann", (*wallet).Get, durable.None{}); w.Balance != 20 {
+		t.Errorf("the balance is %d, want 20", w.Balance)
+	}
+}
+
+func TestReplyThatResemblesAStoredErrorStaysAReply(t *testing.T) {
+	t.Parallel()
+	const reply = "\x00\xfffault\xff\x00 and more"
+	n := local.Start(t)
+	if err := n.Declare(t.Context(), node.Kind{Pattern: "echo-*", Open: func(ctx context.Context, h *node.Held) (node.Handler, error) {
+		_, err := h.Load(ctx)
+		return node.Handler{Message: func(m node.Message) { _ = h.Commit(m, nil, m.Payload) }}, err
+	}}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if got, err := n.Request(t.Context(), client.ToClient("echo-1"), []byte(reply), client.KeepOnce("key")); string(got.Payload) != reply {
+			t.Errorf("got %q, %v", got.Payload, err)
+		}
+	}
+}
+
 func TestRetryGetsTheReplyOfItsFirstAttempt(t *testing.T) {
 	t.Parallel()
 	n := startWallets(t)

@@ -166,7 +166,7 @@ func (h *Held) answerRetry(m client.Message) bool {
 			m.Refuse(errNoReply)
 			return true
 		case err == nil && r.Done:
-			m.Reply(r.Value)
+			sendStoredAnswer(m, r.Value)
 			return true
 		case err == nil:
 			return false

@@ -86,7 +86,16 @@ var errCommittedBefore = wire.Errorf(wire.Refused, "the message has been committ
 // Errors are those of Save. After an error, Commit has already reported the failure to the sender, and a stored message
 // will come again. After a success it never does: if the handler still refuses it, it is listed as failed.
 func (h *Held) Commit(m client.Message, state, reply []byte, messages ...client.Outgoing) error {
-	done, err := h.write(m.Context(), &handover.StateCall{Value: state, Reply: reply, Message: h.nameOf(&m)}, messages)
+	err := h.commit(m, state, storedAnswerOf(reply), messages)
+	if err == nil {
+		m.Reply(reply)
+	}
+	return err
+}
+
+// commit answers m only after an error.
+func (h *Held) commit(m client.Message, state, answer []byte, messages []client.Outgoing) error {
+	done, err := h.write(m.Context(), &handover.StateCall{Value: state, Reply: answer, Message: h.nameOf(&m)}, messages)
 	switch {
 	case err != nil:
 		refuse(m, err)
@@ -96,7 +105,6 @@ func (h *Held) Commit(m client.Message, state, reply []byte, messages ...client.
 		}
 		err = errCommittedBefore
 	default:
-		m.Reply(reply)
 		return nil
 	}
 	return fmt.Errorf("committing the state of %q: %w", h.name, err)

@@ -94,5 +94,8 @@ const (
 const TextNoKeys = "a request with a key needs a recipient that commits its replies: " +
 	"an id of a Go program that has a handler for messages, and has loaded its state"
 
+// ErrTemporary matches the errors of client.RetryAfter.
+var ErrTemporary = errors.New("a later attempt may succeed")
+
 // ErrInDoubt marks a refusal of a message that may have taken effect. Its sender must not be told "refused".
 var ErrInDoubt = errors.New("it is not known whether the store has taken the write")

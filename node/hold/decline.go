@@ -1,0 +1,56 @@
+package hold
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"imroute/node/client"
+)
+
+// Decline is Commit for a request whose answer is an error: see client.Message.Refuse. Each retry then gets that error too.
+// After Refuse, an earlier attempt that arrives late could still succeed, although the caller was told that it has failed.
+// For a stored message, Decline is Refuse, and saves nothing.
+func (h *Held) Decline(m client.Message, state []byte, why error) error {
+	if m.At != 0 {
+		m.Refuse(why)
+		return nil
+	}
+	fault, ok := errors.AsType[*client.Fault](why)
+	if !ok {
+		fault = &client.Fault{Code: client.FaultInternal, Text: why.Error()}
+	}
+	if err := h.commit(m, state, withFaultCode(max(fault.Code, 1), []byte(fault.Text)), nil); err != nil {
+		return err
+	}
+	h.running.Store(nil) // this is no late refusal
+	m.ReplyFault(fault)
+	return nil
+}
+
+// faultMark begins a stored answer that continues with the four bytes of a fault's code, and its text. A reply that happens
+// to begin with the mark is stored in this form too, with the code 0.
+const faultMark = "\x00\xfffault\xff\x00"
+
+func withFaultCode(code uint32, text []byte) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte(faultMark), code), text...)
+}
+
+func storedAnswerOf(reply []byte) []byte {
+	if bytes.HasPrefix(reply, []byte(faultMark)) {
+		return withFaultCode(0, reply)
+	}
+	return reply
+}
+
+// sendStoredAnswer gives a retry the answer of its first attempt.
+func sendStoredAnswer(m client.Message, stored []byte) {
+	switch rest, isMarked := bytes.CutPrefix(stored, []byte(faultMark)); {
+	case !isMarked || len(rest) < 4:
+		m.Reply(stored)
+	case binary.BigEndian.Uint32(rest) == 0:
+		m.Reply(rest[4:])
+	default:
+		m.ReplyFault(&client.Fault{Code: binary.BigEndian.Uint32(rest), Text: string(rest[4:])})
+	}
+}
