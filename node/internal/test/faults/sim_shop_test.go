@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -83,7 +84,8 @@ func hasEnded(n node.Instance) bool {
 	}
 }
 
-// serve is a load balancer. An instance goes on with a request whose customer has given up.
+// serve is a load balancer. An instance goes on with a request whose customer has given up. It begins some requests late, as
+// after a pause, so their retries overtake them.
 func (s *simShop) serve(r *http.Request) (int, []byte, error) {
 	s.mu.Lock()
 	s.instances = slices.DeleteFunc(s.instances, hasEnded)
@@ -92,10 +94,15 @@ func (s *simShop) serve(r *http.Request) (int, []byte, error) {
 		return http.StatusServiceUnavailable, nil, nil
 	}
 	n := s.instances[s.random.IntN(len(s.instances))]
+	var delay time.Duration
+	if r.Header.Get("Idempotency-Key") != "" && strings.HasSuffix(r.URL.Path, "/transfer") && s.random.IntN(10) == 0 {
+		delay = shopTimeout + s.r.upTo(s.random, 2)
+	}
 	s.mu.Unlock()
 	w, answered := httptest.NewRecorder(), make(chan struct{})
 	s.tasks.Go(func() {
 		defer close(answered)
+		time.Sleep(delay)
 		sales.Handler(n).ServeHTTP(w, r.WithContext(s.running))
 	})
 	select {
