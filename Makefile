@@ -116,6 +116,7 @@ sim: ## simulate faults, and then jobs, commits and messages through moves, with
 	$(SEARCH) $(or $(ARGS),-for 4m) $(FAULTS) '^TestSimulation$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) $(FAULTS) '^TestJobsUnderFaults$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) $(FAULTS) '^TestCommitsUnderFaults$$'
+	$(SEARCH) $(or $(ARGS),-for 30s) $(FAULTS) '^TestShopUnderFaults$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) ./node/internal/test/e2e/gatewaytest '^TestEveryMessageOnceAndInOrder$$'
 
 # With a fixed order, a run frees little memory: 500 events take more than the 6 GiB that a seed may have.

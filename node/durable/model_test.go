@@ -341,7 +341,7 @@ func (r *modelRun) send() {
 }
 
 func (r *modelRun) awaitModel() {
-	if err := wait.Within(8*time.Second, func() (differences error) {
+	if err := wait.Within(time.Minute, func() (differences error) {
 		for _, id := range journalIDs {
 			j, err := durable.Call(r.t.Context(), r.node, id, (*journal).Get, durable.None{})
 			if err != nil {

@@ -218,7 +218,7 @@ func mutations() []mutation {
 			name: "mqtt-queue-unguarded", rule: "a stored session gives no access to a private group", standIn: [2]string{"./node/internal/mqtt/persist", "TestPrivateGroups"},
 			why: "the workloads of real processes have no private groups",
 		},
-	}, slices.Concat(membershipMutations(), replayMutations())...)
+	}, slices.Concat(membershipMutations(), replayMutations(), turnMutations())...)
 }
 
 var (

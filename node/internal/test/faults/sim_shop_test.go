@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -94,17 +93,19 @@ func (s *simShop) serve(r *http.Request) (int, []byte, error) {
 		return http.StatusServiceUnavailable, nil, nil
 	}
 	n := s.instances[s.random.IntN(len(s.instances))]
-	var delay time.Duration
-	if r.Header.Get("Idempotency-Key") != "" && strings.HasSuffix(r.URL.Path, "/transfer") && s.random.IntN(10) == 0 {
-		delay = shopTimeout + s.r.upTo(s.random, 2)
-	}
+	isLate, delay := s.random.IntN(10) == 0 && r.Header.Get("Idempotency-Key") != "", s.r.upTo(s.random, 1)
 	s.mu.Unlock()
 	w, answered := httptest.NewRecorder(), make(chan struct{})
 	s.tasks.Go(func() {
 		defer close(answered)
-		time.Sleep(delay)
+		if isLate {
+			time.Sleep(delay)
+		}
 		sales.Handler(n).ServeHTTP(w, r.WithContext(s.running))
 	})
+	if isLate {
+		return http.StatusGatewayTimeout, nil, nil
+	}
 	select {
 	case <-answered:
 		return w.Code, w.Body.Bytes(), nil

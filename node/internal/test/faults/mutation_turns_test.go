@@ -1,0 +1,11 @@
+package faults
+
+// turnMutations are the rules by which a turn of package durable has one outcome.
+func turnMutations() []mutation {
+	shop := [2]string{"./node/internal/test/faults", "TestShopUnderFaults"}
+	const why = "the rule is in the program, and the troubles only change imctl"
+	return []mutation{
+		{name: "sends-after-commit", rule: "a turn's messages are stored with its state", standIn: shop, why: why},
+		{name: "decline-forgotten", rule: "a call that was declined stays declined for its key", standIn: shop, why: why},
+	}
+}
