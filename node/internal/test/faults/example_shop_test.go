@@ -79,6 +79,7 @@ func (s *shopProcesses) serve(r *http.Request) (int, []byte, error) {
 func (s *shopProcesses) strike(what string, fault func()) {
 	time.Sleep(time.Duration(s.random.Int64N(int64(time.Second))))
 	s.t.Log(what)
+	s.rush()
 	fault()
 	s.awaitSales("after " + what)
 }

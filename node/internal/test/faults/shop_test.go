@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ type shop struct {
 	ctx       context.Context // of the calls, which outlast the load
 	stop      context.CancelFunc
 	customers sync.WaitGroup
+	rushUntil atomic.Int64 // in Unix nanoseconds
 
 	mu       sync.Mutex
 	balances map[string]int           // by name, from deposits and the transfers that were done
@@ -73,6 +75,21 @@ func (s *shop) open(seed uint64) (end func()) {
 	}
 }
 
+// rush lets the customers call almost without pauses, and returns in the middle of that. A fault then meets running turns.
+func (s *shop) rush() {
+	const half = 4 * shopPause
+	s.rushUntil.Store(time.Now().Add(2 * half).UnixNano())
+	time.Sleep(half)
+}
+
+// rest returns false if ctx has ended.
+func (s *shop) rest(ctx context.Context, pause time.Duration) bool {
+	if time.Now().UnixNano() < s.rushUntil.Load() {
+		pause = 100 * time.Microsecond
+	}
+	return clock.Sleep(ctx, pause)
+}
+
 func (s *shop) note(outcome string, change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,7 +115,7 @@ func (s *shop) request(method, path, key string, arg any, timeout time.Duration)
 
 // post retries a call with its key until it is done or declined.
 func (s *shop) post(path, key string, arg any) (done bool) {
-	for end := time.Now().Add(2 * shopWait); clock.Sleep(s.ctx, shopPause); s.note("retried", nil) {
+	for end := time.Now().Add(2 * shopWait); s.rest(s.ctx, shopPause); s.note("retried", nil) {
 		switch status, answer := s.request(http.MethodPost, path, key, arg, shopTimeout); {
 		case status == http.StatusOK:
 			return true
@@ -130,7 +147,7 @@ func (s *shop) transferred(outcome, from string, p sales.Payment) {
 func anyWallet(random *rand.Rand) string { return fmt.Sprint(random.IntN(shopWallets)) }
 
 func (s *shop) transfer(load context.Context, customer string, random *rand.Rand) {
-	for i := 0; clock.Sleep(load, shopPause); i++ {
+	for i := 0; s.rest(load, shopPause); i++ {
 		from, p := anyWallet(random), sales.Payment{To: anyWallet(random), Amount: 1 + random.IntN(shopDeposit)}
 		if s.post("/wallets/"+from+"/transfer", fmt.Sprint(customer, "-", i), p) {
 			s.transferred("transferred", from, p)
@@ -144,7 +161,7 @@ func (s *shop) transferWithoutKeys(load context.Context, customer string, random
 	for i := 0; load.Err() == nil; i++ {
 		from := fmt.Sprint(customer, "-", i)
 		s.deposit(from)
-		for inDoubt := false; !inDoubt && clock.Sleep(load, 2*shopPause); {
+		for inDoubt := false; !inDoubt && s.rest(load, 2*shopPause); {
 			p := sales.Payment{To: anyWallet(random), Amount: 1 + random.IntN(9)}
 			switch status, _ := s.request(http.MethodPost, "/wallets/"+from+"/transfer", "", p, 30*time.Second); status {
 			case http.StatusOK:

@@ -17,7 +17,8 @@ import (
 )
 
 // TestShopUnderFaults runs the example shop on nodes and a guest, under the random faults of TestSimulation. The guest is also
-// killed, cut off and replaced. The flag -size sets the virtual seconds under faults (default 30).
+// killed, cut off and replaced. At last all are killed at once. The flag -size sets the virtual seconds under faults
+// (default 20).
 //
 // The same checker runs on real processes, also with PostgreSQL: see shopFaults and TestExampleShop.
 func TestShopUnderFaults(t *testing.T) {
@@ -33,17 +34,21 @@ func TestShopUnderFaults(t *testing.T) {
 		for i := range r.nodes {
 			s.add(r.node(i))
 		}
-		g := r.guest(0, 1, 2)
-		s.add(g)
+		s.startGuest()
 		defer s.open(r.seed)()
 
-		length := time.Duration(sizeOr(30)) * time.Second
+		length := time.Duration(sizeOr(20)) * time.Second
 		var faults sync.WaitGroup
-		faults.Go(func() { s.tormentGuest(g, time.Now().Add(length)) })
+		faults.Go(func() { s.tormentGuest(time.Now().Add(length)) })
 		r.torment(length)
 		r.awaitWhole()
 		faults.Wait()
 		s.awaitSales("after the faults")
+		for range 2 {
+			s.rush()
+			s.killAll()
+			s.awaitSales("after all were killed")
+		}
 		s.judge()
 	})
 }
@@ -55,6 +60,7 @@ type simShop struct {
 	r       *programRig
 	running context.Context
 	tasks   sync.WaitGroup
+	guest   *guest.Guest // belongs to the goroutine that causes its faults
 
 	mu        sync.Mutex
 	random    *rand.Rand
@@ -114,27 +120,50 @@ func (s *simShop) serve(r *http.Request) (int, []byte, error) {
 	}
 }
 
-func (s *simShop) tormentGuest(g *guest.Guest, until time.Time) {
+func (s *simShop) startGuest() {
+	s.r.net.Plug(guestHost)
+	s.guest = s.r.guest(0, 1, 2)
+	s.add(s.guest)
+}
+
+func (s *simShop) killGuest() {
+	s.r.note("the guest is killed")
+	s.r.net.Unplug(guestHost)
+	s.guest.Close()
+}
+
+func (s *simShop) killAll() {
+	var kills sync.WaitGroup
+	kills.Go(s.killGuest)
+	for _, n := range s.r.nodes {
+		if n.running() {
+			kills.Go(n.crash)
+		}
+	}
+	kills.Wait()
+	for _, n := range s.r.nodes {
+		s.r.bringBack(n)
+	}
+	s.r.awaitWhole()
+	s.startGuest()
+}
+
+func (s *simShop) tormentGuest(until time.Time) {
 	r := s.r
 	for random := rand.New(rand.NewPCG(r.seed, 9)); r.passes(r.upTo(random, 2), until); {
-		former := g
-		switch random.IntN(3) {
+		switch s.rush(); random.IntN(3) {
 		case 0: // to the cluster, a pause looks like this too
 			r.note("the guest falls silent")
 			r.net.Unplug(guestHost)
 			time.Sleep(r.upTo(random, 1.5))
 			r.net.Plug(guestHost)
 		case 1:
-			r.note("the guest is killed")
-			r.net.Unplug(guestHost)
-			former.Close()
-			r.net.Plug(guestHost)
-			g = r.guest(0, 1, 2)
-			s.add(g)
+			s.killGuest()
+			s.startGuest()
 		default:
 			r.note("a new guest is deployed")
-			g = r.guest(0, 1, 2)
-			s.add(g)
+			former := s.guest
+			s.startGuest()
 			stopping, cancel := context.WithTimeout(r.ctx, 10*time.Second)
 			r.note("the former guest has stopped: %v", former.Stop(stopping))
 			cancel()
