@@ -112,8 +112,8 @@ faults: ## cause each fault of node/internal/test/faults/FAULTS.md once; ONLY=TE
 	$(if $(BESIDE_LIST),$(OVERLOAD))
 	$(if $(BESIDE_LIST),$(COMBINATIONS),true) & $(FAULT_LIST); status=$$?; wait $$! && exit $$status
 
-sim: ## simulate faults, and then jobs, commits and messages through moves, with random seeds, for seven minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length of each
-	$(SEARCH) $(or $(ARGS),-for 4m) $(FAULTS) '^TestSimulation$$'
+sim: ## simulate faults, and then jobs, commits, the example shop and messages through moves, with random seeds, for seven minutes; ARGS="-seeds 50" or ARGS="-for 1h" sets the length of each
+	$(SEARCH) $(or $(ARGS),-for 3m30s) $(FAULTS) '^TestSimulation$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) $(FAULTS) '^TestJobsUnderFaults$$'
 	$(SEARCH) $(or $(ARGS),-for 1m) $(FAULTS) '^TestCommitsUnderFaults$$'
 	$(SEARCH) $(or $(ARGS),-for 30s) $(FAULTS) '^TestShopUnderFaults$$'
