@@ -17,7 +17,7 @@ import (
 // soon after its last write, once the id has no message left to do: see Expiries.
 const (
 	rowAttempts    = 'a'
-	indexOfFailing = 'G'
+	indexOfFailing = 'Y'
 )
 
 const (
@@ -135,7 +135,7 @@ func (d *Txn[K]) expiryOfNewAttempts() []byte {
 	return expiryIndex(d.Time.Truncate(attemptsLast).Add(2 * attemptsLast))
 }
 
-// putAttempts lists a record with a failure in the index G. It then does not expire.
+// putAttempts lists a record with a failure in the index Y. It then does not expire.
 func (d *Txn[K]) putAttempts(id string, a *Attempts) {
 	row := IDRow{Value: encoded(a), Index: d.expiryOfNewAttempts()}
 	if slices.ContainsFunc(a.Failures, func(f Failed) bool { return f.Attempts > 0 }) {

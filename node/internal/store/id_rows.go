@@ -25,7 +25,7 @@ const (
 )
 
 // indexes has the first byte of each IDRow.Index. No other attribute of the store's namespace may begin with one of them.
-const indexes = "EFGNPQTW"
+const indexes = "EFYNPQTW"
 
 // IDRow is the content of an id row.
 type IDRow struct {

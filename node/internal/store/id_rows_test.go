@@ -61,7 +61,7 @@ func TestKeysOfTheStoresNamespaceAreDistinct(t *testing.T) {
 		t.Errorf("the indexes begin with %q, and not with %q", ofIDRows, indexes)
 	}
 	seen := map[byte]bool{}
-	for _, first := range append(ofIDRows, attributeRoom, attributeStamps, attributeStreams, firstQueueingKey[0]) {
+	for _, first := range append(ofIDRows, attributeGroupRules[0], attributeRoom, attributeStamps, attributeStreams, firstQueueingKey[0]) {
 		if seen[first] {
 			t.Errorf("two kinds of keys begin with %q", first)
 		}
