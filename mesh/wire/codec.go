@@ -35,7 +35,7 @@ func (f *Frame) stored() Frame {
 // hasStored reports whether stored has any field. Most messages have none, and a Frame is too large
 // to be built for nothing.
 func (f *Frame) hasStored() bool {
-	return f.Seq|f.At|f.Time|f.Digest|f.FormerKey != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0 || f.hasState()
+	return f.Seq|f.At|f.Time|f.Digest|f.FormerKey != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0 || f.Handover != 0 || f.hasState()
 }
 
 // hasState reports whether f has a field that comes with revisions.

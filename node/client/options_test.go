@@ -68,6 +68,7 @@ var optionCases = map[string]optionCase{
 	"AtMostOnce":  {AtMostOnce(), func(f *wire.Frame) bool { return f.Once != 0 }, "FFIIFWWFI"},
 	"Keep":        {Keep(), func(f *wire.Frame) bool { return f.Keep != 0 }, "FFFFFFFRR"},
 	"KeepOnce":    {KeepOnce("k"), func(f *wire.Frame) bool { return f.Instance|f.ReInstance == keyNumber("k") }, "FFFFFFFFR"},
+	"OnlyToKind":  {OnlyToKind(), func(f *wire.Frame) bool { return f.Keep != 0 && f.Handover != 0 }, "FFFFFFFRR"},
 	"WithData":    {WithData("1"), func(f *wire.Frame) bool { return f.Data == "1" }, "FFFFFFFRR"},
 	"Schedule":    {Schedule("k", time.Now()), func(f *wire.Frame) bool { return f.Schedule == "k" && f.Due != 0 }, "FFFFFFRRR"},
 	"Unschedule":  {Unschedule("k"), func(f *wire.Frame) bool { return f.Unschedule == "k" }, "FFFFFFRRR"},

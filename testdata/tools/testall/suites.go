@@ -23,7 +23,7 @@ const (
 var suites = []suite{
 	{
 		name:  "cli",
-		plain: []string{"./cli", e2e + "examplestest", e2e + "guidestest"},
+		plain: []string{"./cli", e2e + "examplestest", e2e + "guidestest", "./docs/examples/shop/sales"},
 		race:  []string{"./cli/internal/dist", "./cli/deploy", "./cli/...", e2e + "proxiestest"},
 	},
 	{

@@ -178,9 +178,9 @@ func (p jobPlan) work(ctx context.Context, call int) error {
 }
 
 // runJobs starts two programs that share the jobs of some ids. They outlast the workload until its last jobs have ended.
-func (w *Workload) runJobs(t testing.TB, join []string) {
+func (w *Workload) runJobs(t testing.TB) {
 	t.Helper()
-	checker := newJobs(w.c)
+	checker, join := newJobs(w.c), w.meshAddresses()
 	w.programs.jobs = checker
 	finishing, finish := context.WithCancel(context.WithoutCancel(w.ctx))
 	var senders, operator sync.WaitGroup

@@ -66,18 +66,19 @@ func (p *programs) violations(o LoadOptions) []Violation {
 	return slices.Concat(p.counters.violations(!o.buggy), p.commits.violations(), p.wrong)
 }
 
+func (w *Workload) meshAddresses() (all []string) {
+	for _, n := range w.c.Nodes {
+		all = append(all, n.mesh)
+	}
+	return all
+}
+
 // runPrograms starts n programs that end with the workload.
 func (w *Workload) runPrograms(t testing.TB, n int) {
 	t.Helper()
 	w.programs.begun = map[string]wire.Epoch{}
 	w.programs.held = map[string]*hold.Held{}
-	var join []string
-	for _, n := range w.c.Nodes {
-		join = append(join, n.mesh)
-	}
-	if n > 0 {
-		w.runJobs(t, join)
-	}
+	join := w.meshAddresses()
 	for i := range n {
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
 		g, err := guest.Start(ctx, guest.Config{Join: join, Cluster: programsCluster, Secret: programsSecret, Name: fmt.Sprint("p", i)},

@@ -26,7 +26,7 @@ func TestRollingUpgrade(t *testing.T) {
 func rollingUpgrade(t *testing.T, old, oldProgram string, args ...string) {
 	current := Binary(t)
 	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: true, BySecret: true, Args: args})
-	load := LoadOptions{Clients: 6, Writers: 2, Programs: 2, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
+	load := LoadOptions{Clients: 6, Writers: 2, Programs: 2, jobsLater: true, MQTT: true, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
 	if raceEnabled {
 		// Pebble then records a stack trace for each read from a file, and a restart moves all rows into
 		// files. Under the full load, reads of the store would time out for as long as the load lasts.
@@ -74,6 +74,7 @@ func rollingUpgrade(t *testing.T, old, oldProgram string, args ...string) {
 			return err
 		})
 	})
+	w.runJobs(t)
 	for _, n := range c.Nodes {
 		restart(n, current, "this version")
 	}

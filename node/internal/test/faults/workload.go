@@ -31,6 +31,7 @@ type LoadOptions struct {
 	Burst     int           // maximum number of messages in a row; default 4
 	AckDelay  time.Duration // time before a client acknowledges a message; default 0
 	Programs  int           // programs that hold ids; needs Options.BySecret; default none
+	jobsLater bool          // with Programs: the cluster has no queues yet, so the test calls runJobs itself
 	buggy     bool          // with Programs: they have faults of their own, and the cluster has none
 	Writers   int           // clients that send stored messages; default none
 	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
@@ -111,6 +112,9 @@ func (c *Cluster) Load(t testing.TB, o LoadOptions) *Workload {
 	for i := range o.Lookers {
 		random := rand.New(rand.NewPCG(c.Seed, uint64(i)+1000))
 		w.wg.Go(func() { w.look(random, c.Nodes[i%len(c.Nodes)]) })
+	}
+	if o.Programs > 0 && !o.jobsLater {
+		w.runJobs(t)
 	}
 	w.runPrograms(t, o.Programs)
 	w.talk(t, o.Writers)
