@@ -29,7 +29,7 @@ type call struct {
 	held *node.Held
 }
 
-// clerk is a kind that reports its messages. It asks for a retry of "later" after a day, and commits all others with their count.
+// clerk is a kind that reports its messages. It asks for retries of "later" and "next year", and commits all others with their count.
 type clerk struct {
 	t     *testing.T
 	calls chan call
@@ -48,6 +48,10 @@ func (c *clerk) open(ctx context.Context, h *node.Held) (node.Handler, error) {
 		c.calls <- call{fmt.Sprint(string(m.Payload), " ", m.Attempt), m.Now(), h}
 		if string(m.Payload) == "later" && m.Attempt < 3 {
 			m.Refuse(client.RetryAfter(day, errors.New("closed today")))
+			return
+		}
+		if string(m.Payload) == "next year" && m.Attempt == 1 {
+			m.Refuse(client.RetryAfter(365*day, errors.New("closed this year")))
 			return
 		}
 		count++
@@ -86,6 +90,15 @@ func onNodeAndGuest(t *testing.T, test func(*testing.T, *node.Node, hold.Instanc
 		n := Start(t)
 		test(t, n, Join(t, n))
 	})
+}
+
+func TestLongestPauseOfAJob(t *testing.T) {
+	n := Start(t)
+	c := declareClerk(t, n, nil)
+	send(t, n, "next year")
+	c.gets("next year 1", 0)
+	Advance(t, n, 30*day)
+	c.gets("next year 2", 30*day)
 }
 
 func TestAdvanceSendsWhatIsDue(t *testing.T) {

@@ -78,6 +78,10 @@ var elsewhere = map[string]string{
 
 	"bytes of an id's [state](../build/durable-ids.md#state), and of a committed reply": "node/internal/test/e2e/gatewaytest TestStateFollowsItsID",
 
+	"messages of one [turn](../build/durable-ids.md#turns), commit or save": "node/internal/test/e2e/gatewaytest TestWriteHasLimits",
+	"a [job's](../build/durable-ids.md#work-that-waits) key and status":     "node/internal/store/contracttest TestQueue",
+	"the pause that a handler can ask for before a job's next attempt":      "node/local TestLongestPauseOfAJob",
+
 	"how long the key of a committed request is remembered": "node/internal/store/contracttest TestGroup",
 
 	"messages in a replay list": "node/internal/routing/replay TestListIsCompleteOrSaysSo",
