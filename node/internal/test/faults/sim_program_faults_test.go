@@ -21,6 +21,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/node/internal/transport/handover"
 )
 
 // simpleKind opens each room at once, with the same handler.
@@ -210,7 +211,7 @@ func TestExpiredRequestsAreNotBegun(t *testing.T) {
 		r.ok(r.node(1).Declare(r.ctx, simpleKind(hold.Handler{Message: func(m client.Message) {
 			if deadline, ok := m.Deadline(); !ok {
 				messages.Add(1)
-			} else if requests.Add(1); time.Until(deadline) > 5*time.Second || m.Context().Err() != nil {
+			} else if requests.Add(1); time.Until(deadline) > handover.CallTimeout || m.Context().Err() != nil {
 				t.Errorf("a request has %v left, and its context says %v", time.Until(deadline), m.Context().Err())
 			}
 			time.Sleep(100 * time.Millisecond)
