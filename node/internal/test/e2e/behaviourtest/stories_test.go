@@ -19,6 +19,14 @@ var outdated = map[string]string{
 	"^TestHTTPRequestNeedsItsFeatureLevel$":      "serves only at feature level 17 or above",
 	"^TestTraceIsNotStoredBelowItsFeatureLevel$": "serves only at feature level 17 or above",
 	"^TestIDThatServesOnlyHTTPSaysWhyItRefuses$": "the text of its holder's refusal",
+
+	"^TestSecondCommitChangesNothing$":      "Every failed write now releases the id",
+	"^TestFullQuotaLosesNoState$":           "Every failed write now releases the id",
+	"^TestStateFollowsItsID$":               "Every failed write now releases the id",
+	"^TestWriteInDoubtCostsTheID$":          "no longer ends with its context",
+	"^TestHolderOutlastsItsEmptyState$":     "It is now released before that command returns",
+	"^TestOperatorRetriesAndDiscards$":      "expect `conversation` and `time` to be absent from some",
+	"^TestIDFindsWhatItHasStoredForItself$": "stayed `waiting`, and could be cancelled",
 }
 
 // shellStories are those in testdata/script that are about clients and back ends.
