@@ -298,7 +298,7 @@ type Frame struct {
 	Stopped     Flag   `cbor:"101,keyasint,omitempty"` // it was ended by a stop
 	Author      uint64 `cbor:"102,keyasint,omitempty"`
 	StoppableBy string `cbor:"103,keyasint,omitempty"`
-	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded; of a status or a job's end: see MessageWaiting
+	Claim       string `cbor:"104,keyasint,omitempty"` // of an open message: see ClaimWon; of a status or a job's end: see MessageWaiting
 
 	// Of a send with keep. The deliver of a job that was scheduled has the first two.
 	Schedule   string `cbor:"220,keyasint,omitempty"` // the key under which the message waits until it is due

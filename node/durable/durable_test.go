@@ -281,7 +281,8 @@ func TestBadCallsNameTheirCause(t *testing.T) {
 
 func TestTryShowsWhatATurnSends(t *testing.T) {
 	w := wallet{Balance: 5}
-	if _, sent, err := durable.Try(t.Context(), "wallet-ann", &w, (*wallet).Transfer, payment{"wallet-bob", 6}); !errors.Is(err, errFunds) || sent != nil || w.Balance != 5 {
+	tooMuch := payment{"wallet-bob", 6}
+	if _, sent, err := durable.Try(t.Context(), "wallet-ann", &w, (*wallet).Transfer, tooMuch); !errors.Is(err, errFunds) || sent != nil || w.Balance != 5 {
 		t.Errorf("a declined transfer: %v, %v, %+v", err, sent, w)
 	}
 	left, sent, err := durable.Try(t.Context(), "wallet-ann", &w, (*wallet).Transfer, payment{"wallet-bob", 2})

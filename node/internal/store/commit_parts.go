@@ -148,7 +148,8 @@ func (d *Txn[K]) refusalOfSchedule(part *Op, added map[string]uint64) Answer {
 // applyParts follows the rest of the op in hand.
 func (d *Txn[K]) applyParts(o *Op, hasMessage bool) {
 	first := d.firstPart[d.index]
-	if d.reserved = true; hasMessage {
+	d.reserved = true
+	if hasMessage {
 		d.committer = o.From
 	}
 	for i := range o.Parts {
