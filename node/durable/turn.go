@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/hold"
 	"imroute/node/internal/base/work"
+	"imroute/node/internal/transport/handover"
 )
 
 // Turn is one run of a method. What it sends is stored with the new state when the method returns nil, and not at all otherwise.
@@ -104,11 +104,11 @@ func (t *Turn) Attempt() int { return t.message.Attempt }
 // Key is the same in each run for one job or call, and differs from that of any other. Give it to an outside service as the
 // idempotency key, with a suffix for each further request of the turn.
 func (t *Turn) Key() string {
-	name := t.first.String()
-	if t.message.Key != 0 {
-		name = fmt.Sprint(t.message.Key)
+	name := t.first
+	if m := t.message; m.Key != 0 { // its caller may send it again as a job
+		name = handover.JobID(wire.ClientID{ID: t.id}, m.Key, m.KeyCheck.Digest)
 	}
-	sum := sha256.Sum256([]byte(t.id + "\x00" + name))
+	sum := sha256.Sum256([]byte(t.id + "\x00" + name.String()))
 	return hex.EncodeToString(sum[:16])
 }
 

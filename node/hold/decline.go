@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"imroute/node/client"
+	"imroute/node/internal/transport/handover"
 )
 
 // Decline is Commit for a request whose answer is an error: see client.Message.Refuse. Each retry then gets that error too.
@@ -28,16 +29,12 @@ func (h *Held) Decline(m client.Message, state []byte, why error) error {
 	return nil
 }
 
-// faultMark begins a stored answer that continues with the four bytes of a fault's code, and its text. A reply that happens
-// to begin with the mark is stored in this form too, with the code 0.
-const faultMark = "\x00\xfffault\xff\x00"
-
 func withFaultCode(code uint32, text []byte) []byte {
-	return append(binary.BigEndian.AppendUint32([]byte(faultMark), code), text...)
+	return append(binary.BigEndian.AppendUint32([]byte(handover.FaultMark), code), text...)
 }
 
 func storedAnswerOf(reply []byte) []byte {
-	if bytes.HasPrefix(reply, []byte(faultMark)) {
+	if bytes.HasPrefix(reply, []byte(handover.FaultMark)) {
 		return withFaultCode(0, reply)
 	}
 	return reply
@@ -45,7 +42,7 @@ func storedAnswerOf(reply []byte) []byte {
 
 // sendStoredAnswer gives a retry the answer of its first attempt.
 func sendStoredAnswer(m client.Message, stored []byte) {
-	switch rest, isMarked := bytes.CutPrefix(stored, []byte(faultMark)); {
+	switch rest, isMarked := bytes.CutPrefix(stored, []byte(handover.FaultMark)); {
 	case !isMarked || len(rest) < 4:
 		m.Reply(stored)
 	case binary.BigEndian.Uint32(rest) == 0:

@@ -140,6 +140,11 @@ var errKeyReused = &client.Fault{
 	Text: "this key has been used for another request to this recipient: each request needs its own, and a retry must have the same content",
 }
 
+var errKeyOfJob = &client.Fault{
+	Code: wire.FaultKeyReused,
+	Text: "a job for this recipient has been stored with this key, and a job keeps no reply: ask for its status, or send it again as a job",
+}
+
 var errNoReply = errors.New("a request with this key has already changed the state. Its handler has used Save, so its reply was not stored: " +
 	"only Commit does that")
 
@@ -161,6 +166,9 @@ func (h *Held) answerRetry(m client.Message) bool {
 		switch {
 		case err == nil && r.KeyReused:
 			m.Refuse(errKeyReused)
+			return true
+		case err == nil && r.KeyOfJob:
+			m.Refuse(errKeyOfJob)
 			return true
 		case err == nil && r.Unanswered:
 			m.Refuse(errNoReply)

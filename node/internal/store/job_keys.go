@@ -46,12 +46,12 @@ type Job struct {
 
 // ID returns the id of the job.
 func (j Job) ID() SendID {
-	scope, key := "//"+j.To, j.Plain // no client id has two slashes
+	owned := j.Plain
 	if j.Shared {
-		scope, key = handover.StoredSender+scope, j.Key
+		owned = wire.Sender(wire.ClientID{Tenant: j.Tenant, ID: handover.StoredSender}, j.Key)
 	}
-	numbers := &JobKey{Plain: j.Plain, Scoped: wire.Sender(wire.ClientID{Tenant: j.Tenant, ID: scope}, key)}
-	id := SendID{wire.MessageID{Instance: numbers.Scoped, Counter: j.Digest}, numbers, Queueing{Key: numbers.Scoped, Digest: j.Digest}}
+	id := SendID{MessageID: handover.JobID(wire.ClientID{Tenant: j.Tenant, ID: j.To}, owned, j.Digest)}
+	id.Job, id.Queueing = &JobKey{Plain: j.Plain, Scoped: id.Instance}, Queueing{Key: owned, Digest: j.Digest}
 	if j.KeepsPlain {
 		id.Instance = j.Plain
 	}

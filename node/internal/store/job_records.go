@@ -95,11 +95,12 @@ func hasCounter(o *Op) bool {
 	return q.Key == 0 && q.OfKind && q.ByProgram && q.Sent != 0
 }
 
-// rowsOfEarlierJob returns the keys of the recipient's rows that show whether a message has been stored as a job.
+// rowsOfEarlierJob returns the keys of the recipient's rows that show whether a message has been stored as a job, or
+// committed as a request.
 func rowsOfEarlierJob(o *Op) [][]byte {
 	switch {
 	case o.Queueing.Key != 0:
-		return [][]byte{jobRecordKey(o.Queueing.Key)}
+		return append([][]byte{jobRecordKey(o.Queueing.Key)}, o.Queueing.receiptKeys()...)
 	case hasCounter(o):
 		rows := counterRowsOf(o)
 		return append(rows.latest[:], rows.earlier[:]...)
@@ -128,6 +129,8 @@ func answerOfEarlierJob(o *Op, rows []*IDRow) (answer Answer, isRepeat bool) {
 	for i, row := range rows {
 		switch {
 		case row == nil:
+		case o.Queueing.Key != 0 && i > 0:
+			return o.Queueing.answerAfterRequest(row), true
 		case o.Queueing.Key != 0:
 			record := decoded[JobRecord](row.Value)
 			if record.Digest != o.Queueing.Digest {

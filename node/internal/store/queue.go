@@ -40,13 +40,15 @@ type Queueing struct {
 	ByProgram bool `cbor:"2,keyasint,omitempty"`
 	InChat    bool `cbor:"3,keyasint,omitempty"` // the job must also be a chat message
 
-	// Key is JobKey.Scoped, or 0 for a message without a key.
+	// Key is the number that a request with the same key and owner has, or 0 for a message without a key.
 	Key    uint64 `cbor:"4,keyasint,omitempty"`
 	Digest uint64 `cbor:"5,keyasint,omitempty"`
 	// ChosenID says that a back end has chosen the id of a message without a key, and may repeat it as late as a key.
 	ChosenID bool `cbor:"6,keyasint,omitempty"`
 	// Sent is the cluster's time at this attempt, in milliseconds. It is 0 for a scheduled message, which is sent only once.
 	Sent int64 `cbor:"7,keyasint,omitempty"`
+	// Period is that of the receipt which a request with Key would get now: see request_keys.go. With 0, none is looked for.
+	Period uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 // Queue says that an id without a kind takes jobs.

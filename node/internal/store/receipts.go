@@ -122,6 +122,9 @@ func (d *Txn[K]) needReceipt(id string, r *Receipt) {
 	for _, key := range r.keys() {
 		d.needIDRow(id, key)
 	}
+	if r.Class == byKey {
+		d.needIDRow(id, r.jobRecordKey())
+	}
 }
 
 // hasReceipt takes a job that is no chat message for committed if it has left the queue, and is not later than the last commit.
@@ -132,6 +135,8 @@ func (d *Txn[K]) hasReceipt(id string, r *Receipt, head *stateHead) bool {
 	case r.At != 0:
 		job, _ := d.waitingJob(id, r.At)
 		return job == nil && (r.At <= head.At || r.Runs)
+	case r.Class == byKey && d.idRow(id, r.jobRecordKey()) != nil: // see request_keys.go
+		return true
 	}
 	return slices.ContainsFunc(r.keys(), func(key []byte) bool { return d.idRow(id, key) != nil })
 }

@@ -93,6 +93,7 @@ func TestFrozenOpsOfQueue(t *testing.T) {
 	q, job := sampleQueue(t, nil), store.JobName{At: 3, With: to("ann"), Seq: 2}
 	send := q.keyed("a")
 	send.Queueing.InChat, send.Queueing.ChosenID, send.Queueing.Sent = true, true, sampleTime.UnixMilli()
+	send.Queueing.LookForRequest(sampleTime)
 	failure := store.Failed{At: job.At, Name: job, Attempts: 4, Error: "a", Until: 5, Earlier: "b", Deaths: 3, Alone: 2}
 	reservation := store.Reservation{Holder: 2, Reserved: 4, Begun: 3, Failures: []store.Failed{failure}, Until: 7, Former: 1}
 	reservation.Messages = []store.JobName{job}

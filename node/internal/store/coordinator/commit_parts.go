@@ -36,8 +36,8 @@ func (k *Coordinator) partsOf(ctx context.Context, call *handover.StateCall) ([]
 		why := k.refusalOfPart(ctx, m, &parts[i])
 		if m.Key != 0 && why == nil {
 			key, digest := parts[i].Sender, wire.Digest(m.Key, append([]byte(m.To), m.Payload...), m.Data, nil)
-			if q := parts[i].Queueing; q != nil {
-				key = q.Key
+			if job := parts[i].JobKey; job != nil {
+				key = job.Scoped
 			}
 			if digests[key] = cmp.Or(digests[key], digest); digests[key] != digest {
 				why = wire.Errorf(wire.BadRequest, "%s", reasons[wire.BadRequest])

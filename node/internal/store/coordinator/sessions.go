@@ -133,6 +133,7 @@ func (k *Coordinator) sendOf(m *wire.Forward, id store.SendID) store.Op {
 func (k *Coordinator) setQueueing(op *store.Op, q store.Queueing) {
 	if op.To.Kind == wire.ToClient && k.hasQueues() {
 		q.OfKind = k.IsOfKind(wire.ClientID{Tenant: op.Tenant, ID: op.To.Name})
+		q.LookForRequest(k.cfg.Clock.Now())
 		op.Queueing = &q
 	}
 }

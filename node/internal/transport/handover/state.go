@@ -74,11 +74,23 @@ type StateResult struct {
 	KeyReused bool `cbor:"20,keyasint,omitempty"`
 	// Unanswered says that the handler of the request has saved its state, and has committed no reply.
 	Unanswered bool `cbor:"21,keyasint,omitempty"`
+	// KeyOfJob says that a job was stored under the key of the request.
+	KeyOfJob bool `cbor:"22,keyasint,omitempty"`
 
 	// A load also has these.
 	Version uint64 `cbor:"3,keyasint,omitempty"`
 	At      uint64 `cbor:"4,keyasint,omitempty"` // no later stored message has been committed
 	Recent  bool   `cbor:"5,keyasint,omitempty"` // a live message may have been committed within RetryWindow
+}
+
+// FaultMark begins a stored answer that continues with the four bytes of a fault's code, and its text. A reply that happens
+// to begin with the mark is stored in this form too, with the code 0.
+const FaultMark = "\x00\xfffault\xff\x00"
+
+// JobID returns the id of a program's job that has the key and the digest of a request.
+func JobID(to wire.ClientID, key, digest uint64) wire.MessageID {
+	to.ID = "//" + to.ID // no client id has two slashes
+	return wire.MessageID{Instance: wire.Sender(to, key), Counter: digest}
 }
 
 // MaxState is the most bytes of a state, and of a reply that is committed with it.

@@ -206,6 +206,31 @@ func TestKeyOfAJobHidesNoOtherJob(t *testing.T) {
 	})
 }
 
+func TestRequestsAndJobsShareKeys(t *testing.T) {
+	withBank(t, unchanged, func(t *testing.T, b *bank) {
+		want := ""
+		for _, sharing := range b.owners()[:3] { // a back end that names a sender stores under keys of its own, as a device does
+			first := sharing[0]
+			_, asked := first.request("account-1", "a", "asked")
+			_, stored := first.store("account-1", "s", "stored")
+			b.Must(asked, stored)
+			for _, who := range sharing {
+				_, err := who.store("account-1", "a", "asked")
+				b.Must(err)
+				_, err = who.store("account-1", "b", "asked")
+				b.wantKeyRefused(who, err)
+				if _, err = who.request("account-1", "s", "stored"); err == nil || !strings.Contains(err.Error(), "a job keeps no reply") {
+					t.Errorf("%s asks with the key of a job: %v", who.name, err)
+				}
+			}
+			_, err := first.store("account-1", ".", "last")
+			b.Must(err)
+			want += "as."
+			b.awaitLog("account-1", want)
+		}
+	})
+}
+
 // No kind says that the recipient is a program's id, and nobody holds it yet.
 func TestServersCancelEachOthersJobs(t *testing.T) {
 	withBank(t, unchanged, func(t *testing.T, b *bank) {
