@@ -27,19 +27,18 @@ var retryPauses = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second,
 // After client.ErrTimeout or ErrUnknown, the turn may have been stored. To retry then, give each attempt the same client.KeepOnce
 // key. A key has one outcome, so its retries also get the method's error, unless that is from client.RetryAfter.
 //
-// A method may call other ids to read. To change one, it uses Turn.Send, which is a part of its own turn.
+// A method, and each goroutine that it starts, may call other ids to read. To change one, it uses Turn.Send, which is a part of
+// its own turn.
 func Call[S, A, R any](
 	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
 ) (reply R, _ error) {
-	c, err := callOf(n, id, method, arg)
+	c, err := callOf(n, id, method, arg, opts...)
 	if err != nil {
 		return reply, err
 	}
-	if t := runningTurn(ctx); t != nil {
-		if c.Callers = append(slices.Clone(t.callers), t.id); slices.Contains(c.Callers, id) {
-			return reply, wire.Errorf(wire.BadRequest, "%s would wait for itself: call the method directly, or use Turn.Send",
-				strings.Join(append(c.Callers, id), " calls "))
-		}
+	if c.Callers = callersOf(ctx); slices.Contains(c.Callers, id) {
+		return reply, wire.Errorf(wire.BadRequest, "%s calls %s, and would wait for itself: call the method directly, or use Turn.Send",
+			strings.Join(c.Callers, " calls "), id)
 	}
 	answer, err := request(ctx, n, id, c, opts)
 	switch {
@@ -57,10 +56,14 @@ func Call[S, A, R any](
 }
 
 // request sends a call again while its id has no holder, or has lost it. A retry without a key names the first attempt, under
-// which the id stores the reply of each of them.
+// which the id stores the reply of each of them. The id stores nothing of a first attempt that changes nothing. So the cluster must
+// not repeat that one, or a duplicate could change the state after the caller has had another answer.
 func request(ctx context.Context, n hold.IDs, id string, c *call, opts []client.SendOption) ([]byte, error) {
 	if deadline, ok := ctx.Deadline(); ok && client.TimeoutOf(opts...) == 0 && time.Until(deadline) > handover.CallTimeout {
 		opts = append(slices.Clip(opts), client.WithTimeout(min(time.Until(deadline), wire.MaxTimeout)))
+	}
+	if c.Once = !client.HasKey(opts...); c.Once {
+		opts = append(slices.Clip(opts), client.AtMostOnce())
 	}
 	end := time.Now().Add(cmp.Or(client.TimeoutOf(opts...), handover.CallTimeout))
 	var inDoubt error
@@ -74,7 +77,7 @@ func request(ctx context.Context, n hold.IDs, id string, c *call, opts []client.
 		case err == nil || isFault:
 			return reply.Payload, err
 		case errors.Is(err, client.ErrUnknown):
-			if inDoubt = err; !client.HasKey(opts...) {
+			if inDoubt = err; c.Once {
 				c.First = cmp.Or(c.First, reply.ID)
 			}
 		case errors.Is(err, client.ErrTimeout):
@@ -95,14 +98,14 @@ func request(ctx context.Context, n hold.IDs, id string, c *call, opts []client.
 // is stored as one turn. A job whose method fails is tried again, and later ones wait: see client.Permanent and
 // client.RetryAfter. The options are those of a stored message, such as client.KeepOnce and client.Schedule.
 //
-// Send refuses the context of a turn, because the job would stay if that turn failed. Use Turn.Send there.
+// Send refuses a method and the goroutines that it starts, because the job would stay if the turn failed. Use Turn.Send there.
 func Send[S, A, R any](
 	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
 ) error {
-	if runningTurn(ctx) != nil {
-		return wire.Errorf(wire.BadRequest, "a method must use Turn.Send, so that its job is sent once, and only with its new state")
+	if callersOf(ctx) != nil {
+		return wire.Errorf(wire.BadRequest, "a method and its goroutines must use Turn.Send, so that the job is sent once, and only with the new state")
 	}
-	c, err := callOf(n, id, method, arg)
+	c, err := callOf(n, id, method, arg, opts...)
 	if err != nil {
 		return err
 	}

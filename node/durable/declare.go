@@ -40,6 +40,7 @@ func Declare[S any](ctx context.Context, n hold.Instance, pattern string, change
 	kind.Open = func(ctx context.Context, h *hold.Held) (hold.Handler, error) {
 		state, err := h.Load(ctx)
 		id := &openID{methods: methods, instance: n, held: h, values: values, state: storedState{json: state}}
+		id.claimMark()
 		return hold.Handler{Message: id.handle}, err
 	}
 	if err := n.Declare(ctx, kind); err != nil {
@@ -57,10 +58,14 @@ type openID struct {
 	held     *hold.Held
 	values   context.Context // of Declare
 	state    storedState
+	chain    *latestChain
 }
 
 func (id *openID) handle(m client.Message) {
 	c, err := parseCall(m.Payload)
+	if err == nil && c.Kind.Type != "" {
+		_, err = checkRecipient(id.instance, id.held.ID().ID, c.Kind)
+	}
 	if err != nil {
 		m.Refuse(client.Permanent(err))
 		return
@@ -70,11 +75,11 @@ func (id *openID) handle(m client.Message) {
 	}
 	t := newTurn(withValues{m.Context(), id.values}, id.held.ID().ID, &m, c)
 	t.instance = id.instance
-	state, reply, err := id.methods.run(t, c, id.state)
+	state, reply, err := id.run(t, c)
 	changes := len(t.sent) > 0 || !bytes.Equal(state.json, id.state.json)
 	hasOtherAttempts := m.Key != 0 || c.First != (wire.MessageID{}) // one may still arrive, and must find this outcome
 	switch {
-	case hasOtherAttempts && isFinal(err, &m):
+	case (hasOtherAttempts || !c.Once) && isFinal(err, &m):
 		_ = id.held.Decline(m, id.state.json, refusalOf(err, &m)) // after an error, the id is opened again
 	case err != nil:
 		m.Refuse(refusalOf(err, &m))
@@ -86,6 +91,21 @@ func (id *openID) handle(m client.Message) {
 	case id.held.Commit(m, state.json, replyToStore(reply, &m), t.outgoing()...) == nil: // after an error, the id is opened again
 		id.state = state
 	}
+}
+
+// run tells the caller of a panic. Package hold recovers from it, and logs its value, which is not for users.
+func (id *openID) run(t *Turn, c *call) (state storedState, reply []byte, err error) {
+	returned := false
+	defer func() {
+		if !returned {
+			t.message.Refuse(fmt.Errorf(`the method %s of %q has panicked, so nothing was stored. `+
+				`Its instance has logged the stack as "a handler panicked"`, c.Method, t.id))
+		}
+	}()
+	id.chain.Store(t.chain)
+	state, reply, err = id.methods.run(t, c, id.state)
+	returned = true
+	return state, reply, err
 }
 
 // isFinal reports whether an error is the outcome of all attempts at a request. Only a key can outlast one Call, so only then
@@ -104,7 +124,7 @@ func replyToStore(reply []byte, m *client.Message) []byte {
 }
 
 func errChangeFromTurn(c *call) error {
-	return fmt.Errorf("%s would change this id, and is called from a turn of %q, which may still fail or run again. "+
+	return fmt.Errorf("%s would change this id, and is called by a method of %q or by its goroutine, whose turn may fail or run again. "+
 		"Use Turn.Send, or accept that with the option client.KeepOnce(t.Key())", c.Method, c.Callers[len(c.Callers)-1])
 }
 

@@ -9,12 +9,16 @@ import (
 	"imroute/node/hold"
 )
 
-// A call names its method and not its type, so that a type can be renamed. The compiler cannot tell an id of another type, but an
-// instance that has declared both types can.
+// The compiler cannot tell an id of another type. Different names of two types prove nothing either, because a type may have been
+// renamed. So a call is refused if its id has another type, and the type of its method is known to have other ids.
+//
+// A caller that has declared both types finds that itself. One that does not know the id's type says in the call what it knows of
+// the method's, and the recipient decides. A call with a key cannot, because its payload must be the same from every sender.
 
+// declaredKind has a type's name, and the beginning of its ids. Each is empty if it is unknown.
 type declaredKind struct {
-	prefix string
-	state  reflect.Type
+	Type   string `json:"@type,omitempty"`
+	Prefix string `json:"@ids,omitempty"`
 }
 
 var declared = struct {
@@ -29,7 +33,7 @@ func noteDeclared(n hold.Instance, pattern string, state reflect.Type) {
 	}
 	declared.Lock()
 	defer declared.Unlock()
-	declared.kinds[n] = append(declared.kinds[n], declaredKind{strings.TrimSuffix(pattern, "*"), state})
+	declared.kinds[n] = append(declared.kinds[n], declaredKind{state.String(), strings.TrimSuffix(pattern, "*")})
 	go func() {
 		<-n.Done()
 		declared.Lock()
@@ -38,24 +42,33 @@ func noteDeclared(n hold.Instance, pattern string, state reflect.Type) {
 	}()
 }
 
-// checkRecipient refuses an id that n runs with another type, if n also runs ids of this one.
-func checkRecipient(n hold.IDs, id string, state reflect.Type) error {
+// kindsAt completes what is known of a method's kind with the declarations of n, which may be nil. It also returns the kind of id.
+func kindsAt(n hold.IDs, id string, ofMethod declaredKind) (_, ofID declaredKind) {
 	if n == nil || !reflect.ValueOf(n).Comparable() {
-		return nil
+		return ofMethod, ofID
 	}
 	declared.RLock()
 	defer declared.RUnlock()
-	var ofID, ofState declaredKind
 	for _, k := range declared.kinds[n] {
-		if strings.HasPrefix(id, k.prefix) && len(k.prefix) >= len(ofID.prefix) {
+		if strings.HasPrefix(id, k.Prefix) && len(k.Prefix) >= len(ofID.Prefix) {
 			ofID = k
 		}
-		if k.state == state {
-			ofState = k
+		if k.Type == ofMethod.Type {
+			ofMethod = k
 		}
 	}
-	if ofID.state == nil || ofState.state == nil || ofID.state == state {
-		return nil
+	return ofMethod, ofID
+}
+
+// checkRecipient refuses an id of another type. If n cannot tell, open is what the recipient needs for this check.
+func checkRecipient(n hold.IDs, id string, ofMethod declaredKind) (open declaredKind, _ error) {
+	switch ofMethod, ofID := kindsAt(n, id, ofMethod); {
+	case ofID.Type == "":
+		return ofMethod, nil
+	case ofID.Type != ofMethod.Type && ofMethod.Prefix != "":
+		return open, wire.Errorf(wire.BadRequest, "%q is a %s, and the method is one of %.200s, whose ids begin with %.200q",
+			id, ofID.Type, ofMethod.Type, ofMethod.Prefix)
+	default:
+		return open, nil
 	}
-	return wire.Errorf(wire.BadRequest, "%q is a %s, and the method is one of %s, whose ids begin with %q", id, ofID.state, state, ofState.prefix)
 }

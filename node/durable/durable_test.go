@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -120,8 +121,9 @@ func TestFailedTurnChangesAndSendsNothing(t *testing.T) {
 	if !errors.Is(err, errFunds) || errors.Is(err, errors.New("another one")) || node.HTTPStatus(err) != http.StatusConflict {
 		t.Errorf("a declined transfer: %v", err)
 	}
-	if _, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Panic, "wallet-bob"); err == nil {
-		t.Error("a panic is answered as a success")
+	_, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Panic, "wallet-bob")
+	if text := fmt.Sprint(err); !strings.Contains(text, `Panic of "wallet-ann" has panicked`) || strings.Contains(text, "as the test wants") {
+		t.Errorf("a panic: %v", err)
 	}
 	_, err = durable.Call(t.Context(), n, "wallet-ann", (*wallet).Transfer, payment{"walet-bob", 1})
 	if err == nil || !strings.Contains(err.Error(), `message 1, to "walet-bob"`) {
@@ -294,6 +296,19 @@ func TestTryShowsWhatATurnSends(t *testing.T) {
 	}
 }
 
+func TestTrialSetsWhatATurnReports(t *testing.T) {
+	want := durable.Trial{From: "ann", Now: time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC), Attempt: 3}
+	ctx := context.WithValue(t.Context(), hookKey{}, hook(func(turn *durable.Turn) error {
+		if got := (durable.Trial{From: turn.From(), Now: turn.Now(), Attempt: turn.Attempt()}); got != want {
+			t.Errorf("the turn reports %+v", got)
+		}
+		return nil
+	}))
+	if turns, _, err := want.Try(ctx, "hooked-1", new(hooked), (*hooked).Run, durable.None{}); turns != 1 {
+		t.Errorf("%d turns: %v", turns, err)
+	}
+}
+
 var (
 	errExpired = fmt.Errorf("the card has expired: %w", errFunds)
 	errStolen  = fmt.Errorf("the card is stolen: %w", errFunds)
@@ -338,4 +353,88 @@ func TestErrorsThatWrapTheSameOneDiffer(t *testing.T) {
 	if !errors.Is(err, errExpired) || !errors.Is(err, errFunds) || errors.Is(err, errStolen) {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestInstanceWithoutBothTypesIsRefusedAWrongID(t *testing.T) {
+	t.Parallel()
+	n, ctx := startWalletsAndCards(t), t.Context()
+	frontEnd := local.Join(t, n)
+	if _, err := durable.Call(ctx, frontEnd, "card-1", (*wallet).Credit, 1); err == nil || !strings.Contains(err.Error(), "is a durable_test.card") {
+		t.Errorf("a call of a front end: %v", err)
+	}
+	if err := durable.Send(ctx, frontEnd, "wallet-ann", (*card).Credit, 1); err != nil {
+		t.Fatal(err)
+	}
+	wantBalance(t, n, "wallet-ann", 0)
+
+	declareHooked(t, frontEnd, nil)
+	if _, err := durable.Call(ctx, n, "hooked-1", (*wallet).Get, durable.None{}); err == nil || !strings.Contains(err.Error(), `begin with "wallet-"`) {
+		t.Errorf("a call of another service: %v", err)
+	}
+	if got, err := durable.Call(ctx, frontEnd, "wallet-ann", (*renamedWallet).Credit, 2); got != 2 {
+		t.Errorf("a call of a build that has renamed the type: %d, %v", got, err)
+	}
+}
+
+type renamedWallet struct{ Balance int }
+
+func (*renamedWallet) Credit(*durable.Turn, int) (int, error) { return 0, nil }
+
+func TestEachJoinedErrorIsFound(t *testing.T) {
+	t.Parallel()
+	errName, errAge := errors.New("the name is missing"), errors.New("the age is missing")
+	n := local.Start(t)
+	declareHooked(t, n, func(turn *durable.Turn) error {
+		if turn.ID() == "hooked-inner" {
+			return errors.Join(errName, errExpired)
+		}
+		_, err := durable.Call(turn.Context(), n, "hooked-inner", (*hooked).Run, durable.None{})
+		return fmt.Errorf("%w, and %w", errAge, err)
+	})
+	_, err := durable.Call(t.Context(), n, "hooked-outer", (*hooked).Run, durable.None{})
+	for target, want := range map[error]bool{
+		errAge: true, errName: true, errExpired: true, errFunds: true, errStolen: false, errors.New("is missing"): false,
+	} {
+		if errors.Is(err, target) != want {
+			t.Errorf("%q is %q: want %v", err, target, want)
+		}
+	}
+	if status := node.HTTPStatus(err); status != http.StatusConflict {
+		t.Errorf("the status is %d", status)
+	}
+}
+
+func TestGoroutineOfAMethodOnlyReads(t *testing.T) {
+	t.Parallel()
+	n := startWallets(t)
+	tryAll := func(ctx context.Context, when string) {
+		_, called := durable.Call(ctx, n, "wallet-ann", (*wallet).Credit, 1)
+		for _, err := range []error{called, durable.Send(ctx, n, "wallet-ann", (*wallet).Credit, 1)} {
+			if err == nil || !strings.Contains(err.Error(), "Turn.Send") {
+				t.Errorf("a change %s: %v", when, err)
+			}
+		}
+		if _, err := durable.Call(ctx, n, "wallet-ann", (*wallet).Get, durable.None{}); err != nil {
+			t.Errorf("a read %s: %v", when, err)
+		}
+	}
+	var late sync.WaitGroup
+	returned := make(chan struct{})
+	declareHooked(t, n, func(turn *durable.Turn) error {
+		var awaited sync.WaitGroup
+		awaited.Go(func() { tryAll(context.Background(), "in the turn") })
+		awaited.Wait()
+		late.Go(func() {
+			<-returned
+			tryAll(context.Background(), "after the turn")
+			tryAll(turn.Context(), "after the turn, with its context")
+		})
+		return nil
+	})
+	if _, err := durable.Call(t.Context(), n, "hooked-1", (*hooked).Run, durable.None{}); err != nil {
+		t.Error(err)
+	}
+	close(returned)
+	late.Wait()
+	wantBalance(t, n, "wallet-ann", 0)
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"imroute/mesh/wire"
+	"imroute/node/client"
 	"imroute/node/hold"
 )
 
@@ -24,19 +25,23 @@ type call struct {
 	Method string
 	Arg    jsontext.Value
 
+	Once    bool           // the cluster does not repeat this message
 	First   wire.MessageID // the first attempt at this request; zero: this is it
-	Callers []string       // the ids whose turns wait for this one
+	Callers callChain      // the ids whose turns wait for this one
+	Kind    declaredKind   // of the method, if the recipient is to check it
 }
 
 // envelope is a call as JSON has it.
 type envelope struct {
+	Once    bool                      `json:"@once,omitzero"`
 	First   string                    `json:"@first,omitempty"`
-	Callers []string                  `json:"@callers,omitempty"`
+	Callers callChain                 `json:"@callers,omitempty"`
+	Kind    declaredKind              `json:",embed"`
 	Methods map[string]jsontext.Value `json:",embed"`
 }
 
 func (c *call) payload() ([]byte, error) {
-	e := envelope{Callers: c.Callers, Methods: map[string]jsontext.Value{c.Method: c.Arg}}
+	e := envelope{Once: c.Once, Callers: c.Callers, Kind: c.Kind, Methods: map[string]jsontext.Value{c.Method: c.Arg}}
 	if c.First != (wire.MessageID{}) {
 		e.First = c.First.String()
 	}
@@ -49,7 +54,7 @@ func parseCall(payload []byte) (*call, error) {
 	if err == nil && len(e.Methods) != 1 {
 		err = errors.New("it must name one method")
 	}
-	c := &call{Callers: e.Callers}
+	c := &call{Once: e.Once, Callers: e.Callers, Kind: e.Kind}
 	if err == nil && e.First != "" {
 		c.First, err = wire.ParseMessageID(e.First)
 	}
@@ -63,17 +68,19 @@ func parseCall(payload []byte) (*call, error) {
 }
 
 // callOf returns the call of a method that is given as (*S).Name. n may be nil.
-func callOf[S, A, R any](n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A) (*call, error) {
-	name, err := nameOf(method)
-	if err == nil {
-		err = checkRecipient(n, id, reflect.TypeFor[S]())
-	}
-	if err != nil {
+func callOf[S, A, R any](n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption) (_ *call, err error) {
+	c := new(call)
+	if c.Method, err = nameOf(method); err != nil {
 		return nil, err
 	}
-	encoded, err := json.Marshal(arg, lenient)
-	if err != nil {
-		return nil, wire.Errorf(wire.BadRequest, "the argument of %s: %v", name, err)
+	if c.Kind, err = checkRecipient(n, id, declaredKind{Type: reflect.TypeFor[S]().String()}); err != nil {
+		return nil, err
 	}
-	return &call{Method: name, Arg: encoded}, nil
+	if client.HasKey(opts...) { // see declared.go
+		c.Kind = declaredKind{}
+	}
+	if c.Arg, err = json.Marshal(arg, lenient); err != nil {
+		return nil, wire.Errorf(wire.BadRequest, "the argument of %s: %v", c.Method, err)
+	}
+	return c, nil
 }

@@ -45,6 +45,9 @@ func (set *methodSet) decode(stored storedState) (s decodedState, err error) {
 	if makeMaps(s.value.Elem()); err == nil && len(stored.json) > 0 && !stored.isOwn {
 		s.known, err = json.Marshal(s.value.Interface(), lenient)
 	}
+	if err == nil && s.hasUnknown {
+		err = checkNotRenamed(stored.json, s.known)
+	}
 	if err != nil {
 		return s, fmt.Errorf("the stored state does not fit this build of %s: %w", set.state, err)
 	}
@@ -162,32 +165,11 @@ func arrayWithUnknown(stored, known, changed jsontext.Value, path string) (jsont
 		}
 	}
 	for element, gone := range unused {
-		if hasNew && slices.ContainsFunc(gone, func(v jsontext.Value) bool { return hasUnknown(v, jsontext.Value(element)) }) {
+		hasUnknown := func(stored jsontext.Value) bool { return len(differences(stored, jsontext.Value(element), path)) > 0 }
+		if hasNew && slices.ContainsFunc(gone, hasUnknown) {
 			return nil, fmt.Errorf("the turn has changed an element of the list %s, whose stored elements have fields that this build lacks. "+
 				"Finish the deploy, or add these fields to the type", path)
 		}
 	}
 	return json.Marshal(result)
-}
-
-// hasUnknown reports whether a stored value has a member that the known one lacks, at any depth.
-func hasUnknown(stored, known jsontext.Value) bool {
-	switch {
-	case stored.Kind() != known.Kind():
-	case stored.Kind() == '{':
-		objects, _ := parse[map[string]jsontext.Value](stored, known) // both were parsed before
-		for name, value := range objects[0] {
-			if was, isKnown := objects[1][name]; !isKnown || hasUnknown(value, was) {
-				return true
-			}
-		}
-	case stored.Kind() == '[':
-		arrays, _ := parse[[]jsontext.Value](stored, known) // likewise
-		for i := range min(len(arrays[0]), len(arrays[1])) {
-			if hasUnknown(arrays[0][i], arrays[1][i]) {
-				return true
-			}
-		}
-	}
-	return false
 }

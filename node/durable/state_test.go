@@ -65,6 +65,31 @@ func TestUnknownFieldsSurvive(t *testing.T) {
 	}
 }
 
+func TestRenamedFieldIsRefused(t *testing.T) {
+	set, err := methodsOf(reflect.TypeFor[formerCart]())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const address, lists = `"Address":{"Street":"A"}`, `"Items":[],"ByName":{}`
+	for stored, want := range map[string]string{
+		`{` + address + `,"Lines":[{"Name":"a"}],"ByName":{}}`:      `"/Lines", which this build lacks, and lacks "/Items"`,
+		`{"Address":{"Road":"A"},` + lists + `}`:                    `json:"Road"`,
+		`{` + address + `,"Items":[{"Title":"a"}],"ByName":{}}`:     `"/Items/0/Title"`,
+		`{` + address + `,"Items":[],"ByName":{"a":{"Title":"a"}}}`: `"/ByName/a/Title"`,
+
+		`{` + address + `}`:                               "", // this build has added fields
+		`{` + address + `,` + lists + `,"Lines":[]}`:      "", // another one has
+		`{` + address + `,` + lists + `,"Discount":1}`:    "", // Total has omitzero
+		`{` + address + `,"Coupon":"x","Gift":null}`:      "", // no new field could have these values
+		`{"address":{"street":"A","Zip":"1"},"Items":[]}`: "",
+	} {
+		_, _, err := set.run(&Turn{}, &call{Method: "Change", Arg: jsontext.Value(`"nothing"`)}, storedState{json: []byte(stored)})
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", stored, err, want)
+		}
+	}
+}
+
 type tree struct {
 	Children []*tree
 	At       time.Time
@@ -153,7 +178,7 @@ func TestMethodsThatCannotBeCalled(t *testing.T) {
 
 func FuzzParseCall(f *testing.F) {
 	f.Add(`{"Credit": 5, "@callers": ["a"], "@first": "0000000000000001-1"}`)
-	f.Add(`{"Transfer": {"To": "b"}}`)
+	f.Add(`{"Transfer": {"To": "b"}, "@once": true, "@type": "sales.Wallet", "@ids": "wallet-"}`)
 	f.Fuzz(func(t *testing.T, payload string) {
 		c, err := parseCall([]byte(payload))
 		if err != nil {
@@ -163,7 +188,7 @@ func FuzzParseCall(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, err := parseCall(written); err != nil || again.Method != c.Method || again.First != c.First {
+		if again, err := parseCall(written); err != nil || again.Method != c.Method || again.First != c.First || again.Kind != c.Kind {
 			t.Fatalf("%s is read as %+v, %v", written, again, err)
 		}
 	})

@@ -6,14 +6,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/hold"
-	"imroute/node/internal/base/work"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -27,12 +26,13 @@ type Turn struct {
 	instance hold.IDs // nil in Try
 	message  *client.Message
 	first    wire.MessageID // of the message's attempts
-	callers  []string       // see call
-	over     atomic.Bool
+	chain    *callChain
+	now      time.Time // of a Trial; zero: the clock counts
 
 	mu      sync.Mutex
 	sent    []Sent
 	deletes bool
+	over    bool
 	err     error // the first mistake in a call of the Turn
 }
 
@@ -49,40 +49,18 @@ type Sent struct {
 	outgoing client.Outgoing
 }
 
-type turnKey struct{}
-
 func newTurn(ctx context.Context, id string, m *client.Message, c *call) *Turn {
-	t := &Turn{id: id, message: m, first: cmp.Or(c.First, m.ID), callers: c.Callers}
-	t.ctx = context.WithValue(ctx, turnKey{}, t)
-	return t
+	chain := append(slices.Clip(c.Callers), id)
+	return &Turn{ctx: context.WithValue(ctx, chainKey{}, chain), id: id, message: m, first: cmp.Or(c.First, m.ID), chain: &chain}
 }
 
-// turns has the running turns by the mark of their id's handlers, for a method that calls with a context of its own.
-var turns sync.Map
-
 func (t *Turn) run(method func()) {
-	if mark := work.CurrentMark(); mark != nil {
-		turns.Store(mark, t)
-		defer turns.Delete(mark)
-	}
 	defer func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.over.Store(true)
+		t.over = true
 	}()
 	method()
-}
-
-// runningTurn returns the turn from which the caller calls, or nil.
-func runningTurn(ctx context.Context) *Turn {
-	t, _ := ctx.Value(turnKey{}).(*Turn)
-	if found, ok := turns.Load(work.CurrentMark()); ok && t == nil && work.InRun() {
-		t = found.(*Turn)
-	}
-	if t == nil || t.over.Load() {
-		return nil
-	}
-	return t
 }
 
 // ID returns the id whose method runs.
@@ -96,7 +74,12 @@ func (t *Turn) From() string { return t.message.From }
 func (t *Turn) Context() context.Context { return t.ctx }
 
 // Now returns the cluster's time, by which schedules come due.
-func (t *Turn) Now() time.Time { return t.message.Now() }
+func (t *Turn) Now() time.Time {
+	if !t.now.IsZero() {
+		return t.now
+	}
+	return t.message.Now()
+}
 
 // Attempt counts the runs of a job from 1. It is 0 in a call.
 func (t *Turn) Attempt() int { return t.message.Attempt }
@@ -168,7 +151,7 @@ func (t *Turn) add(s Sent, err error) {
 func (t *Turn) change(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.over.Load() {
+	if t.over {
 		panic("durable: a Turn is used after its method has returned, so nothing would be stored")
 	}
 	f()
