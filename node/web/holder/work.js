@@ -37,8 +37,8 @@ export class Work {
   #maxAttempts;
   /** @type {Round} */
   #round = { number: 0, over: true };
-  /** @type {string | undefined} of the running message, if its handler has called replyFault */
-  #refusal;
+  /** @type {WeakMap<sdk.Message, string>} the texts of replyFault, which a handler may also call when a later job runs */
+  #refusals = new WeakMap();
   #unflushed = false;
 
   /**
@@ -75,7 +75,7 @@ export class Work {
     if (this.#round.over) return undefined;
     /** @type {(m: import("../imroute.js").Message, payload: import("../sdk/types.js").Encoded, fault: number) => void} */
     const reply = (m, payload, fault) => {
-      if (fault) this.#refusal = String(payload.value);
+      if (fault) this.#refusals.set(m, String(payload.value));
       else this.#core.sender.reply(m, payload, fault);
     };
     const message = new Message(() => {}, reply, f, this.#core.user);
@@ -107,29 +107,40 @@ export class Work {
       const fields = wasCut() ? { claim: "waiting" } : decision;
       this.#end(at, { code: codes.refused, text: Buffer.from(text.slice(0, MAX_TEXT)).toString(), ...fields });
     };
-    this.#refusal = undefined;
     try {
-      this.#tellListeners(message, handlers);
+      const listening = this.#tellListeners(message, handlers);
       await handlers.onMessage?.(message, { deadline: Infinity, attempt: Number(answer.count), schedule });
+      if (listening) await listening;
     } catch (err) {
       const decision = decisionOf(err);
       fail(String(err instanceof Error ? err.message : err), decision);
       if (decision) return;
       throw err;
     }
-    if (this.#refusal === undefined) this.#end(at);
-    else fail(this.#refusal);
+    const refusal = this.#refusals.get(message);
+    if (refusal === undefined) this.#end(at);
+    else fail(refusal);
   }
 
   /**
-   * Without sync, listeners get a job as they get any other message. A job that nobody has received must not count as done.
+   * Without sync, listeners get a job as they get any other message. A job must not count as done if nobody has received it,
+   * or if a listener has failed.
    * @param {sdk.Message} message
    * @param {Handlers} handlers
+   * @returns {Promise<void> | undefined} if there are listeners; it never rejects
    */
   #tellListeners(message, { onMessage }) {
-    if (this.#maxAttempts > 0) return;
-    const isHeard = this.#core.events.emit("message", message).length > 0;
-    if (!isHeard && !onMessage) message.replyFault(faults.internal, "the id has no onMessage");
+    if (this.#maxAttempts > 0) return undefined;
+    const results = this.#core.events.emit("message", message);
+    if (results.length === 0) {
+      if (!onMessage) message.replyFault(faults.internal, "the id has no onMessage");
+      return undefined;
+    }
+    return Promise.allSettled(results).then((outcomes) => {
+      // The SDK has reported the error, and emit gives a symbol for a listener that has thrown.
+      const hasFailed = outcomes.some((o) => o.status === "rejected" || typeof o.value === "symbol");
+      if (hasFailed) message.replyFault(faults.internal, "a listener failed");
+    });
   }
 
   /** Resolves when the store has the outcomes so far, or the session has ended. */

@@ -593,3 +593,47 @@ test("an id that is due waits for the handler after a slow one, but not for that
   await finishOne();
   assert.deepEqual([begun, steps(line)], [["slow", "quick", "last"], [6]]);
 });
+
+/**
+ * Gives jobs to the id in slot 1, in a round that the node begins.
+ * @param {Line} line
+ * @param {string[]} texts
+ * @returns {Promise<number[]>} the code of each job's outcome
+ */
+async function outcomesOfJobs(line, texts) {
+  const outcomes = [];
+  for (const [i, text] of texts.entries()) {
+    line.say({ type: "reset", slot: 1, count: i + 1, handover: 30 });
+    line.deliver(1, text, { at: String(i + 1), handover: 30 });
+    await settle();
+    line.say({ type: "result", slot: 1, id: line.take("ping")[0].id, code: codes.ok, count: 1 });
+    await settle();
+    outcomes.push(line.take("ping")[0].code ?? 0);
+  }
+  return outcomes;
+}
+
+test("a job is not done if its listener fails", async (t) => {
+  const { holder, line } = await startHolder(t, FENCED);
+  t.mock.method(console, "error", () => {});
+  holder.hold("room").on("message", (m) => {
+    if (m.text === "throws") throw new Error("as the test wants");
+    return m.text === "rejects" ? Promise.reject(new Error("as the test wants")) : Promise.resolve();
+  });
+  await line.welcome();
+  assert.deepEqual(await outcomesOfJobs(line, ["throws", "rejects", "succeeds"]), [codes.refused, codes.refused, 0]);
+});
+
+test("a late refusal of a job does not fail the next one", async (t) => {
+  const { holder, line } = await startHolder(t, FENCED);
+  /** @type {Message | undefined} */
+  let former;
+  holder.hold("room", {
+    onMessage(m) {
+      former?.replyFault(faults.internal, "too late");
+      former = m;
+    },
+  });
+  await line.welcome();
+  assert.deepEqual(await outcomesOfJobs(line, ["first", "second"]), [0, 0]);
+});
