@@ -3,7 +3,8 @@
 #
 #	testdata/tools/install.sh [GROUP...]
 #
-# Each function install_GROUP below is a group. The default is all but gradle, which only a release needs.
+# Each function install_GROUP below is a group. The default is all but gradle, which only a release needs,
+# and restate, which only a comparison needs.
 # Debian's packages need root, and the rest needs micromamba. The other tools are of use without
 # those from conda-forge, so a failure there is an error only with STRICT=1.
 set -euo pipefail
@@ -144,6 +145,18 @@ install_redis() {
 	if has redis-server; then return; fi
 	from_debian redis-tools
 	ln -s /usr/bin/redis-check-rdb /usr/local/bin/redis-server
+}
+
+# Restate's makers publish their server on npm.
+install_restate() {
+	local dir=/opt/imroute-restate version=1.8.1 arch
+	if has restate-server; then return; fi
+	install_node
+	arch=$(node --print process.arch)
+	npm install --prefix $dir --ignore-scripts --no-audit --no-fund --loglevel=error "@restatedev/restate-server-linux-$arch@$version"
+	ln -sfn "node_modules/@restatedev/restate-server-linux-$arch/bin" $dir/bin
+	chmod +x $dir/bin/restate-server
+	add_to_path restate restate-server
 }
 
 install_python() {

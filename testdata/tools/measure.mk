@@ -7,7 +7,7 @@ bench: ## run the Go benchmarks
 crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
 	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
-compare: build ## measure in turns with etcd, NATS, Redis and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
+compare: build ## measure in turns with etcd, NATS, Redis, Mosquitto and Restate, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/tools/compare . $(ARGS)
 
 costs: build ## measure each feature through each interface, and print the worst first; ARGS="-only Dart" selects rows

@@ -1,16 +1,11 @@
 package main
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 )
-
-var profiles = flag.String("profiles", "", "write CPU profiles of each turn and process of the table redis into this folder")
 
 // gatewayLoad is a load of the program in the folder instance.
 type gatewayLoad struct {
@@ -68,22 +63,20 @@ func betweenLastTwo(instances, callers int) []gatewayLoad {
 
 // gatewaySide gives each instance its part of a load.
 func gatewaySide(start func(*rig) (gateway, error), profile string, parts []gatewayLoad) side {
-	turn := 0
+	nextProfiles := profilesOf(profile)
 	return func(r *rig) (result, error) {
 		g, err := start(r)
 		if err != nil {
 			return result{}, err
 		}
-		parts := slices.Clone(parts)
-		if *profiles != "" && turn > 0 { // the first turn only warms up
-			if err := os.MkdirAll(*profiles, 0o755); err != nil {
-				return result{}, err
-			}
-			for i := range parts {
-				parts[i].Profile = filepath.Join(*profiles, fmt.Sprintf("%s.%s.process%d.round%d.pprof", profile, g.system, i, turn))
-			}
+		files, err := nextProfiles(g.system, len(parts))
+		if err != nil {
+			return result{}, err
 		}
-		turn++
+		parts := slices.Clone(parts)
+		for i := range parts {
+			parts[i].Profile = files[i]
+		}
 		return g.measure(parts)
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	sdk "imroute/node/client"
@@ -127,17 +126,14 @@ func schedulesTable() table {
 // a state and a scheduled message, and takes minutes to prepare. The other has one such id.
 func idleSchedulesTable() table {
 	var w idleWatch
-	program := shared(func(r *rig) (string, error) { return r.program("counters") })
+	setup := counterSetup{program: sharedCounters()}
 	withIDs := func(count int) idlers {
 		return func(r *rig) (processes, error) {
-			g, err := r.counters(program, builtIn)
-			for _, in := range g.instances {
-				err = errors.Join(err, in.in.Encode(struct{ Fill int }{count}))
+			c, err := setup.start(r)
+			if err != nil {
+				return nil, err
 			}
-			for _, in := range g.instances {
-				err = errors.Join(err, in.out.Decode(new(counts)))
-			}
-			return g.servers, err
+			return c.servers, share(c.nodes(), counterCommand{Work: "close", Prefix: "closed-", IDs: count, Calls: count, Callers: schedulesAtOnce})
 		}
 	}
 	count := thousands(*idleSchedules)

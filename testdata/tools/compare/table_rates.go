@@ -13,7 +13,14 @@ import (
 )
 
 // warmUp precedes the measured time of each turn.
-const warmUp = 150 * time.Millisecond
+var warmUp = 150 * time.Millisecond
+
+// useTurns changes the times of a turn until restore is called. Only one table is measured at a time.
+func useTurns(unmeasured, measured time.Duration) (restore func()) {
+	formerWarmUp, formerDuration := warmUp, *duration
+	warmUp, *duration = unmeasured, measured
+	return func() { warmUp, *duration = formerWarmUp, formerDuration }
+}
 
 func rateRounds() int { return cmp.Or(*roundCount, 9) }
 
@@ -23,6 +30,20 @@ type result struct {
 	ServerCPU float64 `json:"server_cpu_s_per_million"` // microseconds per operation
 	LoadCPU   float64 `json:"load_cpu_s_per_million"`   // the same for the clients
 	latency   `json:"send"`
+}
+
+func (r result) rate() float64 { return r.Rate }
+
+func (r result) cpu() float64 { return r.ServerCPU + r.LoadCPU }
+
+func (r result) inNodes() float64 { return r.ServerCPU }
+
+// figures returns one figure of each round.
+func figures(results []result, figure func(result) float64) (values []float64) {
+	for _, r := range results {
+		values = append(values, figure(r))
+	}
+	return values
 }
 
 // latency counts from the moment of sending, in microseconds. So the timers of the two load
@@ -128,9 +149,6 @@ func (s side) turn(servers *rig, name string) rounds.Turn[result] {
 }
 
 func printRates(out io.Writer, rows []rateRow, outcomes []rounds.Outcome[result]) (err error) {
-	rate := func(r result) float64 { return r.Rate }
-	cpu := func(r result) float64 { return r.ServerCPU + r.LoadCPU }
-	inNodes := func(r result) float64 { return r.ServerCPU }
 	printRow := startTable(out, "work", "per second", "range", "CPU µs", "in nodes", "compared with", "its CPU µs", "ratio of rates")
 	for i, o := range outcomes {
 		if o.Err != nil { // the other rows are still of use
@@ -138,16 +156,12 @@ func printRates(out io.Writer, rows []rateRow, outcomes []rounds.Outcome[result]
 			err = errors.Join(err, o.Err)
 			continue
 		}
-		of := func(side int, figure func(result) float64) (values []float64) {
-			for _, r := range o.Sides[side] {
-				values = append(values, figure(r))
-			}
-			return values
-		}
-		ours := rounds.Summarize(of(0, rate))
-		cells := []string{rows[i].name, number(ours.Median), span(ours), withRange(of(0, cpu)), number(rounds.Summarize(of(0, inNodes)).Median)}
+		rates, inNodes := figures(o.Sides[0], result.rate), rounds.Summarize(figures(o.Sides[0], result.inNodes))
+		ours := rounds.Summarize(rates)
+		cells := []string{rows[i].name, number(ours.Median), span(ours), withRange(figures(o.Sides[0], result.cpu)), number(inNodes.Median)}
 		if rows[i].peer != nil {
-			cells = append(cells, rows[i].against, withRange(of(1, cpu)), ratio(of(0, rate), of(1, rate)))
+			peer := o.Sides[1]
+			cells = append(cells, rows[i].against, withRange(figures(peer, result.cpu)), ratio(rates, figures(peer, result.rate)))
 		}
 		printRow(cells...)
 	}

@@ -1,7 +1,9 @@
 // Command counters is one instance of a service with counters under load. They keep their counts in the cluster, as those of
 // docs/examples/counters do, or in PostgreSQL by the guide's recipe for a database of one's own.
 //
-// It prints "ready" once it has declared its kind. Each line of its input is a load in JSON, for which it prints a report.
+// It is also built on the source of 0.10.0, with the tag v0.10. That leaves out the files that need a later release.
+//
+// It prints "ready" once it has declared its kinds. Each line of its input is a command in JSON, for which it prints a report.
 package main
 
 import (
@@ -11,44 +13,68 @@ import (
 	"flag"
 	"fmt"
 	"imroute/node"
-	"imroute/node/client"
+	"imroute/node/guest"
+	"imroute/node/hold"
 	"io"
 	"log"
-	"math/rand/v2"
 	"os"
 	"runtime/pprof"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
-const counters = 1000
+const cluster, secret = "compare", "only for a comparison on loopback"
 
 var (
 	index    = flag.Int("index", 0, "of this instance, from 0")
-	meshes   = flag.String("meshes", "", "mesh addresses of all instances")
+	meshes   = flag.String("meshes", "", "mesh addresses of all nodes")
+	admins   = flag.String("admins", "", "admin addresses of all nodes, which are then in development mode; may be empty")
 	data     = flag.String("data", "", "data folder")
-	database = flag.String("database", "", "URL of PostgreSQL; empty: commit in the cluster")
+	asGuest  = flag.Bool("guest", false, "be a guest of the nodes at -meshes")
+	store    = flag.String("store", "", "URL of PostgreSQL as the cluster's store; empty: the built-in one")
+	database = flag.String("database", "", "URL of PostgreSQL for the plain counters; empty: commit in the cluster")
 )
 
-// load and report are those of the program in the folder instance.
-type (
-	load struct {
-		Callers        int
-		WarmUp, Length time.Duration
-		Profile        string
-		Fill           int // in place of calls, leave so many closed ids in the store
-	}
-	report struct {
-		All, Measured int
-		Took          []time.Duration
-	}
-)
+// command is a step of a turn. The table commands has its meanings.
+type command struct {
+	Do string
 
-const sampled = 7
+	Work   string // a key of works
+	Prefix string // of the ids, which end in a number
+	IDs    int
+	Size   int    // of a state, for the work "Resize"
+	Keys   bool   // each call has a new key
+	Admin  string // the address through which typed calls go by HTTP; empty: they are calls in Go
+
+	Callers        int
+	WarmUp, Length time.Duration
+	First, Step    int // this instance makes the calls with the numbers First, First+Step and so on
+	Calls          int // of all instances
+
+	Profile string // the file for a CPU profile; may be empty
+}
+
+// report answers a command.
+type report struct {
+	All      int             // calls, including those of the warm-up
+	Measured int             // those that ended in the measured time
+	Took     []time.Duration // of a sample of the measured ones
+	Jobs     jobTally
+}
+
+var commands = map[string]func(context.Context, hold.Instance, command) (report, error){
+	"begin":   beginTurn,
+	"load":    callForATime,
+	"share":   callShare,
+	"jobs":    reportJobs,
+	"end":     endTurn,
+	"release": releaseCounters,
+	"record":  recordBacklogKind,
+	"declare": declareBacklogKind,
+}
+
+// declarations declare the kinds whose patterns begin with a prefix.
+var declarations = []func(ctx context.Context, n hold.Instance, prefix string) error{declarePlain}
 
 func main() {
 	flag.Parse()
@@ -57,141 +83,78 @@ func main() {
 	}
 }
 
-func run(ctx context.Context) (err error) {
-	kind := node.Kind{Pattern: "counter-*", Open: openCommitting}
-	if *database != "" {
-		if kind.Open, err = inDatabase(ctx, *database); err != nil {
-			return err
-		}
-	}
-	all := strings.Split(*meshes, ",")
-	n, err := node.Start(ctx, node.Config{
-		Name: fmt.Sprint("instance-", *index), Data: *data, Mesh: node.Bind{Bind: all[*index]}, Join: all,
-		Discover: node.Discover{Cluster: "compare", Secret: "only for a comparison on loopback"},
-	}, nil)
+func run(ctx context.Context) error {
+	n, prefix, err := start(ctx)
 	if err != nil {
 		return err
 	}
-	if err := n.Declare(ctx, kind); err != nil {
-		return err
+	for _, declare := range declarations {
+		if err := declare(ctx, n, prefix); err != nil {
+			return err
+		}
 	}
 	fmt.Println(`"ready"`)
-	for in, first := json.NewDecoder(os.Stdin), true; ; first = false {
-		var l load
-		if err := in.Decode(&l); errors.Is(err, io.EOF) {
+	for in := json.NewDecoder(os.Stdin); ; {
+		var c command
+		if err := in.Decode(&c); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		if l.Fill > 0 {
-			err = fillShare(ctx, n, l.Fill, len(all))
-		} else if first {
-			err = openShare(ctx, n, len(all))
+		do := commands[c.Do]
+		if do == nil {
+			return fmt.Errorf("unknown command %q", c.Do)
 		}
-		r, failed := l.measure(ctx, n)
-		if err := errors.Join(err, failed, json.NewEncoder(os.Stdout).Encode(r)); err != nil {
-			return err
-		}
-	}
-}
-
-func openCommitting(ctx context.Context, h *node.Held) (node.Handler, error) {
-	state, err := h.Load(ctx)
-	n, _ := strconv.Atoi(string(state))
-	return node.Handler{Message: func(m node.Message) {
-		n++
-		count := []byte(strconv.Itoa(n))
-		_ = h.Commit(m, count, count) // the caller gets the error
-	}}, err
-}
-
-func increment(ctx context.Context, n *node.Node, counter int) error {
-	_, err := n.Request(ctx, client.ToClient("counter-"+strconv.Itoa(counter)), nil, client.WithTimeout(time.Minute))
-	return err
-}
-
-// openShare opens this instance's part of the counters, so that no measured call waits for a start.
-func openShare(ctx context.Context, n *node.Node, instances int) error {
-	var calls errgroup.Group
-	calls.SetLimit(32)
-	for counter := *index; counter < counters; counter += instances {
-		calls.Go(func() error { return increment(ctx, n, counter) })
-	}
-	return calls.Wait()
-}
-
-// fillShare gives this instance's part of some ids a state, and an alarm for tomorrow.
-func fillShare(ctx context.Context, n *node.Node, ids, instances int) error {
-	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(512)
-	for i := *index; i < ids && ctx.Err() == nil; i += instances {
-		calls.Go(func() (err error) {
-			for range fillAttempts {
-				if err = fillID(ctx, n, "closed-"+strconv.Itoa(i)); err == nil {
-					break
-				}
-			}
-			return err
-		})
-	}
-	return calls.Wait()
-}
-
-// fillAttempts lets the preparation, which takes minutes, outlast a stall of the machine.
-const fillAttempts = 3
-
-// fillID gives an id a state and a scheduled message. A retry replaces both.
-func fillID(ctx context.Context, n *node.Node, id string) error {
-	h, err := n.Hold(ctx, id, node.Handler{Message: func(node.Message) {}})
-	if err != nil {
-		return err
-	}
-	_, err = n.Send(ctx, id, nil, client.Schedule("alarm", time.Now().Add(24*time.Hour)), client.WithTimeout(time.Minute))
-	return errors.Join(err, h.Save(ctx, []byte(id)), h.Release())
-}
-
-func (l load) measure(ctx context.Context, n *node.Node) (all report, err error) {
-	if l.Profile != "" {
-		file, err := os.Create(l.Profile)
+		r, err := do(ctx, n, c)
 		if err != nil {
-			return all, err
+			return fmt.Errorf("%s %s %s: %w", c.Do, c.Work, c.Prefix, err)
 		}
-		defer file.Close()
-		if err := pprof.StartCPUProfile(file); err != nil {
-			return all, err
-		}
-		defer pprof.StopCPUProfile()
-	}
-	var mu sync.Mutex
-	var callers errgroup.Group
-	began := time.Now()
-	for caller := range l.Callers {
-		callers.Go(func() error {
-			r, err := l.call(ctx, n, rand.New(rand.NewPCG(uint64(*index), uint64(caller))), began)
-			mu.Lock()
-			defer mu.Unlock()
-			all.All, all.Measured, all.Took = all.All+r.All, all.Measured+r.Measured, append(all.Took, r.Took...)
+		if err := json.NewEncoder(os.Stdout).Encode(r); err != nil {
 			return err
-		})
+		}
 	}
-	err = callers.Wait()
-	return all, err
 }
 
-// call makes one call after another, each to a random counter.
-func (l load) call(ctx context.Context, n *node.Node, random *rand.Rand, began time.Time) (r report, err error) {
-	for sent := time.Since(began); sent < l.WarmUp+l.Length; {
-		if err := increment(ctx, n, random.IntN(counters)); err != nil {
-			return r, err
-		}
-		r.All++
-		now := time.Since(began)
-		if now >= l.WarmUp && now < l.WarmUp+l.Length {
-			if r.Measured++; r.Measured%sampled == 1 {
-				r.Took = append(r.Took, now-sent)
-			}
-		}
-		sent = now
+// start also returns the prefix of the instance's kinds. Nodes and guests have different ones, so they can share a cluster.
+func start(ctx context.Context) (_ hold.Instance, prefix string, err error) {
+	if *asGuest {
+		g, err := startGuest(ctx)
+		return g, "guest-", err
 	}
-	return r, nil
+	all := strings.Split(*meshes, ",")
+	cfg := node.Config{
+		Name: fmt.Sprint("instance-", *index), Data: *data, Mesh: node.Bind{Bind: all[*index]}, Join: all,
+		Discover: node.Discover{Cluster: cluster, Secret: secret}, Store: *store,
+	}
+	if *admins != "" {
+		cfg.Dev, cfg.Admin.Bind = true, strings.Split(*admins, ",")[*index]
+	}
+	n, err := node.Start(ctx, cfg, nil)
+	return n, "node-", err
+}
+
+func startGuest(ctx context.Context) (*guest.Guest, error) {
+	return guest.Start(ctx, guest.Config{Join: strings.Split(*meshes, ","), Cluster: cluster, Secret: secret}, nil)
+}
+
+// profile is the file of the running turn's profile, or nil.
+var profile *os.File
+
+func beginTurn(_ context.Context, _ hold.Instance, c command) (_ report, err error) {
+	jobs.reset()
+	if c.Profile == "" {
+		return report{}, nil
+	}
+	if profile, err = os.Create(c.Profile); err != nil {
+		return report{}, err
+	}
+	return report{}, pprof.StartCPUProfile(profile)
+}
+
+func endTurn(context.Context, hold.Instance, command) (_ report, err error) {
+	if profile != nil {
+		pprof.StopCPUProfile()
+		err, profile = profile.Close(), nil
+	}
+	return report{}, err
 }
