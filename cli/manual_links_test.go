@@ -149,7 +149,10 @@ func TestManualIndexHasEveryPage(t *testing.T) {
 }
 
 func TestManualStaysSmall(t *testing.T) {
-	const maxPages = 46
+	const maxPages, maxReadmeWords = 46, 900
+	if n := len(strings.Fields(readText(t, "../README.md"))); n > maxReadmeWords {
+		t.Errorf("README has %d words, want at most %d: move details to the manual", n, maxReadmeWords)
+	}
 	if n := len(manualPages(t)); n > maxPages {
 		t.Errorf("the manual has %d pages, want at most %d: add to the page of the topic instead", n, maxPages)
 	}
@@ -190,18 +193,23 @@ func TestMonitoringNamesRealMetrics(t *testing.T) {
 	}
 }
 
-// README may only quote figures. They stand, with their method, on the page on performance.
-func TestReadmeQuotesMeasuredFigures(t *testing.T) {
-	_, section, _ := strings.Cut(readText(t, "../README.md"), "\n## Headline figures\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	figures := regexp.MustCompile(`\| [\d,]+ \|`).FindAllString(section, -1)
-	if len(figures) == 0 {
-		t.Fatal("README has no headline figures")
-	}
+// Other pages may only quote figures. They stand, with their method, on the page on performance.
+func TestPagesQuoteMeasuredFigures(t *testing.T) {
 	measured := readText(t, "../docs/reference/performance.md")
-	for _, figure := range figures {
-		if !strings.Contains(measured, figure) {
-			t.Errorf("README has the figure %s, and docs/reference/performance.md does not", strings.Trim(figure, "| "))
+	for _, quote := range []struct{ page, heading, figure string }{
+		{"README.md", "Headline figures", `\| ([\d,]+) \|`},
+		{"docs/start/concepts.md", "When to choose something else", `([\d,]+) (?:commits|jobs)`},
+	} {
+		_, section, _ := strings.Cut(readText(t, "../"+quote.page), "\n## "+quote.heading+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		figures := regexp.MustCompile(quote.figure).FindAllStringSubmatch(section, -1)
+		if len(figures) == 0 {
+			t.Errorf("%s has no figures below %q", quote.page, quote.heading)
+		}
+		for _, m := range figures {
+			if !strings.Contains(measured, "| "+m[1]+" |") {
+				t.Errorf("%s has the figure %s, and docs/reference/performance.md does not", quote.page, m[1])
+			}
 		}
 	}
 }

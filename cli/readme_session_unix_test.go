@@ -3,11 +3,16 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"imroute/testdata/kit/ports"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
@@ -21,11 +26,54 @@ func TestReadmeSession(t *testing.T) {
 			_ = job.wait() // the end of the test's context has killed it
 		}
 	})
-	transcript := "\n" + strings.Join(blocks(t, "../README.md", "console"), "")
-	for _, step := range strings.Split(transcript, "\n$ ")[1:] {
-		lines := strings.Split(strings.TrimSpace(step), "\n")
+	for _, lines := range transcriptSteps(t, "console") {
 		s.run(t, lines[0], lines[1:])
 	}
+}
+
+// TestReadmeProgram runs README's program in a module of its own, and then once more on the same data.
+func TestReadmeProgram(t *testing.T) {
+	tier.Long(t, "builds a program")
+	clone, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mesh, admin := ports.Free(t), ports.Free(t)
+	source := strings.NewReplacer(
+		`Join: []string{"127.0.0.1:7900"}`, fmt.Sprintf("Mesh: node.Bind{Bind: %[1]q}, Join: []string{%[1]q}", mesh),
+		"127.0.0.1:7903", admin,
+	).Replace(blocks(t, "../README.md", "go")[0])
+	s := &shellSession{dir: t.TempDir(), addrs: map[string]string{"127.0.0.1:7903": admin}}
+	if err := os.WriteFile(filepath.Join(s.dir, "main.go"), []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	steps := transcriptSteps(t, "shellsession")
+	edit, run, find := steps[0], steps[1], steps[2]
+	setUp := exec.CommandContext(t.Context(), "sh", "-c", "go mod init hello && "+strings.Replace(edit[0], "/path/to/imroute", clone, 1))
+	setUp.Dir = s.dir
+	if out, err := setUp.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", edit[0], err, out)
+	}
+	for _, count := range []string{"report 1", "report 2"} {
+		t.Run(count, func(t *testing.T) {
+			program := open(context.WithoutCancel(t.Context()), t, s.dir, run[0])
+			defer program.end(t)
+			for _, line := range run[1:] {
+				program.await(t, linePattern(strings.Replace(line, "report 1", count, 1)))
+			}
+			s.run(t, find[0], find[1:])
+		})
+	}
+}
+
+// transcriptSteps returns the commands in README's blocks of a language, each followed by the lines that it prints.
+func transcriptSteps(t *testing.T, language string) (steps [][]string) {
+	t.Helper()
+	transcript := "\n" + strings.Join(blocks(t, "../README.md", language), "")
+	for _, step := range strings.Split(transcript, "\n$ ")[1:] {
+		steps = append(steps, strings.Split(strings.TrimSpace(step), "\n"))
+	}
+	return steps
 }
 
 // shellSession stands in for a reader's shell.

@@ -28,7 +28,6 @@ func TestReadme(t *testing.T) {
 	dir := copyOfRepository(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	mesh := "127.0.0.1:7900"
 	var running []*terminal
 	endAll := func() {
 		for _, r := range running {
@@ -39,9 +38,6 @@ func TestReadme(t *testing.T) {
 	defer endAll()
 	commands := 0
 	for _, line := range shellLines(readme) {
-		// The other nodes in the manual join at the default port, which may be in use on this
-		// machine.
-		line = strings.ReplaceAll(line, "127.0.0.1:7900", mesh)
 		var ready *regexp.Regexp
 		switch {
 		case strings.HasPrefix(line, "make test"):
@@ -51,11 +47,6 @@ func TestReadme(t *testing.T) {
 			ready = regexp.MustCompile(`3 nodes are ready`)
 		case strings.Contains(line, "client connect"):
 			ready = regexp.MustCompile(`connected as bob`)
-		case strings.Contains(line, "node start"):
-			if strings.Contains(line, "--bootstrap") {
-				endAll() // the manual says to stop the first cluster here
-			}
-			ready = regexp.MustCompile(`is ready: mesh ([^,]+),`)
 		}
 		commands++
 		term := open(ctx, t, dir, line)
@@ -66,9 +57,7 @@ func TestReadme(t *testing.T) {
 			continue
 		}
 		running = append(running, term)
-		if found := term.await(t, ready); len(found) > 1 && strings.Contains(line, "--bootstrap") {
-			mesh = found[1]
-		}
+		term.await(t, ready)
 	}
 	if commands < 8 {
 		t.Fatalf("README has %d commands only: did the blocks lose their language?", commands)
@@ -200,10 +189,10 @@ func TestRenameModule(t *testing.T) {
 		t.Fatalf("%v\n%s", err, rename.said())
 	}
 	for file, want := range map[string]string{
-		"cli/imctl/main.go":           `"example.org/acme/imroute/cli"`,
-		"docs/start/first-cluster.md": "-require example.org/acme/imroute@",
-		"docs/start/ai-assistant.md":  `from "imroute/ai/react"`,
-		"cli/internal/dist/wheel.go":  `"imroute/py.typed"`,
+		"cli/imctl/main.go":          `"example.org/acme/imroute/cli"`,
+		"README.md":                  "-require example.org/acme/imroute@",
+		"docs/start/ai-assistant.md": `from "imroute/ai/react"`,
+		"cli/internal/dist/wheel.go": `"imroute/py.typed"`,
 	} {
 		if !strings.Contains(readText(t, filepath.Join(dir, file)), want) {
 			t.Errorf("%s lacks %s", file, want)

@@ -59,4 +59,5 @@ kind: PodDisruptionBudget
 metadata: {name: gateway, namespace: imroute}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # without a quorum no pod is ready, and the budget would block every drain of a machine
   selector: {matchLabels: {app: gateway}}

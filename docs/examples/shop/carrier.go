@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // for HTTPS, because the image has no certificate authorities
+
 	"imroute/docs/examples/shop/sales"
 )
 

@@ -30,8 +30,9 @@ var (
 	listen  = flag.String("listen", "127.0.0.1:8000", "address for callers")
 	mesh    = flag.String("mesh", "127.0.0.1:7900", "address of this instance for the others")
 	join    = flag.String("join", "127.0.0.1:7900", "mesh addresses of the nodes")
-	cluster = flag.String("cluster", "shop", "name of the cluster")
+	cluster = flag.String("cluster", "imroute", "name of the cluster")
 	data    = flag.String("data", "shop-data", "data folder of this instance; empty for a guest")
+	admin   = flag.String("admin", "", "address for imctl")
 	store   = flag.String("store", "", "address of a PostgreSQL database; default: the data folders")
 	carrier = flag.String("carrier", "", "URL at which parcels are booked; default: they are only logged")
 )
@@ -43,7 +44,7 @@ func start(ctx context.Context) (node.Instance, error) {
 		return guest.Start(ctx, guest.Config{Join: nodes, Cluster: *cluster, Secret: secret}, slog.Default())
 	}
 	return node.Start(ctx, node.Config{
-		Data: *data, Store: *store, Mesh: node.Bind{Bind: *mesh},
+		Data: *data, Store: *store, Mesh: node.Bind{Bind: *mesh}, Admin: node.Bind{Bind: *admin},
 		Join: nodes, Discover: node.Discover{Cluster: *cluster, Secret: secret},
 	}, slog.Default())
 }

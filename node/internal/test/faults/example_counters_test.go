@@ -33,11 +33,10 @@ func readDocs(t *testing.T, name string) string {
 func TestGuidesQuoteTheirExamples(t *testing.T) {
 	squeeze := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for _, quote := range []struct{ page, heading, example string }{
-		{"build/go-programs.md", "Several instances", "counters/main.go"},
-		{"build/go-programs.md", "Stop an instance", "counters/main.go"},
+		{"build/go-programs.md", "Several instances", "shop/main.go"},
+		{"build/go-programs.md", "Stop an instance", "shop/main.go"},
 		{"build/durable-ids.md", "Turns", "shop/sales/order.go"},
 		{"build/gateway.md", "The program", "gateway/main.go"},
-		{"operate/deploy.md", "Nodes or guests", "gateway/main.go"},
 	} {
 		block := regexp.MustCompile("(?s)\n## " + quote.heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(readDocs(t, quote.page))
 		source := readDocs(t, "examples/"+quote.example)

@@ -6,44 +6,11 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"testing"
 
-	"imroute/testdata/kit/child"
 	"imroute/testdata/kit/wait"
 )
-
-const gatewayGuide = "deploy.md"
-
-var buildGateway = sync.OnceValues(func() (string, error) {
-	dir, err := child.BuildDir()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "gateway")
-	if out, err := exec.Command("go", "build", "-o", path, "imroute/docs/examples/gateway").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
-	}
-	return path, nil
-})
-
-func gatewayBinary(t *testing.T) string {
-	path, err := buildGateway()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// fetchGateway gives the laptop the program and the files of its folder.
-func (l *lab) fetchGateway() {
-	l.setUp(`install "$GATEWAY" /run/lab/gateway
-		cp -r ` + repository + `docs/examples/gateway /run/lab/example`)
-	l.run("laptop", "cp /run/lab/gateway /run/lab/example/* .")
-}
 
 // connectDevice connects a device that answers each command with its text. The result counts those commands.
 func (l *lab) connectDevice(name string, at netip.Addr) *atomic.Int32 {
@@ -86,16 +53,12 @@ func (l *lab) expectStoredCommand(at netip.Addr, through string) {
 }
 
 func gatewayOnMachines(l *lab) {
-	l.hosts("a", "b", "c", "d")
-	l.fetchGateway()
-	l.run("laptop", l.guide(gatewayGuide, "On plain machines")+l.guide(gatewayGuide, "Add a machine"))
-	l.run("a", "ln -s /run/lab/imctl /usr/local/bin")
-	l.await("a", l.guide(gatewayGuide, "Operate the nodes"), `\bok\b`, "may fail: 1")
+	l.deployOnMachines("gateway")
 	l.storeCommand("d")
 	l.connectDevice("meter", address(4))
 	l.await("laptop", "curl -fs -d before a:8000/meter", "^before")
 
-	l.run("laptop", l.guide(gatewayGuide, "Deploy to the machines"))
+	l.run("laptop", l.deployStep("gateway", "Deploy to the machines"))
 	l.run("laptop", "curl -fs -d after c:8000/meter", "^after") // the guest has kept the device's only connection
 	l.expectStoredCommand(address(2), "d")
 	l.run("d", "systemctl stop gateway")
@@ -105,32 +68,19 @@ func gatewayOnMachines(l *lab) {
 }
 
 func gatewayInPods(l *lab) {
-	var nodes []netip.Addr
-	for i := range 5 {
-		pod := fmt.Sprint("imroute-", i)
-		l.boot(pod, i+1)
-		l.names.Set(pod+".imroute-nodes.imroute.svc", address(i+1))
-		nodes = append(nodes, address(i+1))
-	}
-	l.names.Set("imroute-nodes.imroute.svc", nodes[:3]...)
-	for i := range 7 {
-		l.boot(fmt.Sprint("gateway-", i), 10+i)
-	}
-	l.fetchGateway()
-	l.run("laptop", l.guide(gatewayGuide, "On Kubernetes"))
-	l.await("laptop", "kubectl exec imroute-0 -- imctl cluster health", `\bok\b`, "may fail: 1")
-	l.storeCommand("gateway-0")
+	l.deployInPods("gateway")
+	l.storeCommand("pod-0")
 
-	l.run("laptop", l.guide(gatewayGuide, "Deploy and scale the guests")+"kubectl rollout status deployment/gateway")
+	l.run("laptop", l.deployStep("gateway", "Deploy and scale the guests")+"kubectl rollout status deployment/gateway")
 	l.run("laptop", "kubectl scale deployment/gateway --replicas=3")
 	for i := range 3 {
 		l.connectDevice(fmt.Sprint("meter-", i), address(10+i))
-		l.await("laptop", fmt.Sprintf("curl -fs -d before gateway-0:8000/meter-%d", i), "^before")
+		l.await("laptop", fmt.Sprintf("curl -fs -d before pod-0:8000/meter-%d", i), "^before")
 	}
-	l.run("laptop", l.guide(gatewayGuide, "Restart the nodes"))
+	l.run("laptop", l.deployStep("gateway", "Restart the nodes"))
 	for i := range 3 { // the guests have kept the devices' only connections
-		l.run("laptop", fmt.Sprintf("curl -fs -d after gateway-1:8000/meter-%d", i), "^after")
+		l.run("laptop", fmt.Sprintf("curl -fs -d after pod-1:8000/meter-%d", i), "^after")
 		l.run(fmt.Sprint("imroute-", i), journal, "^exited with 0")
 	}
-	l.expectStoredCommand(address(12), "gateway-0")
+	l.expectStoredCommand(address(12), "pod-0")
 }

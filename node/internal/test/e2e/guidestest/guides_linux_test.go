@@ -31,6 +31,8 @@ func TestGuides(t *testing.T) {
 		{"deploy and recover", deployAndRecover, nil},
 		{"grow machines", growMachines, nil},
 		{"grow pods", growPods, nil},
+		{"shop on machines", shopOnMachines, nil},
+		{"shop in pods", shopInPods, nil},
 		{"gateway on machines", gatewayOnMachines, nil},
 		{"gateway in pods", gatewayInPods, nil},
 		{"proxies", proxies, []string{"nginx", "haproxy"}},

@@ -64,7 +64,7 @@ func isolate(t *testing.T, story func(*lab)) {
 	}
 	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--pid", "--kill-child", "--mount-proc",
 		os.Args[0], "-test.v", "-test.timeout=15m", "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), insideLab+"=1", "IMCTL="+faults.Binary(t), "GATEWAY="+gatewayBinary(t))
+	cmd.Env = append(os.Environ(), insideLab+"=1", "IMCTL="+faults.Binary(t), "EXAMPLES="+examplesFolder(t))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
