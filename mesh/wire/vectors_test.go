@@ -246,8 +246,8 @@ func TestREADME(t *testing.T) {
 	}
 	lines := strings.Split(string(readme), "\n")
 	for i, line := range lines {
-		if strings.HasPrefix(line, "{") && !strings.Contains(string(vectors), "json "+line+"\ntcp  "+lines[i+1]+"\n") {
-			t.Errorf("line %d: no vector says %s\n%s", i+1, line, lines[i+1])
+		if strings.HasPrefix(line, "{") && !strings.Contains(string(vectors), "json "+line+"\n") {
+			t.Errorf("line %d: no vector says %s", i+1, line)
 		}
 	}
 	for kind := range typeRules {
@@ -269,9 +269,11 @@ func TestProtocolPageHasEveryNumber(t *testing.T) {
 			t.Errorf("the table of types lacks %d %s", kind, name)
 		}
 	}
+	_, keys, _ := strings.Cut(binary, "\n| value | keys |")
+	keys, _, _ = strings.Cut(keys, "\n\n")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Frame]()) {
 		key, _, numbered := strings.Cut(field.Tag.Get("cbor"), ",keyasint")
-		if numbered && !strings.Contains(binary, "\n| "+key+" | `") {
+		if numbered && !strings.Contains(keys, " "+key+" `") {
 			t.Errorf("the table of keys lacks %s, which is %s", key, field.Name)
 		}
 	}

@@ -84,16 +84,18 @@ final class BinaryFormTest {
   void knowsEachKeyOfTheReference() throws IOException {
     String page = Files.readString(ROOT.resolve("docs/reference/protocol.md"));
     Matcher row =
-        Pattern.compile("(?m)^\\| (\\d+) \\| `(\\w+)` \\| (text|number|1 for true|array of \\w+)")
-            .matcher(page);
+        Pattern.compile("(?m)^\\| (text|number|1 for true|array of \\w+) \\| \\d.*").matcher(page);
     Map<String, Object> values =
         Map.of("text", "x", "array of texts", List.of("x"), "array of maps", List.of(Map.of()));
-    int rows = 0;
-    for (; row.find(); rows++) {
-      Object map = Map.of(Long.valueOf(row.group(1)), values.getOrDefault(row.group(3), 1L));
-      assertEquals(Set.of(row.group(2)), Layout.FRAME.read(map, new Frame()).names());
+    int keys = 0;
+    while (row.find()) {
+      Matcher key = Pattern.compile("(\\d+) `(\\w+)`").matcher(row.group());
+      for (; key.find(); keys++) {
+        Object map = Map.of(Long.valueOf(key.group(1)), values.getOrDefault(row.group(1), 1L));
+        assertEquals(Set.of(key.group(2)), Layout.FRAME.read(map, new Frame()).names());
+      }
     }
-    assertTrue(rows > 80);
+    assertTrue(keys > 80);
   }
 
   @Test
