@@ -90,7 +90,7 @@ func TestManualExamples(t *testing.T) {
 var programAndOutput = regexp.MustCompile("(?s)```go\n(package main\n.*?)```\n\n```\n(.*?)```")
 
 func (c *devCluster) goExamples(t *testing.T) {
-	for _, name := range []string{"start/first-cluster.md", "build/durable-ids.md", "build/conversations.md"} {
+	for _, name := range []string{"start/first-cluster.md", "build/conversations.md"} {
 		m := programAndOutput.FindStringSubmatch(readText(t, "../docs/"+name))
 		if m == nil {
 			t.Fatalf("%s has no program that is followed by its output", name)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"imroute/node/client"
 	"imroute/node/durable"
+	"imroute/node/local"
 )
 
 func TestTransferNeedsFunds(t *testing.T) {
@@ -29,6 +31,24 @@ func TestUnpaidOrderIsCancelled(t *testing.T) {
 	}
 	if status, _, err := durable.Try(t.Context(), "order-1", &o, (*Order).Expire, durable.None{}); status != Cancelled {
 		t.Errorf("after its time, the order is %q: %v", status, err)
+	}
+}
+
+func TestTimerCancelsAnOrder(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := local.Start(t)
+	if err := Declare(ctx, n, nil); err != nil {
+		t.Fatal(err)
+	}
+	var order Order
+	_, err := durable.Call(ctx, n, "order-1", (*Order).Place, Terms{Item: "tea", Price: 3, SecondsToPay: 3000})
+	local.Advance(t, n, time.Hour)
+	for order.Status != Cancelled && err == nil { // the timer's job is on its way
+		order, err = durable.Call(ctx, n, "order-1", (*Order).Get, durable.None{})
+	}
+	if err != nil {
+		t.Errorf("the order is %q: %v", order.Status, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,18 +30,24 @@ func readDocs(t *testing.T, name string) string {
 	return string(text)
 }
 
-// The first Go block below each of these headings is an excerpt of an example, apart from its indentation.
+// Each Go block below each of these headings is an excerpt of an example, apart from its indentation.
 func TestGuidesQuoteTheirExamples(t *testing.T) {
 	squeeze := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for _, quote := range []struct{ page, heading, example string }{
 		{"build/go-programs.md", "Several instances", "shop/main.go"},
 		{"build/go-programs.md", "Stop an instance", "shop/main.go"},
-		{"build/durable-ids.md", "Turns", "shop/sales/order.go"},
+		{"build/durable-ids.md", "Turns", "shop/sales/wallet.go"},
+		{"build/durable-ids.md", "Work that waits", "shop/sales/order.go"},
+		{"build/durable-ids.md", "Due times", "shop/sales/order.go"},
+		{"build/durable-ids.md", "Test a kind", "shop/sales/sales_test.go"},
 		{"build/gateway.md", "The program", "gateway/main.go"},
 	} {
-		block := regexp.MustCompile("(?s)\n## " + quote.heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(readDocs(t, quote.page))
-		source := readDocs(t, "examples/"+quote.example)
-		if block == nil || !strings.Contains(squeeze(source), squeeze(block[1])) {
+		_, section, _ := strings.Cut(readDocs(t, quote.page), "\n## "+quote.heading+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(section, -1)
+		source := squeeze(readDocs(t, "examples/"+quote.example))
+		differs := func(block []string) bool { return !strings.Contains(source, squeeze(block[1])) }
+		if len(blocks) == 0 || slices.ContainsFunc(blocks, differs) {
 			t.Errorf("%q in %s does not show the example %s as it is", quote.heading, quote.page, quote.example)
 		}
 	}

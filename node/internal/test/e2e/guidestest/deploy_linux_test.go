@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -86,6 +87,21 @@ func (l *lab) finishOrders(host string) {
 	l.await("laptop", shop+`/wallets/ann/pay -H 'Idempotency-Key: second' -d '{"To": "paid", "Amount": 3}'`, "^7$")
 	l.await("laptop", shop+"/orders/paid", "shipped")
 	l.await("laptop", shop+"/orders/late", "cancelled")
+}
+
+// shopOnOneMachine starts instances as the Go guides do, and expects the output that the comment of each call shows.
+func shopOnOneMachine(l *lab) {
+	l.fetchExample("shop")
+	_, instances, _ := strings.Cut(l.page("../build/go-programs.md"), "```sh\n")
+	instances, _, _ = strings.Cut(instances, "```")
+	for line := range strings.Lines(l.guide("../build/durable-ids.md", "Run the shop") + instances) {
+		if start, ok := strings.CutSuffix(line, " &\n"); ok {
+			l.run("laptop", "HOME=$PWD "+start+" >> shop.log 2>&1 &")
+			continue
+		}
+		call, output, _ := strings.Cut(line, " # ")
+		l.await("laptop", strings.Replace(call, "curl", "curl -s", 1), "^"+regexp.QuoteMeta(strings.TrimRight(output, "…\n")))
+	}
 }
 
 func shopOnMachines(l *lab) {

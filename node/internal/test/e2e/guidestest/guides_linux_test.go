@@ -31,6 +31,7 @@ func TestGuides(t *testing.T) {
 		{"deploy and recover", deployAndRecover, nil},
 		{"grow machines", growMachines, nil},
 		{"grow pods", growPods, nil},
+		{"shop on one machine", shopOnOneMachine, nil},
 		{"shop on machines", shopOnMachines, nil},
 		{"shop in pods", shopInPods, nil},
 		{"gateway on machines", gatewayOnMachines, nil},

@@ -191,12 +191,18 @@ func (l *lab) showJournals() {
 	}
 }
 
+// page returns the text of a page, whose path begins at docs/operate.
+func (l *lab) page(name string) string {
+	l.Helper()
+	text, err := os.ReadFile(repository + "docs/operate/" + name)
+	l.check(err)
+	return string(text)
+}
+
 // guide returns the first code block below a heading of a page in docs/operate.
 func (l *lab) guide(page, heading string) string {
 	l.Helper()
-	text, err := os.ReadFile(repository + "docs/operate/" + page)
-	l.check(err)
-	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	_, section, _ := strings.Cut(l.page(page), "# "+heading+"\n")
 	before, rest, found := strings.Cut(section, "\n```")
 	if !found || strings.Contains(before, "\n#") {
 		l.Fatalf("%s has no code below %q", page, heading)
