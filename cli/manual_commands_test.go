@@ -27,7 +27,6 @@ var foreignSpans = []string{
 	"--force-conflicts",    // of Helm
 	"--values",             // of Helm
 	"--reuse-values",       // of Helm
-	"--graceful-shutdown",  // of gcloud
 }
 
 // TestManualNamesRealCommands checks the commands and flags in the prose and examples of every page.
