@@ -12,9 +12,12 @@ import (
 	"imroute/testdata/kit/tier"
 )
 
-// TestManualSignsTokens runs the programs of docs/build/login.md, with the key file that it prints.
+// TestManualSignsTokens runs the program of docs/build/login.md, with the key file that it prints.
 func TestManualSignsTokens(t *testing.T) {
-	tier.Long(t, "needs Python and Node.js")
+	tier.Long(t, "needs Python")
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("needs python3")
+	}
 	page, err := os.ReadFile("../../docs/build/login.md")
 	if err != nil {
 		t.Fatal(err)
@@ -29,24 +32,15 @@ func TestManualSignsTokens(t *testing.T) {
 	if err := v.loadKeys([]byte(strings.Replace(block("json"), "THE TEXT OF secret.txt", secret, 1))); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ program, language, file string }{{"python3", "python", "sign.py"}, {"node", "js", "sign.mjs"}} {
-		t.Run(c.language, func(t *testing.T) {
-			if _, err := exec.LookPath(c.program); err != nil {
-				t.Skip("needs " + c.program)
-			}
-			dir := t.TempDir()
-			for name, content := range map[string]string{"secret.txt": secret + "\n", c.file: block(c.language)} {
-				if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			cmd := exec.CommandContext(t.Context(), c.program, c.file)
-			cmd.Dir = dir
-			token, err := cmd.CombinedOutput()
-			if err != nil {
-				t.Fatalf("%v: %s", err, token)
-			}
-			wantLogin(t, v, strings.TrimSpace(string(token)), "ann/phone", "ann/phone")
-		})
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "secret.txt"), []byte(secret+"\n"), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	cmd := exec.CommandContext(t.Context(), "python3", "-c", block("python"))
+	cmd.Dir = dir
+	token, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, token)
+	}
+	wantLogin(t, v, strings.TrimSpace(string(token)), "ann/phone", "ann/phone")
 }

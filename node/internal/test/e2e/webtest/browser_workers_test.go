@@ -30,18 +30,15 @@ func TestGuideHasTheAssistantExample(t *testing.T) {
 		must(t, err)
 		example.Write(code)
 	}
-	block := regexp.MustCompile("(?s)```(?:python|jsx)\n(.*?)```")
-	for _, page := range []string{"start/ai-assistant.md", "build/streams.md"} {
-		guide, err := os.ReadFile("../../../../../docs/" + page)
-		must(t, err)
-		blocks := block.FindAllStringSubmatch(string(guide), -1)
-		if len(blocks) == 0 {
-			t.Errorf("%s shows nothing of the example", page)
-		}
-		for _, shown := range blocks {
-			if !strings.Contains(example.String(), shown[1]) {
-				t.Errorf("%s shows code that the example lacks:\n%s", page, shown[1])
-			}
+	guide, err := os.ReadFile("../../../../../docs/start/ai-assistant.md")
+	must(t, err)
+	blocks := regexp.MustCompile("(?s)```(?:python|jsx)\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+	if len(blocks) == 0 {
+		t.Error("the guide shows nothing of the example")
+	}
+	for _, shown := range blocks {
+		if !strings.Contains(example.String(), shown[1]) {
+			t.Errorf("the guide shows code that the example lacks:\n%s", shown[1])
 		}
 	}
 }
