@@ -103,7 +103,7 @@ func Send[S, A, R any](
 	ctx context.Context, n hold.IDs, id string, method func(*S, *Turn, A) (R, error), arg A, opts ...client.SendOption,
 ) error {
 	if callersOf(ctx) != nil {
-		return wire.Errorf(wire.BadRequest, "a method and its goroutines must use Turn.Send, so that the job is sent once, and only with the new state")
+		return wire.Errorf(wire.BadRequest, "a method and its goroutines must use Turn.Send, so that the job is sent once, with the new state")
 	}
 	c, err := callOf(n, id, method, arg, opts...)
 	if err != nil {

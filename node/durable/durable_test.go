@@ -368,7 +368,8 @@ func TestInstanceWithoutBothTypesIsRefusedAWrongID(t *testing.T) {
 	wantBalance(t, n, "wallet-ann", 0)
 
 	declareHooked(t, frontEnd, nil)
-	if _, err := durable.Call(ctx, n, "hooked-1", (*wallet).Get, durable.None{}); err == nil || !strings.Contains(err.Error(), `begin with "wallet-"`) {
+	_, err := durable.Call(ctx, n, "hooked-1", (*wallet).Get, durable.None{})
+	if err == nil || !strings.Contains(err.Error(), `begin with "wallet-"`) {
 		t.Errorf("a call of another service: %v", err)
 	}
 	if got, err := durable.Call(ctx, frontEnd, "wallet-ann", (*renamedWallet).Credit, 2); got != 2 {
