@@ -28,8 +28,8 @@ type Client interface {
 	Consents() *Consents
 }
 
-// Host has the sessions of this node.
-type Host interface {
+// GroupSessions has the sessions of this node.
+type GroupSessions interface {
 	// HasCapacity reports whether a tenant that may have most groups and filters here can have a topic.
 	HasCapacity(topic wire.Topic, most int) bool
 	// Has reports whether a session is in a topic.
@@ -62,7 +62,7 @@ type Config struct {
 	Table    *raftfsm.FSM
 	Defaults auth.Rules // what a client may do where its token does not decide
 	Hooks    Hooks
-	Host     Host
+	Host     GroupSessions
 	Accounts *accounts.Directory // has the ACL file
 
 	NoEdits, NoStreams bool // only back ends may edit, or stream, a message
@@ -99,7 +99,7 @@ type Policy struct {
 
 	defaults auth.Rules
 	hooks    Hooks // nil: the node has none
-	host     Host
+	host     GroupSessions
 	accounts *accounts.Directory
 
 	noEdits, noStreams bool

@@ -125,7 +125,7 @@ func (r *rig) Ask(ctx context.Context, _ wire.NodeID, _ wire.CallKind, req, _ an
 
 // fakeHost answers about capacity. The fence, which needs the other methods, is tested in clusters.
 type fakeHost struct {
-	Host
+	GroupSessions
 	r *rig
 }
 

@@ -66,7 +66,7 @@ func (s *Self) asAnnounced() discover.Announcement {
 	return discover.Announcement{Cluster: s.Identity().Cluster, Summary: s.Summary()}
 }
 
-// IsMember implements discover.Host. Without a lease, this node cannot tell, and accepts every node.
+// IsMember implements discover.AnnouncedNode. Without a lease, this node cannot tell, and accepts every node.
 func (s *Self) IsMember(id wire.NodeID, mesh string) bool {
 	n, known := s.cfg.Table.Node(id)
 	return !s.isCurrent() || known && n.State != raftfsm.Down && n.Addrs.Mesh == mesh

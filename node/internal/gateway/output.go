@@ -42,7 +42,7 @@ type output interface {
 	// answersOvertake reports whether the answer to a request goes ahead of the messages that wait.
 	answersOvertake() bool
 
-	// wakeLocked sees to it that a writer takes what can be written, or fences a session that is closing.
+	// wakeLocked makes a writer take what can be written, or fences a session that is closing.
 	wakeLocked()
 	// wakeTogetherLocked is for a frame that other sessions are likely to get too. cork may be nil.
 	wakeTogetherLocked(cork *ownership.Cork)

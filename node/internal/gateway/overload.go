@@ -17,7 +17,7 @@ func (g *Gateway) newGate() *overload.Gate {
 	})
 }
 
-// gateHost implements overload.Host.
+// gateHost implements overload.GatedNode.
 type gateHost struct{ *Gateway }
 
 func (g gateHost) OverRate() bool { return g.isOverRate() }

@@ -68,7 +68,7 @@ func (c *conn) byCertificate(cert *x509.Certificate) (id auth.Identity, why *wir
 	return auth.Identity{Client: wire.ClientID{ID: name}, Grants: c.server.CertGrants}, nil
 }
 
-// Revoked implements revocation.Holder.
+// Revoked implements revocation.Connection.
 func (c *conn) Revoked(why error) { c.host.Close(wire.Forbidden, why.Error()) }
 
 func (c *conn) forgetCertificate() {

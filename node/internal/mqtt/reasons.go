@@ -102,5 +102,5 @@ func (c *conn) problem(text string) string {
 	return readable(text)
 }
 
-// readable cuts a text to the length of a reason string. conn.encode sees to its characters.
+// readable cuts a text to the length of a reason string. conn.encode replaces the characters that MQTT forbids.
 func readable(text string) string { return text[:min(len(text), wire.MaxText)] }

@@ -27,8 +27,8 @@ const maxFile = 64 << 20
 // Chains are the verified chains of a client's certificate, as in tls.ConnectionState.
 type Chains = [][]*x509.Certificate
 
-// Holder is an open connection with a certificate.
-type Holder interface {
+// Connection is a client's open connection with a certificate.
+type Connection interface {
 	// Revoked ends the connection. It must not wait, and may be called more than once.
 	Revoked(why error)
 }
@@ -38,7 +38,7 @@ type Lists struct {
 	byIssuer atomic.Pointer[map[string]*list]
 
 	mu      sync.Mutex
-	holders map[Holder]Chains
+	holders map[Connection]Chains
 }
 
 // Loader returns a function that replaces the lists by those of a file, and tells the holders of revoked
@@ -102,10 +102,10 @@ func (l *Lists) has(cert *x509.Certificate) bool {
 
 // Watch is Check, and also tells h if a later list revokes its certificate. Forget must follow, even after
 // an error.
-func (l *Lists) Watch(h Holder, chains Chains) error {
+func (l *Lists) Watch(h Connection, chains Chains) error {
 	l.mu.Lock()
 	if l.holders == nil {
-		l.holders = map[Holder]Chains{}
+		l.holders = map[Connection]Chains{}
 	}
 	l.holders[h] = chains
 	l.mu.Unlock()
@@ -113,7 +113,7 @@ func (l *Lists) Watch(h Holder, chains Chains) error {
 }
 
 // Forget ends a Watch, if there is one.
-func (l *Lists) Forget(h Holder) {
+func (l *Lists) Forget(h Connection) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.holders, h)

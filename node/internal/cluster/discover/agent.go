@@ -42,18 +42,18 @@ type Config struct {
 	Expect int         // found a cluster only when this many nodes are there; 0: as soon as Wait is over
 	Known  bool        // the operator named the nodes, so a member with another secret is no stranger
 	Wait   time.Duration
-	Host   Host // required
-	Conn   Conn // required; the agent closes it
+	Host   AnnouncedNode // required
+	Conn   Conn          // required; the agent closes it
 	Logger *slog.Logger
 
 	Mesh     string // the address that the node advertises
 	AwaitAll bool   // found no cluster before every node of a Hosts has answered
 	JoinOnly bool   // take no part in a founding
-	SeenAt   string // what Host.KeepSeenCluster received in an earlier process
+	SeenAt   string // what AnnouncedNode.KeepSeenCluster received in an earlier process
 }
 
-// Host is the node that an Agent speaks for. *cluster.Self implements it.
-type Host interface {
+// AnnouncedNode is the node that an Agent speaks for. *cluster.Self implements it.
+type AnnouncedNode interface {
 	// KeepSeenCluster persists that a member was seen, after which the node never founds a cluster.
 	KeepSeenCluster(addr string) error
 	// Seeking reports a long wait of Seek.

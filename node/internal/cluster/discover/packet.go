@@ -76,7 +76,7 @@ type Announcement struct {
 	// Introduces is the address from which a seeker hears another one: see book.introduce.
 	Introduces string `cbor:"13,keyasint,omitempty"`
 
-	stranger bool // set by the receiver, see Host.IsMember
+	stranger bool // set by the receiver, see AnnouncedNode.IsMember
 	key      *Key // set by the receiver
 }
 

@@ -93,7 +93,7 @@ func (*testHost) NewestKey() *Key                   { return nil }
 
 func openOn(t *testing.T, lan *ether, cfg Config) *Agent {
 	cfg.Key, cfg.Conn = testKey(t, "office", 1), lan.conn(cfg.Node.String())
-	cfg.Host = cmp.Or[Host](cfg.Host, &testHost{})
+	cfg.Host = cmp.Or[AnnouncedNode](cfg.Host, &testHost{})
 	a := Open(cfg)
 	t.Cleanup(func() { _ = a.Close() })
 	return a

@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/store/coordinator"
 )
 
-// GroupHost finds and expels the sessions in a group. It implements access.Host.
+// GroupHost finds and expels the sessions in a group. It implements access.GroupSessions.
 type GroupHost struct {
 	Rules       access.TableRules
 	Presence    *presence.Presence
@@ -54,7 +54,7 @@ func (h GroupHost) members(group wire.Topic) []*routing.Member {
 	return nil
 }
 
-func watching(w presence.Holder) access.Visitor {
+func watching(w presence.Observer) access.Visitor {
 	return access.Visitor{User: w.Client().User(), Client: w, Watches: true}
 }
 
@@ -88,7 +88,7 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, spares func(ac
 		}
 	}
 	if h.Rules.Private(group.Tenant, group.Name) {
-		h.Presence.Expel(group, func(w presence.Holder) bool { return excluded(watching(w)) }, why.Text)
+		h.Presence.Expel(group, func(w presence.Observer) bool { return excluded(watching(w)) }, why.Text)
 	}
 }
 

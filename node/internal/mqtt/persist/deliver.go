@@ -89,7 +89,7 @@ func (s *Session) wake() {
 	s.fetchLocked()
 }
 
-// fetchLocked sees to it that the session asks for more.
+// fetchLocked schedules a fetch from the session's queue. If one is running, another follows it.
 func (s *Session) fetchLocked() {
 	switch {
 	case s.closed, !s.persistent, !s.started:

@@ -195,7 +195,7 @@ func (s *Session) Received(packetID uint16, done func(*wire.Error)) bool {
 	return true
 }
 
-// ackLocked sees to it that unsent is sent. One op is on its way while the next one fills.
+// ackLocked schedules the op that stores the acknowledgements in unsent. One op is in flight while the next one fills.
 func (s *Session) ackLocked() {
 	if !s.acking && !s.closed && len(s.unsent.Done)+len(s.unsent.Received)+len(s.unsent.Declined) > 0 {
 		s.acking = s.st.acks.Add(s) == nil

@@ -40,7 +40,7 @@ type Config struct {
 	Store  *raftgroup.Store
 	Table  *raftfsm.FSM
 	Quorum *quorum.Client
-	Host   Host
+	Host   LocalNode
 	Log    *slog.Logger
 
 	Journal *Journal // may be nil
@@ -65,8 +65,8 @@ type Config struct {
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
 }
 
-// Host is the node around the Owner.
-type Host interface {
+// LocalNode is the node around the Owner.
+type LocalNode interface {
 	Addrs() wire.Addrs // where peers and clients can reach this node
 
 	// Report fills in the node's part of a lease renewal. The caller adds the incarnation.

@@ -17,7 +17,7 @@ import (
 
 // renewRig is node 1 of three, and the cluster around it.
 type renewRig struct {
-	Host
+	LocalNode
 	*Owner
 	delay  atomic.Int64                   // of the answer to a renewal
 	reads  map[wire.NodeID]wire.ReadReply // other voters are silent

@@ -15,7 +15,7 @@ func (p *Presence) WatchedGroups() []wire.Topic {
 }
 
 // Watchers returns the holders here that watch a group.
-func (p *Presence) Watchers(group wire.Topic) (holders []Holder) {
+func (p *Presence) Watchers(group wire.Topic) (holders []Observer) {
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
 	if r := p.rooms.by[group]; r != nil {
@@ -28,7 +28,7 @@ func (p *Presence) Watchers(group wire.Topic) (holders []Holder) {
 
 // Expel ends the watches that the excluded holders have of a group. They get an empty list with the
 // reason, if they have room.
-func (p *Presence) Expel(group wire.Topic, excluded func(Holder) bool, text string) {
+func (p *Presence) Expel(group wire.Topic, excluded func(Observer) bool, text string) {
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
 	r := p.rooms.by[group]

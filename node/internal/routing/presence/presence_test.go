@@ -65,7 +65,7 @@ func (f *table) set(id string, node wire.NodeID, epoch wire.Epoch) {
 
 // holder has room for a limited number of states.
 type holder struct {
-	Holder
+	Observer
 	mu      sync.Mutex
 	room    int
 	got     []wire.Frame

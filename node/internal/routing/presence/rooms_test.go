@@ -162,7 +162,7 @@ func (w *world) want() []string {
 
 // testHolder follows the members frames as a client does.
 type testHolder struct {
-	Holder
+	Observer
 	t       testing.TB
 	refuses func() bool // it has no room
 

@@ -14,7 +14,7 @@ import (
 
 // sink is a holder that keeps nothing.
 type sink struct {
-	Holder
+	Observer
 	id string
 }
 

@@ -21,8 +21,8 @@ const (
 	friendsTimeout = 5 * time.Second // for the friend source
 )
 
-// Holder has the methods that a watcher needs of its holder. No method may block.
-type Holder interface {
+// Observer has the methods that a watcher needs of its holder. No method may block.
+type Observer interface {
 	access.Client
 	// Presence takes a state. It returns false if there is no room at the moment.
 	Presence(f *wire.Frame) bool
@@ -42,7 +42,7 @@ type Policy interface {
 // Watcher is one holder's part of a Presence. All methods are safe for concurrent use.
 type Watcher struct {
 	p        *Presence
-	holder   Holder
+	holder   Observer
 	policy   Policy
 	requests work.Queue[request]
 	waiting  atomic.Int64 // the weight of requests, which limits that queue
@@ -67,14 +67,14 @@ type request struct {
 }
 
 // NewWatcher returns the watcher of a holder.
-func (p *Presence) NewWatcher(h Holder, policy Policy) *Watcher {
+func (p *Presence) NewWatcher(h Observer, policy Policy) *Watcher {
 	w := &Watcher{p: p, holder: h, policy: policy, groups: map[wire.Topic]struct{}{}}
 	w.requests = work.Queue[request]{Group: &p.work, Limit: math.MaxInt, Batch: wire.MaxWatches, Do: w.doAll}
 	return w
 }
 
 // Watch takes a watch frame or an unwatch frame, and keeps its strings. It does not block.
-// Holder.Result answers the frame.
+// Observer.Result answers the frame.
 //
 // A watch reports the states of f.IDs to the holder from now on, or those of its friends if f.To is
 // set. With kind group, f.To is a group, and the holder hears of its members. Unwatch ends that for

@@ -2,7 +2,7 @@ package purge
 
 // Withdrawer holds messages that may wait for a client.
 type Withdrawer interface {
-	// Withdraw sees to it that the client gets none of these texts. It does not block.
+	// Withdraw keeps these texts from reaching the client. It does not block.
 	Withdraw(*Set)
 }
 

@@ -20,11 +20,11 @@ type Config struct {
 	Timeout time.Duration // the longest wait for a login's first turn
 	MaxLag  time.Duration // a longer wait for the scheduler throttles connected clients
 	Shared  bool          // the process may have other work than the node's: see foreignLag
-	Host    Host
+	Host    GatedNode
 }
 
-// Host is the node behind a Gate.
-type Host interface {
+// GatedNode is the node behind a Gate.
+type GatedNode interface {
 	Overdue() bool  // whether the cluster is late with this node's lease, or with many registrations
 	OverRate() bool // whether the next login would be refused anyway
 

@@ -49,7 +49,7 @@ type mute struct{ discover.Conn }
 func (mute) Send([]byte) error { return nil }
 
 // emptyHost is that of an agent which never seeks.
-type emptyHost struct{ discover.Host }
+type emptyHost struct{ discover.AnnouncedNode }
 
 func (emptyHost) IsMember(wire.NodeID, string) bool { return true }
 func (emptyHost) Summary() discover.Summary         { return discover.Summary{} }
