@@ -3,9 +3,10 @@
 
 import { may } from "./caller.js";
 import { drawPages, pageOf, searchField } from "./lists.js";
+import { asShown } from "./names.js";
 import { $, Refusal, address, ask, call, cells, change, moment, nameOf, plural, query, rowButton, rowLink, say, show, someOf } from "./page.js";
-import { chosenTenant, noteTenants } from "./tenant_choice.js";
-import { covers, findSessions, inTenant, inTenantsOf, onlyTenant, tenantLabel, tenantQuery } from "./tenants.js";
+import { chosenTenant, noteTenants, tenantOfName } from "./tenant_choice.js";
+import { covers, findSessions, inTenant, inTenantsOf, tenantLabel, tenantQuery } from "./tenants.js";
 
 /** @typedef {{client: string, tenant: string, ends?: string, reason: string}} Ban */
 
@@ -37,34 +38,43 @@ export async function refreshBans({ search: part = "" }, current) {
 /**
  * Asks for the duration and the reason of a ban, and adds it.
  * @param {string} client
- * @param {string | undefined} chosen the tenant; undefined means the one where the client is connected
+ * @param {string} [chosen] the tenant, if the page knows it
  */
 export async function askBan(client, chosen) {
   const from = location.hash;
+  const isWanted = () => location.hash === from && may("kick");
   try {
     const sessions = may("read") ? await findSessions(client, chosen) : [];
-    if (location.hash === from && may("kick")) confirmBan(client, chosen ?? onlyTenant(client, sessions), sessions);
+    const tenant = isWanted() ? (chosen ?? (await tenantOfName(client, sessions))) : undefined;
+    if (tenant === undefined) return;
+    const bans = await call(tenantQuery("/v1/bans", {}, tenant), { needsQuorum: true });
+    if (isWanted()) confirmBan(client, tenant, sessions, bans);
   } catch (err) {
-    say(`Nothing is banned. ${err instanceof Refusal ? err.message : "The node did not answer."}`, true);
+    say(`Nothing is banned: ${err instanceof Refusal ? err.message : "the node did not answer."}`, true);
   }
 }
 
-/** @type {(client: string, tenant: string, sessions: import("./tenants.js").Session[]) => void} */
-function confirmBan(client, tenant, sessions) {
-  const here = sessions.filter((s) => s.tenant === tenant).map((s) => `${s.client} on ${s.node}`);
+/** @type {(client: string, tenant: string, sessions: import("./tenants.js").Session[], bans: Ban[]) => void} */
+function confirmBan(client, tenant, sessions, bans) {
+  const name = asShown(client);
+  const former = bans.find((ban) => ban.client === client);
+  const ofUser = bans.find((ban) => ban !== former && covers(ban.client, client));
+  const here = sessions.filter((s) => s.tenant === tenant);
   const text = [`${client.includes("/") ? "This device is" : "All devices of this user are"} disconnected, and every login is refused.`];
-  if (here.length > 0) text.push(`Connected now: ${someOf(here)}.`);
-  else if (sessions.length > 0) text.push(`${client} is not connected ${inTenant(tenant)}, but ${inTenantsOf(sessions)}, which this ban does not affect.`);
-  else if (may("read")) text.push(`${client} is not connected now.`);
+  if (former) text[0] = `${name} is already banned ${banText(former)}. The new ban replaces that one, with its end and its reason.`;
+  if (ofUser) text.push(`The user ${asShown(ofUser.client)} is banned ${banText(ofUser)}, which also applies to this device.`);
+  if (here.length > 0) text.push(`Connected now: ${someOf(here.map((s) => s.client))} on ${someOf([...new Set(here.map((s) => s.node))])}.`);
+  else if (sessions.length > 0) text.push(`${name} is not connected ${inTenant(tenant)}, but ${inTenantsOf(sessions)}, which this ban does not affect.`);
+  else if (may("read") && !former) text.push(`${name} is not connected now.`);
 
   const done = (/** @type {{ended?: string[], connected?: string[]}} */ { ended = [], connected = [] }) => {
     const outcome = ended.length > 0 ? `${plural(ended.length, "session")} ended: ${someOf(ended)}.` : "No session ended.";
     const late = connected.length > 0 ? ` The node of ${someOf(connected)} does not answer, and disconnects it by the end of its lease.` : "";
-    return `${client} is banned ${inTenant(tenant)}. ${outcome}${late}`;
+    return `${name} is banned ${inTenant(tenant)}. ${outcome}${late}`;
   };
-  ask(
-    { title: `Ban ${client} ${inTenant(tenant)}?`, text: text.join(" "), button: "Ban", why: true, ttl: true },
-    (/** @type {object} */ how) => change(`/v1/bans/${encodeURIComponent(client)}`, { method: "PUT", body: { tenant, ...how } }, done),
+  const title = `${former ? "Replace the ban of" : "Ban"} ${name} ${inTenant(tenant)}?`;
+  ask({ title, text: text.join(" "), button: former ? "Replace the ban" : "Ban", why: true, ttl: true }, (/** @type {object} */ how) =>
+    change(`/v1/bans/${encodeURIComponent(client)}`, { method: "PUT", body: { tenant, ...how } }, done),
   );
 }
 
@@ -75,14 +85,15 @@ function confirmBan(client, tenant, sessions) {
  */
 export function askLift(ban, all) {
   const { client, tenant } = ban;
+  const name = asShown(client);
   const isDevice = client.includes("/");
   const related = all.filter((b) => b.tenant === tenant && b.client !== client && (covers(client, b.client) || covers(b.client, client)));
   const others = someOf(related.map((b) => b.client));
-  let outcome = `${client} may log in again.`;
-  if (others && isDevice) outcome = `${client} stays banned, because the user ${others} is banned too.`;
-  else if (others) outcome = `${client} may log in again, except as ${others}.`;
-  const whom = isDevice ? `The device ${client} is` : `The user ${client} is, with all devices,`;
-  ask({ title: `Lift the ban of ${client} ${inTenant(tenant)}?`, text: `${whom} banned ${banText(ban)}. Afterwards, ${outcome}`, button: "Lift" }, () =>
+  let outcome = `${name} may log in again.`;
+  if (others && isDevice) outcome = `${name} stays banned, because the user ${others} is banned too.`;
+  else if (others) outcome = `${name} may log in again, except as ${others}.`;
+  const whom = isDevice ? `The device ${name} is` : `The user ${name} is, with all devices,`;
+  ask({ title: `Lift the ban of ${name} ${inTenant(tenant)}?`, text: `${whom} banned ${banText(ban)}. Afterwards, ${outcome}`, button: "Lift" }, () =>
     change(query(`/v1/bans/${encodeURIComponent(client)}`, { tenant }), { method: "DELETE" }, () => `The ban is lifted. ${outcome}`),
   );
 }

@@ -4,6 +4,7 @@
 import { askBan, askLift, banText } from "./bans.js";
 import { may } from "./caller.js";
 import { drawPages, pageOf } from "./lists.js";
+import { asShown } from "./names.js";
 import { $, Refusal, address, ask, bytes, call, cells, change, clock, facts, field, moment, number, plural, query, rowLink, show, span, write } from "./page.js";
 import { covers, inTenant, tenantLabel, tenantQuery } from "./tenants.js";
 
@@ -21,8 +22,7 @@ let one = {};
 /** @param {Record<string, string>} who */
 export function openClient(who) {
   one = who;
-  write($("one-name"), who.client);
-  write($("one-state"), "");
+  write($("one-name"), asShown(who.client));
   $("lifts").replaceChildren();
   field("kick").disabled = $("ban").hidden = false;
   $("one-acts").hidden = !may("kick");
@@ -45,12 +45,18 @@ export async function refreshClient({ client, tenant }, current) {
   const bans = may("kick") && !isLastKnown ? await call(tenantQuery("/v1/bans", {}, tenant)) : [];
   if (!current()) return;
 
-  const own = bans.filter((ban) => covers(ban.client, client));
+  const own = bans.filter((ban) => covers(ban.client, client) || covers(client, ban.client));
+  /** @type {(ban: Ban) => {fact: string, lift: string}} */
+  const wordsFor = (ban) => {
+    if (ban.client === client) return { fact: "Banned", lift: "Lift the ban…" };
+    if (covers(ban.client, client)) return { fact: "User is banned", lift: "Lift the user’s ban…" };
+    return { fact: `${asShown(ban.client)} is banned`, lift: `Lift the ban of ${asShown(ban.client)}…` };
+  };
   write($("one-state"), isLastKnown ? `Last known state, before the quorum was lost: ${stateOf(found)}` : stateOf(found));
   $("one-state").dataset.online = !isLastKnown && (found.node || found.devices?.length) ? "yes" : "no";
   facts($("one-facts"), [
     ["Tenant", tenantLabel(tenant)],
-    ...own.map((ban) => [ban.client === client ? "Banned" : "User is banned", banText(ban), "bad"]),
+    ...own.map((ban) => [wordsFor(ban).fact, banText(ban), "bad"]),
     ...sessionFacts(found),
     ...(found.mqtt ? connectionFacts(found.mqtt) : []),
     ...storedFacts(found),
@@ -60,7 +66,7 @@ export async function refreshClient({ client, tenant }, current) {
   $("ban").hidden = own.some((ban) => ban.client === client);
   show($("lifts"), "button", own, (/** @type {Ban} */ ban) => ban.client, (/** @type {HTMLElement} */ button, /** @type {Ban} */ ban) => {
     Object.assign(button, { type: "button", className: "quiet", onclick: () => askLift(ban, bans) });
-    write(button, ban.client === client ? "Lift the ban…" : "Lift the user’s ban…");
+    write(button, wordsFor(ban).lift);
   });
   drawDevices(found.devices ?? [], tenant);
   drawIncidents(found.incidents ?? []);
@@ -95,19 +101,19 @@ const sessionFacts = ({ node, node_state: state, since, addr, description, trans
   ["Address", addr],
   ["Description", description],
   ["Transport", transport],
-  ["Holder", holder && `${holder.client}, slot ${slot}`],
+  ["Holder", holder && `${asShown(holder.client)}, slot ${slot}`],
   ["Slots", slots ? number(slots) : ""],
-  ["Last messages", latest?.map((/** @type {Found} */ m) => `${clock(m.at)} from ${m.from}, ${bytes(m.size)}`).join(" · ")],
+  ["Last messages", latest?.map((/** @type {Found} */ m) => `${clock(m.at)} from ${asShown(m.from)}, ${bytes(m.size)}`).join(" · ")],
 ];
 
 /** The options of an MQTT client's CONNECT. @param {Found} connection */
 function connectionFacts({ user_name: name, version, keep_alive_seconds: keepAlive, will }) {
   const how = will && [`QoS ${will.qos}`, bytes(will.size), will.retain && "retained", will.delay_seconds && `after ${will.delay_seconds} s`];
   return [
-    ["User name", name],
+    ["User name", name && asShown(name)],
     ["Version", `MQTT ${version}`],
     ["Keep-alive", keepAlive ? `${keepAlive} s` : "none"],
-    ["Will", will ? `${will.topic} (${how.filter(Boolean).join(", ")})` : "none"],
+    ["Will", will ? `${asShown(will.topic)} (${how.filter(Boolean).join(", ")})` : "none"],
   ];
 }
 
@@ -129,7 +135,7 @@ function storedFacts(found) {
 /** The subscriptions of a connected client, or those in its persistent session. @param {Found} found */
 function subscriptionsOf({ subscriptions = [], subscribed = 0, stored, stored_subscriptions: waiting }) {
   const [names, count] = waiting ? [waiting, stored.subscriptions] : [subscriptions, subscribed];
-  return names.join(" · ") + (count > names.length ? ` and ${count - names.length} more` : "");
+  return names.map(asShown).join(" · ") + (count > names.length ? ` and ${count - names.length} more` : "");
 }
 
 /** The row of the routing table, and how reliable it is. @param {Found} found */
@@ -155,7 +161,8 @@ function drawIncidents(incidents) {
   $("incidents").hidden = incidents.length === 0;
   show($("incident-list"), "tr", incidents, (/** @type {Incident} */ i) => i.what, (/** @type {HTMLElement} */ tr, /** @type {Incident} */ i) => {
     const what = i.what === "session" ? "session ended" : `${i.what} refused`;
-    const who = [i.client, i.addr && `from ${i.addr}`, i.holder && `in a slot of ${i.holder.client}`, i.to && `to ${i.to}`].filter(Boolean).join(" ");
+    const slot = i.holder && `in a slot of ${asShown(i.holder.client)}`;
+    const who = [asShown(i.client), i.addr && `from ${i.addr}`, slot, i.to && `to ${asShown(i.to)}`].filter(Boolean).join(" ");
     cells(tr, [moment(i.at), what, i.node, who, [i.reason, i.text].filter(Boolean).join(": ")], ["Time", "What", "Node", "Client", "Reason"]);
   });
 }
@@ -163,9 +170,9 @@ function drawIncidents(incidents) {
 $("kick").addEventListener("click", () => {
   const { client, tenant } = one;
   const what = client.includes("/") ? "This device is disconnected" : "All devices of this user are disconnected";
-  const done = (/** @type {Found} */ k) => (k.count > 1 ? `${client} was kicked from ${k.count} sessions.` : `${client} was kicked from ${k.node}.`);
+  const done = (/** @type {Found} */ k) => `${asShown(client)} was kicked from ${k.count > 1 ? `${k.count} sessions` : k.node}.`;
   ask(
-    { title: `Kick ${client} ${inTenant(tenant)}?`, text: `${what}. Only a ban prevents the next login.`, button: "Kick", why: true },
+    { title: `Kick ${asShown(client)} ${inTenant(tenant)}?`, text: `${what}. Only a ban prevents the next login.`, button: "Kick", why: true },
     (/** @type {{reason: string}} */ { reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
   );
 });

@@ -1,6 +1,7 @@
 // The cluster at a glance: figures, problems, nodes and the links between them.
 
-import { $, address, ask, bytes, call, cells, change, clock, element, facts, moment, number, rowLink, show, span, withCode, write } from "./page.js";
+import { drawFinding } from "./findings.js";
+import { $, address, ask, bytes, call, cells, change, clock, element, facts, moment, number, rowLink, show, span, write } from "./page.js";
 
 const kept = 30; // overviews to compare with: about a minute
 const most = 12; // nodes in the table of links
@@ -26,19 +27,6 @@ function rate(node) {
   const seconds = (new Date(latest().at) - new Date(seen.at(-2)?.at)) / 1000;
   if (!old || !node.detail || old.boot !== node.detail.boot) return undefined;
   return (node.detail.sends - old.sends) / seconds;
-}
-
-/**
- * Shows a problem or a hint, with its remedy in a line of its own.
- * @param {HTMLElement} li
- * @param {string} text
- */
-function drawFinding(li, text) {
-  if (li.firstChild) return;
-  const [, what, remedy] = /^(.*?)(?:: (.*))?$/s.exec(text);
-  li.append(element("b"), element("span"));
-  li.firstElementChild.append(...withCode(what));
-  li.lastElementChild.append(...withCode(remedy ?? ""));
 }
 
 function draw(mayDrain) {

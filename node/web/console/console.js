@@ -15,16 +15,16 @@ import { forgetLists } from "./lists.js";
 import { openMQTT, refreshMQTT } from "./mqtt.js";
 import { $, Refusal, addressParams, call, clock, element, nameOf, remember, token, withCode, write } from "./page.js";
 import { openSend } from "./send.js";
-import { chosenTenant, showTenantChoice } from "./tenant_choice.js";
+import { chosenTenant, showTenantChoice, tenantOfName } from "./tenant_choice.js";
 import { endTrace } from "./trace.js";
 import { refreshConversation, refreshUser } from "./users.js";
 
 const every = 2_000; // milliseconds between two refreshes of a visible page
-const notAKey = "That is not a valid key.";
+const notAKey = "That is not a valid key";
 
 let goneSince = 0; // when the node first failed to answer
 let timer = 0;
-const drawing = new Drawing($("drawing"));
+const drawing = new Drawing($("drawing"), { tenantOfName });
 
 // Each view is a main element. Any of its scopes lets a key see it. A view without a link of its own
 // belongs to a tab. One with oneTenant shows the default tenant while all tenants are chosen. open gets the
@@ -79,7 +79,7 @@ function turnTo(next) {
 
 /** Removes the cluster's data from a part of the page. */
 function empty(part) {
-  for (const list of part.querySelectorAll("tbody, dl, small[id], .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
+  for (const list of part.querySelectorAll("tbody, dl, small[id], .state, .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
   for (const list of part.querySelectorAll(".none")) list.classList.remove("none");
 }
 
@@ -120,7 +120,7 @@ function trouble(err) {
   if (err instanceof Refusal && err.status === 401) return leave(err.message);
   const parts = [];
   if (err instanceof Refusal) {
-    parts.push(...withCode(err.message));
+    parts.push(...withCode(`Error: ${err.message}`));
   } else {
     goneSince ||= Date.now();
     parts.push(`This node has not answered since ${clock(goneSince)}. The page keeps retrying. `);
@@ -151,7 +151,7 @@ async function enter() {
 
 /** Asks for another key if this one is refused. An overloaded or unavailable node has not judged the key, and is asked again. */
 function failedToEnter(err) {
-  if (err instanceof Refusal && err.status === 401) return leave(token() && `${notAKey} ${err.message}`);
+  if (err instanceof Refusal && err.status === 401) return leave(token() && `${notAKey}: ${err.message}`);
   if (err instanceof Refusal && err.status < 500 && err.status !== 429) return leave(err.message);
   trouble(err);
   $("leave").hidden = !token(); // without a quorum, only the node's own token gets in
@@ -182,7 +182,7 @@ function leave(why = "") {
 $("enter").addEventListener("submit", (e) => {
   e.preventDefault();
   const key = nameOf("token").trim();
-  if (!key) return leave(notAKey);
+  if (!key) return leave(`${notAKey}.`);
   remember(key);
   enter();
 });

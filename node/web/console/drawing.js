@@ -4,18 +4,20 @@
 
 /** @import { NodeSample, Route } from "./events.js" */
 /** @import { Step } from "./path.js" */
+/** @import { Session } from "./tenants.js" */
 /**
- * @typedef {object} Extension what the page of "imctl dev" adds
+ * @typedef {object} Extension what the console or the page of "imctl dev" adds
  * @property {(nodes: NodeSample[]) => Promise<NodeSample[]>} [adjust] returns the nodes to draw
  * @property {string[]} [traced] ids and groups whose messages are drawn while nothing else is traced
  * @property {(card: HTMLElement, node: NodeSample) => void} [decorate]
  * @property {() => void} [beforeDrawing]
+ * @property {(name: string, sessions: Session[]) => Promise<string | undefined>} [tenantOfName] undefined cancels a trace
  */
 import { Events, idCount, keyOf } from "./events.js";
-import { nameIn } from "./names.js";
+import { asShown, nameIn } from "./names.js";
 import { Refusal, call, clock, element, listen, query, show, write } from "./page.js";
-import { Path, drawArrows, newArrows } from "./path.js";
-import { findSessions, inTenant, onlyTenant, tenantQuery } from "./tenants.js";
+import { Paths, drawArrows, newArrows } from "./path.js";
+import { findSessions, inTenant, tenantQuery } from "./tenants.js";
 
 const maxIDs = 48; // with more, only a search shows ids
 const usualPause = 500; // milliseconds between two samples
@@ -34,8 +36,7 @@ export class Drawing {
   events = new Events();
   /** @type {NodeSample[]} */
   nodes = [];
-  /** @type {Path | null} */
-  path = null;
+  #paths = new Paths();
   /** @type {NodeSample[]} as the cluster has last reported them */
   #members = [];
   /** @type {Route[] | null} null if there are too many */
@@ -80,6 +81,11 @@ export class Drawing {
       if (this.#mayTrace) this.#traceName(nameIn(search.value));
     });
     new ResizeObserver(() => this.#drawPath()).observe(canvas);
+  }
+
+  /** That of the latest traced message. */
+  get path() {
+    return this.#paths.latest;
   }
 
   /** @param {{mayTrace: boolean, tenant?: string}} options without a tenant, the ids of all are drawn */
@@ -177,7 +183,10 @@ export class Drawing {
   /** Traces a name that the user has typed, in the chosen tenant or in the one where that id is connected. @param {string} name */
   async #traceName(name) {
     try {
-      this.trace(name, this.#tenant ?? (name && onlyTenant(name, await findSessions(name))));
+      if (!name || this.#tenant !== undefined) return this.trace(name, this.#tenant);
+      const sessions = await findSessions(name);
+      const tenant = this.#extension.tenantOfName ? await this.#extension.tenantOfName(name, sessions) : (sessions[0]?.tenant ?? "");
+      if (tenant !== undefined) this.trace(name, tenant);
     } catch (err) {
       this.trace();
       this.#traceNote = /** @type {Refusal} */ (err).message;
@@ -190,9 +199,9 @@ export class Drawing {
     const names = client ? [client] : (this.#extension.traced ?? []);
     this.#tracing.abort();
     this.#tracing = new AbortController();
-    if (client !== this.#traced.client || tenant !== this.#traced.tenant) this.path = null;
+    if (client !== this.#traced.client || tenant !== this.#traced.tenant) this.#paths = new Paths();
     this.#traced = { client, tenant };
-    this.#traceNote = names.length > 0 ? `Tracing ${names.join(" and ")}${client && ` ${inTenant(tenant)}`}. The next message is drawn here.` : "";
+    this.#traceNote = names.length > 0 ? `Tracing ${names.map(asShown).join(" and ")}${client && ` ${inTenant(tenant)}`}. The next message is drawn here.` : "";
     this.draw();
     for (const name of names) this.#followTrace(name, names.filter((other) => other !== name), this.#tracing.signal);
   }
@@ -217,11 +226,9 @@ export class Drawing {
   #addStep(step) {
     const isSignal = !this.#traced.client && step.ack === "none" && !step.seq; // such as "ann is typing"
     if (!step.id || isSignal) return;
-    if (!this.path || step.id !== this.path.id) {
-      this.path = new Path(step);
-      this.#arrows.replaceChildren(); // so that they are animated again
-    }
-    this.path.add(step);
+    const former = this.path;
+    this.#paths.add(step);
+    if (this.path !== former) this.#arrows.replaceChildren(); // so that they are animated again
     cancelAnimationFrame(this.#frame); // the steps of one frame cost one drawing
     this.#frame = requestAnimationFrame(() => this.draw());
   }
@@ -255,7 +262,7 @@ export class Drawing {
   #drawID = (button, { client, tenant = "" }) => {
     const traced = client === this.#traced.client && tenant === this.#traced.tenant;
     const isNew = !button.firstChild;
-    write(button, tenant && this.#tenant === undefined ? `${tenant}:${client}` : client);
+    write(button, asShown(tenant && this.#tenant === undefined ? `${tenant}:${client}` : client));
     button.title = [client, tenant && `in ${tenant}`, this.#mayTrace && "(trace its messages)"].filter(Boolean).join(" ");
     button.disabled = !this.#mayTrace;
     button.ariaPressed = String(traced);

@@ -2,6 +2,7 @@
 // The groups of a tenant, and the page of one group with its members.
 
 import { drawPages, readPage } from "./lists.js";
+import { asShown } from "./names.js";
 import { $, address, call, cells, facts, nameOf, number, query, rowLink, show, someOf, write } from "./page.js";
 import { chosenTenant } from "./tenant_choice.js";
 import { inTenant, tenantLabel } from "./tenants.js";
@@ -20,6 +21,10 @@ function accessText(rules) {
   if (rules.access !== "members") return "open";
   return rules.grants ? "private: persistent members, and clients with a grant" : "private: only persistent members";
 }
+
+/** False also if the store has not answered, which leaves the history out. @param {Settings} rules */
+const hasNoSettings = ({ inherited, announcements, muted, writers, history, data }) =>
+  inherited && !announcements && muted.length + writers.length === 0 && history === "joined" && data === undefined;
 
 /**
  * @param {Params} params
@@ -50,7 +55,7 @@ export async function refreshGroups({ tenant }, current) {
  */
 export async function refreshGroup(params, current) {
   const { group, tenant } = params;
-  write($("group-name"), group);
+  write($("group-name"), asShown(group));
   const path = `/v1/groups/${encodeURIComponent(group)}`;
   const members = (/** @type {"present" | "lasting"} */ name) =>
     readPage(name, async (cursor, limit) => {
@@ -63,9 +68,12 @@ export async function refreshGroup(params, current) {
   if (present.status === "rejected") throw present.reason;
   /** @type {Settings | undefined} */
   const rules = settings.status === "fulfilled" ? settings.value : undefined;
+  const hasNoMembers = lasting.status === "fulfilled" && lasting.value.total + present.value.total === 0 && !present.value.errors?.length;
+  const isUnused = hasNoMembers && rules !== undefined && hasNoSettings(rules);
+  write($("group-state"), isUnused ? "There is no such group: it has no members and no settings." : "");
   facts($("group-facts"), [
     ["Tenant", tenantLabel(tenant)],
-    ["Access", rules && accessText(rules) + (rules.inherited ? " (by default)" : "")],
+    [isUnused ? "Access, once it is used" : "Access", rules && accessText(rules) + (rules.inherited ? " (by default)" : "")],
     ["Announcements", rules?.announcements ? `only the back end and ${number(rules.writers.length)} writers may send` : ""],
     ["History", rules?.history === "all" ? "members also read what was said before they joined" : ""],
     ["Data", rules?.data === undefined ? "" : JSON.stringify(rules.data)],

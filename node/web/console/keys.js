@@ -2,7 +2,7 @@
 // The API keys: their list, and the forms that create and revoke one.
 
 import { drawPages, pageOf } from "./lists.js";
-import { asTyped } from "./names.js";
+import { asShown, asTyped } from "./names.js";
 import { $, ask, call, cells, change, field, moment, nameOf, openForm, rowButton, show, submitted, write } from "./page.js";
 import { chosenTenant, noteTenants } from "./tenant_choice.js";
 import { inTenant, tenantLabel } from "./tenants.js";
@@ -26,7 +26,7 @@ export async function refreshKeys(_, current) {
     const tenant = k.tenant === undefined ? "(all)" : tenantLabel(k.tenant);
     const expires = k.expired ? "has expired" : k.expires ? moment(k.expires) : "never";
     tr.dataset.kind = k.expired ? "bad" : "";
-    cells(tr, [k.name, k.id, k.scopes.join(", "), tenant, expires, rowButton(tr, "Revoke…", () => revoke(k))], ["Name", "Id", "Scopes", "Tenant", "Expires"]);
+    cells(tr, [asShown(k.name), k.id, k.scopes.join(", "), tenant, expires, rowButton(tr, "Revoke…", () => revoke(k))], ["Name", "Id", "Scopes", "Tenant", "Expires"]);
   });
 }
 

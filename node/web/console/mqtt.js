@@ -3,7 +3,7 @@
 
 import { may } from "./caller.js";
 import { drawPages, readPage } from "./lists.js";
-import { asTyped } from "./names.js";
+import { asShown, asTyped } from "./names.js";
 import { $, address, ask, bytes, call, cells, change, moment, nameOf, number, query, rowButton, rowLink, show } from "./page.js";
 import { openPublish } from "./publish.js";
 import { refreshRetained } from "./retained.js";
@@ -95,7 +95,7 @@ async function refreshSessions(params, current) {
 function deleteSession(client, tenant) {
   const path = query(`/v1/mqtt/sessions/${encodeURIComponent(client)}`, { tenant });
   const text = "Its subscriptions and waiting messages are lost. A connected client is disconnected without its will.";
-  ask({ title: `Delete the session of ${client} ${inTenant(tenant)}?`, text, button: "Delete" }, () =>
+  ask({ title: `Delete the session of ${asShown(client)} ${inTenant(tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, () => "The session is deleted."),
   );
 }
@@ -117,7 +117,7 @@ async function refreshSubscriptions(params, current) {
   drawPages("filters", filters, { where: inTenant(tenant) });
   const keyOf = (/** @type {Filter} */ f) => `${f.persistent} ${f.filter}`;
   show($("filter-list"), "tr", filters.rows, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Filter} */ f) => {
-    cells(tr, [f.filter, number(f.subscribers) + (f.persistent ? " persistent" : ""), f.nodes.join(", ")]);
+    cells(tr, [asShown(f.filter), number(f.subscribers) + (f.persistent ? " persistent" : ""), f.nodes.join(", ")]);
   });
   drawPages("topics", topics, { where: inTenant(tenant) });
   show($("topic-list"), "tr", topics.rows, (/** @type {Group} */ g) => g.group, (/** @type {HTMLElement} */ tr, /** @type {Group} */ g) => {

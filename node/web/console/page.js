@@ -1,6 +1,6 @@
 // What all views share: elements, numbers, calls of the admin API, and questions before changes.
 
-import { nameIn } from "./names.js";
+import { asShown, nameIn } from "./names.js";
 
 /** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
@@ -23,8 +23,8 @@ export function address(params) {
   return `#${new URLSearchParams(Object.entries(params).filter(given))}`;
 }
 
-/** The link of a row. It is made once, so that it survives a refresh while it is being clicked. */
-export const rowLink = (row, text, href) => row.querySelector("a") ?? element("a", text, { href });
+/** The link of a row, which shows a name. It is made once, so that it survives a refresh while it is being clicked. */
+export const rowLink = (row, name, href) => row.querySelector("a") ?? element("a", asShown(name), { href });
 
 /** Likewise the button of a row. */
 export function rowButton(row, text, clicked) {
@@ -87,15 +87,16 @@ export function facts(dl, all) {
   });
 }
 
-/** Splits a text of the API into plain parts and commands, which stand between backticks. */
-export const withCode = (text) => text.split("`").map((part, i) => (i % 2 ? element("code", part) : part));
+/** Splits a text of the API into plain parts and commands, which stand between backticks. Other backticks may be part of a name. */
+export const withCode = (text) => text.split(/`((?:imctl|--)[^`]*)`/).map((part, i) => (i % 2 ? element("code", part) : part));
 
 export const number = (n) => Math.round(n).toLocaleString("en");
 
 export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 
 /** Lists the first few of some names. */
-export const someOf = (names, most = 5) => names.slice(0, most).join(", ") + (names.length > most ? ` and ${number(names.length - most)} more` : "");
+export const someOf = (names, most = 5) =>
+  names.slice(0, most).map(asShown).join(", ") + (names.length > most ? ` and ${number(names.length - most)} more` : "");
 
 export function bytes(n) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -123,15 +124,17 @@ const quorumPause = 1_000; // between two checks while a call waits
 export const token = () => sessionStorage.getItem(stored) ?? "";
 export const remember = (t) => (t ? sessionStorage.setItem(stored, t) : sessionStorage.removeItem(stored));
 
-/** An answer that refuses a call. Without an answer, fetch throws errors of its own. */
+/**
+ * An answer that refuses a call. Without an answer, fetch throws errors of its own. The message keeps its case, because
+ * it may begin with an id.
+ */
 export class Refusal extends Error {
   /** @type {boolean} the page has given the call up, because the cluster had no majority */
   noMajority = false;
 
   /** @param {number} status @param {{message?: string, hint?: string}} [error] */
   constructor(status, { message, hint } = {}) {
-    const parts = [message ?? `the node answers ${status}`, hint].filter(Boolean);
-    super(parts.map((p) => p[0].toUpperCase() + p.slice(1)).join(". "));
+    super([message ?? `the node answers ${status}`, hint].filter(Boolean).join("; "));
     this.status = status;
   }
 }
@@ -219,7 +222,7 @@ export function say(text, bad = false) {
   saidTimer = setTimeout(() => ($("said").hidden = true), bad ? 20_000 : 6_000);
 }
 
-const whyFailed = (err) => (err instanceof Refusal ? err.message : "The node did not answer. Check whether the change took effect before you retry it.");
+const whyFailed = (err) => (err instanceof Refusal ? `Failed: ${err.message}` : "The node did not answer. Check whether the change took effect before you retry it.");
 
 /** Shows why a change has failed. If the cluster had no majority, the text is replaced when the majority returns. */
 export async function sayFailure(err, text = whyFailed(err)) {
@@ -250,7 +253,7 @@ export function ask({ title, text, button, why = false, ttl = false }, yes) {
   write($("ask-yes"), button);
   $("ask-why").hidden = !why;
   $("ask-for").hidden = !ttl;
-  $("ask-reason").value = "";
+  $("answer").reset();
   $("answer").onsubmit = (e) => {
     e.preventDefault();
     $("ask").close();

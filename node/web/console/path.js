@@ -4,14 +4,39 @@
 /** @typedef {{event: string, id?: string, node: string, peer?: string, from: string, to: string, client?: string}} Place */
 /** @typedef {Place & {ack?: string, seq?: string, reason?: string}} Step */
 
-const svg = "http://www.w3.org/2000/svg";
+import { asShown } from "./names.js";
 
-/** What the steps of one message say about its way. */
+const svg = "http://www.w3.org/2000/svg";
+const MOST_PATHS = 100;
+const RETRIED = ["unavailable", "timeout", "unknown"]; // the trace may have missed another attempt
+
+/** Sorts steps by their messages. A late step of an earlier message does not make that message the latest one. */
+export class Paths {
+  /** @type {Path | null} */
+  latest = null;
+  /** @type {Map<string | undefined, Path>} by the id of the message */
+  #recent = new Map();
+
+  /** @param {Step} step */
+  add(step) {
+    const path = this.#recent.get(step.id) ?? (this.latest = new Path(step));
+    this.#recent.set(step.id, path);
+    if (this.#recent.size > MOST_PATHS) this.#recent.delete(this.#recent.keys().next().value);
+    path.add(step);
+  }
+}
+
+/**
+ * What the steps of one message say about its way. A sender that gets no answer sends the message again at another node,
+ * and a node that has hung may report the first attempt last. The path is that of the attempt that has succeeded.
+ */
 export class Path {
   /** @type {string | undefined} the sender's node; a trace of a recipient may not have it */
   origin;
   writer = ""; // of the store, if the message went through it
   outcome = "";
+  /** @type {string | undefined} the node that has told the sender of a success */
+  #acceptedAt;
   /** @type {Map<string, [string, string]>} */
   #hops = new Map();
   /** @type {Map<string, string>} their nodes, by id; without the sender, which gets a copy of a group's message */
@@ -19,19 +44,21 @@ export class Path {
 
   /** @param {Step} first */
   constructor(first) {
-    this.id = first.id;
-    this.from = first.from;
-    this.to = first.to;
+    this.from = first.from ?? "";
+    this.to = first.to ?? "";
   }
 
   /** @param {Step} step */
   add({ event, node, peer = "", client = "", seq, reason }) {
-    if (event === "received") this.origin = node;
+    const isOfSender = event === "received" || event === "told" || event === "refused";
+    if (isOfSender && this.#acceptedAt) return;
+    if (event === "received") Object.assign(this, { origin: node, outcome: "" });
+    if (event === "told" && (reason === "stored" || reason === "delivered")) this.origin = this.#acceptedAt = node;
     if (event === "sent" && !reason) this.#hops.set(`${node} ${peer}`, [node, peer]);
     if (event === "arrived") this.#hops.set(`${peer} ${node}`, [peer, node]);
     if (event === "arrived" && seq) this.writer = peer;
     if ((event === "queued" || event === "arrived") && client !== this.from) this.recipients.set(client, node);
-    if (reason && ["told", "refused", "dropped"].includes(event)) this.outcome = reason;
+    if (reason && ["told", "refused", "dropped"].includes(event)) this.outcome = RETRIED.includes(reason) ? `this attempt ended as ${reason}` : reason;
   }
 
   /** @returns {[string, string][]} pairs of nodes, in the order in which the message passed them */
@@ -48,7 +75,7 @@ export class Path {
     const way = hops.map(([from, to], i) => (from === hops[i - 1]?.[1] ? ` → ${to}` : `${i ? ", " : ""}${from} → ${to}`)).join("");
     const outcome = this.writer ? `${this.writer} stored it on the way` : this.outcome;
     const noWay = this.writer && !this.origin ? "" : "no hop between nodes";
-    return `${this.from} to ${this.to}: ${[way || noWay, outcome].filter(Boolean).join("; ")}.`;
+    return `${asShown(this.from)} to ${asShown(this.to)}: ${[way || noWay, outcome].filter(Boolean).join("; ")}.`;
   }
 }
 

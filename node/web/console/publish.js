@@ -22,6 +22,7 @@ let tenant = "";
 export function openPublish(chosen, retained) {
   tenant = chosen;
   write($("publish-title"), `Publish ${inTenant(tenant)}`);
+  /** @type {HTMLFormElement} */ ($("publish-form")).reset(); // or the next message would be retained like the last one
   if (retained) {
     field("publish-topic").value = asTyped(retained.topic);
     field("publish-payload").value = retained.payload ?? "";

@@ -2,6 +2,7 @@
 // The retained messages as a tree. Only the open branches are in the page.
 
 import { may } from "./caller.js";
+import { asShown } from "./names.js";
 import { $, Refusal, ask, bytes, call, change, clock, element, facts, moment, number, query, show, write } from "./page.js";
 import { openPublish } from "./publish.js";
 import { inTenant } from "./tenants.js";
@@ -123,7 +124,7 @@ function drawEntry(li, prefix, alone) {
   const entry = entryOf(li);
   const details = li.querySelector("details") ?? buildEntry(li, alone);
   const [name, note] = details.children[0].children;
-  write(name, entry.path.slice(prefix.length));
+  write(name, asShown(entry.path.slice(prefix.length)));
   write(note, isBranch(entry) ? `${number(entry.messages.length)} topics` : bytes(entry.messages[0].size));
   if (details.open) drawInside(li, details);
 }
@@ -186,7 +187,7 @@ async function drawMessage(box, topic) {
   }
   if (m) values.set(box, m);
   write(payload, m ? textOf(m) : "");
-  facts(list, m ? factsOf(m) : [["Topic", topic], ["Payload", why, "bad"]]);
+  facts(list, m ? factsOf(m) : [["Topic", asShown(topic)], ["Payload", why, "bad"]]);
 }
 
 /** @param {Message} m */
@@ -201,9 +202,9 @@ function textOf({ payload = "", payload_b64: binary }) {
 function factsOf({ topic, from, qos, size, expires, payload_b64: binary, properties = {} }) {
   const user = /** @type {string[][] | undefined} */ (properties.user_properties);
   return [
-    ["Topic", topic],
+    ["Topic", asShown(topic)],
     ["Payload", bytes(size) + (binary === undefined ? "" : ", binary")],
-    ["From", from],
+    ["From", from && asShown(from)],
     ["QoS", qos],
     ["Expires", expires && moment(expires)],
     ["Content type", properties.content_type],
@@ -215,7 +216,7 @@ function factsOf({ topic, from, qos, size, expires, payload_b64: binary, propert
 /** @param {string} topic */
 function deleteTopic(topic) {
   const path = query("/v1/mqtt/retained", { topic, tenant: tree.params.tenant });
-  const text = `New subscribers no longer get a message of ${topic}. Connected ones are not notified.`;
+  const text = `New subscribers no longer get a message of ${asShown(topic)}. Connected ones are not notified.`;
   ask({ title: `Delete the retained message ${inTenant(tree.params.tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, () => "The retained message is deleted.").then(reloadRetained),
   );
@@ -224,7 +225,7 @@ function deleteTopic(topic) {
 /** @param {string} filter */
 function deleteMatching(filter) {
   const path = query("/v1/mqtt/retained", { filter, tenant: tree.params.tenant });
-  const text = `This deletes all that match ${filter}, also those that the page has not read. It cannot be undone.`;
+  const text = `This deletes all that match ${asShown(filter)}, also those that the page has not read. It cannot be undone.`;
   const done = (/** @type {{deleted: number}} */ { deleted }) =>
     deleted === 1 ? "1 retained message is deleted." : `${number(deleted)} retained messages are deleted.`;
   ask({ title: `Delete retained messages ${inTenant(tree.params.tenant)}?`, text, button: "Delete" }, () =>

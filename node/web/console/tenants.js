@@ -1,6 +1,7 @@
 // @ts-check
 // How the pages name tenants, and find the tenant of an id. The default tenant is "", and undefined means all tenants.
 
+import { asShown } from "./names.js";
 import { Refusal, call, query } from "./page.js";
 
 /** @typedef {{client: string, tenant: string, node: string}} Session */
@@ -8,12 +9,12 @@ import { Refusal, call, query } from "./page.js";
 export const MAX_PAGE = 1000; // rows of one request
 
 /** For a cell or a list. The parentheses set the default tenant apart from one that is called "default". */
-export const tenantLabel = (/** @type {string} */ tenant) => tenant || "(default)";
+export const tenantLabel = (/** @type {string} */ tenant) => asShown(tenant) || "(default)";
 
 /** @param {string | undefined} tenant */
 export function inTenant(tenant) {
   if (tenant === undefined) return "in all tenants";
-  return tenant ? `in tenant ${tenant}` : "in the default tenant";
+  return tenant ? `in tenant ${asShown(tenant)}` : "in the default tenant";
 }
 
 /**
@@ -22,8 +23,10 @@ export function inTenant(tenant) {
  */
 export const tenantQuery = (path, params, tenant) => query(path, params) + (tenant === undefined ? "" : `&${new URLSearchParams({ tenant })}`);
 
+export const userOf = (/** @type {string} */ client) => client.split("/")[0];
+
 /** Whether an id is that one, or a device of that user. @type {(name: string, id: string) => boolean} */
-export const covers = (name, id) => id === name || id.split("/")[0] === name;
+export const covers = (name, id) => id === name || userOf(id) === name;
 
 /**
  * Returns the sessions of an id or a user that this node knows. They are complete for the given tenant. In other tenants,
@@ -47,13 +50,3 @@ export const tenantsOf = (/** @type {Session[]} */ sessions) => [...new Set(sess
 
 /** Names the tenants of sessions, as in "in tenant a and in tenant b". @param {Session[]} sessions */
 export const inTenantsOf = (sessions) => new Intl.ListFormat("en").format(tenantsOf(sessions).map(inTenant));
-
-/**
- * Returns the tenant that an id means while all tenants are shown: the one where it is connected, or else the default one.
- * @type {(client: string, sessions: Session[]) => string}
- */
-export function onlyTenant(client, sessions) {
-  const tenants = tenantsOf(sessions);
-  if (tenants.length > 1) throw new Refusal(409, { message: `the id ${client} is connected ${inTenantsOf(sessions)}`, hint: "choose a tenant first." });
-  return tenants[0] ?? "";
-}

@@ -1,5 +1,6 @@
 // The trace on a client's page: the messages from and to that client, with their steps.
 
+import { asShown } from "./names.js";
 import { $, Refusal, bytes, cells, clock, listen, plural, query, say, show, write } from "./page.js";
 import { inTenant } from "./tenants.js";
 
@@ -37,7 +38,8 @@ async function trace({ client, tenant }, signal) {
       if (s.event === "gap") write($("trace-note"), `Steps of ${s.node} are missing: ${s.text}`);
       if (!s.at) return;
       const key = s.id ?? `${s.event} ${s.at}`;
-      if (!rows.has(key)) rows.set(key, { key, at: s.at, what: s.id ? `${s.from} → ${s.to}, ${bytes(s.size ?? 0)}` : (s.client ?? ""), steps: [] });
+      const what = s.id ? `${asShown(s.from ?? "")} → ${asShown(s.to ?? "")}, ${bytes(s.size ?? 0)}` : asShown(s.client ?? "");
+      if (!rows.has(key)) rows.set(key, { key, at: s.at, what, steps: [] });
       if (rows.get(key).steps.length < most) rows.get(key).steps.push(step(s, rows.get(key).at));
       if (rows.size > most) rows.delete(rows.keys().next().value);
     });

@@ -3,8 +3,9 @@
 
 import { may } from "./caller.js";
 import { drawLinks, drawPages, firstPageWith, pageOf } from "./lists.js";
+import { asShown } from "./names.js";
 import { $, address, bytes, call, cells, moment, number, query, rowLink, show, write } from "./page.js";
-import { inTenant } from "./tenants.js";
+import { inTenant, userOf } from "./tenants.js";
 
 /**
  * @typedef {Record<string, string>} Params those of the address
@@ -15,9 +16,6 @@ import { inTenant } from "./tenants.js";
 const MOST = 50; // messages of a page
 const MOST_CHARACTERS = 2000; // of a message
 const MOST_UNREAD = 1000; // the store counts no further
-
-/** @param {string} client */
-const userOf = (client) => client.split("/")[0];
 
 /** @param {string} client */
 const userPath = (client) => `/v1/users/${encodeURIComponent(userOf(client))}`;
@@ -70,9 +68,9 @@ function drawConversations(user, tenant, all) {
 export async function refreshConversation(params, current) {
   const { client, tenant, before } = params;
   const kind = params.kind === "group" ? "group" : "user";
-  write($("conversation-user"), userOf(client));
+  write($("conversation-user"), asShown(userOf(client)));
   $("conversation-user").setAttribute("href", address({ client: userOf(client), tenant }));
-  write($("conversation-with"), `${kind === "group" ? "in" : "with"} ${params.with}`);
+  write($("conversation-with"), `${kind === "group" ? "in" : "with"} ${asShown(params.with)}`);
   const path = `${userPath(client)}/conversations/${kind}/${encodeURIComponent(params.with)}`;
   /** @type {{messages: Message[]}} */
   const { messages } = await call(query(path, { tenant, before, limit: MOST }), { needsQuorum: true });
@@ -80,7 +78,7 @@ export async function refreshConversation(params, current) {
   write($("conversation-note"), `${inTenant(tenant)}, ${messages.length === 0 ? `no ${before ? "earlier " : ""}messages` : "the latest first"}`);
   show($("message-list"), "tr", messages.toReversed(), (/** @type {Message} */ m) => m.seq, (/** @type {HTMLElement} */ tr, /** @type {Message} */ m) => {
     tr.dataset.kind = m.payload === undefined ? "note" : "";
-    cells(tr, [m.seq, moment(m.time), m.from, textOf(m)], ["No.", "Time", "From", "Text"]);
+    cells(tr, [m.seq, moment(m.time), asShown(m.from), textOf(m)], ["No.", "Time", "From", "Text"]);
     tr.children[2].setAttribute("title", m.from); // a long name is cut short
   });
   // A page of large messages is shorter, so only the first message shows that no other one is left.

@@ -1,17 +1,16 @@
 // The chat page of development mode: login, navigation and input.
 
-import { nameIn } from "/console/names.js";
+import { asShown, nameIn } from "/console/names.js";
 import { Client } from "/v1/imroute.js";
 import { followConnection, loadNodes, nodes } from "./connection.js";
 import { Conversations, titleOf } from "./conversations.js";
-import { $, dismiss, report, write } from "./dom.js";
+import { $, dismiss, onEnter, report, write } from "./dom.js";
 import { scrollToEnd } from "./log.js";
 
 let client = null;
 let conversations = null;
 let choices = 0; // counts what the user has chosen, so that a slow join does not override a later choice
 let paging = false; // earlier messages are on their way
-let shiftIsDown = false;
 const framed = window !== window.parent; // by the page of "imctl dev", which names the user and keeps the focus
 
 const storage = openStorage();
@@ -48,27 +47,35 @@ function open(conversation) {
   if (conversation && client.inbox.thread(conversation) === conversations.current?.thread) return;
   const params = address();
   if (conversation?.kind === "client") params.set("with", conversation.to);
-  else if (conversation?.to.startsWith("room:")) params.set("with", `#${titleOf(conversation)}`);
+  else if (conversation?.to.startsWith("room:")) params.set("with", `#${conversation.to.slice("room:".length)}`);
   else params.delete("with");
   history[conversation && !history.state?.conversation && !framed ? "pushState" : "replaceState"]({ conversation }, "", `#${params}`);
   display(conversation);
 }
 
-/** Opens the conversation with a user, or enters the room of a name that begins with "#". */
+/** Returns the conversation with a user, or the room of a name that begins with "#". Throws if the name is blank. */
+function conversationOf(name) {
+  const isRoom = name.startsWith("#");
+  if (!name.slice(isRoom ? 1 : 0).trim()) throw new Error(isRoom ? "a room needs a name, as in #tea" : "type a name, or a #room");
+  return isRoom ? { kind: "group", to: `room:${name.slice(1)}` } : { kind: "client", to: name };
+}
+
+/** Opens the conversation of a name, and joins it if it is a room. */
 async function goTo(name) {
   const choice = ++choices;
-  const only = name.startsWith("#") ? { kind: "group", to: `room:${name.slice(1)}` } : { kind: "client", to: name };
   try {
+    const only = conversationOf(name);
     // A full store refuses each join, also that of a member.
     if (only.kind === "group" && (await client.conversations({ only })).conversations.length === 0) await client.joinForGood(only.to);
     if (choice === choices) open(only);
   } catch (err) {
-    report(`${name} cannot be opened`)(err);
+    report(`${asShown(name) || "That"} cannot be opened`)(err);
     if (err.class === "retry-here" && err.reason !== "full") setTimeout(() => choice === choices && goTo(name), 2000);
   }
 }
 
 async function enter(name, room) {
+  conversationOf(`#${room}`); // refuses a blank name before the login
   const first = $("#first-node").value || location.host;
   const addrs = [first, ...nodes.filter((n) => n.up && n.addr !== first).map((n) => n.addr)];
   client = new Client({ client: name, autoDevice: true, addrs, storage, background: true });
@@ -98,7 +105,7 @@ addEventListener("submit", (e) => e.preventDefault());
 on("#enter", "submit", async () => {
   write($("#why"), "");
   $("#enter button").disabled = true;
-  await enter(nameIn($("#name").value), nameIn($("#room").value)).catch((err) => {
+  await enter(nameIn($("#name").value), nameIn($("#room").value).replace(/^#/, "")).catch((err) => {
     write($("#why"), `It did not work: ${err.message}`);
     if (framed) setTimeout(() => loadNodes().then(() => $("#enter").requestSubmit()), 2000);
   });
@@ -121,9 +128,9 @@ on("#leave", "click", async () => {
 
 on("#say", "submit", () => {
   const { thread, room } = conversations.current;
-  const text = $("#text").value.trim();
+  const text = $("#text").value;
   try {
-    if (text) thread.enqueue(text);
+    if (text.trim()) thread.enqueue(text);
   } catch (err) {
     return report("The message was not sent")(err);
   }
@@ -138,14 +145,8 @@ on("#text", "input", () => {
   conversations.saveDraft();
   if ($("#text").value) conversations.current.room.typing();
 });
-// Enter sends, and Shift+Enter begins a line. Some on-screen keyboards report no key, but only the line break.
-on("#text", "beforeinput", (e) => {
-  if (e.inputType !== "insertLineBreak" || shiftIsDown) return;
-  e.preventDefault();
-  $("#say").requestSubmit();
-});
+onEnter($("#text"), () => $("#say").requestSubmit());
 on("#text", "keydown", (e) => {
-  shiftIsDown = e.shiftKey;
   if (e.key !== "ArrowUp" || $("#text").value) return;
   e.preventDefault();
   [...document.querySelectorAll(".edit")].findLast((button) => button.checkVisibility())?.click();

@@ -5,6 +5,7 @@
 /** @import { Client, Conversation, Message, Thread } from "imroute" */
 /** @import { Row } from "./dom.js" */
 /** @typedef {{with: Conversation, last: Message | null, unread: number, time: Date}} Entry */
+import { asShown } from "/console/names.js";
 import { $, drawFace, report, show, write } from "./dom.js";
 import { Drafts } from "./drafts.js";
 import { liveLine } from "./line.js";
@@ -15,7 +16,7 @@ const MAX_UNSTORED = 1000; // lines of all conversations
 const MAX_LATEST = 200; // characters of the last message in the list
 
 /** @type {(c: Conversation) => string} */
-export const titleOf = ({ kind, to }) => (kind === "group" ? to.replace(/^room:/, "") : to);
+export const titleOf = ({ kind, to }) => asShown(kind === "group" ? to.replace(/^room:(?=.)/, "") : to);
 
 /** @type {(c: Conversation) => string} */
 const keyOf = ({ kind, to }) => `${kind} ${to}`;
@@ -86,7 +87,7 @@ export class Conversations {
     const c = m.group ? { kind: "group", to: m.group } : { kind: "client", to: m.user };
     const type = signalOf(m)?.type ?? "say";
     const room = this.current?.key === keyOf(c) ? this.current.room : null;
-    if (!m.mine) room?.setTyping(m.user, type === "typing");
+    if (!m.mine) room?.hear(m.user, type);
     if (!m.seq && type === "say") this.#add(c, m, liveLine(m, new Date(), room?.nodeOf(m.user, new Date()) ?? ""));
   }
 

@@ -60,6 +60,20 @@ export function drawFace(e, name) {
   e.style.setProperty("--hue", String((hash * 137.5) % 360)); // the golden angle keeps neighbours apart
 }
 
+/**
+ * Makes Enter call act, while Shift+Enter begins a line. Some on-screen keyboards report no key, but only the line break.
+ * @type {(field: HTMLTextAreaElement, act: () => void) => void}
+ */
+export function onEnter(field, act) {
+  let shiftIsDown = false;
+  field.addEventListener("keydown", (e) => (shiftIsDown = e.shiftKey));
+  field.addEventListener("beforeinput", (e) => {
+    if (e.inputType !== "insertLineBreak" || shiftIsDown) return;
+    e.preventDefault();
+    act();
+  });
+}
+
 let isTemporary = false; // the error that is shown
 
 /**

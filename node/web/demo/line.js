@@ -3,7 +3,8 @@
 
 /** @import { Client, Message, Outgoing, Thread } from "imroute" */
 /** @import { Row } from "./dom.js" */
-import { $, copyOf, drawFace, report, show, write, writeWithLinks } from "./dom.js";
+import { asShown } from "/console/names.js";
+import { $, copyOf, drawFace, onEnter, report, show, write, writeWithLinks } from "./dom.js";
 import { textOf } from "./room.js";
 
 const CHOICES = ["👍", "❤️", "😂", "🎉", "😮", "😢"];
@@ -20,7 +21,7 @@ function drawHead(line, { user, mine }, time, tag) {
   const today = time.toDateString() === new Date().toDateString();
   line.classList.toggle("mine", mine);
   drawFace(line, user);
-  write($("b", line), user);
+  write($("b", line), asShown(user));
   write($(".tag", line), tag);
   write($("time", line), time.toLocaleString([], { dateStyle: today ? undefined : "short", timeStyle: "short" }));
 }
@@ -113,7 +114,7 @@ function addActions(line, client, thread, message) {
   const nameReactors = async (/** @type {Event} */ e) => {
     const key = keyAt(e);
     const users = key ? await client.reactors(thread.with, seq, key, { limit: MAX_NAMES + 1 }).catch(() => []) : [];
-    /** @type {HTMLElement} */ (e.target).title = users.slice(0, MAX_NAMES).join(", ") + (users.length > MAX_NAMES ? " and others" : "");
+    /** @type {HTMLElement} */ (e.target).title = users.slice(0, MAX_NAMES).map(asShown).join(", ") + (users.length > MAX_NAMES ? " and others" : "");
   };
   $(".counts", line).addEventListener("pointerenter", nameReactors, { capture: true });
   if (!mine) return $(".actions", line).replaceChildren(opener);
@@ -136,21 +137,16 @@ function edit(line, thread, message) {
     editor.remove();
   };
   const save = async () => {
-    const text = field.value.trim();
+    const text = field.value;
     if (field.readOnly) return;
-    if (!text) return write($(".error", editor), "A message needs a text. To remove it, recall it.");
+    if (!text.trim()) return write($(".error", editor), "A message needs a text. To remove it, recall it.");
     if (text === textOf(message())) return close();
     field.readOnly = true;
     await thread.edit(message().seq, text).then(close, (err) => write($(".error", editor), `The edit was not saved: ${err.message}`));
     field.readOnly = false;
   };
-  editor.addEventListener("keydown", (e) => {
-    if (e.isComposing) return;
-    if (e.key === "Escape") close();
-    if (e.key !== "Enter" || e.shiftKey || e.target !== field) return;
-    e.preventDefault();
-    save();
-  });
+  editor.addEventListener("keydown", (e) => e.key === "Escape" && !e.isComposing && close());
+  onEnter(field, save);
   $(".cancel", editor).addEventListener("click", close);
   $(".save", editor).addEventListener("click", save);
   $(".bubble", line).after(editor);

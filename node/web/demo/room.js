@@ -12,12 +12,25 @@
 // In a direct conversation there is only typing. It goes to the other user, and its NAME is "@".
 
 /** @import { Client, Conversation, Members, Message, Presence } from "imroute" */
-/** @typedef {{name: string, arriving: boolean, online: boolean, node: string, since: number, typingUntil: number}} Person */
+/**
+ * @typedef {object} Person
+ * @property {string} name
+ * @property {boolean} arriving
+ * @property {boolean} online
+ * @property {string} node
+ * @property {number} since
+ * @property {number} typingUntil
+ * @property {number} [missingSince] when the cluster reported that the person is no longer in the group
+ * @property {number} [signedOff] when the signal "leave" arrived
+ */
+import { asShown } from "/console/names.js";
 import { addrOf, here } from "./connection.js";
 import { $, drawFace, show, write } from "./dom.js";
 
 const TYPING_EVERY = 2_000;
 const TYPING_SHOWN = 4_000;
+const MAX_MOVE = 15_000; // how long a member whose node has failed may take to log in elsewhere
+const MAX_SIGN_OFF = 2_000; // between the signal "leave" and the end of its sender's session
 const MAX_PEOPLE = 500; // who are shown
 const MAX_TEXT = 100_000; // characters; enough for a long answer of a language model
 
@@ -46,7 +59,10 @@ export class Room {
   #people = new Map();
   #listed = false; // the members were reported once
   #watches = new AbortController();
-  #timer = setInterval(() => this.#showTyping(), 500);
+  #timer = setInterval(() => {
+    this.#removeThoseWhoLeft();
+    this.#showTyping();
+  }, 500);
   #client;
   #with;
   #note;
@@ -74,9 +90,30 @@ export class Room {
   /** @param {Members} members */
   #update({ joined, left }) {
     for (const name of joined) if (!this.#people.has(name)) this.#add(name);
-    for (const name of left) if (this.#people.delete(name)) this.#note(`${name} left`);
-    this.#client.unwatch(left);
+    for (const p of this.#named(joined)) p.missingSince = undefined;
+    for (const p of this.#named(left)) p.missingSince = Date.now();
     this.#listed = true;
+    this.#removeThoseWhoLeft();
+    this.#show();
+  }
+
+  /** @param {string[]} names */
+  #named(names) {
+    return names.flatMap((name) => this.#people.get(name) ?? []);
+  }
+
+  /**
+   * The members of a node that fails are missing from the group until they have logged in elsewhere. So a missing member
+   * has left only after a signal that says so, or after the time for a move.
+   */
+  #removeThoseWhoLeft() {
+    const hasLeft = (/** @type {Person} */ { missingSince, signedOff = 0 }) =>
+      missingSince !== undefined && (missingSince - signedOff < MAX_SIGN_OFF || Date.now() - missingSince > MAX_MOVE);
+    const names = [...this.#people.values()].filter(hasLeft).map((p) => p.name);
+    if (names.length === 0) return;
+    for (const name of names) this.#people.delete(name);
+    this.#client.unwatch(names);
+    for (const name of names) this.#note(`${asShown(name)} left`);
     this.#show();
   }
 
@@ -91,8 +128,8 @@ export class Room {
 
   /** @type {(p: Person, now: Presence) => void} */
   #locate(p, { online, node }) {
-    if (online && p.arriving) this.#note(`${p.name} came in (${node}, ${addrOf(node)})`);
-    else if (online && p.node && p.node !== node) this.#note(`${p.name} moved from ${p.node} to ${node}`, "moved");
+    if (online && p.arriving) this.#note(`${asShown(p.name)} came in (${node}, ${addrOf(node)})`);
+    else if (online && p.node && p.node !== node) this.#note(`${asShown(p.name)} moved from ${p.node} to ${node}`, "moved");
     p.online = online;
     if (online) Object.assign(p, { node, arriving: false });
     this.#show();
@@ -125,10 +162,12 @@ export class Room {
     this.#signal("typing");
   }
 
-  /** @type {(name: string, typing: boolean) => void} */
-  setTyping(name, typing) {
+  /** Notes a signal or a message of another user. @type {(name: string, type: string) => void} */
+  hear(name, type) {
     const p = this.#people.get(name);
-    if (p) p.typingUntil = typing ? Date.now() + TYPING_SHOWN : 0;
+    if (!p) return;
+    p.typingUntil = type === "typing" ? Date.now() + TYPING_SHOWN : 0;
+    if (type === "leave") p.signedOff = Date.now();
     this.#showTyping();
   }
 
@@ -151,14 +190,14 @@ export class Room {
         li.title = `${p.name}${node ? ` at ${node}, ${addrOf(node)}` : ""} · ${p.online ? "online" : "offline"}`;
         li.dataset.online = String(p.online);
         drawFace(li, p.name);
-        write($(".who", li), p.name === me ? `${me} (you)` : p.name);
+        write($(".who", li), asShown(p.name) + (p.name === me ? " (you)" : ""));
         write($(".tag", li), node);
       },
     })));
   }
 
   #showTyping() {
-    const names = [...this.#people.values()].filter((p) => p.typingUntil > Date.now()).map((p) => p.name);
+    const names = [...this.#people.values()].filter((p) => p.typingUntil > Date.now()).map((p) => asShown(p.name));
     const who = names.length > 3 ? "Several people" : names.join(", ");
     write($("#typing"), who && `${who} ${names.length === 1 ? "is" : "are"} typing…`);
   }

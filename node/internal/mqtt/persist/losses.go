@@ -35,7 +35,7 @@ func (c *maintenance) recordLosses(list *mqttstate.Maintenance) {
 	}
 	var hint *string
 	for client := range list.Losing {
-		hint = new(fmt.Sprintf("persistent MQTT sessions lose messages because their queues are full: %d, such as %q. "+
+		hint = new(fmt.Sprintf("persistent MQTT sessions lose messages because their queues are full: %d, such as the id %q. "+
 			"See `imctl mqtt sessions`; delete those that are abandoned, or raise --mqtt-queue-bytes", list.Stats.Losing, client.String()))
 		break
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -54,15 +55,16 @@ func (s *StuckIDs) Hints() []string {
 	s.forgetLocked()
 	var names []string
 	for id := range s.until {
-		names = append(names, id.String())
+		names = append(names, strconv.Quote(id.String()))
 	}
 	if len(names) == 0 {
 		return nil
 	}
 	slices.Sort(names)
+	list := strings.Join(names[:min(len(names), named)], ", ")
 	if more := len(names) - named; more > 0 {
-		names = append(names[:named], fmt.Sprintf("and %d more", more))
+		list += fmt.Sprintf(" and %d more", more)
 	}
-	return []string{fmt.Sprintf("these ids answer nobody, because a handler has run for more than %v: %s. "+
-		"`imctl route get` names their programs, and `imctl route kick` frees an id", handover.StuckAfter, strings.Join(names, ", "))}
+	return []string{fmt.Sprintf("a handler has run for more than %v, so nobody gets an answer from the ids %s: "+
+		"`imctl route get` names their programs, and `imctl route kick` frees an id", handover.StuckAfter, list)}
 }

@@ -33,10 +33,15 @@ func TestBrowserChatPage(t *testing.T) {
 			window.socket = this;
 		}
 	}, ""`)
+	p.sees("#first-node", "n1")
+	p.submit("room", "#")
+	p.sees("#why", "a room needs a name")
+	p.fill("room", "lobby")
 	p.enter()
 	p.sees("#log", "No messages yet")
 	p.keepsLiveMessagesApart()
 	p.keepsTextAsTyped()
+	p.refusesBlankNames()
 	p.asksBeforeLeaving()
 	p.retriesRefusedMessages()
 	p.survivesAnOutage()
@@ -99,6 +104,7 @@ func (p chatPage) keepsTextAsTyped() {
 	p.goTo("#notes", "notes")
 	texts := []string{
 		strings.Repeat("0123456789", 500), `{"room":"notes","type":"say","text":"else"}`, `{"room":"notes","type":"typing"}`, "Milk\n  Eggs\n\nBread",
+		"    if ok {\n        run()\n    }\n",
 	}
 	for _, text := range texts {
 		p.do(chromedp.Focus(chromedp.CSS("#text")), chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
@@ -113,6 +119,22 @@ func (p chatPage) keepsTextAsTyped() {
 	p.click(`[data-seq="4"] .recall`)
 	p.gives("asked", "Recall “Milk\n  Eggs\n\nBread” for everybody?")
 	p.holds(texts...)
+
+	p.click(`[data-seq="5"] .edit`)
+	p.typeInto(".editor textarea", "done\r")
+	texts[4] += "done"
+	p.holds(texts...)
+}
+
+func (p chatPage) refusesBlankNames() {
+	for name, refusal := range map[string]string{"#": "a room needs a name", `"# "`: "a room needs a name", `""`: "type a name"} {
+		p.click("#alert button")
+		p.typeInto("#whom", name+"\r")
+		p.sees("#alert", refusal)
+		p.gives(all("#title", "e.textContent"), "notes")
+	}
+	p.goTo(`"bob "`, `"bob "`)
+	p.goTo("#notes", "notes")
 }
 
 func (p chatPage) keepsDraftsOverAReload() {

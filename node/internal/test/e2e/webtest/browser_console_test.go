@@ -152,7 +152,7 @@ func TestBrowserConsole(t *testing.T) {
 	// A dead node is a problem with a remedy.
 	p.click(`nav a[href="#cluster"]`)
 	c.Nodes[2].Kill(t)
-	p.sees("#problems", "Node n3 is down")
+	p.sees("#problems", "node n3 is down")
 	p.sees("#problems", "imctl node remove n3")
 	p.sees("#nodes", "down")
 	p.pictures("problem")
@@ -253,7 +253,7 @@ func thousandMove(t *testing.T, p *tab, c *faults.Cluster) {
 	}
 
 	p.click(`nav a[href="#cluster"]`)
-	p.sees("#problems", "Node n2 is draining")
+	p.sees("#problems", "node n2 is draining")
 	p.click("#nodes tr:nth-child(2) button")
 	p.sees("#said", "n2 takes clients again")
 	p.sees("#figures", "OK")

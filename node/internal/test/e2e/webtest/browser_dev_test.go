@@ -132,3 +132,29 @@ func (p devPage) survivesAPause() {
 	p.until(inChat("ann", "#text") + "?.checkVisibility() && !" + inChat("ann", ".outgoing"))
 	p.gives(inChat("bob", "#log")+`?.innerText.match(/Sent after the reload/g)?.length`, "1")
 }
+
+// TestBrowserDevPausedNode pauses the node of both chats while ann writes. The cluster may report both users as
+// gone before they have logged in again. TestBrowserPaths has the orders in which the nodes may report her attempts.
+func TestBrowserDevPausedNode(t *testing.T) {
+	tier.Long(t, "starts a cluster and a browser")
+	browser := startBrowser(t)
+	url, _ := startDev(t, ports.Base(t))
+	p := devPage{openTab(t, browser, "dev", url)}
+	p.sees("#next", "n1 owns ann, and n3 owns bob")
+	p.until(inChat("bob", "#text") + "?.checkVisibility()")
+	p.converse("ann", "bob", "Hello")
+	p.eval(fmt.Sprintf(`((select) => {
+		select.selectedIndex = [...select.options].findIndex((o) => o.text === "n1");
+		return String(select.dispatchEvent(new Event("change")));
+	})(%s)`, inChat("bob", "#node")))
+	p.until(inChat("ann", "#log") + `.innerText.includes("bob moved from n3 to n1")`)
+
+	p.pressButton("Pause n1")
+	p.sees(card("n1"), "paused")
+	p.converse("ann", "bob", "Are you there?")
+	p.until(inChat("ann", "#log") + `.innerText.includes("bob moved from n1 to ")`)
+	p.pressButton("Resume n1")
+	p.sees(card("n1"), "up")
+	p.matches(".caption", `^ann\S* to room:lobby: [^;]*; n\d stored it on the way\.$`)
+	p.gives(inChat("ann", "#log")+`.innerText.match(/bob (left|came in \(n[12])/)`, "null")
+}

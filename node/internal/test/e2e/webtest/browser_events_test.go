@@ -72,3 +72,38 @@ func TestBrowserEvents(t *testing.T) {
 		}
 	}
 }
+
+// captionOf plays the steps of a trace, each in the form MESSAGE EVENT NODE and then a reason or a peer.
+const captionOf = `import("/console/path.js").then(({ Paths }) => {
+	const paths = new Paths();
+	for (const step of %q.split(", ")) {
+		const [id, event, node, detail] = step.split(" ");
+		const more = event === "arrived" ? { peer: detail, client: "bob", seq: "1" } : { reason: detail };
+		paths.add({ id, event, node, from: "ann", to: "lobby", ...more });
+	}
+	return paths.latest.text;
+})`
+
+// TestBrowserPaths has a node, n1, that hangs while ann sends. It reports her first attempt before or after her second.
+func TestBrowserPaths(t *testing.T) {
+	browser := startBrowser(t)
+	site := httptest.NewServer(web.Console())
+	t.Cleanup(site.Close)
+	p := openTab(t, browser, "console", site.URL+"/console/path.js")
+	failed := func(id string) string { return fmt.Sprintf("%s received n1, %[1]s told n1 unavailable", id) }
+	stored := func(id string) string {
+		return fmt.Sprintf("%s received n2, %[1]s told n2 stored, %[1]s arrived n2 n3", id)
+	}
+	const path = "ann to lobby: n2 → n3 → n2; n3 stored it on the way."
+	for steps, want := range map[string]string{
+		failed("a") + ", " + stored("a"):                                           path,
+		stored("a") + ", " + failed("a"):                                           path,
+		stored("a") + ", " + stored("b") + ", " + failed("a") + ", " + failed("b"): path,
+		"a received n2, a told n2 stored, " + failed("a"):                          "ann to lobby: no hop between nodes; stored.",
+		failed("a"): "ann to lobby: no hop between nodes; this attempt ended as unavailable.",
+	} {
+		if got := p.eval(fmt.Sprintf(captionOf, steps)); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", steps, got, want)
+		}
+	}
+}

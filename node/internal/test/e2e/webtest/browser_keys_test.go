@@ -59,7 +59,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	}
 
 	logIn("wrong")
-	p.sees("#refused", "No member of this cluster has made that token")
+	p.sees("#refused", "no member of this cluster has made that token")
 	p.pictures("refused")
 	logIn(string(token))
 	p.sees("#nodes", "n1")

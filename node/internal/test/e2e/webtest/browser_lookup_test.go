@@ -53,6 +53,7 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 	p.gives(all("#online-list a", "e.textContent"), "bob/phone")
 	p.gives("location.hash", "#clients=&search=bo")
 	p.click("#exact")
+	p.answerTenant("bo", "")
 	p.sees("#one-state", "Offline")
 	for text, want := range map[string]string{"ann ": "Online", "bob": "Online with the devices below", "nobody": "Offline"} {
 		enter(text)
@@ -61,7 +62,7 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 
 	writer.Kill(t)
 	others[0].Kill(t)
-	p.click(`nav a[href="#cluster"]`)
+	p.click(`nav a[href^="#cluster"]`)
 	p.sees(".caption", "This is the last known state")
 	enter("an")
 	p.sees("#online-title", "Last known")
@@ -70,7 +71,7 @@ func TestBrowserConsoleLookUp(t *testing.T) {
 	p.sees("#one-state", "Last known state, before the quorum was lost: Online")
 	p.sees("#one-facts", others[0].Name)
 	p.click("#ban")
-	p.confirm("no majority", "Ban ann")
+	p.matches("#said", "Nothing is banned: .*(?:majority|quorum)")
 }
 
 // traceWhile traces an id or a group in the drawing, and sends messages until the caption has a text.
@@ -79,6 +80,7 @@ func (p *tab) traceWhile(name, caption string, send func() error) {
 	p.eval(`document.querySelector(".search").value = ""`)
 	p.typeInto(".search", name+"\r")
 	wait.For(p.t, "the trace of "+name, func() error {
+		p.eval(`document.querySelector("#tenant-dialog[open] form")?.requestSubmit() ?? ""`) // a group is in the default tenant
 		if strings.Contains(p.text(".caption"), caption) {
 			return nil
 		}

@@ -176,7 +176,7 @@ func deleteRetained(t *testing.T, p *tab, api *admin.Client) {
 	p.sees(row("topic devices/d2/battery"), "d2/battery") // the branch above it has stayed open
 
 	p.search("a/#/b")
-	p.sees("#retained-note", "Filter: ")
+	p.sees("#retained-note", "filter: ")
 	p.search("+/+/battery")
 	p.sees("#retained-note", "1,500, as of")
 	p.click(row("branch devices/") + " > button")

@@ -166,7 +166,9 @@ func (p tenantsPage) tracesInATenant() {
 	p.traceWhile("user-001 ", "user-000 to user-001", func() error { return failure(p.sender.Send(p.t.Context(), "user-001", []byte("hi"))) })
 	p.eval(`document.querySelector(".search").value = ""`)
 	p.typeInto(".search", "user-150\r")
-	p.sees(".caption", "is connected in tenant acme and in tenant globex")
+	p.sees("#tenant-dialog[open]", "user-150 is connected in tenant acme and in tenant globex")
+	p.click("#tenant-offers button:last-child")
+	p.sees(".caption", "Tracing user-150 in tenant globex")
 	p.chooseTenant("=acme")
 	p.traceWhile("team-001", "user-000 to team-001", func() error {
 		return failure(p.sender.SendTo(p.t.Context(), client.ToGroup("team-001"), []byte("hi")))
@@ -184,7 +186,8 @@ func (p tenantsPage) bansTheRightClient() {
 		p.t.Errorf("the banned client has the route %+v, %v", r, err)
 	}
 	p.submit("ban-client", "user-150")
-	p.sees("#said", "Choose a tenant first")
+	p.sees("#tenant-dialog[open]", "In which tenant is user-150?")
+	p.click("#tenant-dialog-no")
 
 	p.chooseTenant("=globex")
 	p.sees("#bans-note", "none in tenant globex")
