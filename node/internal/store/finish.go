@@ -52,11 +52,11 @@ func (d *Txn[K]) needJob(id string, job JobName) {
 // waitingJob returns the row of a job that waits or is being retried, or nil. isRetry is also true for a message that is
 // being retried and has no row in the queue.
 func (d *Txn[K]) waitingJob(id string, at At) (job *queuedJob, isRetry bool) {
-	if row := d.idRow(id, keyAt(rowRetry, at)); row != nil {
-		return decoded[SetAsideMessage](row.Value).Job, true
-	}
-	if row := d.idRow(id, keyAt(rowJob, at)); row != nil {
+	if row := d.sharedIDRow(id, keyAt(rowJob, at)); row != nil {
 		return decoded[queuedJob](row.Value), false
+	}
+	if row := d.sharedIDRow(id, keyAt(rowRetry, at)); row != nil {
+		return decoded[SetAsideMessage](row.Value).Job, true
 	}
 	return nil, false
 }
@@ -105,8 +105,11 @@ func (d *Txn[K]) finishJob(id string, name JobName, verdict Verdict) {
 		d.dropJobParts(id, name.At, job)
 		d.recordKey(id, name.At, job, recorded, true)
 	}
-	d.dropIDRow(id, keyAt(rowJob, name.At))
-	d.dropIDRow(id, keyAt(rowRetry, name.At))
+	if isRetry {
+		d.dropIDRow(id, keyAt(rowRetry, name.At))
+	} else {
+		d.dropIDRow(id, keyAt(rowJob, name.At))
+	}
 	d.dropFailure(id, name.At)
 	switch key := verdictKey(id, name.Seq); {
 	case name.Seq == 0:

@@ -66,7 +66,8 @@ func ConcernsIDRows(k Kind) bool { return kinds[k].Format >= Format10 }
 
 func idRowKey(id string, key []byte) []byte {
 	device := strings.TrimPrefix(id, UserOf(id))
-	return append(append(append([]byte{attributeIDRows}, device...), 0), key...)
+	prefix := append(make([]byte, 0, 2+len(device)+len(key)), attributeIDRows)
+	return append(append(append(prefix, device...), 0), key...)
 }
 
 func namespaceOfID(id wire.ClientID) Namespace { return Namespace{Tenant: id.Tenant, User: id.User()} }
@@ -76,7 +77,8 @@ func partyIndex(tenant, user string) []byte {
 }
 
 func indexKey(index []byte, name IDRowName) []byte {
-	key := slices.Concat(index, []byte(name.ID.Tenant+"\x00"+name.ID.ID+"\x00"), name.Key)
+	key := make([]byte, 0, len(index)+len(name.ID.Tenant)+len(name.ID.ID)+len(name.Key)+4)
+	key = append(append(append(key, index...), name.ID.Tenant+"\x00"+name.ID.ID+"\x00"...), name.Key...)
 	return binary.BigEndian.AppendUint16(key, uint16(len(index)))
 }
 
@@ -144,18 +146,29 @@ func (d *Txn[K]) needIDRows(id string, prefix []byte) {
 	d.needAttributes(d.namespaceOfID(id), Under(idRowKey(id, prefix)))
 }
 
-// idRow returns a row, or nil if there is none.
+// idRow returns a row, or nil if there is none. The caller must not change its bytes.
 func (d *Txn[K]) idRow(id string, key []byte) *IDRow {
-	n := d.namespaces[d.namespaceOfID(id)][string(idRowKey(id, key))]
+	if row := d.sharedIDRow(id, key); row != nil {
+		return new(*row)
+	}
+	return nil
+}
+
+// sharedIDRow is idRow for a caller that changes nothing. It decodes each row once.
+func (d *Txn[K]) sharedIDRow(id string, key []byte) *IDRow {
+	n := d.heldAttribute(d.namespaceOfID(id), idRowKey(id, key))
 	switch {
 	case n == nil:
 		return nil
+	case n.row != nil:
 	case n.cut:
 		// In CBOR, the head of the map and the key precede that of the byte string, whose length has 1, 2 or 4 bytes.
 		const withOneByte = 0x58
-		return &IDRow{Value: n.Value[3+1<<(n.Value[2]-withOneByte):]}
+		n.row = &IDRow{Value: n.Value[3+1<<(n.Value[2]-withOneByte):]}
+	default:
+		n.row = idRowOf(&n.Attribute)
 	}
-	return idRowOf(&n.Attribute)
+	return n.row
 }
 
 // idRows returns the rows whose keys have a prefix, in the order of their keys.
@@ -175,19 +188,29 @@ func (d *Txn[K]) reserveIDRow(id string, key, value []byte) bool {
 }
 
 // putIDRow adds or replaces a row. The row counts for the quota, but only reserveIDRow checks that.
-func (d *Txn[K]) putIDRow(id string, key []byte, row IDRow) {
-	if former := d.idRow(id, key); former == nil || !bytes.Equal(former.Index, row.Index) || former.Party != row.Party {
+func (d *Txn[K]) putIDRow(id string, key []byte, row IDRow) *HeldAttribute[K] {
+	if former := d.sharedIDRow(id, key); former == nil || !bytes.Equal(former.Index, row.Index) || former.Party != row.Party {
 		d.dropEntries(id, key, former)
 		for _, entry := range row.entries(d.idRowName(id, key)) {
-			d.putAttribute(*new(K), Attribute{Key: entry})
+			d.putAttribute(*new(K), Attribute{Key: entry}).assumeStored(entryFootprint, ReadSeldom)
 		}
 	}
-	d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: encoded(row), Size: idRowSize(key, row.Value)})
+	n := d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: encoded(&row), Size: idRowSize(key, row.Value)})
+	n.row = &row
+	return n
+}
+
+// entryFootprint is that of each index entry. It counts for nothing, so it does no harm if the store has no such entry.
+var entryFootprint = Footprint{Exists: true}
+
+// addIDRow is putIDRow for a row that the store cannot have.
+func (d *Txn[K]) addIDRow(id string, key []byte, row IDRow, use AttributeUse) {
+	d.putIDRow(id, key, row).assumeStored(Footprint{}, use)
 }
 
 // dropIDRow deletes a row, if there is one.
 func (d *Txn[K]) dropIDRow(id string, key []byte) {
-	if row := d.idRow(id, key); row != nil {
+	if row := d.sharedIDRow(id, key); row != nil {
 		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
 		d.dropEntries(id, key, row)
 	}
@@ -199,7 +222,7 @@ func (d *Txn[K]) dropEntries(id string, key []byte, row *IDRow) {
 		return
 	}
 	for _, entry := range row.entries(d.idRowName(id, key)) {
-		d.dropAttribute(*new(K), entry)
+		d.dropAttribute(*new(K), entry).assumeStored(entryFootprint, ReadSeldom)
 	}
 }
 

@@ -143,8 +143,8 @@ func (d *Txn[K]) dropIDState(id string) {
 
 // idStateSize returns the length of an id's value.
 func (d *Txn[K]) idStateSize(id string) int {
-	if n := d.attribute(d.namespaceOfID(id), idRowKey(id, stateKey)); n != nil {
-		return valueSize(n)
+	if n := d.heldAttribute(d.namespaceOfID(id), idRowKey(id, stateKey)); n != nil {
+		return valueSize(&n.Attribute)
 	}
 	return 0
 }
@@ -159,6 +159,10 @@ func (d *Txn[K]) nextVersion(version uint64, load *Op) uint64 {
 func (d *Txn[K]) needSaving(o *Op) {
 	d.needIDState(o)
 	saving := savingOf(o)
+	if d.savings == nil {
+		d.savings = make([]*Saving, len(d.ops))
+	}
+	d.savings[d.index] = saving
 	if r := saving.Receipt; r != nil {
 		if d.needReceipt(o.From, r); o.Kind == Commit && r.At != 0 {
 			d.needJob(o.From, r.job())
@@ -181,8 +185,8 @@ func (d *Txn[K]) loadIDState(o *Op) Answer {
 }
 
 func (d *Txn[K]) saveIDState(o *Op) Answer {
-	saving, s := savingOf(o), idStateOf(d.idRow(o.From, stateKey))
-	r, fence := saving.Receipt, d.idRow(o.From, fenceKey)
+	saving, s := d.savings[d.index], idStateOf(d.sharedIDRow(o.From, stateKey))
+	r, fence := saving.Receipt, d.sharedIDRow(o.From, fenceKey)
 	if s != nil {
 		s.Version = fencedVersion(s.Version, fence)
 	}
@@ -224,7 +228,9 @@ func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) (_ Answer, refused bool) {
 	growth, freed := len(saving.Value)-d.idStateSize(o.From), 0
 	if r := saving.Receipt; r != nil {
 		growth += r.size(o.From, saving.Reply)
-		if n := d.attribute(d.namespaceOfID(o.From), idRowKey(o.From, keyAt(rowJob, r.At))); n != nil && o.Kind == Commit {
+	}
+	if r := saving.Receipt; r != nil && r.At != 0 && o.Kind == Commit {
+		if n := d.heldAttribute(d.namespaceOfID(o.From), idRowKey(o.From, keyAt(rowJob, r.At))); n != nil {
 			freed = n.Size
 		}
 	}

@@ -116,18 +116,18 @@ func (d *Txn[K]) needEarlierJob(o *Op) {
 
 // earlierJob returns the answer to a message that repeats a job, or that a later job of its sender has overtaken.
 func (d *Txn[K]) earlierJob(o *Op) (_ Answer, isRepeat bool) {
-	var rows []*IDRow
-	for _, key := range rowsOfEarlierJob(o) {
-		rows = append(rows, d.idRow(o.To.Name, key))
-	}
-	return answerOfEarlierJob(o, rows)
+	keys := rowsOfEarlierJob(o)
+	return answerOfEarlierJob(o, len(keys), func(i int) *IDRow { return d.sharedIDRow(o.To.Name, keys[i]) })
 }
 
-// answerOfEarlierJob takes the rows that rowsOfEarlierJob names.
-func answerOfEarlierJob(o *Op, rows []*IDRow) (answer Answer, isRepeat bool) {
+// answerOfEarlierJob looks at the rows that rowsOfEarlierJob names, as far as it needs them.
+func answerOfEarlierJob(o *Op, rows int, rowAt func(int) *IDRow) (answer Answer, isRepeat bool) {
 	const periods = len(counterRows{}.latest)
-	for i, row := range rows {
-		switch {
+	for i := range rows {
+		if o.Queueing.Key == 0 && i >= periods && answer.Code == wire.None { // the sender has stored no later job
+			break
+		}
+		switch row := rowAt(i); {
 		case row == nil:
 		case o.Queueing.Key != 0 && i > 0:
 			return o.Queueing.answerAfterRequest(row), true
@@ -163,8 +163,11 @@ func RepeatsJob(ask Asking, o *Op) bool {
 		return false
 	}
 	rows, err := ReadNamedIDRows(ask, names...)
-	_, isRepeat := answerOfEarlierJob(o, rows)
-	return isRepeat && err == nil
+	if err != nil {
+		return false
+	}
+	_, isRepeat := answerOfEarlierJob(o, len(rows), func(i int) *IDRow { return rows[i] })
+	return isRepeat
 }
 
 // recordCounter follows a new job without a key.
@@ -172,7 +175,7 @@ func (d *Txn[K]) recordCounter(o *Op, at At) {
 	id, rows := o.To.Name, counterRowsOf(o)
 	if row := d.idRow(id, rows.latest[0]); row != nil {
 		former := decoded[Latest](row.Value)
-		d.putIDRow(id, keyWith(string(rows.latest[0]), former.ID), IDRow{Value: encoded(former.At)})
+		d.addIDRow(id, keyWith(string(rows.latest[0]), former.ID), IDRow{Value: encoded(former.At)}, ReadSeldom)
 	}
 	d.putIDRow(id, rows.latest[0], IDRow{Value: encoded(Latest{o.ID, at}), Index: expiryIndex(rows.expires)})
 }

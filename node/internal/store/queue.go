@@ -183,7 +183,7 @@ func (d *Txn[K]) enqueueWithChat(o *Op) Answer {
 }
 
 func (d *Txn[K]) putJob(id string, at At, job *queuedJob, party string) {
-	d.putIDRow(id, keyAt(rowJob, at), IDRow{Value: encoded(job), Index: []byte{indexOfJobs}, Party: party})
+	d.addIDRow(id, keyAt(rowJob, at), IDRow{Value: encoded(job), Index: []byte{indexOfJobs}, Party: party}, ReadOften)
 	d.recordKey(id, at, job, Verdict{State: wire.MessageWaiting}, false)
 }
 

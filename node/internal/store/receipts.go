@@ -133,8 +133,7 @@ func (d *Txn[K]) hasReceipt(id string, r *Receipt, head *stateHead) bool {
 	case r.Seq != 0:
 		return d.attribute(d.conv, receiptKey(id, r.Seq)) != nil
 	case r.At != 0:
-		job, _ := d.waitingJob(id, r.At)
-		return job == nil && (r.At <= head.At || r.Runs)
+		return (r.At <= head.At || r.Runs) && !d.isWaiting(id, r.job())
 	case r.Class == byKey && d.idRow(id, r.jobRecordKey()) != nil: // see request_keys.go
 		return true
 	}

@@ -45,6 +45,7 @@ type Txn[K comparable] struct {
 
 	ops          []Op        // followed by their parts
 	firstPart    map[int]int // of each op that has some
+	savings      []*Saving   // the payloads of the ops that have one; nil: none has
 	index        int         // of the op in hand
 	in           []K         // the conversation of each op
 	conv         K           // that of the op in hand
@@ -103,7 +104,7 @@ func NewTxn[K comparable](ops []Op, conversation func(tenant, user string, with 
 			d.firstPart[i], next = next, next+o.Parts
 		}
 		if need := kinds[o.Kind].need; need != nil {
-			d.conv, d.tenant = conversation(o.Tenant, UserOf(o.From), o.To), o.Tenant
+			d.index, d.conv, d.tenant = i, conversation(o.Tenant, UserOf(o.From), o.To), o.Tenant
 			d.in[i], d.Tops[d.conv] = d.conv, Top{}
 			need(d, o)
 			d.needStamps(o)

@@ -22,6 +22,10 @@ func (m *Map[K, V]) Get(key K) (V, bool) {
 	return v, ok
 }
 
+// Young returns the young generation, which the caller must not change. A lookup there can convert bytes to a string without
+// copying them, which a call of Get cannot.
+func (m *Map[K, V]) Young() map[K]V { return m.young }
+
 // Put adds or replaces an entry.
 func (m *Map[K, V]) Put(key K, v V) {
 	if len(m.young) >= m.Limit {

@@ -35,7 +35,8 @@ type batch struct {
 	renamed []store.At         // changes whose author is Nobody now
 	deleted map[hash]store.Seq // see recordDeletion
 
-	attributes map[store.NamespaceRange[hash]][]store.Attribute // see eachAttribute
+	unreadable error  // see readAttribute
+	scratch    []byte // for a key that Pebble copies
 
 	memberChanges []memberChange // see rosterCache
 

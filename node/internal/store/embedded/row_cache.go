@@ -6,7 +6,7 @@ import (
 	"imroute/node/internal/base/recent"
 )
 
-// rowCache has the small rows that recent batches have read. A busy conversation or id reads and rewrites the same few
+// rowCache has the small rows that recent batches have read. A busy conversation reads and rewrites the same few
 // rows for each message, and each search in Pebble's memory tables costs microseconds.
 //
 // Invariant: an entry has the value that the row will have once the present batch is committed, or nil if there is no
@@ -22,7 +22,7 @@ const (
 )
 
 func isCached(k []byte) bool {
-	return k[0] == rowMembership || k[0] == rowAttribute || k[0] == rowListEntry
+	return k[0] == rowMembership || k[0] == rowListEntry
 }
 
 // written follows a write of the present batch. A nil v stands for a deletion.

@@ -51,8 +51,9 @@ type State struct {
 	usages  recent.Map[string, store.Usage]  // the rows of the tenants that did
 	counted bool                             // the state is known to have rowUpgraded
 	// positions finds the latest messages in the tail, without a search of the index. It has the same owner.
-	positions recent.Map[store.Place[hash], store.At]
-	cached    rowCache
+	positions  recent.Map[store.Place[hash], store.At]
+	cached     rowCache
+	attributes attributeCache
 
 	// publishing is held from before a batch's rows can be read until the tail has its changes. It is
 	// taken before mu.
@@ -164,6 +165,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
 	s := &State{fs: guard(cfg), cache: c, senders: recent.Map[uint64, store.Latest]{Limit: 1 << 16}}
 	s.usages.Limit, s.positions.Limit, s.cached.rows.Limit = 1<<10, 1<<12, cachedRows
+	s.attributes.Limit = cachedAttributes
 	s.skips, s.trimmer.searched.Limit = newSkips(), 1<<10
 	s.trimmer.marksCut.Limit = 1 << 16
 	o := &pebble.Options{
