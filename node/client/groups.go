@@ -69,6 +69,9 @@ func (c *Client) Join(ctx context.Context, group string) error {
 	if err := wire.ToGroup.ValidateTo(group); err != nil {
 		return wire.Errorf(wire.BadRequest, "group: %v", err)
 	}
+	if err := c.awaitWrites(); err != nil {
+		return err
+	}
 	answer := make(chan error, 1)
 	c.mu.Lock()
 	switch {
@@ -125,6 +128,9 @@ func (c *Client) dropGroupLocked(group string, err error) {
 func (c *Client) Leave(ctx context.Context, group string) error {
 	if err := wire.ToGroup.ValidateTo(group); err != nil {
 		return wire.Errorf(wire.BadRequest, "group: %v", err)
+	}
+	if err := c.awaitWrites(); err != nil {
+		return err
 	}
 	answer := make(chan error, 1)
 	c.mu.Lock()

@@ -25,6 +25,9 @@ var errPanicked = errors.New("the handler panicked")
 func (c *Client) handleHeld(m *Message) (handled bool) {
 	step := handover.Skipped
 	defer func() { c.noteHandler(m, step) }()
+	if c.cfg.Holder.SharesWrites.Load() && (m.deadline == 0 || m.At != 0) { // it counts as done when its handler returns
+		_ = c.awaitWrites() // after an error, no handler may begin
+	}
 	if m.Attempt > 0 && c.cfg.Holder.Leaves() { // a move may have become due while the node granted the attempt
 		return false
 	}

@@ -39,7 +39,7 @@ func (m Message) fail(err error, senderWaits bool) {
 		m.via.cfg.Holder.Refused(err)
 	}
 	if senderWaits {
-		m.via.reply(m.From, m.ID, m.Trace, nil, err)
+		m.answer(nil, err)
 	}
 }
 

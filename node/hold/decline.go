@@ -21,12 +21,10 @@ func (h *Held) Decline(m client.Message, state []byte, why error) error {
 	if !ok {
 		fault = &client.Fault{Code: client.FaultInternal, Text: why.Error()}
 	}
-	if err := h.commit(m, state, withFaultCode(max(fault.Code, 1), []byte(fault.Text)), nil); err != nil {
-		return err
+	if running := h.running.Load(); running != nil && running.id == m.ID {
+		running.declines.Store(true)
 	}
-	h.running.Store(nil) // this is no late refusal
-	m.ReplyFault(fault)
-	return nil
+	return h.commit(m, state, withFaultCode(max(fault.Code, 1), []byte(fault.Text)), nil)
 }
 
 func withFaultCode(code uint32, text []byte) []byte {
@@ -40,7 +38,7 @@ func storedAnswerOf(reply []byte) []byte {
 	return reply
 }
 
-// sendStoredAnswer gives a retry the answer of its first attempt.
+// sendStoredAnswer gives a request the answer that has been committed for it.
 func sendStoredAnswer(m client.Message, stored []byte) {
 	switch rest, isMarked := bytes.CutPrefix(stored, []byte(handover.FaultMark)); {
 	case !isMarked || len(rest) < 4:

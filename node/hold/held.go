@@ -136,10 +136,10 @@ type state struct {
 	handled   atomic.Uint64 // calls of Handler.Message that have ended
 	slowEnded atomic.Int64  // when the last one that took longer than a move may take has ended, by package clock
 
-	beganLoad    atomic.Bool
-	loaded       atomic.Pointer[loaded]         // nil before the first load
-	running      atomic.Pointer[runningMessage] // nil: there is none
-	retriedUntil atomic.Int64                   // see SkipRetry; by package clock
+	beganLoad atomic.Bool
+	loaded    atomic.Pointer[loaded]         // nil before the first load
+	running   atomic.Pointer[runningMessage] // nil: there is none
+	senders   committedSenders
 
 	mu      sync.Mutex
 	kind    *kind         // nil: it was not started on demand. Fixed once opening is false
@@ -168,6 +168,7 @@ type state struct {
 	overdue bool  // the move has left work undone
 
 	usesState bool // see withState
+	shared    sharedWrites
 
 	panicked bool // a handler has
 	saved    bool // Handler.Finish has returned in time

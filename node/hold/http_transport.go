@@ -35,7 +35,7 @@ func (t transport) CloseIdleConnections() { t.program.pool.closeIdle() }
 var errNotBegun error = wire.Errorf(wire.Unavailable, "the id moved before the request began")
 
 func (t transport) RoundTrip(req *http.Request) (resp *http.Response, err error) {
-	if err := checkRequest(req); err != nil {
+	if err := cmp.Or(checkRequest(req), t.program.awaitCallersWrites()); err != nil {
 		closeBody(req)
 		return nil, err
 	}

@@ -55,6 +55,13 @@ type Kind struct {
 	// handler finishes first. One id moves before the others, as a test, and is opened at once. If this instance fails to
 	// open it, no further ids are released.
 	Rebalance bool
+	// ShareWrites lets a busy id handle its next requests while the commits of earlier ones are being written, so that many
+	// share one write. Held.Commit then returns nil before the outcome is known. Replies and all other messages of the handlers
+	// still wait until the state is on disk, and a failed write fails each request that came after it.
+	//
+	// Set it only if the handlers do nothing outside the cluster, because they may act on a state that is then lost. The ids
+	// can have no Handler.Stream, HTTP or Conn. Jobs and one-way messages wait for the disk as usual.
+	ShareWrites bool
 }
 
 // Instance is one process of a program: a *node.Node or a *guest.Guest.
@@ -158,7 +165,7 @@ func (p *program) addKind(declared Kind) (*kind, error) {
 
 // describesStarts reports whether a field is set that concerns only ids which start on demand.
 func (k *Kind) describesStarts() bool {
-	return k.Open != nil || k.Sync != nil || k.Idle != 0 || k.Limit != 0 || k.MaxOpening != 0 || k.Rebalance
+	return k.Open != nil || k.Sync != nil || k.Idle != 0 || k.Limit != 0 || k.MaxOpening != 0 || k.Rebalance || k.ShareWrites
 }
 
 // declaration returns what the cluster is to record.

@@ -143,6 +143,11 @@ func (h holder) Due(left time.Duration)       { h.held.onDue(left) }
 func (h holder) EnterService() (leave func()) { return h.held.enterService() }
 func (h holder) Contested()                   { h.held.onContested() }
 
+func (h holder) AwaitWrites() error {
+	return cmp.Or(h.held.awaitWritten(), h.held.program.awaitCallersWrites())
+}
+
+func (h holder) AfterWrites(size int, send func(error))    { h.held.afterWrites(size, send) }
 func (h holder) Sealing(left time.Duration, takeover bool) { h.held.onSealing(left, takeover) }
 
 // attempt follows the logins for one id.

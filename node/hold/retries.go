@@ -24,6 +24,9 @@ type runningMessage struct {
 
 	wasSaved  atomic.Bool // the store has a receipt for it, without a reply
 	committed atomic.Bool
+	declines  atomic.Bool // the answer of its commit is an error
+
+	absentAt uint64 // a version of the state at which the store had no receipt for it; 0: none is known
 }
 
 // completeCall lets a save count for the running request with a key, and a commit replace that save's receipt. It reports
@@ -66,13 +69,13 @@ func (h *Held) SkipRetry(m client.Message, first wire.MessageID) bool {
 		return true
 	}
 	h.running.Store(&runningMessage{id: m.ID, name: handover.MessageName{ID: first}})
-	h.retriedUntil.Store(int64(clock.Now() + handover.RetryWindow)) // the first attempt may still arrive
-	return h.answerRetry(m)
+	h.senders.suspectUnlisted() // the first attempt may still arrive
+	return h.answerSuspect(m)
 }
 
 // reportLateRefusal follows a handler that has refused a message after its commit. The caller of a request has its reply by then.
 func (h *Held) reportLateRefusal(why error) {
-	if running := h.running.Load(); running != nil && running.committed.Load() {
+	if running := h.running.Load(); running != nil && running.committed.Load() && !running.declines.Load() && h.lostState() == nil {
 		h.program.seldom.Write(slog.LevelError, "late refusal", "a handler has refused a message after its commit, which still counts",
 			"client", h.name, "err", why, "hint", "pass what the handler sends to Commit, so that it is stored with the state")
 	}
@@ -108,13 +111,24 @@ func (h *Held) nameOf(m *client.Message) *handover.MessageName {
 	return name
 }
 
-// suspects reports whether a message may have been committed. The id's Client drops the retries of live messages that
-// it has had itself, so only those of former holders count.
+// suspects reports whether a message may have been committed.
 func (h *Held) suspects(l *loaded, m *handover.MessageName) bool {
 	if m.At != 0 {
 		return m.At <= l.at
 	}
-	return m.Key != 0 || clock.Now() < max(l.recentUntil, time.Duration(h.retriedUntil.Load()))
+	return m.Key != 0 || h.senders.noveltyOf(m.ID) == isSuspect
+}
+
+// noteCommit precedes the write of a message, and tells the store how closely to look for an earlier one.
+func (h *Held) noteCommit(m *handover.MessageName) {
+	switch {
+	case m.At != 0:
+	case m.Key != 0:
+		m.Suspect = true
+	default:
+		was := h.senders.commit(m.ID)
+		m.Suspect, m.IsNew = was == isSuspect, was == isNew
+	}
 }
 
 var errNoKeys = errors.New(handover.TextNoKeys)
@@ -131,8 +145,14 @@ func (h *Held) intercept(m *client.Message) bool {
 		return false
 	}
 	running := &runningMessage{id: m.ID, name: *h.nameOf(m)}
+	if h.suspects(known, &running.name) {
+		if h.answerSuspect(*m) {
+			return true
+		}
+		running.absentAt = known.version
+	}
 	h.running.Store(running)
-	return h.suspects(known, &running.name) && h.answerRetry(*m)
+	return false
 }
 
 var errKeyReused = &client.Fault{
@@ -150,9 +170,27 @@ var errNoReply = errors.New("a request with this key has already changed the sta
 
 var findPauses = backoff.Policy{First: 50 * time.Millisecond, Max: time.Second}
 
+// answerSuspect is answerRetry for a message that has not reached the handler. Its first attempt may still wait for its write.
+func (h *Held) answerSuspect(m client.Message) bool {
+	if m.Key == 0 || h.sharesKey(m.Key) {
+		h.awaitShared(h.ctx)
+	}
+	return h.answerRetry(m)
+}
+
+// learnLatest takes handover.StateResult.IsLatest, unless another goroutine has begun a write since the holder knew before.
+func (h *Held) learnLatest(before *loaded, id wire.MessageID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.usesState && h.loaded.Load() == before {
+		h.senders.learnLatest(id)
+	}
+}
+
 // answerRetry returns false if the message has not been committed. Otherwise it sends the reply, or refuses the message
 // if the store cannot tell for as long as the sender waits.
 func (h *Held) answerRetry(m client.Message) bool {
+	m = h.answeredAtOnce(m)
 	ctx := m.Context()
 	if deadline, ok := m.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -161,6 +199,7 @@ func (h *Held) answerRetry(m client.Message) bool {
 	}
 	call := &handover.StateCall{Step: handover.FindReply, ID: h.name, Message: h.nameOf(&m)}
 	call.Message.Suspect = true
+	before := h.loaded.Load()
 	for try := 0; ; try++ {
 		r, err := h.program.cfg.Host.State(ctx, call)
 		switch {
@@ -177,6 +216,9 @@ func (h *Held) answerRetry(m client.Message) bool {
 			sendStoredAnswer(m, r.Value)
 			return true
 		case err == nil:
+			if r.IsLatest {
+				h.learnLatest(before, call.Message.ID)
+			}
 			return false
 		case !clock.Sleep(ctx, findPauses.Pause(try)):
 			refuse(m, inDoubt(err))

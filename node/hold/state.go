@@ -10,7 +10,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/base/clock"
 	"imroute/node/internal/transport/handover"
 )
 
@@ -21,9 +20,7 @@ type loaded struct {
 	seen    bool // the value is empty, or Load has given it to the program
 	isOwn   bool // this holder has written the value
 
-	// These say which messages without a key may be retries of committed ones.
-	at          uint64        // stored messages up to this one
-	recentUntil time.Duration // live ones until then, by clock.Now
+	at uint64 // stored messages up to this one may be retries of committed ones
 
 	void error // why this holder may write no more, or nil
 }
@@ -36,6 +33,7 @@ type loaded struct {
 //
 // Load, Save and Commit are safe for concurrent use, and run one at a time. They need a cluster with the store.
 func (h *Held) Load(ctx context.Context) (state []byte, err error) {
+	h.awaitShared(ctx)
 	err = h.withState(ctx, func(*loaded) error {
 		state, err = h.load(ctx, true)
 		return err
@@ -68,7 +66,8 @@ func (h *Held) loadFor(ctx context.Context, handler *Handler) error {
 //
 // If the handler of a request with a key saves, a retry of that request is refused. Use Commit to give the retry its reply.
 func (h *Held) Save(ctx context.Context, state []byte, messages ...client.Outgoing) error {
-	if done, err := h.write(ctx, &handover.StateCall{Value: state}, messages); err != nil || done {
+	call := &handover.StateCall{Value: state}
+	if done, err := h.write(call, h.addMessages(ctx, call, messages)); err != nil || done {
 		err = cmp.Or[error](err, errCommittedBefore)
 		return fmt.Errorf("saving the state of %q: %w", h.name, err)
 	}
@@ -84,18 +83,26 @@ var errCommittedBefore = wire.Errorf(wire.Refused, "the message has been committ
 // again, or a request with the same client.KeepOnce key within 24 hours. That key with another payload is refused.
 //
 // Errors are those of Save. After an error, Commit has already reported the failure to the sender, and a stored message
-// will come again. After a success it never does: if the handler still refuses it, it is listed as failed.
+// will come again. After a success it never does: if the handler still refuses it, it is listed as failed. With
+// Kind.ShareWrites, the commit of a request returns nil at once, and only the sender learns of an error.
 func (h *Held) Commit(m client.Message, state, reply []byte, messages ...client.Outgoing) error {
-	err := h.commit(m, state, storedAnswerOf(reply), messages)
-	if err == nil {
-		m.Reply(reply)
-	}
-	return err
+	return h.commit(m, state, storedAnswerOf(reply), messages)
 }
 
-// commit answers m only after an error.
+// commit takes the answer in its stored form.
 func (h *Held) commit(m client.Message, state, answer []byte, messages []client.Outgoing) error {
-	done, err := h.write(m.Context(), &handover.StateCall{Value: state, Reply: answer, Message: h.nameOf(&m)}, messages)
+	m = h.answeredAtOnce(m)
+	call := &handover.StateCall{Value: state, Reply: answer, Message: h.nameOf(&m)}
+	unfit := h.addMessages(m.Context(), call, messages)
+	if unfit == nil && h.share(m, call) {
+		return nil
+	}
+	done, err := h.write(call, unfit)
+	return h.answerCommit(m, answer, done, err)
+}
+
+// answerCommit tells the sender of m the outcome of its write.
+func (h *Held) answerCommit(m client.Message, answer []byte, done bool, err error) error {
 	switch {
 	case err != nil:
 		refuse(m, err)
@@ -105,6 +112,7 @@ func (h *Held) commit(m client.Message, state, answer []byte, messages []client.
 		}
 		err = errCommittedBefore
 	default:
+		sendStoredAnswer(m, answer)
 		return nil
 	}
 	return fmt.Errorf("committing the state of %q: %w", h.name, err)
@@ -123,7 +131,7 @@ func (h *Held) withState(ctx context.Context, call func(*loaded) error) error {
 	defer h.change(func() { h.usesState = false })
 	switch known := h.loaded.Load(); {
 	case known != nil && known.void != nil:
-		return wire.Errorf(wire.Unavailable, "the id is being given up after an earlier write: %v", known.void)
+		return h.lostState()
 	case !h.owns():
 		return fmt.Errorf("%w: the id is lost: %w", client.ErrUnavailable, context.Cause(h.ctx))
 	default:
@@ -143,9 +151,7 @@ func (h *Held) load(ctx context.Context, seen bool) ([]byte, error) {
 			return nil, err
 		}
 		known := &loaded{version: r.Version, size: len(r.Value), seen: seen || len(r.Value) == 0, at: r.At}
-		if r.Recent {
-			known.recentUntil = clock.Now() + handover.RetryWindow
-		}
+		h.senders.reset(r.Recent)
 		if h.loaded.Store(known); known.size == 0 {
 			return nil, nil
 		}
@@ -183,12 +189,13 @@ var errUnseen = wire.Errorf(wire.Unavailable, "the id has a state that the progr
 	"call Load in Kind.Open, or set Handler.Load")
 
 // write carries out a save or a commit. done says that nothing has changed, because the message was committed before. Unless
-// the program is still to load its variables, it gives the id up if those may now differ from the store.
-func (h *Held) write(ctx context.Context, call *handover.StateCall, messages []client.Outgoing) (done bool, err error) {
+// the program is still to load its variables, it gives the id up if those may now differ from the store. unfit is the result
+// of addMessages.
+func (h *Held) write(call *handover.StateCall, unfit error) (done bool, err error) {
 	before := h.loaded.Load()
 	wasSeen := before != nil && before.seen
-	unfit := h.addMessages(ctx, call, messages)
-	ctx = h.ctx
+	ctx := h.ctx
+	h.awaitShared(ctx)
 	err = h.withState(ctx, func(known *loaded) error {
 		if known == nil && unfit == nil {
 			if _, err := h.load(ctx, false); err != nil {
@@ -201,14 +208,18 @@ func (h *Held) write(ctx context.Context, call *handover.StateCall, messages []c
 		if err = unfit; err == nil {
 			done, err = h.writeLoaded(ctx, call)
 		}
-		if err != nil {
-			h.abandonState(err)
-		} else if done {
-			h.abandonState(errCommittedBefore)
-		}
+		h.abandonUnlessWritten(done, err)
 		return err
 	})
 	return done, err
+}
+
+func (h *Held) abandonUnlessWritten(done bool, err error) {
+	if err != nil {
+		h.abandonState(err)
+	} else if done {
+		h.abandonState(errCommittedBefore)
+	}
 }
 
 // addMessages completes a call, or returns why the store would refuse it.
@@ -233,14 +244,26 @@ func (h *Held) addMessages(ctx context.Context, call *handover.StateCall, messag
 func (h *Held) writeLoaded(ctx context.Context, call *handover.StateCall) (done bool, err error) {
 	running := h.running.Load()
 	concerned := running.completeCall(call)
+	if m := call.Message; m != nil {
+		h.noteCommit(m)
+		if concerned && running.absentAt == h.loaded.Load().version {
+			m.IsNew = true
+		}
+	}
+	done, err = h.writeCall(ctx, call)
+	if concerned && err == nil && !done {
+		running.noteWrite(call)
+	}
+	return done, err
+}
+
+func (h *Held) writeCall(ctx context.Context, call *handover.StateCall) (done bool, err error) {
 	done, err = h.writeOnce(ctx, call)
 	if hasCode(err, wire.Superseded) && h.loaded.Load().size == 0 { // the store drops an empty state after a while
 		if state, failed := h.load(ctx, false); failed == nil && state == nil {
+			h.senders.suspectUnlisted() // the load has forgotten the commits that wait for their write
 			done, err = h.writeOnce(ctx, call)
 		}
-	}
-	if concerned && err == nil && !done {
-		running.noteWrite(call)
 	}
 	return done, err
 }
@@ -250,7 +273,7 @@ func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bo
 	call.ID, call.Version, call.Next = h.name, next.version, wire.NewID()
 	call.Replaces = next.size
 	if m := call.Message; m != nil {
-		m.Suspect = h.suspects(&next, m)
+		m.Suspect = m.Suspect || m.At != 0 && m.At <= next.at
 		next.at = max(next.at, m.At)
 	}
 	r, err := h.program.cfg.Host.State(ctx, call)
@@ -276,6 +299,14 @@ func notWritten(err error) error {
 		return wire.Errorf(wire.Unavailable, "the state could not be loaded: %v", err)
 	}
 	return err
+}
+
+// lostState returns an error if the program's variables may differ from the store.
+func (h *Held) lostState() error {
+	if known := h.loaded.Load(); known != nil && known.void != nil {
+		return wire.Errorf(wire.Unavailable, "the id is being given up after an earlier write: %v", known.void)
+	}
+	return nil
 }
 
 // abandonState gives the id up, because its variables may differ from the store. No further handler begins, and the

@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ func (p *program) Dial(ctx context.Context, id string) (net.Conn, error) {
 // dial completes q with the epoch of the holder.
 func (p *program) dial(ctx context.Context, q wiring.Opening) (netconn.Stream, error) {
 	id := q.To.ID
-	if err := check(id); err != nil {
+	if err := cmp.Or(check(id), p.awaitCallersWrites()); err != nil {
 		return nil, err
 	}
 	from := p.nextAddr()

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -80,15 +81,23 @@ type Saving struct {
 	Marks    bool `cbor:"4,keyasint,omitempty"`
 	// Completes makes the op a Commit that replaces the receipt of an earlier save: see request_keys.go.
 	Completes bool `cbor:"5,keyasint,omitempty"`
+	// Earlier makes the op a Commit too. It has further live messages that Value includes.
+	Earlier []Answered `cbor:"6,keyasint,omitempty"`
 	// Parts make the op a Commit too: see commit_parts.go.
 	Parts []Op `cbor:"-"`
+}
+
+// Answered is the receipt of a message with its reply.
+type Answered struct {
+	Receipt *Receipt `cbor:"1,keyasint"`
+	Reply   []byte   `cbor:"2,keyasint,omitempty"`
 }
 
 // Op returns the op for the state of an id.
 func (s *Saving) Op(id wire.ClientID) Op {
 	o := OpOfID(SaveState, id)
 	switch {
-	case s.Finishes || s.Completes || len(s.Parts) > 0:
+	case s.Finishes || s.Completes || len(s.Parts) > 0 || len(s.Earlier) > 0:
 		o.Kind = Commit
 	case len(s.Value) == 0 && s.Receipt == nil:
 		o.Kind = ClearState
@@ -168,6 +177,9 @@ func (d *Txn[K]) needSaving(o *Op) {
 			d.needJob(o.From, r.job())
 		}
 	}
+	for _, a := range saving.Earlier {
+		d.needReceipt(o.From, a.Receipt)
+	}
 	if saving.Marks {
 		d.needMembers(o)
 	}
@@ -197,6 +209,8 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 		return Answer{Code: wire.Superseded}
 	case r != nil && !saving.Completes && d.hasReceipt(o.From, r, &s.stateHead):
 		return Answer{Code: wire.Gone}
+	case slices.ContainsFunc(saving.Earlier, func(a Answered) bool { return d.hasReceipt(o.From, a.Receipt, &s.stateHead) }):
+		return Answer{Code: wire.Gone}
 	}
 	if answer, refused := d.refusalOfParts(o); refused {
 		return answer
@@ -205,6 +219,9 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 		return answer
 	}
 	s.Version, s.Value = saving.Next, saving.Value
+	for _, a := range saving.Earlier {
+		d.putReceipt(o.From, a.Receipt, a.Reply, &s.stateHead)
+	}
 	if r != nil {
 		d.putReceipt(o.From, r, saving.Reply, &s.stateHead)
 	}
@@ -226,6 +243,9 @@ func (d *Txn[K]) saveIDState(o *Op) Answer {
 // a commit finishes makes room, so that an id can work off the jobs that have filled the quota.
 func (d *Txn[K]) takeForSaving(o *Op, saving *Saving) (_ Answer, refused bool) {
 	growth, freed := len(saving.Value)-d.idStateSize(o.From), 0
+	for _, a := range saving.Earlier {
+		growth += a.Receipt.size(o.From, a.Reply)
+	}
 	if r := saving.Receipt; r != nil {
 		growth += r.size(o.From, saving.Reply)
 	}

@@ -53,6 +53,9 @@ type Receipt struct {
 	At   At      `cbor:"7,keyasint,omitempty"`
 	// Runs says that the holder has not finished the job. If that has left the queue, an operator has discarded it.
 	Runs bool `cbor:"8,keyasint,omitempty"`
+
+	// IsNew says that a live message has no receipt while the state has the version that the op names, so none is looked for.
+	IsNew bool `cbor:"9,keyasint,omitempty"`
 }
 
 // ReceiptOf names the receipt that a message gets if it is committed now, by the cluster's time.
@@ -78,17 +81,21 @@ func (s *IDState) HasRecentReceipts(now time.Time) bool {
 }
 
 func (r *Receipt) periodKey(period uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{rowReceipt, r.Class}, period)
+	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 10+len(r.Name)), rowReceipt, r.Class), period)
 }
 
-// keys returns the rows that may have the receipt of a live message, beginning with the one that a commit writes. The
-// next period counts because another node's clock may be a little ahead.
+func (r *Receipt) key(period uint64) []byte { return append(r.periodKey(period), r.Name...) }
+
+// keys returns the rows that may have the receipt of a live message. The next period counts because another node's clock
+// may be a little ahead.
 func (r *Receipt) keys() [][]byte {
-	key := func(period uint64) []byte { return append(r.periodKey(period), r.Name...) }
-	if r.Suspect {
-		return [][]byte{key(r.Period), key(r.Period - 1), key(r.Period + 1)}
+	switch {
+	case r.IsNew:
+		return nil
+	case r.Suspect:
+		return [][]byte{r.key(r.Period), r.key(r.Period - 1), r.key(r.Period + 1)}
 	}
-	return [][]byte{key(r.Period)}
+	return [][]byte{r.key(r.Period)}
 }
 
 func receiptKey(id string, seq Seq) []byte { return append(messageKey(seq, attributeReceipt), id...) }
@@ -108,7 +115,7 @@ func (r *Receipt) size(id string, reply []byte) int {
 	case r.At != 0:
 		return 0
 	}
-	return idRowSize(r.keys()[0], reply)
+	return idRowSize(r.key(r.Period), reply)
 }
 
 func (d *Txn[K]) needReceipt(id string, r *Receipt) {
@@ -148,7 +155,11 @@ func (d *Txn[K]) putReceipt(id string, r *Receipt, reply []byte, head *stateHead
 		}
 		return
 	}
-	d.putIDRow(id, r.keys()[0], IDRow{Value: reply})
+	if r.IsNew {
+		d.addIDRow(id, r.key(r.Period), IDRow{Value: reply}, ReadSeldom)
+	} else {
+		d.putIDRow(id, r.key(r.Period), IDRow{Value: reply})
+	}
 	if head.Periods[r.Class] != r.Period { // the row may exist, but then it has the same index entry
 		head.Periods[r.Class] = r.Period
 		expires := time.UnixMilli(int64(r.Period+2) * receiptWindows[r.Class].Milliseconds())
@@ -157,33 +168,45 @@ func (d *Txn[K]) putReceipt(id string, r *Receipt, reply []byte, head *stateHead
 }
 
 // ReadReceipt returns the reply that an id has committed for a message.
-func ReadReceipt(ask Asking, id wire.ClientID, r *Receipt) (reply []byte, found bool, _ error) {
-	if r.Seq != 0 {
+func ReadReceipt(ask Asking, id wire.ClientID, r *Receipt) (handover.StateResult, error) {
+	switch {
+	case r.Seq != 0:
 		in := AttributeRange{Namespace: Namespace{id.Tenant, id.User(), r.With}, Keys: Only(receiptKey(id.ID, r.Seq))}
 		stored, err := askRanges(ask, AttributesQuery{Ranges: []AttributeRange{in}})
 		if err != nil || len(stored[0]) == 0 {
-			return nil, false, err
+			return handover.StateResult{}, err
 		}
-		return stored[0][0].Value, true, nil
-	}
-	if r.At != 0 {
+		return handover.StateResult{Value: stored[0][0].Value, Done: true}, nil
+	case r.At != 0:
 		found, err := askRanges(ask, AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{
 			{Namespace: namespaceOfID(id), Keys: Only(idRowKey(id.ID, keyAt(rowJob, r.At)))},
 			{Namespace: namespaceOfID(id), Keys: Only(idRowKey(id.ID, keyAt(rowRetry, r.At)))},
 		}})
-		return nil, err == nil && len(found[0])+len(found[1]) == 0, err
+		return handover.StateResult{Done: err == nil && len(found[0])+len(found[1]) == 0}, err
 	}
-	var names []IDRowName
+	return readLiveReceipt(ask, id, r)
+}
+
+// readLiveReceipt looks from the receipt of a message up to the end of those of its sender, whose counter ends their names.
+func readLiveReceipt(ask Asking, id wire.ClientID, r *Receipt) (handover.StateResult, error) {
+	var q AttributesQuery
 	for _, key := range r.keys() {
-		names = append(names, IDRowName{id, key})
+		key = idRowKey(id.ID, key)
+		ofSender := Under(key[:len(key)-8])
+		q.Ranges = append(q.Ranges, AttributeRange{Namespace: namespaceOfID(id), Keys: Keys{key, ofSender.To}, Most: 1})
 	}
-	rows, err := ReadNamedIDRows(ask, names...)
-	for _, row := range rows {
-		if row != nil {
-			return row.Value, true, nil
+	found, err := askRanges(ask, q)
+	result := handover.StateResult{IsLatest: err == nil}
+	for i := range found {
+		switch {
+		case len(found[i]) == 0:
+		case bytes.Equal(found[i][0].Key, q.Ranges[i].Keys.From):
+			return handover.StateResult{Value: idRowOf(&found[i][0]).Value, Done: true}, nil
+		default:
+			result.IsLatest = false
 		}
 	}
-	return nil, false, err
+	return result, err
 }
 
 // asksForReceipt reports whether a query reads the receipt of a stored message.

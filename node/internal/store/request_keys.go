@@ -70,8 +70,7 @@ func (r *Receipt) jobRecordKey() []byte { return jobRecordKey(binary.BigEndian.U
 // FindReply returns the reply that an id has committed for a message.
 func FindReply(ask Asking, id wire.ClientID, m *handover.MessageName, now time.Time) (handover.StateResult, error) {
 	if m.Key == 0 || m.At != 0 {
-		reply, done, err := ReadReceipt(ask, id, ReceiptOf(m, now))
-		return handover.StateResult{Value: reply, Done: done}, err
+		return ReadReceipt(ask, id, ReceiptOf(m, now))
 	}
 	forms := []handover.MessageName{{Key: m.Key, Digest: AnyContent}, {Key: m.Key}}
 	if m.FormerKey != 0 {

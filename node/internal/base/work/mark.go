@@ -46,6 +46,9 @@ func (m *Mark) OnCaller() bool {
 	return set != nil && set.address == currentLabels()
 }
 
+// Value returns what CurrentMark returns to the goroutines with this Mark. Run must have been called.
+func (m *Mark) Value() any { return m.set.Load().address }
+
 // CurrentMark returns a comparable value that stands for the caller's Mark or labels, or nil if it has neither.
 func CurrentMark() any {
 	if labels := currentLabels(); labels != nil {

@@ -64,8 +64,8 @@ func (h *stateHolder) has(want string) {
 
 func (h *stateHolder) replies(receipt *store.Receipt, want string) {
 	h.t.Helper()
-	if got, found, _ := store.ReadReceipt(askingOf(h.t, h.s), h.id, receipt); string(got) != want || found != (want != "") {
-		h.t.Fatalf("the reply is %q (found: %t), want %q", got, found, want)
+	if got, _ := store.ReadReceipt(askingOf(h.t, h.s), h.id, receipt); string(got.Value) != want || got.Done != (want != "") {
+		h.t.Fatalf("the reply is %q (found: %t), want %q", got.Value, got.Done, want)
 	}
 }
 
@@ -120,6 +120,13 @@ func testIDState(t *testing.T, s testStore, tenant string, sender uint64, load f
 	h.saves(wire.Gone, "again", liveReceipt(1, 0, now.Add(handover.RetryWindow)))
 	h.saves(wire.Gone, "again", liveReceipt(3, 99, now.Add(handover.KeyWindow)))
 	h.has("2")
+
+	t.Log("a read tells whether the sender has later receipts")
+	for counter, want := range map[uint64]bool{0: false, 2: true} {
+		if got, _ := store.ReadReceipt(askingOf(t, s), id, liveReceipt(counter, 0, now)); got.Done || got.IsLatest != want {
+			t.Fatalf("counter %d: %+v", counter, got)
+		}
+	}
 
 	t.Log("receipts outlast their window, and then go in steps")
 	var many []store.Op

@@ -22,7 +22,7 @@ func (k *Coordinator) State(ctx context.Context, call *handover.StateCall) (hand
 	switch {
 	case call.Step == handover.LoadState:
 		return k.loadState(ctx, id, call.Epoch)
-	case call.Step == handover.SaveState, call.Step == handover.SaveAndSend:
+	case call.Step == handover.SaveState, call.Step == handover.SaveAndSend, call.Step == handover.SaveShared && k.hasQueues():
 		return k.saveState(ctx, id, call)
 	case call.Step == handover.CheckState:
 		return k.checkState(ctx, id, call)
@@ -92,8 +92,14 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 		return none, err
 	}
 	if m := call.Message; m != nil {
-		saving.Receipt, saving.Reply = store.ReceiptOf(m, k.cfg.Clock.Now()), store.ReplyToStore(m, call.Reply)
+		saving.Receipt, saving.Reply = k.receiptToWrite(m), store.ReplyToStore(m, call.Reply)
 		saving.Completes = m.WasSaved && k.hasQueues()
+	}
+	for _, a := range call.Earlier {
+		if a.Message == nil || a.Message.At != 0 {
+			return none, wire.Errorf(wire.BadRequest, "only requests can share a write")
+		}
+		saving.Earlier = append(saving.Earlier, store.Answered{Receipt: k.receiptToWrite(a.Message), Reply: store.ReplyToStore(a.Message, a.Reply)})
 	}
 	committed := func() {}
 	if call.Message != nil && call.Message.At != 0 && k.hasQueues() {
@@ -119,6 +125,12 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 		return none, wire.Errorf(a.Code, "the state and its %d messages do not fit: %s", len(call.Messages), store.LimitOf(a))
 	}
 	return none, err
+}
+
+func (k *Coordinator) receiptToWrite(m *handover.MessageName) *store.Receipt {
+	r := store.ReceiptOf(m, k.cfg.Clock.Now())
+	r.IsNew = m.IsNew && m.At == 0 && !m.WasSaved && k.hasQueues() // all members of the store must decide alike
+	return r
 }
 
 // doForState returns an error unless the op is answered OK.

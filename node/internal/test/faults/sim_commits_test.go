@@ -25,12 +25,14 @@ func TestCommitsUnderFaults(t *testing.T) {
 		defer finish()
 		r.opened = func(n *node.Node) {
 			tasks.Go(func() { _ = n.Declare(finishing, committingKind()) }) // the node may end first
+			tasks.Go(func() { _ = n.Declare(finishing, sharingKind()) })
 		}
 		for i := range r.nodes {
 			r.opened(r.node(i))
 		}
 		caller, holder := r.guest(0, 1, 2), r.guest(0, 1, 2)
 		r.ok(holder.Declare(r.ctx, committingKind()))
+		r.ok(holder.Declare(r.ctx, sharingKind()))
 
 		var checker commits
 		var callers sync.WaitGroup
@@ -43,6 +45,10 @@ func TestCommitsUnderFaults(t *testing.T) {
 				check = checker.withKeys
 			}
 			callers.Go(func() { check(ctx, id, incrementBy(caller, id)) })
+		}
+		shared := []*sharedCommits{{from: caller, id: "shared-1"}, {from: caller, id: "shared-2"}}
+		for _, counter := range shared {
+			counter.call(ctx, finishing, &callers)
 		}
 		var stored int
 		callers.Go(func() { stored = checker.stored(ctx, finishing, caller, "committed-stored") })
@@ -76,7 +82,16 @@ func TestCommitsUnderFaults(t *testing.T) {
 			}
 			return err
 		})
-		if wrong := checker.violations(); len(wrong) > 0 {
+		wrong := checker.violations()
+		for _, counter := range shared {
+			var last int
+			r.c.Await(t, "the count of "+counter.id, startWait, func(ctx context.Context) (err error) {
+				last, err = counter.read(ctx)
+				return err
+			})
+			wrong = append(wrong, counter.violations(last)...)
+		}
+		if len(wrong) > 0 {
 			t.Error(wrong)
 		}
 		t.Logf("replies: %v", checker.answered)

@@ -30,8 +30,9 @@ type Link struct {
 	// OfConn means that the id stands for a connection, whose logins are ordered however close together they began.
 	OfConn bool
 
-	ForgetAfter atomic.Int64           // see hold.Handler. An id on demand gets it after its login
-	Reason      atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
+	SharesWrites atomic.Bool            // see hold.Kind. An id on demand gets it after its login
+	ForgetAfter  atomic.Int64           // see hold.Handler. An id on demand gets it after its login
+	Reason       atomic.Pointer[string] // why the program gives the id up; nil: it has not said so
 }
 
 // Holder is what a client needs of its held id.
@@ -50,6 +51,11 @@ type Holder interface {
 	Panicked(value any)
 	// Refused is called when the handler of messages refuses the one that it has.
 	Refused(why error)
+	// AwaitWrites precedes all that the id sends, except answers. It returns when the state from which the caller may have
+	// read is on disk, or an error if it never will be.
+	AwaitWrites() error
+	// AfterWrites is AwaitWrites for an answer. It does not wait, and may call send on another goroutine.
+	AfterWrites(size int, send func(lost error))
 	// Detached reports whether the id outlasts the end of its session, and is going to call Relogin.
 	Detached() bool
 
@@ -87,6 +93,8 @@ type Session interface {
 	Relogin(context.Context) error
 	// Outgoing checks a client.Outgoing, and returns its form for a StateCall.
 	Outgoing(ctx context.Context, message any) (Outgoing, *wire.Error)
+	// AnswerAtOnce keeps the answers to a *client.Message from Holder.AfterWrites.
+	AnswerAtOnce(message any)
 	// Abort ends the session without waiting for the node.
 	Abort(wire.Code)
 }

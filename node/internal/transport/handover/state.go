@@ -19,6 +19,8 @@ const (
 	// CheckState follows each further login of an id that has loaded its state. It tells the node of that state, as a load does,
 	// and returns its present version, or 0 if it is empty. It takes Epoch and Replaces.
 	CheckState StateStep = 5
+	// SaveShared is SaveAndSend with Earlier. A node that would drop these does not know this step.
+	SaveShared StateStep = 6
 )
 
 // StateCall is what a Go program asks its node about the state of an id. node/hold/DESIGN.md has the rules.
@@ -39,10 +41,24 @@ type StateCall struct {
 
 	Messages []Outgoing `cbor:"10,keyasint,omitempty"`
 	ForUser  bool       `cbor:"11,keyasint,omitempty"` // the id stands for a person or a device
+
+	Earlier []Answered `cbor:"12,keyasint,omitempty"` // requests that Value includes too
+}
+
+// Answered is a request with its reply.
+type Answered struct {
+	Message *MessageName `cbor:"1,keyasint"`
+	Reply   []byte       `cbor:"2,keyasint,omitempty"`
 }
 
 // Size returns about how many bytes a call has.
-func (c *StateCall) Size() int { return len(c.Value) + len(c.Reply) + sizeOf(c.Messages) }
+func (c *StateCall) Size() int {
+	size := len(c.Value) + len(c.Reply) + sizeOf(c.Messages)
+	for _, a := range c.Earlier {
+		size += len(a.Reply)
+	}
+	return size
+}
 
 // MessageName identifies a message and all its retries.
 type MessageName struct {
@@ -55,6 +71,8 @@ type MessageName struct {
 
 	// Suspect says that the message may have been committed before.
 	Suspect bool `cbor:"5,keyasint,omitempty"`
+	// IsNew says that the holder knows that it has not been, as long as the state has the version of the call.
+	IsNew bool `cbor:"10,keyasint,omitempty"`
 
 	// These are the wire.KeyCheck of a request with a Key.
 	Digest    uint64 `cbor:"6,keyasint,omitempty"`
@@ -76,6 +94,9 @@ type StateResult struct {
 	Unanswered bool `cbor:"21,keyasint,omitempty"`
 	// KeyOfJob says that a job was stored under the key of the request.
 	KeyOfJob bool `cbor:"22,keyasint,omitempty"`
+
+	// IsLatest says that no message of the same sender with this counter or a higher one has been committed.
+	IsLatest bool `cbor:"23,keyasint,omitempty"`
 
 	// A load also has these.
 	Version uint64 `cbor:"3,keyasint,omitempty"`
