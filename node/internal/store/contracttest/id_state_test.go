@@ -224,3 +224,39 @@ func testListOfStates(t *testing.T, s testStore) {
 	appendOps(t, s, store.IDRowName{ID: id("a-2"), Key: []byte("s")}.DropOp())
 	want("", "", 0, "a-10 a-older b-1")
 }
+
+func testSharedCommit(t *testing.T, s testStore, tenant string) {
+	id, now := wire.ClientID{Tenant: tenant, ID: "counter"}, time.Now()
+	appendOps(t, s, store.Op{Kind: store.Upgrade})
+	h := loadState(t, s, id)
+	commit := func(want wire.Code, value string, earlier ...*store.Receipt) {
+		t.Helper()
+		saving := store.Saving{Version: h.version, Next: h.version + 1, Value: []byte(value), Receipt: liveReceipt(100+h.version%1000, 0, now)}
+		for _, r := range earlier {
+			saving.Earlier = append(saving.Earlier, store.Answered{Receipt: r, Reply: []byte("earlier")})
+		}
+		if got := appendOps(t, s, saving.Op(id))[0].Code; got != want {
+			t.Fatalf("committing %q: %v, want %v", value, got, want)
+		}
+		if want == wire.OK {
+			h.version++
+		}
+	}
+	unchecked := liveReceipt(1, 0, now)
+	unchecked.IsNew = true
+	commit(wire.OK, "first", unchecked, liveReceipt(2, 0, now))
+	h.replies(liveReceipt(1, 0, now), "earlier")
+	h.replies(liveReceipt(2, 0, now), "earlier")
+
+	t.Log("one message that was committed before keeps all from being stored")
+	commit(wire.Gone, "second", liveReceipt(3, 0, now), liveReceipt(1, 0, now))
+	h.has("first")
+	h.replies(liveReceipt(3, 0, now), "")
+
+	t.Log("all receipts have counted for the quota")
+	h.saves(wire.OK, "", nil)
+	expireAt(t, s, now.Add(2*time.Hour))
+	if left := bytesOfTenant(t, s, tenant); left != 0 {
+		t.Errorf("%d bytes are left", left)
+	}
+}

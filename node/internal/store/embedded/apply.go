@@ -36,7 +36,7 @@ type batch struct {
 	deleted map[hash]store.Seq // see recordDeletion
 
 	unreadable error  // see readAttribute
-	scratch    []byte // for a key that Pebble copies
+	scratch    []byte // see scratchKey
 
 	memberChanges []memberChange // see rosterCache
 

@@ -21,12 +21,7 @@ import (
 // Invariant: an entry has what the store has between two batches. Only batch.writeAttributes writes attributes, and it follows
 // all reads of its batch.
 type attributeCache struct {
-	recent.Map[attributeName, *cachedAttribute]
-}
-
-type attributeName struct {
-	namespace hash
-	key       string
+	recent.Map[string, *cachedAttribute] // by the key of the row
 }
 
 type cachedAttribute struct {
@@ -49,33 +44,40 @@ func (c *cachedAttribute) set(footprint store.Footprint, value []byte) {
 }
 
 // find is Get that allocates no key if the entry is in the young generation.
-func (c *attributeCache) find(namespace hash, key []byte) *cachedAttribute {
-	if found := c.Young()[attributeName{namespace, string(key)}]; found != nil {
+func (c *attributeCache) find(k []byte) *cachedAttribute {
+	if found := c.Young()[string(k)]; found != nil {
 		return found
 	}
-	found, _ := c.Get(attributeName{namespace, string(key)})
+	found, _ := c.Get(string(k))
 	return found
 }
 
-func (c *attributeCache) written(n *store.HeldAttribute[hash]) {
-	switch found := c.find(n.Namespace, n.Key); {
+func (c *attributeCache) written(k []byte, n *store.HeldAttribute[hash]) {
+	switch found := c.find(k); {
 	case found != nil && n.Exists():
 		found.set(n.Footprint(), n.Value)
 	case found != nil:
-		c.Delete(attributeName{n.Namespace, string(n.Key)})
+		c.Delete(string(k))
 	case n.Exists() && n.Use() == store.ReadOften:
 		found = new(cachedAttribute)
 		found.set(n.Footprint(), n.Value)
-		c.Put(attributeName{n.Namespace, string(n.Key)}, found)
+		c.Put(string(k), found)
 	}
+}
+
+// scratchKey returns the key of an attribute's row, which is valid until the next call.
+func (b *batch) scratchKey(namespace hash, key []byte) []byte {
+	b.scratch = appendAttributeKey(b.scratch[:0], namespace, key)
+	return b.scratch
 }
 
 // readAttribute implements Txn.ReadAttribute. After a failure, the batch is never committed.
 func (b *batch) readAttribute(namespace hash, key []byte, whole bool) (store.Attribute, bool) {
-	cached := b.s.attributes.find(namespace, key)
+	k := b.scratchKey(namespace, key)
+	cached := b.s.attributes.find(k)
 	if cached == nil || whole && cached.isCut {
 		var err error
-		if cached, err = b.fetchAttribute(namespace, key, whole); err != nil {
+		if cached, err = b.fetchAttribute(k, whole); err != nil {
 			b.unreadable = cmp.Or(b.unreadable, err)
 			return store.Attribute{}, false
 		}
@@ -84,15 +86,14 @@ func (b *batch) readAttribute(namespace hash, key []byte, whole bool) (store.Att
 }
 
 // fetchAttribute reads an attribute from Pebble, and caches it.
-func (b *batch) fetchAttribute(namespace hash, key []byte, whole bool) (*cachedAttribute, error) {
+func (b *batch) fetchAttribute(k []byte, whole bool) (*cachedAttribute, error) {
 	found := new(cachedAttribute)
 	if b.s.format < store.Format6 {
 		return found, nil
 	}
-	b.scratch = appendAttributeKey(b.scratch[:0], namespace, key)
-	v, free, err := b.s.db.Get(b.scratch)
+	v, free, err := b.s.db.Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
-		b.s.attributes.Put(attributeName{namespace, string(key)}, found)
+		b.s.attributes.Put(string(k), found)
 		return found, nil
 	} else if err != nil {
 		return nil, err
@@ -101,7 +102,7 @@ func (b *batch) fetchAttribute(namespace hash, key []byte, whole bool) (*cachedA
 		return nil, errors.Join(store.ErrDamaged, free.Close())
 	}
 	found.set(footprintIn(v), v[attributeNumbers:])
-	b.s.attributes.Put(attributeName{namespace, string(key)}, found)
+	b.s.attributes.Put(string(k), found)
 	if whole && found.isCut {
 		found = &cachedAttribute{Footprint: found.Footprint, value: bytes.Clone(v[attributeNumbers:])}
 	}
@@ -129,7 +130,6 @@ func (b *batch) eachAttribute(ranges map[store.NamespaceRange[hash]]bool, onlyKe
 }
 
 func (b *batch) loadAttributes() error {
-	b.ReadAttribute = b.readAttribute
 	return b.eachAttribute(b.Wanted, false, func(in store.NamespaceRange[hash], n store.Attribute) error {
 		b.Found(in.Namespace, n)
 		return nil
@@ -160,9 +160,8 @@ func (b *batch) writeAttribute(n *store.HeldAttribute[hash]) error {
 			former = stored.Footprint()
 		}
 	}
-	b.s.attributes.written(n)
-	b.scratch = appendAttributeKey(b.scratch[:0], n.Namespace, n.Key)
-	k := b.scratch
+	k := b.scratchKey(n.Namespace, n.Key)
+	b.s.attributes.written(k, n)
 	switch {
 	case n.Exists():
 		b.format = max(b.format, rowFormats[rowAttribute])
@@ -193,7 +192,7 @@ func (b *batch) clearAttributes() error {
 		}
 		deleted[string(k)] = true
 		b.delete(k)
-		b.s.attributes.Delete(attributeName{in.Namespace, string(n.Key)})
+		b.s.attributes.Delete(string(k))
 		b.releaseFormer(in.Namespace, k, n.Footprint())
 		return b.count(in.Tenant, 0, -int64(n.Size))
 	})

@@ -90,14 +90,14 @@ func TestLoadsKeepNoValuesInOneBatch(t *testing.T) {
 	}
 	for name, ops := range map[string][]store.Op{"the rest of an entry of 0.10.0": rest, "loads": loads} {
 		b := s.newBatch(s.Index()+1, time.UnixMilli(5), ops)
+		read := 0
+		b.ReadAttribute = func(namespace hash, key []byte, whole bool) (store.Attribute, bool) {
+			n, exists := b.readAttribute(namespace, key, whole)
+			read += len(n.Value)
+			return n, exists
+		}
 		if _, err := s.applyBatch(b); err != nil {
 			t.Fatal(err)
-		}
-		read := 0
-		for _, found := range b.attributes {
-			for _, n := range found {
-				read += len(n.Value)
-			}
 		}
 		if read > size || b.b.Len() > size {
 			t.Errorf("%s: %d bytes are read, and %d written", name, read, b.b.Len())

@@ -346,7 +346,7 @@ func (s *State) newBatch(index uint64, at time.Time, ops []store.Op) *batch {
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
 	b.format = max(b.format, store.FormatOf(ops))
 	b.Remembers, b.Defers, b.IgnoresMarks = b.format >= store.Format3, b.format >= store.Format7, b.format >= store.Format10
-	b.Floor = s.timeline.Seq
+	b.Floor, b.ReadAttribute = s.timeline.Seq, b.readAttribute
 	return b
 }
 

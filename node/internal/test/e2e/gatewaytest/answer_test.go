@@ -34,7 +34,7 @@ func TestOnlyAQuickAnswerReplacesTheReceipt(t *testing.T) {
 			}})
 			time.Sleep(time.Second) // for the route
 			for i, caller := range callers {
-				for work, want := range map[string]uint64{"0s": 1, "100ms": 0} {
+				for work, want := range map[string]uint64{"0s": 1, "30ms": 1, "200ms": 0} {
 					before := s.answersAsReceipts()
 					reply, err := caller.Request(s.Ctx, client.ToClient(id), []byte(work))
 					s.Must(err)
