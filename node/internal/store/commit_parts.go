@@ -29,15 +29,20 @@ func PartsOf(o *Op) (parts []Op) {
 	payload := decoded[struct {
 		Parts []Change `cbor:"10,keyasint"`
 	}](o.Payload)
-	for i := range payload.Parts {
-		parts = append(parts, payload.Parts[i].Op)
+	parts = make([]Op, len(payload.Parts))
+	for i := range parts {
+		parts[i] = payload.Parts[i].Op
 	}
 	return parts
 }
 
 // WithParts returns ops, followed by the parts of all of them. The result may be ops itself.
 func WithParts(ops []Op) []Op {
-	all := slices.Clip(ops)
+	parts := 0
+	for i := range ops {
+		parts += ops[i].Parts
+	}
+	all := slices.Grow(slices.Clip(ops), parts)
 	for i := range ops {
 		all = append(all, PartsOf(&ops[i])...)
 	}

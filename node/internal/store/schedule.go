@@ -139,7 +139,7 @@ func (n IDRowName) parties() (owner string, to Address) {
 }
 
 func keyWith(prefix string, numbers ...uint64) []byte {
-	key := []byte(prefix)
+	key := append(make([]byte, 0, len(prefix)+8*len(numbers)), prefix...)
 	for _, n := range numbers {
 		key = binary.BigEndian.AppendUint64(key, n)
 	}

@@ -22,9 +22,16 @@ func (m *Map[K, V]) Get(key K) (V, bool) {
 	return v, ok
 }
 
-// Young returns the young generation, which the caller must not change. A lookup there can convert bytes to a string without
-// copying them, which a call of Get cannot.
-func (m *Map[K, V]) Young() map[K]V { return m.young }
+// GetBytes is Get without a copy of the key, unless the entry changes its generation.
+func GetBytes[V any](m *Map[string, V], key []byte) (V, bool) {
+	v, ok := m.young[string(key)]
+	if !ok {
+		if v, ok = m.old[string(key)]; ok {
+			m.Put(string(key), v)
+		}
+	}
+	return v, ok
+}
 
 // Put adds or replaces an entry.
 func (m *Map[K, V]) Put(key K, v V) {

@@ -16,10 +16,14 @@ func (w *writer) withDecisions(c store.Storage, ops []store.Op) ([]store.Op, err
 	hides := w.k.cfg.Accounts.Hides()
 	restricted := rules.Restricts() || hides != nil
 	var speeches, open []mqttstate.Speech // open has the messages to groups that are not for members only
-	for _, op := range store.WithParts(ops) {
+	var judged []store.Op
+	if restricted {
+		judged = store.WithParts(ops)
+	}
+	for _, op := range judged {
 		speech := mqttstate.Speech{Client: wire.ClientID{Tenant: op.Tenant, ID: op.From}, Topic: op.To.Name}
 		switch {
-		case !restricted || !bringsMessage(&op) || op.To.Kind != wire.ToGroup:
+		case !bringsMessage(&op) || op.To.Kind != wire.ToGroup:
 		case rules.ForMembersOnly(op.Tenant, op.To.Name):
 			speeches = append(speeches, speech)
 		case hides != nil, rules.PrivateByDefault():

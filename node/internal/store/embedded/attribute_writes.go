@@ -43,12 +43,9 @@ func (c *cachedAttribute) set(footprint store.Footprint, value []byte) {
 	c.value = append([]byte(nil), value...)
 }
 
-// find is Get that allocates no key if the entry is in the young generation.
+// find returns nil if the cache does not know the row.
 func (c *attributeCache) find(k []byte) *cachedAttribute {
-	if found := c.Young()[string(k)]; found != nil {
-		return found
-	}
-	found, _ := c.Get(string(k))
+	found, _ := recent.GetBytes(&c.Map, k)
 	return found
 }
 
