@@ -72,6 +72,8 @@ const (
 
 	CallStates CallKind = 93 // node → node: list this holder of a state, or close those whose state was replaced
 
+	CallKindSessions CallKind = 95 // node → node: how many ids of each kind are open at your node?
+
 	CallSuperseded CallKind = 97 // node → node: stop serving, because another cluster has our name and secret
 
 	CallMoves CallKind = 210 // node → node: expect successors for these ids, or let their returned messages go first

@@ -926,6 +926,27 @@ components:
       required:
         - data
       type: object
+    DeletedID:
+      description: DeletedID reports what the deletion of an id has removed.
+      properties:
+        client:
+          type: string
+        jobs:
+          format: int64
+          minimum: 0
+          type: integer
+        schedules:
+          format: int64
+          minimum: 0
+          type: integer
+        state:
+          type: boolean
+      required:
+        - client
+        - jobs
+        - schedules
+        - state
+      type: object
     Detail:
       description: Detail is the internal state of one node.
       properties:
@@ -1109,6 +1130,16 @@ components:
         - row_without_session
         - session_without_row
       type: string
+    DiscardedSchedules:
+      description: DiscardedSchedules reports what a discard has done.
+      properties:
+        count:
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - count
+      type: object
     Done:
       description: done is the answer of calls without a result.
       properties:
@@ -1979,6 +2010,125 @@ components:
         - request
         - delivery
       type: string
+    Job:
+      description: Job is a stored message that an id has yet to finish, or has set aside.
+      properties:
+        at:
+          description: names the job among those of the id
+          pattern: ^[0-9]+$
+          type: string
+        attempts:
+          description: so far, once one of them has failed
+          format: int64
+          minimum: 0
+          type: integer
+        client:
+          description: the id that is to handle it
+          type: string
+        conversation:
+          $ref: '#/components/schemas/MessageRef'
+          description: as the id sees it; absent for a job that is no chat message
+        deleted:
+          description: the message was recalled or deleted, or was committed before its handler failed. It has no payload, and cannot run again
+          type: boolean
+        error:
+          description: of the last attempt
+          type: string
+        from:
+          description: its sender
+          type: string
+        key_hash:
+          description: of a job that was sent with a key. The store does not keep the key's text, but a listing can find the job by it
+          type: string
+        next_attempt:
+          description: of a job that is being retried
+          format: date-time
+          type: string
+        payload:
+          description: if it is UTF-8
+          type: string
+        payload_b64:
+          description: otherwise
+          type: string
+        retried:
+          description: an operator has retried it after it was set aside
+          type: boolean
+        schedule:
+          description: the key under which it was scheduled
+          type: string
+        sent:
+          description: when it was stored, or became due
+          format: date-time
+          type: string
+        set_aside:
+          description: when that happened
+          format: date-time
+          type: string
+        state:
+          description: waiting, retrying, blocked or set_aside. A value of JobState, or one that a later release adds.
+          type: string
+          x-extensible-enum:
+            - set_aside
+            - retrying
+            - blocked
+            - waiting
+      required:
+        - at
+        - client
+        - state
+      type: object
+    JobFilter:
+      description: Which jobs a call is about.
+      enum:
+        - all
+        - waiting
+        - failing
+        - set_aside
+        - failed
+      type: string
+    JobSelection:
+      additionalProperties: false
+      description: JobSelection names jobs by one of client, prefix and kind.
+      properties:
+        at:
+          description: 'with client: only this job'
+          pattern: ^[0-9]+$
+          type: string
+        client:
+          type: string
+        kind:
+          description: the pattern of a recorded kind, without the ids of longer kinds
+          type: string
+        prefix:
+          description: 'the beginning of the ids; empty: all ids'
+          type: string
+        state:
+          $ref: '#/components/schemas/JobFilter'
+          description: all, waiting (including failing), failing, set_aside, or failed (failing and set_aside). A discard needs state or at
+        tenant:
+          type: string
+      type: object
+    JobState:
+      description: Whether a job has failed, and will be tried again.
+      enum:
+        - set_aside
+        - retrying
+        - blocked
+        - waiting
+      type: string
+    Jobs:
+      description: Jobs is a page of the jobs that are set aside, then of those that are failing, and then of the others. Each part is sorted by id, with the oldest of an id first. A page ends early after about 1 MiB of payloads.
+      properties:
+        jobs:
+          items:
+            $ref: '#/components/schemas/Job'
+          type: array
+        next:
+          description: 'the cursor of the next page; absent: this is the last one'
+          type: string
+      required:
+        - jobs
+      type: object
     JoinHookAnswer:
       additionalProperties: false
       description: JoinHookAnswer allows a join.
@@ -2116,6 +2266,11 @@ components:
           format: int64
           minimum: 0
           type: integer
+        open_ids:
+          description: 'in a listing: the ids that are held at the moment'
+          format: int64
+          minimum: 0
+          type: integer
         pattern:
           description: the beginning of the ids and a star
           type: string
@@ -2125,11 +2280,59 @@ components:
         self_held:
           description: the program takes the ids itself; otherwise they start on demand
           type: boolean
+        totals:
+          $ref: '#/components/schemas/KindTotals'
+          description: in a listing, unless that has totals_error
       required:
         - instances
+        - open_ids
         - pattern
         - public
         - self_held
+      type: object
+    KindTotals:
+      description: KindTotals counts what the store has for the ids of a kind, without those of longer kinds.
+      properties:
+        counting:
+          description: the store is still counting what it had before the kind was recorded, so the figures are too low
+          type: boolean
+        failing:
+          description: jobs that are retrying or blocked; one counts for each id
+          format: int64
+          minimum: 0
+          type: integer
+        oldest_job:
+          description: when the oldest waiting job was stored, in whole seconds. In a long backlog it may be too early, but it is never too late
+          format: date-time
+          type: string
+        schedules:
+          format: int64
+          minimum: 0
+          type: integer
+        set_aside:
+          format: int64
+          minimum: 0
+          type: integer
+        state_bytes:
+          pattern: ^[0-9]+$
+          type: string
+        states:
+          description: ids that have one, except the unnamed ones of States
+          format: int64
+          minimum: 0
+          type: integer
+        waiting:
+          description: jobs in the queues, including those that are failing
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - failing
+        - schedules
+        - set_aside
+        - state_bytes
+        - states
+        - waiting
       type: object
     Kinds:
       description: Kinds has all recorded kinds, sorted by pattern.
@@ -2138,6 +2341,14 @@ components:
           items:
             $ref: '#/components/schemas/Kind'
           type: array
+        missing:
+          description: nodes whose open ids are not counted
+          items:
+            $ref: '#/components/schemas/NodeError'
+          type: array
+        totals_error:
+          description: why the store could not be asked
+          type: string
       required:
         - kinds
       type: object
@@ -3405,6 +3616,24 @@ components:
         - user
         - service
       type: string
+    ReplaceStateRequest:
+      additionalProperties: false
+      description: ReplaceStateRequest has the new state of an id. An empty one removes the state, and leaves the id's jobs and schedules.
+      properties:
+        force:
+          description: also replace JSON by something else, or create a state for an id of no kind
+          type: boolean
+        if_version:
+          description: 'only if the state still has this version; 0: only if there is none'
+          pattern: ^[0-9]+$
+          type: string
+        value:
+          description: as text, also if it is JSON
+          type: string
+        value_b64:
+          description: in place of value
+          type: string
+      type: object
     Reply:
       description: Reply is the end of a request. Every outcome has HTTP status 200.
       properties:
@@ -3634,6 +3863,9 @@ components:
         index:
           description: of the table that was read
           pattern: ^[0-9]+$
+          type: string
+        kind:
+          description: the pattern of the id's kind
           type: string
         latest:
           description: sent to a confirmed client, the last one first
@@ -3948,6 +4180,58 @@ components:
       required:
         - bytes
       type: object
+    Schedule:
+      description: Schedule is a message that an id gets when it is due.
+      properties:
+        client:
+          type: string
+        due:
+          format: date-time
+          type: string
+        from:
+          type: string
+        key:
+          type: string
+        next_attempt:
+          description: of a message that is due, and has been postponed because its tenant's quota is used up
+          format: date-time
+          type: string
+        owner:
+          description: 'the user whose key it is; absent: servers and back ends share the key'
+          type: string
+        payload:
+          description: if it is UTF-8
+          type: string
+        payload_b64:
+          description: otherwise
+          type: string
+      required:
+        - client
+        - due
+        - from
+        - key
+      type: object
+    ScheduleSelection:
+      additionalProperties: false
+      description: ScheduleSelection names schedules by one of client, prefix and kind.
+      properties:
+        client:
+          type: string
+        key:
+          description: 'with client: only this schedule'
+          type: string
+        kind:
+          description: the pattern of a recorded kind, without the ids of longer kinds
+          type: string
+        owner:
+          description: 'with key: as the listing has it'
+          type: string
+        prefix:
+          description: 'the beginning of the ids; empty: all ids'
+          type: string
+        tenant:
+          type: string
+      type: object
     Scheduled:
       description: Scheduled describes the messages that are scheduled for a user.
       properties:
@@ -3958,6 +4242,19 @@ components:
           description: when the first one is sent
           format: date-time
           type: string
+      type: object
+    Schedules:
+      description: Schedules is a page of schedules, sorted by id, owner and key. A page ends early after about 1 MiB of payloads.
+      properties:
+        next:
+          description: 'the cursor of the next page; absent: this is the last one'
+          type: string
+        schedules:
+          items:
+            $ref: '#/components/schemas/Schedule'
+          type: array
+      required:
+        - schedules
       type: object
     Scope:
       description: What an API key may do.
@@ -4350,6 +4647,77 @@ components:
       required:
         - leader_heard_ms
         - node
+      type: object
+    State:
+      description: State is what a program has saved for an id.
+      properties:
+        bytes:
+          format: int64
+          minimum: 0
+          type: integer
+        client:
+          type: string
+        json:
+          description: the value is valid JSON
+          type: boolean
+        kind:
+          description: the pattern of the id's kind
+          type: string
+        max_bytes:
+          description: the largest state that the cluster takes
+          format: int64
+          minimum: 0
+          type: integer
+        value:
+          description: if it is UTF-8. The answer to a replacement has no value
+          type: string
+        value_b64:
+          description: otherwise
+          type: string
+        version:
+          description: 'changes with each save; 0: there is no state'
+          pattern: ^[0-9]+$
+          type: string
+      required:
+        - bytes
+        - client
+        - json
+        - max_bytes
+        - version
+      type: object
+    StateSize:
+      description: StateSize names an id that has a state.
+      properties:
+        bytes:
+          format: int64
+          minimum: 0
+          type: integer
+        client:
+          type: string
+      required:
+        - bytes
+        - client
+      type: object
+    States:
+      description: States is a page of the ids that have a state, sorted by id.
+      properties:
+        counting:
+          description: the store has not counted those states yet
+          type: boolean
+        next:
+          description: 'the cursor of the next page; absent: this is the last one'
+          type: string
+        states:
+          items:
+            $ref: '#/components/schemas/StateSize'
+          type: array
+        unnamed:
+          description: states of any ids that release 0.10.0 has stored without a name. Each is listed from its next load on
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - states
       type: object
     StoreCheck:
       description: StoreCheck compares the replicas of the stored conversations as they were at one moment.
@@ -6998,6 +7366,48 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Let a user send to a group that is for announcements
       x-scope: history
+  /v1/ids/{client}:
+    delete:
+      operationId: deleteClientData
+      parameters:
+        - in: path
+          name: client
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DeletedID'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Remove the state, the jobs and the schedules of an id, but not what it has sent; may be retried
+      x-scope: admin
   /v1/import:
     post:
       operationId: importMessages
@@ -7036,6 +7446,155 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Store messages of another system with their original times; may be retried
       x-scope: history
+  /v1/jobs:
+    get:
+      operationId: listJobs
+      parameters:
+        - in: query
+          name: state
+          schema:
+            $ref: '#/components/schemas/JobFilter'
+        - in: query
+          name: at
+          schema:
+            type: string
+        - in: query
+          name: key
+          schema:
+            type: string
+        - in: query
+          name: from
+          schema:
+            type: string
+        - in: query
+          name: client
+          schema:
+            type: string
+        - in: query
+          name: prefix
+          schema:
+            type: string
+        - in: query
+          name: kind
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Jobs'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of the jobs of an id, a prefix or a kind. state is all, waiting, failing, set_aside or failed
+      x-scope: history
+  /v1/jobs/discard:
+    post:
+      operationId: discardJobs
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/JobSelection'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FailedCount'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: End jobs as failed, also those that only wait
+      x-scope: admin
+  /v1/jobs/retry:
+    post:
+      operationId: retryJobs
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/JobSelection'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FailedCount'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Try jobs that are failing or set aside again now
+      x-scope: admin
   /v1/kinds:
     get:
       operationId: listKinds
@@ -7066,8 +7625,8 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: The kinds of ids that the cluster has recorded
-      x-scope: admin
+      summary: The kinds of ids that the cluster has recorded, with the totals of their ids, states, jobs and schedules
+      x-scope: read
   /v1/kinds/{pattern}:
     delete:
       operationId: removeKind
@@ -8662,6 +9221,101 @@ paths:
           $ref: '#/components/responses/Unavailable'
       summary: 'Follow the table: one RouteEvent per line. The last one, event end, gives the reason, such as a revoked or expired API key'
       x-scope: read
+  /v1/schedules:
+    get:
+      operationId: listSchedules
+      parameters:
+        - in: query
+          name: client
+          schema:
+            type: string
+        - in: query
+          name: prefix
+          schema:
+            type: string
+        - in: query
+          name: kind
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Schedules'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of the messages that are scheduled for an id, a prefix or a kind
+      x-scope: history
+  /v1/schedules/discard:
+    post:
+      operationId: discardSchedules
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ScheduleSelection'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DiscardedSchedules'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Remove scheduled messages
+      x-scope: admin
   /v1/services:
     get:
       operationId: listServices
@@ -8707,6 +9361,152 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: One page of a tenant's services
       x-scope: groups
+  /v1/states:
+    get:
+      operationId: listStates
+      parameters:
+        - in: query
+          name: client
+          schema:
+            type: string
+        - in: query
+          name: prefix
+          schema:
+            type: string
+        - in: query
+          name: kind
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/States'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: 'One page of the ids that have a state: all, those with a prefix, or those of a kind'
+      x-scope: history
+  /v1/states/{client}:
+    get:
+      operationId: getState
+      parameters:
+        - in: path
+          name: client
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/State'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: The state of an id, without opening the id
+      x-scope: history
+    put:
+      operationId: replaceState
+      parameters:
+        - in: path
+          name: client
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReplaceStateRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/State'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Replace the state of an id, and take the id from its holder
+      x-scope: admin
   /v1/store:
     get:
       operationId: getStore

@@ -62,6 +62,7 @@ type Route struct {
 	// while the client is away: at most 20 subscriptions of its persistent session
 	StoredSubscriptions []string `json:"stored_subscriptions,omitempty"`
 
+	Kind string `json:"kind,omitempty"` // the pattern of the id's kind
 	// in a linearizable answer, if a Go program has saved state for the id
 	State *SavedState `json:"state,omitzero"`
 

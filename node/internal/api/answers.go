@@ -33,18 +33,20 @@ func MessageOf(c *store.Change) admin.StoredMessage {
 	m.Version = uint64(store.VersionOf(c))
 	addState(&m, c.State)
 	m.Data = admin.JSON(c.Data)
-	_, payload := c.Content()
-	switch {
-	case c.Gone:
-	case utf8.Valid(payload):
-		m.Payload = new(string(payload))
-	default:
-		m.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
+	if _, payload := c.Content(); !c.Gone {
+		m.Payload, m.PayloadB64 = textOrBase64(payload)
 	}
 	for _, r := range c.Refs {
 		m.Refs = append(m.Refs, admin.MessageRef{Kind: KindOf(r.Kind), With: r.To, Seq: r.Seq})
 	}
 	return m
+}
+
+func textOrBase64(b []byte) (text, encoded *string) {
+	if utf8.Valid(b) {
+		return new(string(b)), nil
+	}
+	return nil, new(base64.StdEncoding.EncodeToString(b))
 }
 
 // addState adds what revisions have made of a message. s may be nil.

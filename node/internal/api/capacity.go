@@ -100,9 +100,13 @@ func (s *Service) tableHints() []string {
 // maxQuotaHints bounds the tenants that the health check names.
 const maxQuotaHints = 10
 
+func hasWorkingWriter(copies []coordinator.Copy) bool {
+	return slices.ContainsFunc(copies, func(c coordinator.Copy) bool { return c.Writes && c.Problem == "" })
+}
+
 // quotaHints warns of the fullest quotas. Without a working writer it says nothing: checkStore does.
 func (s *Service) quotaHints(ctx context.Context, copies []coordinator.Copy) (hints []string) {
-	if !slices.ContainsFunc(copies, func(c coordinator.Copy) bool { return c.Writes && c.Problem == "" }) {
+	if !hasWorkingWriter(copies) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

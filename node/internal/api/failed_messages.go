@@ -1,13 +1,8 @@
 package api
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/base64"
 	"fmt"
-	"slices"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -18,148 +13,22 @@ import (
 
 // This file serves the stored messages that ids have failed at, and tells senders what has become of theirs.
 
-// failedEntry is a failed message, and the ops that resolve it.
-type failedEntry struct {
-	admin.FailedMessage
-
-	retry, discard store.Op
+// FailedJobs returns the same selection for Jobs, RetryJobs and DiscardJobs.
+func FailedJobs(of admin.FailedSelection) JobSelection {
+	return JobSelection{Tenant: of.Tenant, Client: of.Client, Prefix: of.Prefix, State: admin.JobsFailed, At: of.At}
 }
 
-// keysOfFailed returns the ranges of the messages that are set aside, and of those that are still failing. They are in the
-// order of their keys.
-func keysOfFailed(of admin.FailedSelection) (setAside, failing store.Keys) {
-	if of.Prefix != nil {
-		prefix := wire.ClientID{Tenant: of.Tenant, ID: *of.Prefix}
-		return store.SetAsideWithPrefix(prefix), store.FailingWithPrefix(prefix)
-	}
-	id := wire.ClientID{Tenant: of.Tenant, ID: of.Client}
-	return store.SetAsideOf(id, store.At(of.At)), store.FailingOf(id)
-}
-
-func conversationOf(name store.JobName) admin.MessageRef {
-	switch {
-	case name.Seq == 0:
-		return admin.MessageRef{}
-	case name.With.Kind == wire.ToGroup:
-		return admin.MessageRef{Kind: wire.ToGroup, With: name.With.Name, Seq: uint64(name.Seq)}
-	}
-	return admin.MessageRef{Kind: wire.ToUser, With: name.With.Name, Seq: uint64(name.Seq)}
-}
-
-func entryOfSetAside(m *store.SetAsideMessage) failedEntry {
-	return failedEntry{
-		Client: m.ID.ID, At: uint64(m.At), State: admin.FailedSetAside, Conversation: conversationOf(m.Name()),
-		Attempts: uint32(m.Attempts), Error: m.Error, Time: time.UnixMilli(m.Time).UTC(),
-		retry: m.Op(store.Retry, m.ID), discard: m.Op(store.Discard, m.ID),
-	}
-}
-
-func entryOfFailing(m *store.FailingMessage) failedEntry {
-	name := cmp.Or(m.Name, store.JobName{At: m.At, With: store.Address{Name: m.ID.User()}})
-	e := failedEntry{
-		Client: m.ID.ID, At: uint64(m.At), State: admin.FailedBlocked, Conversation: conversationOf(name),
-		Attempts: uint32(m.Attempts), Error: store.HolderEnded,
-		retry: name.Op(store.Revisit, m.ID), discard: name.Op(store.GiveUp, m.ID),
-	}
-	if !m.IsBlocked() {
-		e.State, e.Error = admin.FailedRetrying, cmp.Or(m.LastError(), m.Error)
-	}
-	if m.Until != 0 && !m.IsBlocked() {
-		e.NextAttempt = time.UnixMilli(m.Until).UTC()
-	}
-	return e
-}
-
-// failedPage returns the failed messages from a key on, which may be nil. next is where they continue, or nil.
-func (s *Service) failedPage(ctx context.Context, of admin.FailedSelection, from []byte, limit int) (page []failedEntry, next []byte, _ error) {
-	setAside, failing := keysOfFailed(of)
-	switch {
-	case from == nil:
-	case bytes.HasPrefix(from, setAside.From):
-		setAside.From = from
-	case bytes.HasPrefix(from, failing.From):
-		setAside, failing.From = store.Keys{}, from
-	default:
-		return nil, nil, wire.Errorf(wire.BadRequest, "the cursor is not from this listing: start again without one")
-	}
-	if setAside.From != nil {
-		messages, next, err := store.ListSetAside(s.asking(ctx), setAside, limit)
-		for i := range messages {
-			page = append(page, entryOfSetAside(&messages[i]))
-		}
-		if err != nil || next != nil {
-			return page, next, err
-		}
-	}
-	messages, next, err := store.ListFailing(s.asking(ctx), failing, limit-len(page))
-	for i := range messages {
-		if of.At == 0 || of.At == uint64(messages[i].At) {
-			page = append(page, entryOfFailing(&messages[i]))
-		}
-	}
-	return page, next, err
-}
-
-// FailedMessages lists a page of the failed messages.
+// FailedMessages lists a page of the failed jobs, without their messages.
 func (s *Service) FailedMessages(ctx context.Context, of admin.FailedSelection, cursor string, limit int) (admin.FailedMessages, error) {
-	from, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil {
-		return admin.FailedMessages{}, wire.Errorf(wire.BadRequest, "the cursor is not from this listing: start again without one")
-	}
-	if cursor == "" {
-		from = nil
-	}
-	entries, next, err := s.failedPage(ctx, of, from, limit)
-	page := admin.FailedMessages{Next: base64.RawURLEncoding.EncodeToString(next)}
-	for _, e := range entries {
-		page.Messages = append(page.Messages, e.FailedMessage)
+	jobs, err := s.jobs(ctx, FailedJobs(of), cursor, limit, false)
+	page := admin.FailedMessages{Next: jobs.Next}
+	for _, j := range jobs.Jobs {
+		page.Messages = append(page.Messages, admin.FailedMessage{
+			Client: j.Client, At: j.At, State: j.State, Conversation: j.Conversation,
+			Attempts: j.Attempts, Error: j.Error, Time: j.SetAside, NextAttempt: j.NextAttempt,
+		})
 	}
 	return page, err
-}
-
-// ResolveFailed retries or discards failed messages. It passes each one once, even if that fails again meanwhile.
-func (s *Service) ResolveFailed(ctx context.Context, of admin.FailedSelection, retry bool) (done admin.FailedCount, _ error) {
-	setAside, failing := keysOfFailed(of)
-	// Those that are still failing come first, because one that is retried may soon be among them.
-	for _, part := range []struct {
-		from     []byte
-		setAside bool
-	}{{failing.From, false}, {setAside.From, true}} {
-		for from := part.from; from != nil && bytes.HasPrefix(from, part.from); {
-			entries, next, err := s.failedPage(ctx, of, from, store.StepOps)
-			if err == nil {
-				entries = slices.DeleteFunc(entries, func(e failedEntry) bool { return (e.State == admin.FailedSetAside) != part.setAside })
-				err = s.resolveFailed(ctx, entries, retry, &done)
-			}
-			if err != nil {
-				return done, err
-			}
-			from = next
-		}
-	}
-	return done, nil
-}
-
-func (s *Service) resolveFailed(ctx context.Context, entries []failedEntry, retry bool, done *admin.FailedCount) error {
-	ops := make([]store.Op, len(entries))
-	for i, e := range entries {
-		if ops[i] = e.discard; retry {
-			ops[i] = e.retry
-		}
-	}
-	answers, err := s.Coordinator.DoAll(ctx, storeWait, ops...)
-	for _, a := range answers {
-		switch a.Code {
-		case wire.OK:
-			done.Count++
-		case wire.Gone:
-			done.Deleted++
-		case wire.Superseded: // another call has been faster, or the message is done
-		default:
-			return wire.Errorf(a.Code, "the store has refused a part of the messages: try again")
-		}
-	}
-	return err
 }
 
 // MessageStatus tells what has become of a stored message. With cancel, it first recalls the message, or fails.

@@ -25,8 +25,16 @@ func (s *Service) Kinds(ctx context.Context) (admin.Kinds, error) {
 	if err := s.fresh(ctx, "which kinds are recorded"); err != nil {
 		return list, err
 	}
-	for _, k := range s.Table.IDKinds() {
+	kinds := s.Table.IDKinds()
+	if len(kinds) == 0 {
+		return list, nil
+	}
+	for _, k := range kinds {
 		list.Kinds = append(list.Kinds, s.describeKind(k))
+	}
+	s.addOpenIDs(ctx, &list)
+	if err := s.addTotals(ctx, &list, kinds); err != nil {
+		list.TotalsError = err.Error()
 	}
 	return list, nil
 }
@@ -49,6 +57,10 @@ func (s *Service) findKind(ctx context.Context, pattern string) (_ raftfsm.IDKin
 	return kind, recorded, err
 }
 
+func errNoKind(pattern string) error {
+	return admin.Errorf(admin.StatusNotFound, "the cluster has recorded no kind %q", pattern).WithHint("`imctl kind list` shows the kinds")
+}
+
 // AddKind records a kind whoever has its names, so that a program can declare it. A recorded kind stays as it is.
 func (s *Service) AddKind(ctx context.Context, pattern string) (admin.Kind, error) {
 	kind, recorded, err := s.findKind(ctx, pattern)
@@ -69,7 +81,7 @@ func (s *Service) RemoveKind(ctx context.Context, pattern string, force bool) er
 	case err != nil:
 		return err
 	case !recorded:
-		return admin.Errorf(admin.StatusNotFound, "the cluster has recorded no kind %q", pattern).WithHint("`imctl kind list` shows the kinds")
+		return errNoKind(pattern)
 	case len(ondemand.InstancesOf(s.Table, kind)) > 0:
 		return admin.Errorf(admin.StatusConflict, "a program still declares the kind %q, and would record it again", pattern).
 			WithHint("stop its instances first, or deploy them without the kind")
@@ -87,8 +99,8 @@ func (s *Service) RemoveKind(ctx context.Context, pattern string, force bool) er
 
 func (s *Service) checkKindIsUnused(ctx context.Context, kind raftfsm.IDKind) error {
 	const forcing = "With --force the data stays, and a shorter kind or a person with such a name gets it"
-	if !s.Coordinator.InDatabase() && len(s.Table.Settings().History) == 0 {
-		return nil // nothing was ever stored
+	if !s.hasStore() {
+		return nil
 	}
 	found, err := idkinds.FindData(s.asking(ctx), s.Table.IDKinds(), kind)
 	switch {
@@ -96,7 +108,7 @@ func (s *Service) checkKindIsUnused(ctx context.Context, kind raftfsm.IDKind) er
 		return err
 	case found != "":
 		return admin.Errorf(admin.StatusConflict, "the kind %q is in use: %s", kind.Pattern(), found).
-			WithHint("let its program finish the work, or delete such ids with `imctl history forget`. %s", forcing)
+			WithHint("let its program finish the work, or delete such ids with `imctl state delete`. %s", forcing)
 	case kind.Inherited:
 		return admin.Errorf(admin.StatusConflict, "the ids of the kind %q may have states from before feature level %d, which are stored without names",
 			kind.Pattern(), raftfsm.ProgramFeatureLevel).WithHint("if you no longer need them, add --force. %s", forcing)

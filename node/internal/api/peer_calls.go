@@ -101,6 +101,7 @@ func (s *Service) Register() {
 	s.Mesh.Handle(wire.CallTrace, wire.Answer(s.traceHere))
 	s.Mesh.Handle(wire.CallApplied, wire.Answer(s.applied))
 	s.Mesh.Handle(wire.CallRecent, wire.Answer(s.recentHere))
+	s.Mesh.Handle(wire.CallKindSessions, wire.Answer(s.kindSessionsHere))
 	s.Mesh.Handle(wire.CallDeposit, wire.Answer(s.depositHere))
 }
 

@@ -98,7 +98,7 @@ func (s *Service) describeRoute(route raftfsm.Route, out *admin.Route) {
 	if leader, known := s.Store.Leader(); known { // after the answer, which may have waited for a new one
 		out.Leader = s.Table.NameOf(leader)
 	}
-	if !out.Found {
+	if out.Kind = s.patternOf(wire.ClientID{Tenant: out.Tenant, ID: out.Client}); !out.Found {
 		return
 	}
 	out.Incarnation, out.Session, out.Epoch = route.Incarnation, route.Session.String(), route.Epoch

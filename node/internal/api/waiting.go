@@ -19,7 +19,7 @@ func (s *Service) waitingMessages(ctx context.Context, c wire.ClientID) *admin.W
 	reply, err := s.Coordinator.Read(ctx, store.QuestionOf(store.BadgeQuery(c.Tenant, c.User())))
 	var setAside []store.IndexEntry
 	if err == nil {
-		setAside, err = store.ReadIndex(s.asking(ctx), store.SetAsideOf(c, 0), store.MaxPage)
+		setAside, err = store.ReadIndex(s.asking(ctx), store.SetAsideOf(c), store.MaxPage)
 	}
 	var jobs []store.IndexEntry
 	if err == nil {

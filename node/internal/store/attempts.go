@@ -112,6 +112,16 @@ func (a *Attempts) FailureOf(at At) *Failed {
 	return nil
 }
 
+// firstFailure returns the entry of the oldest message that has been tried, or nil.
+func (a *Attempts) firstFailure() (first *Failed) {
+	for i := range a.Failures {
+		if f := &a.Failures[i]; f.Attempts > 0 && (first == nil || f.At < first.At) {
+			first = f
+		}
+	}
+	return first
+}
+
 func attemptsKey(id string) []byte {
 	return append([]byte{rowAttempts}, strings.TrimPrefix(id, UserOf(id))...)
 }
@@ -138,7 +148,7 @@ func (d *Txn[K]) expiryOfNewAttempts() []byte {
 // putAttempts lists a record with a failure in the index Y. It then does not expire.
 func (d *Txn[K]) putAttempts(id string, a *Attempts) {
 	row := IDRow{Value: encoded(a), Index: d.expiryOfNewAttempts()}
-	if slices.ContainsFunc(a.Failures, func(f Failed) bool { return f.Attempts > 0 }) {
+	if a.firstFailure() != nil {
 		row.Index = []byte{indexOfFailing}
 	}
 	d.putIDRow(UserOf(id), attemptsKey(id), row)

@@ -24,6 +24,8 @@ type attributeCache[K comparable] struct {
 
 	namespaces map[K]*heldNamespace[K]
 	unused     []HeldAttribute[K] // allocated together
+
+	totalsCache
 }
 
 // NamespaceRange names some attributes of a namespace, for a Txn's store.
@@ -298,11 +300,13 @@ func (d *Txn[K]) Needed() iter.Seq[*HeldAttribute[K]] {
 // Changed returns the attributes that the store must write or delete, in any order. The change that a former value owns
 // goes with it.
 func (d *Txn[K]) Changed() iter.Seq[*HeldAttribute[K]] {
+	d.encodeTotals()
 	return d.heldIf(func(n *HeldAttribute[K]) bool { return n.changed })
 }
 
 // Written returns those of Changed that exist.
 func (d *Txn[K]) Written() iter.Seq[*HeldAttribute[K]] {
+	d.encodeTotals()
 	return d.heldIf(func(n *HeldAttribute[K]) bool { return n.changed && n.exists })
 }
 

@@ -52,7 +52,7 @@ func (d *Txn[K]) dropDueJobs(o *Op) (dropped bool) {
 		}
 		key, job := keyAt(rowJob, at), decoded[queuedJob](link.Value)
 		d.dropAttribute(d.namespaceOfID(id), idRowKey(id, key))
-		d.dropEntries(id, key, &IDRow{Index: []byte{indexOfJobs}})
+		d.dropEntries(id, key, &IDRow{Value: link.Value, Index: []byte{indexOfJobs}})
 		d.dropJobParts(id, at, job)
 		d.recordKey(id, at, job, cancelled, true)
 		dropped = true

@@ -201,9 +201,9 @@ func (d *Txn[K]) cancelJob(o *Op) Answer {
 // Op returns an op of an operator for a message that is still failing:
 //
 //	Revisit  its next attempt need not wait
-//	GiveUp   it ends as failed
+//	GiveUp   it ends as failed; so does a job that only waits
 //
-// The answer is Superseded if the message is not failing at present.
+// The answer is Superseded if that does not apply to the message at present.
 func (j JobName) Op(kind Kind, id wire.ClientID) Op {
 	return Op{Kind: kind, Tenant: id.Tenant, From: id.ID, To: j.With, Seq: j.Seq, ID: uint64(j.At)}
 }
@@ -225,14 +225,25 @@ func (d *Txn[K]) revisit(o *Op) Answer {
 	return Answer{Code: wire.OK, At: d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: o.From})}
 }
 
-// giveUp leaves the read mark to the id's holder, which skips a message with a receipt.
+// Discarded is the error of a job that an operator has ended before any attempt has failed.
+const Discarded = "an operator has discarded the job"
+
+// giveUp leaves the read mark to the id's holder, which skips a message with a receipt. A handler that runs the job at the moment
+// cannot commit it any more.
 func (d *Txn[K]) giveUp(o *Op) Answer {
-	f := d.attemptsOf(o.From).FailureOf(At(o.ID))
-	if f == nil {
+	at, attempts := At(o.ID), d.attemptsOf(o.From)
+	job, isRetry := d.waitingJob(o.From, at)
+	outcome, f := Failed{At: at, Error: Discarded}, attempts.FailureOf(at)
+	if f != nil {
+		outcome = f.outcome()
+	} else if job == nil && !isRetry {
 		return Answer{Code: wire.Superseded}
 	}
-	d.finishJob(o.From, JobName{At: f.At, Seq: o.Seq}, Verdict{State: wire.MessageFailed, Failed: f.outcome()})
+	d.finishJob(o.From, JobName{At: at, Seq: o.Seq}, Verdict{State: wire.MessageFailed, Failed: outcome})
 	d.putEmptyReceipt(o.From, o.Seq)
+	if f == nil && !isRetry && attempts.cancellation(at, job.Time) == wire.OK { // the holder finds out when it reserves the job
+		return Answer{Code: wire.OK}
+	}
 	return Answer{Code: wire.OK, At: d.tellHolder(wire.ClientID{Tenant: o.Tenant, ID: o.From})}
 }
 

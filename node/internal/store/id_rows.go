@@ -25,7 +25,7 @@ const (
 )
 
 // indexes has the first byte of each IDRow.Index. No other attribute of the store's namespace may begin with one of them.
-const indexes = "EFYNPQTW"
+const indexes = "EFYNPQTWLS"
 
 // IDRow is the content of an id row.
 type IDRow struct {
@@ -130,6 +130,7 @@ func (d *Txn[K]) namespaceOfID(id string) K {
 
 // needIDRow names a row. Of a state or a reply, the Txn gets only the beginning.
 func (d *Txn[K]) needIDRow(id string, key []byte) {
+	d.needTotals()
 	if mayBeLarge(key) {
 		d.needHead(d.namespaceOfID(id), idRowKey(id, key))
 	} else {
@@ -194,6 +195,7 @@ func (d *Txn[K]) putIDRow(id string, key []byte, row IDRow) *HeldAttribute[K] {
 		for _, entry := range row.entries(d.idRowName(id, key)) {
 			d.putAttribute(*new(K), Attribute{Key: entry}).assumeStored(entryFootprint, ReadSeldom)
 		}
+		d.tally(d.idRowName(id, key), &row, 1)
 	}
 	n := d.putAttribute(d.namespaceOfID(id), Attribute{Key: idRowKey(id, key), Value: encoded(&row), Size: idRowSize(key, row.Value)})
 	n.row = &row
@@ -224,6 +226,7 @@ func (d *Txn[K]) dropEntries(id string, key []byte, row *IDRow) {
 	for _, entry := range row.entries(d.idRowName(id, key)) {
 		d.dropAttribute(*new(K), entry).assumeStored(entryFootprint, ReadSeldom)
 	}
+	d.tally(d.idRowName(id, key), row, -1)
 }
 
 func (d *Txn[K]) idRowName(id string, key []byte) IDRowName {
@@ -267,7 +270,8 @@ func (q AttributesQuery) asksForIDRows() bool {
 			return false
 		}
 		if r.Namespace == (Namespace{}) {
-			return strings.IndexByte(indexes, r.Keys.From[0]) >= 0 || bytes.Equal(r.Keys.From, firstQueueingKey)
+			first := r.Keys.From[0]
+			return strings.IndexByte(indexes, first) >= 0 || first == firstQueueingKey[0] || first == totalsKey[0]
 		}
 		return r.Keys.From[0] == attributeIDRows || r.Keys.From[0] == attributeJobCopy
 	})
@@ -296,7 +300,7 @@ func ReadIDRows(ask Asking, id wire.ClientID, keys Keys, most int) ([]KeyedIDRow
 func ReadNamedIDRows(ask Asking, names ...IDRowName) ([]*IDRow, error) {
 	var q AttributesQuery
 	for _, name := range names {
-		q.Ranges = append(q.Ranges, AttributeRange{Namespace: namespaceOfID(name.ID), Keys: Only(idRowKey(name.ID.ID, name.Key))})
+		q.Ranges = append(q.Ranges, name.attributeRange())
 	}
 	found, err := askRanges(ask, q)
 	if err != nil {
@@ -326,35 +330,6 @@ func ReadIndex(ask Asking, keys Keys, most int) ([]IndexEntry, error) {
 		entries[i] = indexEntryOf(n.Key)
 	}
 	return entries, nil
-}
-
-// eachListedRow visits the rows of the first entries in a range of an index, except those that are deleted meanwhile. next is
-// where the range continues, or nil.
-func eachListedRow(ask Asking, keys Keys, most int, visit func(IDRowName, *IDRow)) (next []byte, _ error) {
-	entries, err := ReadIndex(ask, keys, most+1)
-	if err != nil {
-		return nil, err
-	}
-	if len(entries) > most {
-		entries, next = entries[:most], entries[most].Position
-	}
-	for len(entries) > 0 {
-		q := AttributesQuery{Cut: true}
-		for _, e := range entries {
-			q.Ranges = append(q.Ranges, AttributeRange{Namespace: namespaceOfID(e.ID), Keys: Only(idRowKey(e.ID.ID, e.Key))})
-		}
-		found, err := askRanges(ask, q)
-		if err != nil {
-			return nil, err
-		}
-		for i := range found {
-			if len(found[i]) > 0 {
-				visit(entries[i].IDRowName, idRowOf(&found[i][0]))
-			}
-		}
-		entries = entries[len(found):]
-	}
-	return next, nil
 }
 
 // IDRowsOfUser names some of the rows that go with a user: up to most of the user's own ids, and as many that have the

@@ -56,12 +56,15 @@ func TestIndexFollowsIDRows(t *testing.T) {
 }
 
 func TestKeysOfTheStoresNamespaceAreDistinct(t *testing.T) {
-	ofIDRows := []byte{indexOfExpiries, indexOfSetAside, indexOfFailing, indexOfStates, indexOfParties, indexOfJobs, indexDue[0], indexOfWaking}
+	ofIDRows := []byte{
+		indexOfExpiries, indexOfSetAside, indexOfFailing, indexOfStates, indexOfParties, indexOfJobs, indexDue[0], indexOfWaking,
+		indexOfLargeStates, indexOfSchedules,
+	}
 	if string(ofIDRows) != indexes {
 		t.Errorf("the indexes begin with %q, and not with %q", ofIDRows, indexes)
 	}
 	seen := map[byte]bool{}
-	for _, first := range append(ofIDRows, attributeGroupRules[0], attributeRoom, attributeStamps, attributeStreams, firstQueueingKey[0]) {
+	for _, first := range append(ofIDRows, attributeGroupRules[0], attributeRoom, attributeStamps, attributeStreams, firstQueueingKey[0], totalsKey[0]) {
 		if seen[first] {
 			t.Errorf("two kinds of keys begin with %q", first)
 		}

@@ -126,11 +126,14 @@ type idStateRules interface {
 	needWholeIDState(*Op)
 	needSaving(*Op)
 	needExpiring(*Op)
+	needCount(*Op)
 
 	loadIDState(*Op) Answer
 	fenceIDState(*Op) Answer
 	saveIDState(*Op) Answer
+	replaceIDState(*Op) Answer
 	expireIDRows(*Op) Answer
+	applyCount(*Op) Answer
 }
 
 func (d *Txn[K]) needIDState(o *Op) {
@@ -146,6 +149,7 @@ func (d *Txn[K]) needWholeIDState(o *Op) {
 func isOfState(key []byte) bool { return bytes.Equal(key, stateKey) || bytes.Equal(key, fenceKey) }
 
 func (d *Txn[K]) dropIDState(id string) {
+	d.tallyResize(id, d.idStateSize(id), 0)
 	d.dropIDRow(id, stateKey)
 	d.dropIDRow(id, fenceKey)
 }
@@ -158,7 +162,7 @@ func (d *Txn[K]) idStateSize(id string) int {
 	return 0
 }
 
-func valueSize(state *Attribute) int { return state.Size - idRowSize(stateKey, nil) - stateHeadBytes }
+func valueSize(state *Attribute) int { return state.Size - EmptyStateSize }
 
 // nextVersion differs for each repeat of a load, so that a repeat cannot revive a version that a former holder knows.
 func (d *Txn[K]) nextVersion(version uint64, load *Op) uint64 {
@@ -266,6 +270,7 @@ func (d *Txn[K]) putIDState(id string, s *IDState) {
 	if len(s.Value) == 0 {
 		row.Index = expiryIndex(d.Time.Add(emptyStateLasts))
 	}
+	d.tallyResize(id, d.idStateSize(id), len(s.Value))
 	d.putIDRow(id, stateKey, row)
 }
 

@@ -37,7 +37,12 @@ func messageOfJob(ask Asking, id wire.ClientID, r KeyedIDRow) (*Change, error) {
 	} else if row = decoded[SetAsideMessage](r.Value).Job; row == nil {
 		return nil, nil
 	}
-	job, err := row.waiting(id, positionIn(r.Key))
+	return row.readMessage(ask, id, positionIn(r.Key))
+}
+
+// readMessage returns nil if the job's chat message has been recalled.
+func (j *queuedJob) readMessage(ask Asking, id wire.ClientID, at At) (*Change, error) {
+	job, err := j.waiting(id, at)
 	if err != nil || job.Message != nil {
 		return job.Message, err
 	}

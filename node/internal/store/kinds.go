@@ -82,6 +82,9 @@ const (
 
 	FenceState Kind = 72 // see id_fence.go
 
+	ReplaceState Kind = 73 // see state_repair.go
+	Count        Kind = 74 // see totals_count.go
+
 	// Jobs, see queue.go and finish.go.
 	OpenQueue   Kind = 80
 	Queued      Kind = 81 // the change of a Send that is no chat message
@@ -251,6 +254,11 @@ var kinds = [256]Traits{
 	},
 	ClearState:   {Maker: AnyUser, In: AnyConversation, Format: Format10, need: txnRules.needSaving, rule: txnRules.saveIDState},
 	ExpireIDRows: {Maker: Node, In: AnyConversation, Format: Format10, need: txnRules.needExpiring, rule: txnRules.expireIDRows},
+	ReplaceState: {
+		Maker: Operator, In: AnyConversation, Format: Format11, Space: NeedsSpace,
+		targets: stateOfID, need: txnRules.needIDState, rule: txnRules.replaceIDState,
+	},
+	Count: {Maker: Node, In: AnyConversation, Format: Format11, need: txnRules.needCount, rule: txnRules.applyCount},
 
 	// Stored messages that wait for an id, or have failed.
 	Reserve: {Maker: Node, In: AnyConversation, Format: Format10, check: checkReserve, need: txnRules.needReserve, rule: txnRules.reserve},

@@ -100,6 +100,7 @@ func (d *Txn[K]) queueOf(id string) *Queue {
 
 func (d *Txn[K]) needQueueing(o *Op) {
 	d.needAttribute(*new(K), firstQueueingKey)
+	d.needTotals()
 	if !o.Queueing.OfKind {
 		d.needIDRow(o.To.Name, queueKey)
 	}
@@ -229,8 +230,12 @@ type WaitingJob struct {
 	Message *Change // nil for a chat message: see ReadJobCopy
 }
 
+func (j *queuedJob) name(id wire.ClientID, at At) JobName {
+	return JobName{At: at, With: Address{Name: cmp.Or(j.With, id.User())}, Seq: j.Seq}
+}
+
 func (j *queuedJob) waiting(id wire.ClientID, at At) (WaitingJob, error) {
-	w := WaitingJob{JobName: JobName{At: at, With: Address{Name: cmp.Or(j.With, id.User())}, Seq: j.Seq}}
+	w := WaitingJob{JobName: j.name(id, at)}
 	if j.Message == nil {
 		return w, nil
 	}

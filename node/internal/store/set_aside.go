@@ -1,10 +1,6 @@
 package store
 
-import (
-	"encoding/binary"
-
-	"imroute/mesh/wire"
-)
+import "imroute/mesh/wire"
 
 // A message that has failed for good is set aside: it is marked as read or leaves the queue, so that the next one can begin,
 // and an id row names it until an operator retries or discards it. That row takes over the row of a job. The text of any other
@@ -12,7 +8,7 @@ import (
 // unnoticed.
 //
 //	f at → SetAsideMessage    listed in the index F
-//	c at → SetAsideMessage    the id's holder is to try it again; a job is listed in the index Q
+//	c at → SetAsideMessage    the id's holder is to try it again; listed in the index Q from Format11 on
 //
 // An attribute of the message itself tells its sender of the failure, also after the message was discarded:
 //
@@ -33,8 +29,6 @@ type SetAsideMessage struct {
 	Time int64   `cbor:"4,keyasint,omitempty"` // when it was set aside, in milliseconds; set by the store
 
 	Job *queuedJob `cbor:"5,keyasint,omitempty"` // set by the store, unless the message had no row in the queue
-
-	ID wire.ClientID `cbor:"-"` // set by ListSetAside
 }
 
 // Verdict is what the sender learns of a message that was set aside or has expired, and of a job with a key.
@@ -137,7 +131,7 @@ func (d *Txn[K]) retry(o *Op) Answer {
 		return Answer{Code: wire.Gone}
 	}
 	d.dropIDRow(o.From, keyAt(rowSetAside, at))
-	if row.Index = nil; job != nil {
+	if row.Index = nil; job != nil || d.hasTotals() {
 		row.Index = []byte{indexOfJobs}
 	}
 	d.putIDRow(o.From, keyAt(rowRetry, at), *row)
@@ -178,25 +172,8 @@ func AllSetAside() Keys { return Under([]byte{indexOfSetAside}) }
 // SetAsideWithPrefix is the part of AllSetAside for the ids of a tenant that begin with prefix.ID.
 func SetAsideWithPrefix(prefix wire.ClientID) Keys { return indexWithPrefix(indexOfSetAside, prefix) }
 
-// SetAsideOf is the part for one id, or only for its message with a position other than 0.
-func SetAsideOf(id wire.ClientID, at At) Keys {
-	keys := SetAsideWithPrefix(id)
-	prefix := append(keys.From, 0)
-	if at != 0 {
-		prefix = binary.BigEndian.AppendUint64(append(prefix, rowSetAside), uint64(at))
-	}
-	return Under(prefix)
-}
-
-// ListSetAside returns the first messages in a part of AllSetAside. next is where that part continues, or nil.
-func ListSetAside(ask Asking, keys Keys, most int) (messages []SetAsideMessage, next []byte, _ error) {
-	next, err := eachListedRow(ask, keys, most, func(name IDRowName, row *IDRow) {
-		m := *decoded[SetAsideMessage](row.Value)
-		m.ID, m.Job = name.ID, nil
-		messages = append(messages, m)
-	})
-	return messages, next, err
-}
+// SetAsideOf is the part for one id.
+func SetAsideOf(id wire.ClientID) Keys { return Under(append(SetAsideWithPrefix(id).From, 0)) }
 
 // Progress is how far the recipient of a direct message has got with it.
 type Progress struct {

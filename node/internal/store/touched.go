@@ -19,7 +19,7 @@ func Touched(o *Op) int {
 		if mayBeLarge(o.Payload) {
 			return handover.MaxState / 4
 		}
-	case SaveState, ClearState, Commit, ExpireIDRows:
+	case SaveState, ClearState, Commit, ExpireIDRows, ReplaceState, Count:
 		return int(min(o.Seq, MaxTouched))
 	}
 	return 0
@@ -32,6 +32,9 @@ func FreesSpace(o *Op) bool {
 		shortReply  = 1 << 10      // its receipt expires
 		smallGrowth = MessageBytes // which the row of a job makes up for
 	)
+	if o.Kind == ReplaceState {
+		return len(o.Payload) <= Touched(o)
+	}
 	if o.Kind != SaveState && o.Kind != Commit {
 		return false
 	}

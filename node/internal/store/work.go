@@ -100,10 +100,7 @@ type FailingMessage struct {
 // AllFailing is the range of the ids with such messages in all tenants.
 func AllFailing() Keys { return Under([]byte{indexOfFailing}) }
 
-// FailingWithPrefix is the part of AllFailing for the users of a tenant that begin with prefix.ID.
-func FailingWithPrefix(prefix wire.ClientID) Keys { return indexWithPrefix(indexOfFailing, prefix) }
-
-// FailingOf is the part for one id.
+// FailingOf is the part of AllFailing for one id.
 func FailingOf(id wire.ClientID) Keys {
 	return Only(indexKey([]byte{indexOfFailing}, IDRowName{wire.ClientID{Tenant: id.Tenant, ID: id.User()}, attemptsKey(id.ID)}))
 }
@@ -111,11 +108,11 @@ func FailingOf(id wire.ClientID) Keys {
 // ListFailing returns the first failing message of each of the first ids in a part of AllFailing. The later ones of an id
 // wait for that one. next is where the part continues, or nil.
 func ListFailing(ask Asking, keys Keys, most int) (messages []FailingMessage, next []byte, _ error) {
-	next, err := eachListedRow(ask, keys, most, func(name IDRowName, row *IDRow) {
-		failures := slices.DeleteFunc(decoded[Attempts](row.Value).Failures, func(f Failed) bool { return f.Attempts == 0 })
-		if len(failures) > 0 {
-			messages = append(messages, FailingMessage{slices.MinFunc(failures, byPosition), idOfAttempts(name)})
+	next, err := Paging{Most: most}.readRowsOfPage(ask, []Keys{keys}, func(e IndexEntry, row *IDRow) (int, error) {
+		if f := decoded[Attempts](row.Value).firstFailure(); f != nil {
+			messages = append(messages, FailingMessage{*f, idOfAttempts(e.IDRowName)})
 		}
+		return 0, nil
 	})
 	return messages, next, err
 }

@@ -51,6 +51,7 @@ func ForNode(p Parts) (*Metrics, error) {
 		p.upkeep(v)
 		p.history(v)
 		p.stored(v)
+		p.kinds(v)
 	})
 	m.collectors = append(m.collectors, p.Program)
 	return m, m.Register()

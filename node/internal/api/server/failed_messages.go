@@ -3,8 +3,8 @@ package server
 import (
 	"cmp"
 
-	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api"
 	"imroute/node/internal/base/idempotency"
 )
 
@@ -25,15 +25,10 @@ func checkFailedSelection(of admin.FailedSelection, what string) error {
 	switch {
 	case (of.Prefix == nil) == (of.Client == ""):
 		return badRequest(`give either the %s "client" or "prefix"`, what).WithHint("an empty prefix stands for all ids")
-	case of.Prefix == nil:
-		_, err := clientID(what+` "client"`, of.Tenant, of.Client)
-		return err
-	case of.At != 0:
+	case of.Prefix != nil && of.At != 0:
 		return badRequest(`%s "at" needs "client"`, what)
-	case len(*of.Prefix) > wire.MaxClientID:
-		return badRequest(`%s "prefix" has %d bytes: at most %d`, what, len(*of.Prefix), wire.MaxClientID)
 	}
-	return checkTenant(of.Tenant)
+	return checkIDs(admin.IDSelection{Tenant: of.Tenant, Client: of.Client, Prefix: of.Prefix}, what)
 }
 
 func resolveFailed(retry bool) handler {
@@ -47,7 +42,10 @@ func resolveFailed(retry bool) handler {
 		if err := checkFailedSelection(*of, "field"); err != nil {
 			return admin.FailedCount{}, err
 		}
-		return r.service.ResolveFailed(r.ctx, *of, retry)
+		if retry {
+			return r.service.RetryJobs(r.ctx, api.FailedJobs(*of))
+		}
+		return r.service.DiscardJobs(r.ctx, api.FailedJobs(*of))
 	})
 }
 

@@ -114,21 +114,26 @@ func repeatsSeenID(given string, m *api.Message) bool {
 	return err == nil && id != m.ID
 }
 
-func payload(text, encoded *string, limit int) (b []byte, err error) {
+func payload(text, encoded *string, limit int) ([]byte, error) {
+	return bytesOfField("payload", text, encoded, limit)
+}
+
+// bytesOfField reads a field that is given as text, or in base64 under its name and "_b64".
+func bytesOfField(name string, text, encoded *string, limit int) (b []byte, err error) {
 	switch {
 	case text == nil && encoded == nil:
-		return nil, badRequest(`field "payload" is missing`).WithHint("give the text as payload, or bytes as payload_b64")
+		return nil, badRequest(`field %q is missing`, name).WithHint("give the text as %s, or bytes as %[1]s_b64", name)
 	case text != nil && encoded != nil:
-		return nil, badRequest(`fields "payload" and "payload_b64" are both given`).WithHint("give one of them")
+		return nil, badRequest(`fields %q and "%[1]s_b64" are both given`, name).WithHint("give one of them")
 	case text != nil:
 		b = []byte(*text)
 	default:
 		if b, err = base64.StdEncoding.Strict().DecodeString(*encoded); err != nil {
-			return nil, badRequest(`field "payload_b64" is not valid base64: %v`, err).WithHint("standard alphabet, padded with =")
+			return nil, badRequest(`field "%s_b64" is not valid base64: %v`, name, err).WithHint("standard alphabet, padded with =")
 		}
 	}
 	if len(b) > limit {
-		return nil, admin.Errorf(admin.StatusTooLarge, "the payload has %d bytes: at most %d", len(b), limit)
+		return nil, admin.Errorf(admin.StatusTooLarge, "the %s has %d bytes: at most %d", name, len(b), limit)
 	}
 	return b, nil
 }

@@ -58,7 +58,7 @@ func table() []route {
 	all := slices.Concat(
 		nodeRoutes(), clusterRoutes(), keyRoutes(),
 		clientRoutes(), messagingRoutes(), groupRoutes(), mqttRoutes(),
-		historyRoutes(), workRoutes(), kindRoutes(), storeRoutes(),
+		historyRoutes(), workRoutes(), kindRoutes(), idRoutes(), storeRoutes(),
 	)
 	for i := range all {
 		all[i].parse()

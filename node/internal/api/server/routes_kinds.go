@@ -1,6 +1,7 @@
 package server
 
 import (
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/api"
 )
@@ -9,8 +10,8 @@ import (
 func kindRoutes() []route {
 	return []route{
 		{
-			endpoint: "GET /v1/kinds", handler: ask((*api.Service).Kinds),
-			id: "listKinds", summary: "The kinds of ids that the cluster has recorded",
+			endpoint: "GET /v1/kinds", scope: wire.ScopeRead, handler: ask((*api.Service).Kinds),
+			id: "listKinds", summary: "The kinds of ids that the cluster has recorded, with the totals of their ids, states, jobs and schedules",
 		},
 		{
 			endpoint: "PUT /v1/kinds/{pattern}", action: "kind.add", handler: noBody(addKind),

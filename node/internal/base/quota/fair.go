@@ -39,7 +39,10 @@ func (l Limit) Admits(h Holder, used, own, more int) bool {
 func (l Limit) spares(h Holder, own, more int) bool { return h.Operator && own+more <= int(l/8) }
 
 // Near reports whether so much is used that operators should be warned.
-func (l Limit) Near(used int) bool { return l > 0 && used >= int(l-l/5) }
+func (l Limit) Near(used int) bool { return l > 0 && used >= l.NearFrom() }
+
+// NearFrom returns the least use that is Near.
+func (l Limit) NearFrom() int { return int(l - l/5) }
 
 // Warning is the hint for a limit that is Near.
 func (l Limit) Warning(what string, used int, remedy string) string {

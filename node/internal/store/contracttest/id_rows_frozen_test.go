@@ -86,9 +86,11 @@ func checkIDRows(t *testing.T, s withMQTTState) {
 
 	work, _ := store.ReadWork(ask, sampleID)
 	want("the attempts", work.Attempts, sampleAttempts)
-	aside, _, _ := store.ListSetAside(ask, store.AllSetAside(), 9)
 	var failures []string
-	for _, m := range append(aside, work.Retries...) {
+	for _, j := range setAsideOf(t, ask, sampleID) {
+		failures = append(failures, fmt.Sprint(j.With.Name, " ", j.Seq, " ", j.Failure.Attempts, " ", j.Failure.Error))
+	}
+	for _, m := range work.Retries {
 		failures = append(failures, fmt.Sprint(m.With.Name, " ", m.Seq, " ", m.Attempts, " ", m.Error))
 	}
 	want("the messages that are set aside or retried", failures, []string{"shop 2 10 no stock", "shop 3 10 no stock"})

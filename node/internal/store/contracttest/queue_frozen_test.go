@@ -16,7 +16,7 @@ import (
 )
 
 // queueSample has each row of a queue: jobs with and without a key, a chat message, a due alarm, and jobs that are done,
-// failing, set aside and retried.
+// failing, set aside and retried. It also has their totals.
 const queueSample = sample("../../../../testdata/formats/11/queue")
 
 func sampleQueue(t *testing.T, s testStore) *jobQueue {
@@ -44,11 +44,15 @@ func tellQueue(t *testing.T, s testStore) {
 	q.does(wire.Stored, q.withoutKey(1), q.withoutKey(2), q.fromAnn("chat"))
 	q.ring("alarm")
 	q.does(wire.OK, store.Queue{Private: true}.Op(samplePrinter))
+	countAll(t, s, "order-")
 }
 
 func checkQueue(t *testing.T, s withMQTTState) {
 	q := sampleQueue(t, s)
 	q.counter = 100
+	totals, _ := store.ReadTotals(q.ask)
+	waiting, _ := totals.Kinds[0].Waiting()
+	q.want("the totals", fmt.Sprint(waiting, totals.Kinds[0].Failing, totals.Kinds[0].SetAside, totals.HasCensus, len(totals.Kinds)), "6 1 1 true 2")
 	q.does(wire.Stored, q.keyed("done"), q.withoutKey(1), q.withoutKey(2))
 	q.holds("failing 1 2 chat alarm")
 	q.knows("done aside retried failing chat", "done failed waiting waiting waiting")
@@ -61,9 +65,8 @@ func checkQueue(t *testing.T, s withMQTTState) {
 	failing, _, err := store.ListFailing(q.ask, store.AllFailing(), 9)
 	q.must(err)
 	q.want("the failing job", fmt.Sprint(failing[0].LastError(), " ", failing[0].IsBlocked()), "busy true")
-	aside, _, err := store.ListSetAside(q.ask, store.AllSetAside(), 9)
-	q.must(err)
-	q.does(wire.OK, q.failureOp(store.Retry, aside[0].Name()), store.IDRowName{ID: samplePrinter, Key: []byte("q")}.DropOp())
+	aside := setAsideOf(t, q.ask, q.id)
+	q.does(wire.OK, q.failureOp(store.Retry, aside[0].JobName), store.IDRowName{ID: samplePrinter, Key: []byte("q")}.DropOp())
 
 	work, err := store.ReadWork(q.ask, q.id)
 	q.must(err)
@@ -79,6 +82,7 @@ func checkQueue(t *testing.T, s withMQTTState) {
 		q.finish(job.JobName)
 	}
 	q.leavesNothing()
+	q.want("the totals at the end", countAll(t, s).Kinds, "[{ 0 0 [] 0 0 0}]")
 }
 
 func TestFrozenQueue(t *testing.T) {
@@ -101,6 +105,7 @@ func TestFrozenOpsOfQueue(t *testing.T) {
 		send, q.alarm(store.Schedule, "b", 2), store.Queue{ForUser: true, Private: true}.Op(q.id), reservation.Op(q.id),
 		store.FinishOp(q.id, store.Finished{JobName: job, Expired: true, Unmarked: true}), q.commitOp(&stateHolder{version: 1}, job, "c"),
 		q.cancelOp(job, "a"), q.failureOp(store.SetAside, job), job.Op(store.Revisit, q.id), job.Op(store.GiveUp, q.id),
+		store.Replacement{Value: []byte("d"), IfVersion: 1, Next: 2, Replaces: 3}.Op(q.id), store.Census{States: 4}.Op(),
 	}
 	var lines bytes.Buffer
 	for _, op := range ops {

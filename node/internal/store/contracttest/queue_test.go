@@ -323,7 +323,7 @@ func testFailingJob(q *jobQueue) {
 	}
 	for _, send := range []func(string) store.Op{q.keyed, q.fromAnn} {
 		job := q.store(send("poison"))
-		q.does(wire.Superseded, job.Op(store.Revisit, q.id), job.Op(store.GiveUp, q.id))
+		q.does(wire.Superseded, job.Op(store.Revisit, q.id))
 		failure := store.Failed{At: job.At, Name: job, Attempts: 4, Until: 7, Alone: store.MaxDeathsAlone}
 		q.reserve(store.Attempts{Holder: 1, Failures: []store.Failed{failure}})
 		q.want("the failing jobs", failing(), "[4 until 7 blocked true]")
@@ -332,6 +332,7 @@ func testFailingJob(q *jobQueue) {
 
 		q.does(wire.OK, job.Op(store.GiveUp, q.id))
 		q.want("after a discard", failing(), "[]")
+		q.does(wire.Superseded, job.Op(store.GiveUp, q.id))
 		q.want("the bits of the jobs that must not begin", q.reserve(store.Attempts{Holder: 1}, job).Seq, "1")
 		q.holds("")
 		q.finish(job) // the holder skips the chat message, and marks it as read

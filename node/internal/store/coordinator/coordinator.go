@@ -155,6 +155,7 @@ func (k *Coordinator) Start() {
 		k.group.Go(k.keepEnding)
 		k.group.Go(k.keepSendingDue)
 		k.group.Go(k.keepWaking)
+		k.group.Go(k.keepCounting)
 		k.group.Go(func() { k.writer.server.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.writerConn.Run(all) })
 	})

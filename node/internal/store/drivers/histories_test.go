@@ -316,6 +316,13 @@ var makers = map[store.Kind]func(*story, store.Kind) store.Op{
 	store.SaveState:    (*story).saving,
 	store.ClearState:   (*story).saving,
 	store.ExpireIDRows: (*story).expiring,
+	store.ReplaceState: func(s *story, _ store.Kind) store.Op {
+		return store.Replacement{Value: s.text(), Next: s.nextID()}.Op(s.user())
+	},
+	store.Count: func(s *story, _ store.Kind) store.Op {
+		o, _, _ := store.NextCount(s.asking, []string{pick(s, users)})
+		return o
+	},
 	store.DropIDRow: func(s *story, _ store.Kind) store.Op {
 		return store.IDRowName{ID: s.user(), Key: []byte("s")}.DropOp()
 	},

@@ -62,6 +62,9 @@ func awaitKinds(c *testcluster.Cluster, at *node.Node, want ...admin.Kind) {
 	c.T.Helper()
 	c.Until(fmt.Sprint("the kinds ", want), func() error {
 		got, err := c.API(at).Kinds(c.Ctx)
+		for i := range got.Kinds {
+			got.Kinds[i].OpenIDs, got.Kinds[i].Totals = 0, nil
+		}
 		if err == nil && !slices.Equal(got.Kinds, want) {
 			err = fmt.Errorf("the cluster has %v", got.Kinds)
 		}

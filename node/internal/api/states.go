@@ -1,0 +1,159 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json/jsontext"
+	"fmt"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/base/idempotency"
+	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
+)
+
+// MaxState returns the most bytes of a state.
+func (s *Service) MaxState() int { return min(s.MaxPayload, handover.MaxState) }
+
+// States lists a page of the ids that have a state.
+func (s *Service) States(ctx context.Context, of admin.IDSelection, cursor string, limit int) (page admin.States, _ error) {
+	paging, err := pagingOf(cursor, limit)
+	if err == nil {
+		err = s.needProgramLevel(ctx)
+	}
+	if err != nil {
+		return page, err
+	}
+	ids, err := s.selectIDs(ctx, of)
+	if err != nil {
+		return page, err
+	}
+	states, next, err := store.ListStates(s.asking(ctx), ids, paging)
+	for _, state := range states {
+		page.States = append(page.States, admin.StateSize{Client: state.ID.ID, Bytes: uint32(state.Bytes)})
+	}
+	if page.Next = cursorOf(next); err != nil || of.Tenant != "" || !s.hasStore() { // the ids of Go programs have no tenant
+		return page, err
+	}
+	totals, err := s.awaitTotals(ctx, func(t *store.Totals) bool { return t.HasCensus })
+	if page.Counting = totals == nil || !totals.HasCensus; !page.Counting {
+		page.Unnamed = uint32(totals.Unnamed)
+	}
+	return page, err
+}
+
+// State returns the state of an id.
+func (s *Service) State(ctx context.Context, id wire.ClientID) (admin.State, error) {
+	value, version, err := store.ReadSavedState(s.asking(ctx), id)
+	if err != nil {
+		return admin.State{}, err
+	}
+	if len(value) == 0 {
+		return admin.State{}, errNoState(id).WithHint("`imctl state list` shows the ids that have one")
+	}
+	state := s.describeState(id, value, version)
+	state.Value, state.ValueB64 = textOrBase64(value)
+	return state, nil
+}
+
+func errNoState(id wire.ClientID) *admin.Error {
+	return admin.Errorf(admin.StatusNotFound, "the id %q has no state", id.ID)
+}
+
+func isJSON(value []byte) bool { return jsontext.Value(value).IsValid() }
+
+func (s *Service) describeState(id wire.ClientID, value []byte, version uint64) admin.State {
+	state := admin.State{Client: id.ID, Kind: s.patternOf(id), Bytes: uint32(len(value)), MaxBytes: uint32(s.MaxState()), JSON: isJSON(value)}
+	if len(value) > 0 {
+		state.Version = version
+	}
+	return state
+}
+
+// ReplaceState stores another state for an id, and returns when the id's holder has lost the id.
+func (s *Service) ReplaceState(ctx context.Context, id wire.ClientID, value []byte, o admin.ReplaceStateOptions) (none admin.State, _ error) {
+	if err := s.needProgramLevel(ctx); err != nil {
+		return none, err
+	}
+	present, _, err := store.ReadSavedState(s.asking(ctx), id)
+	switch {
+	case err != nil:
+		return none, err
+	case o.Force:
+	case len(present) == 0 && s.patternOf(id) == "":
+		return none, errNoState(id).WithHint("it belongs to no kind either. If the id is right, add --force")
+	case len(value) > 0 && isJSON(present) && !isJSON(value):
+		return none, badRequest("the present state is JSON, and the new one is not").WithHint("if the program can read it, add --force")
+	}
+	r := store.Replacement{Value: value, Next: nextVersion(ctx), Replaces: len(present)}
+	if o.IfVersion != nil {
+		r.IfVersion = cmp.Or(*o.IfVersion, store.NoState)
+	}
+	if err := s.replaceState(ctx, id, r); err != nil {
+		return none, err
+	}
+	return s.describeState(id, value, r.Next), nil
+}
+
+// nextVersion is the same in each repeat of a call, so that the answer to a repeat is true.
+func nextVersion(ctx context.Context) uint64 {
+	if stamp := idempotency.Of(ctx).Stamp(); stamp.Number != 0 {
+		return stamp.Key(fmt.Sprint(stamp.Number))
+	}
+	return wire.NewID()
+}
+
+// replaceWait bounds replaceState.
+const replaceWait = 15 * time.Second
+
+// replaceState goes on if the caller leaves, and releases the holder also if the op's outcome is unknown. Otherwise the holder
+// might answer from a state that the store no longer has.
+func (s *Service) replaceState(ctx context.Context, id wire.ClientID, r store.Replacement) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replaceWait)
+	defer cancel()
+	answer, err := s.doOnce(ctx, r.Op(id))
+	switch {
+	case answer.Code == wire.VersionMismatch:
+		return &admin.Error{
+			Code: wire.VersionMismatch, Status: admin.StatusVersionMismatch, Text: "the state has changed since that version",
+			Hint: "read it again, and repeat your change on the present state",
+		}
+	case answer.Code != wire.None && answer.Code != wire.OK:
+		return cmp.Or(err, refusalOf(answer))
+	}
+	if why := s.Coordinator.ReleaseDeleted(ctx, wire.ClientID{Tenant: id.Tenant, ID: id.User()}); why != nil && err == nil {
+		return &admin.Error{
+			Code: wire.Timeout, Status: admin.StatusTimeout, Err: why,
+			Text: "the state is stored, but a holder may still answer from the former one: " + why.Error(),
+			Hint: "repeat the call without a version, or kick the id",
+		}
+	}
+	return err
+}
+
+// DeleteID removes the schedules for an id, its jobs and its state. In that order, none of them brings back one that is gone.
+//
+// The records of keys stay until they expire, so a request or a job that is repeated still counts once.
+func (s *Service) DeleteID(ctx context.Context, id wire.ClientID) (admin.DeletedID, error) {
+	out, of := admin.DeletedID{Client: id.ID}, admin.IDSelection{Tenant: id.Tenant, Client: id.ID}
+	schedules, err := s.DiscardSchedules(ctx, of, "", "")
+	if err != nil {
+		return out, err
+	}
+	jobs, err := s.DiscardJobs(ctx, JobSelection{IDSelection: of})
+	if err != nil {
+		return out, unfinished(err)
+	}
+	size, err := store.IDStateSize(s.asking(ctx), id)
+	switch {
+	case err != nil:
+	case size > 0:
+		err = s.replaceState(ctx, id, store.Replacement{Next: nextVersion(ctx), Replaces: size})
+	default: // an earlier call may have stopped before this
+		err = s.Coordinator.ReleaseDeleted(ctx, wire.ClientID{Tenant: id.Tenant, ID: id.User()})
+	}
+	out.Schedules, out.Jobs, out.State = schedules.Count, jobs.Count, size > 0
+	return out, unfinished(err)
+}
