@@ -106,6 +106,15 @@ var panels = []panel{
 		"age {{raft_cluster}}",
 	},
 	{"Clusters", "The id of each node's cluster, which the other legends use.", "none", `imroute_cluster_info`, "{{instance}} {{raft_cluster}}"},
+
+	{
+		"Waiting jobs", "Jobs in the queues of each kind. A line that rises means that its instances do not keep up.",
+		"none", perCluster("max", "imroute_kind_waiting_jobs", "kind"), "{{kind}} {{raft_cluster}}",
+	},
+	{
+		"Age of the oldest job", "If this rises while few jobs wait, one of them keeps failing. \"imctl job list\" shows its error.",
+		"s", perCluster("max", "imroute_kind_oldest_job_seconds", "kind"), "{{kind}} {{raft_cluster}}",
+	},
 }
 
 // Three charts stand side by side.

@@ -51,6 +51,10 @@ func (c scraped) series() (all []map[string]string) {
 		add("imroute_backup_overdue", "", pick(0, 1))
 		add("imroute_backup_last_timestamp_seconds", "", pick(c.load, 0))
 		add("imroute_certificates_expiring", `source="ca"`, pick(0, 1))
+		add("imroute_kind_instances", `kind="order-*"`, pick(1, 0))
+		add("imroute_kind_waiting_jobs", `kind="order-*"`, c.load)
+		add("imroute_kind_oldest_job_seconds", `kind="order-*"`, pick(1, 1000))
+		add("imroute_kind_set_aside_jobs", `kind="order-*"`, pick(0, 1))
 		add("imroute_sends_total", `result="timeout"`, pick(0, 1))
 		for _, name := range []string{"imroute_fsync_seconds_bucket", "imroute_delivery_seconds_bucket"} {
 			own := map[string]string{"imroute_delivery_seconds_bucket": `,result="delivered"`}[name]

@@ -122,3 +122,29 @@ groups:
           summary: "A certificate of {{ $labels.source }} on {{ $labels.instance }} expires soon, or has expired"
           meaning: Connections that depend on it fail once it has expired.
           remedy: "`imctl cluster health` names the certificate, its end, and how to replace it."
+      - alert: ImrouteKindUnserved
+        expr: |
+          sum by (raft_cluster, kind) [[withCluster "imroute_kind_waiting_jobs" "kind"]] > 0
+            and sum by (raft_cluster, kind) [[withCluster "imroute_kind_instances" "kind"]] == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs wait for the kind {{ $labels.kind }}, and no instance serves it"
+          meaning: The jobs are safe in the store, but nothing runs them, and calls to the kind's ids fail.
+          remedy: Start the program that declares the kind. `imctl kind list` shows its instances.
+      - alert: ImrouteJobsLate
+        expr: max by (raft_cluster, kind) [[withCluster "imroute_kind_oldest_job_seconds" "kind"]] > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of the kind {{ $labels.kind }} has waited for about {{ $value | humanizeDuration }}"
+          meaning: A job keeps failing or hangs, or the instances do not keep up.
+          remedy: "`imctl job list --kind PATTERN --state failing` shows the errors. If there are none, add instances."
+      - alert: ImrouteJobsSetAside
+        expr: max by (raft_cluster, kind) [[withCluster "imroute_kind_set_aside_jobs" "kind"]] > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs of the kind {{ $labels.kind }} are set aside"
+          meaning: They have failed permanently, and stay until an operator decides.
+          remedy: "`imctl job list --kind PATTERN --state set_aside` shows them. Then use `imctl job retry` or `imctl job discard`."
