@@ -37,7 +37,8 @@ const aboutImctl = "imctl itself"
 var commandGroups = []struct{ title, names string }{
 	{"Try it out", "dev chat client"},
 	{"Run a cluster", "node cluster deploy store backup api"},
-	{"Clients and their messages", "route presence group service user history conversation kind failed mqtt"},
+	{"Clients and their messages", "route presence group service user history conversation mqtt"},
+	{"The ids of programs", "kind state job schedule failed"},
 	{"Diagnose and measure", "doctor top trace raft bench"},
 	{aboutImctl, "context version"},
 }

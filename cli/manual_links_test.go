@@ -149,7 +149,7 @@ func TestManualIndexHasEveryPage(t *testing.T) {
 }
 
 func TestManualStaysSmall(t *testing.T) {
-	const maxPages, maxReadmeWords = 46, 900
+	const maxPages, maxReadmeWords = 47, 900
 	if n := len(strings.Fields(readText(t, "../README.md"))); n > maxReadmeWords {
 		t.Errorf("README has %d words, want at most %d: move details to the manual", n, maxReadmeWords)
 	}

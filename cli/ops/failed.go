@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,15 +30,6 @@ their ids go on. Their senders see them as failed. Chat messages stay in their c
 	return kit.Group("failed", "List, retry or discard stored messages that keep failing", newFailedListCmd(a), retry, discard)
 }
 
-// selectFailed fills in an id, or the beginning of ids and a star. No id contains a star.
-func selectFailed(of *admin.FailedSelection, arg string) {
-	if prefix, isPattern := strings.CutSuffix(arg, "*"); isPattern {
-		of.Prefix = &prefix
-	} else {
-		of.Client = arg
-	}
-}
-
 func newFailedListCmd(a *kit.App) *cobra.Command {
 	var of admin.FailedSelection
 	var cursor string
@@ -52,10 +41,10 @@ func newFailedListCmd(a *kit.App) *cobra.Command {
   blocked    its process has died again and again, so it waits for you
   set_aside  its error was permanent or its attempts are used up, and the id has gone on
 
-The text of a chat message is message SEQ in the id's conversation with FROM: see "imctl history".`,
+"imctl job list --state failed" shows the same messages with their senders and payloads.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				selectFailed(&of, args[0])
+				of.Client, of.Prefix = idOrPrefix(args[0])
 			}
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.FailedMessages, error) {
 				return c.FailedMessages(ctx, of, cursor, admin.MaxPage)
@@ -68,28 +57,18 @@ The text of a chat message is message SEQ in the id's conversation with FROM: se
 }
 
 func printFailed(a *kit.App, page admin.FailedMessages) {
-	if len(page.Messages) == 0 {
-		a.Printf("no messages have failed\n")
-		return
-	}
 	t := kit.NewTable("ID", "AT", "STATE", "FROM", "SEQ", "SINCE OR NEXT", "ATTEMPTS", "ERROR")
 	for _, m := range page.Messages {
-		from, seq, when := cmp.Or(m.Conversation.With, "-"), "-", "-"
+		from, seq := m.Conversation.With, ""
 		if m.Conversation.Seq != 0 {
 			seq = strconv.FormatUint(m.Conversation.Seq, 10)
-		}
-		if at := cmp.Or(m.Time, m.NextAttempt); !at.IsZero() {
-			when = at.Local().Format(time.DateTime)
 		}
 		if m.Conversation.Kind == wire.ToGroup {
 			from = "group " + from
 		}
-		t.Row(m.Client, m.At, m.State, from, seq, when, m.Attempts, m.Error)
+		t.Row(m.Client, m.At, m.State, from, seq, localTime(cmp.Or(m.Time, m.NextAttempt)), m.Attempts, m.Error)
 	}
-	a.Print(t.String())
-	if page.Next != "" {
-		a.Printf("more follow with --cursor %s\n", page.Next)
-	}
+	printPage(a, t, len(page.Messages), page.Next, "no messages have failed")
 }
 
 func newFailedResolveCmd(
@@ -98,17 +77,12 @@ func newFailedResolveCmd(
 	var of admin.FailedSelection
 	c.Args = kit.Args(1, "ID|PATTERN")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		if selectFailed(&of, args[0]); of.Prefix != nil && of.At != 0 {
+		if of.Client, of.Prefix = idOrPrefix(args[0]); of.Prefix != nil && of.At != 0 {
 			return kit.Usage("", "--at needs an id, not a pattern")
 		}
 		return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.FailedCount, error) {
 			return resolve(c, ctx, of)
-		}, func(n admin.FailedCount) {
-			a.Printf("%s %s\n", kit.Plural(int(n.Count), "message", "messages"), done)
-			if n.Deleted > 0 {
-				a.Printf("%d recalled or deleted, which can only be discarded\n", n.Deleted)
-			}
-		})
+		}, func(n admin.FailedCount) { printResolved(a, n, "message", done) })
 	}
 	flagkind.Text(c.Flags(), &of.Tenant, "tenant", "", "tenant of the ids")
 	c.Flags().Uint64Var(&of.At, "at", 0, `only the message with this AT in "failed list"`)

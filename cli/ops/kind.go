@@ -16,23 +16,26 @@ func newKindCmd(a *kit.App) *cobra.Command {
 
 func newKindListCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the kinds that the cluster has recorded", Args: cobra.NoArgs,
+		Use: "list", Short: "List the kinds that the cluster has recorded, with their states and jobs", Args: cobra.NoArgs,
 		Long: `The cluster records each pattern of ids that a program declares, and keeps it while the program is
 down. No person can log in under such a name. A private kind accepts messages only from servers,
-back ends, and clients whose token or ACL names its ids.`,
+back ends, and clients whose token or ACL names its ids.
+
+The figures of a kind leave out the ids of longer kinds. WAITING includes FAILING. In a long backlog,
+OLDEST may be higher than the age of the oldest job.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Show(cmd.Context(), a, (*admin.Client).Kinds, func(list admin.Kinds) { printKinds(a, list.Kinds) })
+			return kit.Show(cmd.Context(), a, (*admin.Client).Kinds, func(list admin.Kinds) { printKinds(a, list) })
 		},
 	}
 }
 
-func printKinds(a *kit.App, kinds []admin.Kind) {
-	if len(kinds) == 0 {
+func printKinds(a *kit.App, list admin.Kinds) {
+	if len(list.Kinds) == 0 {
 		a.Printf("no kinds are recorded\n")
 		return
 	}
-	t := kit.NewTable("PATTERN", "ACCESS", "IDS", "INSTANCES")
-	for _, k := range kinds {
+	t := kit.NewTable("PATTERN", "ACCESS", "IDS", "INSTANCES", "OPEN", "STATES", "BYTES", "WAITING", "OLDEST", "FAILING", "SET ASIDE", "SCHEDULES")
+	for _, k := range list.Kinds {
 		access, ids := "private", "on demand"
 		if k.Public {
 			access = "public"
@@ -40,9 +43,24 @@ func printKinds(a *kit.App, kinds []admin.Kind) {
 		if k.SelfHeld {
 			ids = "self-held"
 		}
-		t.Row(k.Pattern, access, ids, k.Instances)
+		row := []any{k.Pattern, access, ids, k.Instances, k.OpenIDs}
+		if n := k.Totals; n != nil {
+			row = append(row, n.States, n.StateBytes, n.Waiting, sinceText(n.OldestJob), n.Failing, n.SetAside, n.Schedules)
+		}
+		t.Row(row...)
 	}
 	a.Print(t.String())
+	for _, k := range list.Kinds {
+		if k.Totals != nil && k.Totals.Counting {
+			a.Printf("the store is still counting %s, so its figures are too low\n", k.Pattern)
+		}
+	}
+	if list.TotalsError != "" {
+		a.Printf("the states and jobs are not known: %s\n", list.TotalsError)
+	}
+	for _, node := range list.Missing {
+		a.Printf("the open ids of node %s are not counted: %s\n", node.Node, node.Error)
+	}
 }
 
 func newKindAddCmd(a *kit.App) *cobra.Command {

@@ -107,6 +107,9 @@ func printRoute(a *kit.App, r admin.Route) {
 			a.Printf("  subscribed to %s\n", name)
 		}
 	}
+	if r.Kind != "" {
+		a.Printf("kind: %s\n", r.Kind)
+	}
 	if s := r.State; s != nil && s.Error != "" {
 		a.Printf("state: unknown (%s)\n", s.Error)
 	} else if s != nil {
