@@ -20,5 +20,5 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
 	$(GO) run -C testdata/tools/compare . -release "$$dir/imctl" -release-source "$$dir" $(ARGS)
 
-figures: build ## measure the tables of docs/reference/performance.md, and write them there; ARGS="-only redis,nats" selects tables
-	$(GO) run -C testdata/tools/compare . -page ../../../docs/reference/performance.md $(ARGS)
+figures: build ## measure the tables of docs/reference/performance.md and testdata/tools/compare/CALLS.md, and write them there; ARGS="-only redis,nats" selects tables
+	$(GO) run -C testdata/tools/compare . -pages ../../../docs/reference/performance.md,CALLS.md $(ARGS)

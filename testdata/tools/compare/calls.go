@@ -87,11 +87,9 @@ func callsTable() table {
 		if len(cells) == 0 {
 			return nil
 		}
-		heading, err := rateHeading(nil)
-		if err != nil {
+		if err := printRateHeading(out, nil); err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "\n%s\n\n", heading)
 		var servers rig
 		defer servers.stop()
 		return printCalls(out, paths, cells, measureRates(&servers, cells))

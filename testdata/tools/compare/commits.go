@@ -25,6 +25,7 @@ func commitsTable() table {
 
 		guests := counterLoad{profile: "guests", work: "commit", prefix: "guest-plain-", ids: 1000, callers: 256, fromGuests: true}
 		hot := counterLoad{profile: "hot", work: "commit", prefix: "node-plain-hot-", ids: 1, callers: 64}
+		sharing := counterLoad{profile: "hot", work: "commit", prefix: "node-sharing-", ids: 1, callers: 64}
 		moved := counterLoad{profile: "moved", work: "commit", prefix: "node-plain-moved-", ids: 1000, callers: 256, afterMove: true}
 		typed := counterLoad{profile: "typed", work: "Add", prefix: "node-typed-", ids: 1000, callers: 256}
 		transfers := counterLoad{profile: "transfers", work: "Transfer", prefix: "node-typed-", ids: 1000, callers: 256, storesJob: true}
@@ -34,7 +35,7 @@ func commitsTable() table {
 			{"`Request` with `Commit`, 256 callers", plain, "counters in PostgreSQL", plainCommits.side(database)},
 			{"plain commits", plain, firstWithCommits, plainCommits.side(old)},
 			{"commits between guests", guests.side(ours), firstWithCommits, guests.side(old)},
-			{"commits to one id, 64 callers", hot.side(ours), firstWithCommits, hot.side(old)},
+			{"commits to one id, 64 callers", sharing.side(ours), firstWithCommits, hot.side(old)},
 			{"a guest's backlog", guestBacklog(ours), firstWithCommits, guestBacklog(old)},
 			{"typed methods", typed.side(ours), "plain commits", plain},
 			{"commits with keys", plainCommits.withKeys().side(ours), "plain commits", plain},

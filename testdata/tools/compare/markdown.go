@@ -12,6 +12,14 @@ import (
 // rowPrinter prints as many cells as its table has columns. Missing ones are empty.
 type rowPrinter func(cells ...string)
 
+// printHeading precedes a table.
+func printHeading(out io.Writer, sentences ...string) {
+	fmt.Fprintln(out)
+	if len(sentences) > 0 {
+		fmt.Fprintf(out, "%s\n\n", strings.Join(sentences, " "))
+	}
+}
+
 // startTable prints the head of a table.
 func startTable(out io.Writer, columns ...string) rowPrinter {
 	printRow := func(cells ...string) {

@@ -47,7 +47,7 @@ func sustainedTable() table {
 		program := sharedCounters()
 		setup := counterSetup{system: "imroute", program: func(*rig) (string, error) { return program(&programs) }}
 		start := sync.OnceValue(func() rowPrinter {
-			fmt.Fprintln(out)
+			printHeading(out)
 			return startTable(out, "work", "when", "per second", "CPU µs", "memory, MiB", "disk, MiB")
 		})
 		for _, row := range rows {

@@ -16,7 +16,7 @@ import (
 // patience bounds each wait for a server.
 const patience = 2 * time.Minute
 
-func costRounds() int { return cmp.Or(*roundCount, 5) }
+func costRounds() int { return cmp.Or(*roundCount, usualCostRounds) }
 
 // probe measures one figure in one round.
 type probe = rounds.Turn[float64]
@@ -38,7 +38,11 @@ type scene struct {
 func costTable(name string, scenes ...scene) table {
 	return table{name, func(out io.Writer, wanted selection) error {
 		start := sync.OnceValue(func() rowPrinter {
-			fmt.Fprintf(out, "\nRounds: %d.\n\n", costRounds())
+			var heading []string
+			if costRounds() != usualCostRounds {
+				heading = append(heading, fmt.Sprintf("Rounds: %d.", costRounds()))
+			}
+			printHeading(out, heading...)
 			columns := []string{"what", "median", "range"}
 			if slices.ContainsFunc(scenes, scene.compares) {
 				columns = append(columns, "compared with", "ratio")

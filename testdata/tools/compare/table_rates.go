@@ -22,7 +22,14 @@ func useTurns(unmeasured, measured time.Duration) (restore func()) {
 	return func() { warmUp, *duration = formerWarmUp, formerDuration }
 }
 
-func rateRounds() int { return cmp.Or(*roundCount, 9) }
+// The manual states these once, so the heading of a table names only other values.
+const (
+	usualRateRounds = 9
+	usualCostRounds = 5
+	usualDuration   = 400 * time.Millisecond
+)
+
+func rateRounds() int { return cmp.Or(*roundCount, usualRateRounds) }
 
 // result is what a turn has measured. It has the names of "imctl bench send --output json".
 type result struct {
@@ -86,29 +93,30 @@ func rateTable(name string, rows func() []rateRow, peers ...version) table {
 		if chosen = slices.DeleteFunc(chosen, func(r rateRow) bool { return !wanted(r.name) }); len(chosen) == 0 {
 			return nil
 		}
-		heading, err := rateHeading(peers)
-		if err != nil {
+		if err := printRateHeading(out, peers); err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "\n%s\n\n", heading)
 		return printRates(out, chosen, measureRates(&servers, chosen))
 	}}
 }
 
-func rateHeading(peers []version) (string, error) {
-	heading := fmt.Sprintf("Rounds: %d, with turns of %v.", rateRounds(), *duration)
-	var versions []string
+func printRateHeading(out io.Writer, peers []version) error {
+	var sentences, versions []string
+	if rateRounds() != usualRateRounds || *duration != usualDuration {
+		sentences = append(sentences, fmt.Sprintf("Rounds: %d, with turns of %v.", rateRounds(), *duration))
+	}
 	for _, peer := range peers {
 		v, err := peer()
 		if err != nil {
-			return "", err
+			return err
 		}
 		versions = append(versions, v)
 	}
 	if len(versions) > 0 {
-		heading += " Compared with " + strings.Join(versions, " and ") + "."
+		sentences = append(sentences, "Compared with "+strings.Join(versions, " and ")+".")
 	}
-	return heading, nil
+	printHeading(out, sentences...)
+	return nil
 }
 
 // measureRates begins with a round that does not count, in which the servers start and warm up.

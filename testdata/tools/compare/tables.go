@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -58,15 +59,15 @@ func choose() (chosen []table, rows *regexp.Regexp, err error) {
 		chosen = []table{{"costs", printCosts}}
 	case againstRelease():
 		chosen = slices.DeleteFunc(chosen, func(t table) bool { return !slices.Contains(releaseTables, t.name) })
-	case *page != "":
-		text, err := os.ReadFile(*page)
+	case *pages != "":
+		chosen = slices.DeleteFunc(chosen, func(t table) bool {
+			_, found, unread := pageWith(t.name)
+			err = cmp.Or(err, unread)
+			return !found
+		})
 		if err != nil {
 			return nil, nil, err
 		}
-		chosen = slices.DeleteFunc(chosen, func(t table) bool {
-			_, _, found := t.split(string(text))
-			return !found
-		})
 	}
 	var named []table
 	for name := range strings.SplitSeq(*only, ",") {
@@ -75,8 +76,8 @@ func choose() (chosen []table, rows *regexp.Regexp, err error) {
 			named = append(named, chosen[i])
 			continue
 		}
-		if *page != "" && *only != "" {
-			return nil, nil, fmt.Errorf("%s has no table %q: with -page, -only must name whole tables", *page, name)
+		if *pages != "" && *only != "" {
+			return nil, nil, fmt.Errorf("no page has a table %q: with -pages, -only must name whole tables", name)
 		}
 		rows, err = regexp.Compile(*only)
 		return chosen, rows, err
@@ -91,29 +92,19 @@ func origin() (string, error) {
 	return fmt.Sprintf("Measured on %s with %s, on %d cores of %s.", time.Now().Format(time.DateOnly), build, runtime.NumCPU(), processor()), err
 }
 
-const endMark = "<!-- end -->"
-
-// split returns the text of a page around this table, including its marks.
-func (t table) split(page string) (before, after string, found bool) {
-	mark := "<!-- figures: " + t.name + " -->"
-	before, rest, _ := strings.Cut(page, mark)
-	_, after, found = strings.Cut(rest, endMark)
-	return before + mark, endMark + after, found
-}
-
-// update measures the whole table, and replaces it in a page. If a row fails, the page stays as it is.
-func (t table) update(path, origin string, wanted selection) error {
+// update measures the whole table, and replaces it in its page. If a row fails, the page stays as it is.
+func (t table) update(origin string, wanted selection) error {
 	var rows strings.Builder
 	if err := t.measure(io.MultiWriter(os.Stdout, &rows), wanted); err != nil {
 		return err
 	}
-	page, err := os.ReadFile(path)
+	p, found, err := pageWith(t.name)
 	if err != nil {
 		return err
 	}
-	before, after, found := t.split(string(page))
 	if !found {
-		return fmt.Errorf("%s no longer has the table %s", path, t.name)
+		return fmt.Errorf("no page has the table %s any more", t.name)
 	}
-	return os.WriteFile(path, fmt.Appendf(nil, "%s\n\n%s %s\n\n%s", before, origin, strings.TrimSpace(rows.String()), after), 0o644)
+	p.tables[t.name] = block{origin, strings.TrimSpace(rows.String())}
+	return p.write()
 }

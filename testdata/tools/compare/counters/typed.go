@@ -100,11 +100,16 @@ func init() {
 		"Notify":   callOf("Notify", (*Counter).Notify, one),
 		"Renew":    callOf("Renew", (*Counter).Renew, one),
 	})
-	declarations = append(declarations, declareTyped)
+	declarations = append(declarations, declareTyped, declareSharing)
 }
 
 func declareTyped(ctx context.Context, n hold.Instance, prefix string) error {
 	return durable.Declare[Counter](ctx, n, prefix+"typed-*", func(k *hold.Kind) { k.Idle = neverIdle })
+}
+
+// declareSharing has plain counters that share their writes.
+func declareSharing(ctx context.Context, n hold.Instance, prefix string) error {
+	return n.Declare(ctx, hold.Kind{Pattern: prefix + "sharing-*", Open: openCommitting, Idle: neverIdle, ShareWrites: true})
 }
 
 // callOf returns the work that calls a method, in Go or by HTTP.
