@@ -13,8 +13,8 @@ import (
 	"imroute/node/textfile"
 )
 
-// A call for the state of an id is larger than a request may be. So it has a stream of its own, which carries the call
-// and then a stateAnswer.
+// A call for the state of an id is larger than a request may be. A load or a large save has a stream of its own, which
+// carries the call and then a stateAnswer. The others share one: see state_stream.go.
 
 type stateAnswer struct {
 	Result handover.StateResult `cbor:"1,keyasint"`
@@ -36,7 +36,8 @@ const (
 func (g programHost) State(ctx context.Context, call *handover.StateCall) (handover.StateResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateWait)
 	defer cancel()
-	if call.Step == handover.LoadState || call.Size() > smallCall {
+	large := call.Step == handover.LoadState || call.Size() > smallCall
+	if large {
 		select {
 		case g.largeCalls <- struct{}{}:
 			defer func() { <-g.largeCalls }()
@@ -44,12 +45,16 @@ func (g programHost) State(ctx context.Context, call *handover.StateCall) (hando
 			return handover.StateResult{}, wire.Errorf(wire.Overloaded, "too many states of this program wait for its node")
 		}
 	}
+	encoded, err := wire.Marshal(call)
+	if err != nil {
+		return handover.StateResult{}, wire.ErrorOf(err, wire.BadRequest)
+	}
 	for inDoubt := false; ; {
 		var a stateAnswer
 		host, err := g.await(ctx)
 		if err == nil {
 			var sent bool
-			sent, err = host.callState(ctx, call, &a)
+			sent, err = host.callState(ctx, encoded, large, &a)
 			if inDoubt = inDoubt || sent && err != nil; err != nil && ctx.Err() == nil && host.isLeaving() && clock.Sleep(ctx, repeat) {
 				continue
 			}
@@ -69,7 +74,10 @@ func (g programHost) State(ctx context.Context, call *handover.StateCall) (hando
 }
 
 // callState reports whether the node may have got the call.
-func (v *visit) callState(ctx context.Context, call *handover.StateCall, a *stateAnswer) (sent bool, _ error) {
+func (v *visit) callState(ctx context.Context, call []byte, large bool, a *stateAnswer) (sent bool, _ error) {
+	if v.states != nil && !large {
+		return v.states.call(ctx, call, a)
+	}
 	conn, err := v.open(ctx, request{State: true}, false)
 	if err != nil {
 		return false, err
@@ -79,41 +87,47 @@ func (v *visit) callState(ctx context.Context, call *handover.StateCall, a *stat
 	if err := writeWhole(conn, call); err != nil {
 		return true, err
 	}
-	return true, readWhole(conn, a)
+	answer, err := readWhole(conn)
+	if err != nil {
+		return true, err
+	}
+	return true, wire.Unmarshal(answer, a)
 }
 
 func (v *guestConn) serveState(conn net.Conn) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(stateWait))
-	var call handover.StateCall
-	if readWhole(conn, &call) != nil {
-		return
+	if call, err := readWhole(conn); err == nil {
+		_ = writeWhole(conn, v.answerState(call)) // the guest notices a failure
 	}
-	result, err := v.host.State(v.conn.Context(), &call)
-	a := stateAnswer{Result: result}
+}
+
+// answerState takes an encoded handover.StateCall, and returns the encoded stateAnswer.
+func (v *guestConn) answerState(encoded []byte) []byte {
+	var call handover.StateCall
+	var a stateAnswer
+	err := wire.Unmarshal(encoded, &call)
+	if err != nil {
+		err = wire.Errorf(wire.BadRequest, "the node cannot read this call for a state: %v", err)
+	} else {
+		a.Result, err = v.host.State(v.conn.Context(), &call)
+	}
 	if err != nil {
 		why := wire.ErrorOf(err, wire.Unknown)
 		a.Code, a.Text = why.Code, why.Text
 	}
-	_ = writeWhole(conn, &a) // the guest notices a failure
+	answer, _ := wire.Marshal(&a) // CBOR can represent all its fields
+	return answer
 }
 
-// writeWhole sends a value, and ends that direction of the stream.
-func writeWhole(conn net.Conn, v any) error {
-	b, err := wire.Marshal(v)
-	if err != nil {
-		return err
-	}
+// writeWhole also ends that direction of the stream.
+func writeWhole(conn net.Conn, b []byte) error {
 	if _, err := conn.Write(b); err != nil {
 		return err
 	}
 	return conn.(netconn.HalfCloser).CloseWrite()
 }
 
-func readWhole(conn net.Conn, v any) error {
-	b, err := io.ReadAll(textfile.NewItemReader(conn, maxReply))
-	if err != nil {
-		return err
-	}
-	return wire.Unmarshal(b, v)
+func readWhole(conn net.Conn) ([]byte, error) {
+	return io.ReadAll(textfile.NewItemReader(conn, maxReply))
 }

@@ -2,7 +2,9 @@ package upgradetest
 
 import (
 	"context"
+	"strconv"
 	"testing"
+	"time"
 
 	"imroute/node/client"
 	"imroute/node/guest"
@@ -37,4 +39,28 @@ func TestGuestAtANodeOfTheLastRelease(t *testing.T) {
 		return err
 	})
 	same(t, "the first holder has lost the id", first.Context().Err() != nil, true)
+
+	const jobs = 100
+	for range jobs {
+		_, err := g.Send(ctx, "counter", nil, client.Keep(), client.WithTimeout(time.Minute))
+		check(t, err)
+	}
+	var counter *hold.Held
+	var count int
+	counting := hold.Handler{
+		Sync: &hold.Sync{},
+		Load: func(h *hold.Held, state []byte) error {
+			counter, count = h, len(state)
+			return nil
+		},
+		Message: func(m client.Message) {
+			count++
+			_ = counter.Commit(m, make([]byte, count), []byte(strconv.Itoa(count))) // the sender gets the error
+		},
+	}
+	_, err = g.Hold(ctx, "counter", counting)
+	check(t, err)
+	reply, err := g.Request(ctx, client.ToClient("counter"), nil, client.WithTimeout(time.Minute))
+	check(t, err)
+	same(t, "the count after the backlog and a request", string(reply.Payload), strconv.Itoa(jobs+1))
 }
