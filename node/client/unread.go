@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/clock"
 	"imroute/node/internal/transport/handover"
 	"imroute/node/internal/transport/slotmux"
 )
 
 // unread gives the handler of a held id its stored messages: see hold.Sync. The node has the rules. The Client asks it
-// before each message, and reports the outcome.
+// before each message that has no permit, and reports the outcome.
 //
 // A nil *unread stands for a Client without such a sync.
 type unread struct {
@@ -67,6 +68,7 @@ type round struct {
 	s      *session
 	number uint32
 	over   atomic.Bool
+	permit permit
 }
 
 // syncUnread implements handover.Session.Sync.
@@ -135,7 +137,7 @@ func (c *Client) handleStored(m *Message) {
 	}
 	u.done.enter(r.s)
 	u.unflushed.Store(true)
-	code, attempt := r.ask(c.handlerContext(), wire.Frame{Handover: handover.Begin, At: m.At, Count: r.number})
+	code, attempt := r.begin(m)
 	switch code {
 	case wire.OK:
 		m.Attempt = attempt
@@ -167,7 +169,7 @@ func (c *Client) reportHandled(m *Message) {
 
 // attempt calls the handler, and reports the outcome also after a runtime.Goexit.
 func (u *unread) attempt(m *Message) {
-	c, done, expired := m.via, false, false
+	c, done, expired, began := m.via, false, false, clock.Now()
 	defer func() {
 		switch {
 		case m.refused():
@@ -176,7 +178,7 @@ func (u *unread) attempt(m *Message) {
 			m.round.end(m, wire.Frame{Claim: wire.MessageExpired})
 		case done:
 			u.done.add(m.At)
-			m.round.end(m, wire.Frame{})
+			m.round.end(m, wire.Frame{AgeMS: uint32(min(clock.Now()-began, handover.MaxPause).Milliseconds())})
 		default:
 			m.round.end(m, wire.Frame{Code: wire.Unavailable})
 		}
@@ -222,7 +224,7 @@ func (r *round) end(m *Message, step wire.Frame) {
 }
 
 // send gives a step to the node, by a call if that is possible: see calls.go. done is nil for a step without a result.
-// send returns false if the round's session has ended.
+// send returns false if the round's session has ended, or if the step lacks its permit.
 func (r *round) send(step *wire.Frame, done func(result *wire.Frame)) bool {
 	s, c := r.s, r.s.c
 	step.Type = wire.TypePing
@@ -236,6 +238,10 @@ func (r *round) send(step *wire.Frame, done func(result *wire.Frame)) bool {
 	if done != nil {
 		c.counter++
 		step.ID, c.controls[c.counter] = c.counter, done
+	}
+	if !r.permit.admit(step) {
+		c.mu.Unlock()
+		return false
 	}
 	var node slotmux.Session
 	if c.callsNode.Load() && !s.dead && s.out.bytes == 0 {

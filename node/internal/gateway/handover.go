@@ -307,6 +307,9 @@ func (h *move) noteMissed() {
 
 // handoverStep takes a step from the program. An error ends the session.
 func (h *move) handoverStep(f *wire.Frame) *wire.Error {
+	if isWorkStep(f.Handover) {
+		return h.workStep(f)
+	}
 	s := h.s
 	switch f.Handover {
 	case handover.Ready:
@@ -329,8 +332,6 @@ func (h *move) handoverStep(f *wire.Frame) *wire.Error {
 		s.g.services.Moves.ReportStuck(s.client)
 	case handover.Began, handover.Returned, handover.Refused, handover.Panicked, handover.Skipped:
 		h.traceHandler(f)
-	case handover.Begin, handover.End, handover.Flush:
-		return h.workStep(f)
 	case handover.Handled:
 		s.g.cfg.Backend.Handled(s, f)
 	case handover.Resumed:

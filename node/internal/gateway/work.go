@@ -14,6 +14,8 @@ type Worker interface {
 	Begin(question uint64, round uint32, at uint64)
 	End(at uint64, e handover.Ending)
 	Flush(question uint64)
+	Begun(at uint64)
+	Waive()
 	Idle() time.Duration
 	HasBacklog() bool
 }
@@ -87,7 +89,11 @@ func (s *Session) WaitsBehindJobs(counter uint64) {
 	}
 }
 
-// workStep takes one of the steps Begin, End and Flush.
+func isWorkStep(step uint32) bool {
+	return step == handover.Begin || step == handover.End || step == handover.Flush || step == handover.Begun || step == handover.Waive
+}
+
+// workStep takes such a step. It does not wait.
 func (h *move) workStep(f *wire.Frame) *wire.Error {
 	h.starting.Lock() // the holder may be faster than ServeJobs
 	w := h.currentWorker()
@@ -100,7 +106,15 @@ func (h *move) workStep(f *wire.Frame) *wire.Error {
 			f.Text = ""
 		}
 		pause := min(time.Duration(f.RetryMS)*time.Millisecond, handover.MaxPause)
-		w.End(f.At, handover.Ending{Code: f.Code, Text: f.Text, State: f.Claim, Pause: pause})
+		e := handover.Ending{Code: f.Code, Text: f.Text, State: f.Claim, Pause: pause}
+		if h.TakesPermits() {
+			e.Took = time.Duration(max(f.AgeMS, 1)) * time.Millisecond
+		}
+		w.End(f.At, e)
+	case f.Handover == handover.Begun:
+		w.Begun(f.At)
+	case f.Handover == handover.Waive:
+		w.Waive()
 	case f.ID == 0:
 		return wire.Errorf(wire.ProtocolError, "ping: handover %d needs an id", f.Handover)
 	case f.Handover == handover.Begin:
@@ -116,6 +130,21 @@ func (h *move) AnswerHolder(id uint64, code wire.Code, attempt int) {
 	if code != wire.OK || !h.s.giveGrant(id, attempt) {
 		h.s.answer(wire.Frame{Type: wire.TypeResult, ID: id, Code: code, Count: uint32(attempt)})
 	}
+}
+
+// TakesPermits reports whether the holder is a guest that knows them. A program in this process asks by a call.
+func (h *move) TakesPermits() bool {
+	sl := h.s.slot()
+	return h.terms == programHandover && h.knowsJobs && sl != nil && sl.program == nil
+}
+
+// PermitHolder implements coordinator.WorkSession, as does RevokePermit.
+func (h *move) PermitHolder(question, at uint64) {
+	h.s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.Permit, ID: question, At: at})
+}
+
+func (h *move) RevokePermit(question uint64) {
+	h.s.control(&wire.Frame{Type: wire.TypePong, Handover: handover.Revoke, ID: question})
 }
 
 // giveGrant reports whether the program in this process has taken the answer OK by a call: see calls.go.

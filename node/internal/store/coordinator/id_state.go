@@ -104,7 +104,9 @@ func (k *Coordinator) saveState(ctx context.Context, id wire.ClientID, call *han
 	committed := func() {}
 	if call.Message != nil && call.Message.At != 0 && k.hasQueues() {
 		saving.Finishes = true
-		committed = k.beginCommit(id, &saving)
+		if committed, err = k.beginCommit(ctx, id, &saving); err != nil {
+			return none, err
+		}
 	}
 	a, err := k.doForState(ctx, saving.Op(id))
 	switch {

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -14,8 +15,8 @@ import (
 )
 
 // This file has the rules for the stored messages of a held id, for the holders in all languages. A holder asks before
-// it begins each message, and reports how that has ended. Its node counts the attempts, and has the store finish what is
-// done. node/hold/DESIGN.md explains why.
+// it begins each message, unless it has a permit, and reports how that has ended. Its node counts the attempts, and has the
+// store finish what is done. node/hold/DESIGN.md explains why.
 
 // WorkSession is a session whose holder asks before each stored message. *gateway.Session implements it.
 type WorkSession interface {
@@ -27,6 +28,10 @@ type WorkSession interface {
 	Rests()
 	// AnswerHolder sends the result of one of the holder's questions.
 	AnswerHolder(id uint64, code wire.Code, attempt int)
+	// TakesPermits reports whether the next two methods may be called: see worker_permit.go.
+	TakesPermits() bool
+	PermitHolder(question, at uint64)
+	RevokePermit(question uint64)
 	// MarkVisitedRead stands for the read mark in a group of which the user is no member.
 	MarkVisitedRead(group string, seq uint64)
 	// Process is a comparable value that all sessions of the holder's process share.
@@ -96,6 +101,7 @@ type Worker struct {
 	suspect suspicion
 	next    nextRound
 	record  workRecord
+	permit  permit
 }
 
 // commitOutcome says how much of the end of a job its handler's commit has stored.
@@ -159,13 +165,14 @@ func (w *Worker) skipLocked(gone func(store.JobName) bool) {
 	if w.phase == asked && w.jobs[0].skipped {
 		w.answerLocked(wire.Gone, 0)
 	}
+	w.reviewPermitLocked()
 	w.passSkippedLocked()
 	w.endRoundIfDueLocked()
 }
 
 // passSkippedLocked finishes the skipped jobs that have reached the front. In an outdated round, a job may only have lost its text.
 func (w *Worker) passSkippedLocked() {
-	for w.phase == waiting && !w.outdated && len(w.jobs) > 0 && w.jobs[0].skipped {
+	for w.phase == waiting && !w.outdated && len(w.jobs) > 0 && w.jobs[0].skipped && !w.hasPermitLocked() {
 		w.recordLocked(store.Finished{}, nil)
 		w.dropFirstLocked()
 	}
@@ -199,6 +206,7 @@ func (w *Worker) removedLocked(with store.Address, seq store.Seq, all bool) {
 func (w *Worker) Begin(question uint64, round uint32, position uint64) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
+	w.endPermitLocked()
 	i, known := slices.BinarySearchFunc(w.jobs, store.At(position), func(j job, at store.At) int { return cmp.Compare(j.At, at) })
 	switch {
 	case w.halted || round != w.round:
@@ -235,8 +243,17 @@ func (w *Worker) decideLocked() {
 	}
 }
 
+// grantLocked sends a permit first, so the holder has it however soon it finishes this job.
 func (w *Worker) grantLocked() {
+	if w.s.TakesPermits() {
+		w.permit.question = w.question
+		w.extendPermitLocked()
+	}
 	w.answerLocked(wire.OK, w.pastLocked(w.jobs[0]).Attempts+1)
+	w.runLocked()
+}
+
+func (w *Worker) runLocked() {
 	w.phase, w.began, w.commit = running, clock.Now(), notCommitted
 	w.skipped = w.r.k.cfg.Clock.Skip.Total()
 }
@@ -250,6 +267,9 @@ func (w *Worker) answerLocked(code wire.Code, attempt int) {
 func (w *Worker) End(at uint64, e handover.Ending) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
+	if e.Code != wire.None {
+		w.endPermitLocked()
+	}
 	switch {
 	case w.phase == waiting || w.jobs[0].At != store.At(at):
 	case w.phase == asked:
@@ -259,7 +279,7 @@ func (w *Worker) End(at uint64, e handover.Ending) {
 		f.Committed = true
 		w.setAsideLocked(f)
 	case e.Code == wire.None || w.commit != notCommitted:
-		w.doneLocked(e.State == wire.MessageExpired)
+		w.doneLocked(e)
 	case e.Code != wire.Refused:
 		w.leaveLocked()
 	case e.State == wire.MessageWaiting:
@@ -270,13 +290,15 @@ func (w *Worker) End(at uint64, e handover.Ending) {
 }
 
 // doneLocked also adapts how many jobs are reserved in advance, so that a fast handler seldom waits for the store.
-func (w *Worker) doneLocked(expired bool) {
+func (w *Worker) doneLocked(e handover.Ending) {
 	if w.commit != needsNothing {
-		w.recordLocked(store.Finished{Expired: expired}, nil)
+		w.recordLocked(store.Finished{Expired: e.State == wire.MessageExpired}, nil)
 	}
 	if w.terms.MaxAttempts != 1 { // after a crash, a reserved message would be set aside without any attempt
-		w.ahead = min(2*w.ahead+1, store.MaxReserved-1, int(reserveTime/max(clock.Now()-w.began, time.Millisecond)))
+		took := cmp.Or(e.Took, max(clock.Now()-w.began, time.Millisecond))
+		w.ahead = min(2*w.ahead+1, store.MaxReserved-1, int(reserveTime/took))
 	}
+	w.reviewPermitLocked()
 	w.finishLocked()
 }
 
@@ -325,6 +347,7 @@ func (w *Worker) restLocked() {
 func (w *Worker) Flush(question uint64) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
+	w.endPermitLocked()
 	if earlier := w.record.flush; earlier != 0 {
 		w.s.AnswerHolder(earlier, wire.Unavailable, 0)
 	}
@@ -346,32 +369,42 @@ func (w *Worker) Idle() time.Duration {
 func (w *Worker) HasBacklog() bool { return w.hasJobs.Load() }
 
 // closedLocked follows the end of the session. It saves what is known, so that the next holder counts no attempt at
-// the messages that were only reserved.
+// the messages that were only reserved, and not permitted.
 func (w *Worker) closedLocked() {
 	if w == nil {
 		return
 	}
+	permitted := w.dropPermitLocked()
 	switch {
 	case w.phase != running:
 	case w.commit != notCommitted:
-		w.doneLocked(false)
+		w.doneLocked(handover.Ending{})
 	case w.s.EndedInOrder(), w.rereads:
 		w.interruptLocked()
 	default:
 		w.failedLocked(w.deathLocked())
 	}
+	w.past.begun = max(w.past.begun, permitted)
 	w.leaveLocked()
 	w.r.k.suspects.forget(w)
 }
 
 // beginCommit completes the commit of a stored message. That marks the message as read, unless the mark would pass the outcome
 // of an earlier one. done follows if the commit has succeeded.
-func (k *Coordinator) beginCommit(id wire.ClientID, saving *store.Saving) (done func()) {
+func (k *Coordinator) beginCommit(ctx context.Context, id wire.ClientID, saving *store.Saving) (done func(), _ error) {
 	at := saving.Receipt.At
 	for _, r := range k.readersOf(wire.ClientID{Tenant: id.Tenant, ID: id.User()}) {
 		r.mu.Lock()
 		w := r.work
-		runs := func() bool { return w != nil && w.phase == running && w.jobs[0].At == at && w.s.Client() == id }
+		if w == nil || w.s.Client() != id {
+			r.mu.Unlock()
+			continue
+		}
+		if err := w.awaitBegunLocked(ctx, at); err != nil {
+			r.mu.Unlock()
+			return nil, wire.Errorf(wire.Unavailable, "the node has not learned that the message has begun: %v", err)
+		}
+		runs := func() bool { return w.phase == running && w.jobs[0].At == at }
 		found, outcome := runs(), needsMark
 		if found && (w.record.isSaved() || w.jobs[0].Seq == 0) {
 			saving.Marks, saving.Receipt.Runs, outcome = w.jobs[0].Seq != 0, w.jobs[0].Seq == 0, needsNothing
@@ -385,8 +418,8 @@ func (k *Coordinator) beginCommit(id wire.ClientID, saving *store.Saving) (done 
 				if runs() {
 					w.commit = outcome
 				}
-			}
+			}, nil
 		}
 	}
-	return func() {}
+	return func() {}, nil
 }

@@ -199,6 +199,9 @@ func (w *Worker) reserveLocked(hasQueues bool) *reservation {
 	next := &reservation{round: w.round, Former: record.former, Holder: w.s.Epoch()}
 	w.reserveFirstLocked(next)
 	w.reserveAheadLocked(next)
+	if w.hasPermitLocked() {
+		next.Reserved = max(next.Reserved, w.permit.upTo)
+	}
 	record.reserved = min(record.reserved, next.Reserved)
 	if next.stands = hasQueues && w.mayStandLocked(); !next.stands {
 		record.standing = standing{}
@@ -244,10 +247,7 @@ const (
 
 // reserveAheadLocked adds the jobs that follow the present one.
 func (w *Worker) reserveAheadLocked(next *reservation) {
-	jobs, bytes := w.jobs, 0
-	if w.phase != waiting {
-		jobs = jobs[1:]
-	}
+	jobs, bytes := w.nextJobsLocked(), 0
 	next.Reserved = next.Begun
 	for _, j := range jobs[:min(w.ahead, len(jobs))] {
 		if bytes += len(j.With.Name) + refOverhead; bytes > maxReservedBytes || j.scheduled || !w.isFirstAttemptLocked(j) {
@@ -297,6 +297,7 @@ func (w *Worker) reservedLocked(done *reservation, a store.Answer) {
 	}
 	switch {
 	case w.phase != asked:
+		w.extendPermitLocked()
 	case done.asked == w.question:
 		w.grantLocked()
 	default:
@@ -322,6 +323,7 @@ func (w *Worker) watchLocked() {
 			return
 		}
 		w.ahead = 0
+		w.reviewPermitLocked()
 		w.saveLocked()
 	})
 }

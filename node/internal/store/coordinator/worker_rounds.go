@@ -64,8 +64,9 @@ func (w *Worker) letsLivePassLocked() bool {
 	return w != nil && w.round > 0 && (w.halted || w.retrying)
 }
 
-// stopLocked ends the round. No job may be running.
+// stopLocked ends the round. No job may be running or permitted.
 func (w *Worker) stopLocked() {
+	w.dropPermitLocked()
 	if w.phase == asked {
 		w.answerLocked(wire.Unavailable, 0)
 	}
@@ -106,6 +107,7 @@ func (w *Worker) haltLocked(pause time.Duration) {
 func (w *Worker) restartLocked() {
 	if w != nil {
 		w.outdated = true
+		w.reviewPermitLocked()
 		w.endRoundIfDueLocked()
 	}
 }
@@ -137,7 +139,8 @@ func (k *Coordinator) eachWorker(visit func(*Worker)) {
 }
 
 func (w *Worker) endRoundIfDueLocked() {
-	if w.phase != running && !w.next.never && (w.outdated || !w.halted && w.complete && len(w.jobs) == 0) {
+	mayRun := w.phase == running || w.hasPermitLocked()
+	if !mayRun && !w.next.never && (w.outdated || !w.halted && w.complete && len(w.jobs) == 0) {
 		w.haltLocked(0)
 	}
 }

@@ -83,6 +83,13 @@ const (
 
 	// In a stored send: refuse the message unless its recipient is an id of a kind.
 	ToKind uint32 = 37
+
+	// In a pong to a guest, with the id of its latest Begin.
+	Permit uint32 = 38 // with at: it may begin this message without asking, after those of the earlier such steps
+	Revoke uint32 = 39 // it must answer with Waive
+	// In a guest's ping.
+	Begun uint32 = 40 // with at: in place of Begin, for the next message of its permit
+	Waive uint32 = 41 // it begins no further one with that permit
 )
 
 // TextBehindJobs is the text of a Delivered result for a request that follows stored jobs, and a part of its time-out's text.
@@ -100,6 +107,9 @@ type Ending struct {
 	// Refused, wire.MessageFailed says that it will never work, and wire.MessageWaiting that a move has cut the attempt short.
 	State string
 	Pause time.Duration // before the next attempt; 0: the node decides
+	// Took is the handler's time for a message that is done, which a guest reports in age_ms. The node's own measurement would
+	// include the round trip. 0: not known.
+	Took time.Duration
 }
 
 // MaxPause is the longest pause that a handler can ask for.
