@@ -138,7 +138,7 @@ func (s *Service) kindProblems(ctx context.Context, copies []coordinator.Copy) (
 	if len(large) == 0 {
 		return problems
 	}
-	what := fmt.Sprintf("bytes in the state of %q", large[0].ID.ID)
+	what := fmt.Sprintf("bytes in the state of the id %q", large[0].ID)
 	if len(large) > 1 {
 		what += fmt.Sprintf(" (ids near that limit: at least %d)", len(large))
 	}

@@ -72,7 +72,7 @@ function describeTransfer(t) {
 function drawStore({ database, writer, nodes }) {
   const where = database ? "in PostgreSQL" : "on the nodes";
   write($("store-note"), nodes.length === 0 ? "no message was stored yet" : `${where}; ${writer || "no node"} writes`);
-  const heads = ["Node", "State", "Role", "Changes", "Behind", "Size", "Waiting"];
+  const heads = ["Node", "State", "Role", "Changes", "Behind", "Size", "Writes in progress"];
   cells($("store-heads"), heads, [], "th");
   show($("store-list"), "tr", nodes, (/** @type {Replica} */ c) => c.name, (/** @type {HTMLElement} */ tr, /** @type {Replica} */ c) => {
     const trouble = [c.transfer && describeTransfer(c.transfer), c.error || (c.full && "full")].filter(Boolean).join("; ");

@@ -5,7 +5,7 @@ import { askBan, askLift, banText } from "./bans.js";
 import { may } from "./caller.js";
 import { drawPages, pageOf } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, Refusal, address, ask, bytes, call, cells, change, clock, facts, field, moment, number, plural, query, rowLink, show, span, write } from "./page.js";
+import { $, Refusal, address, age, ask, bytes, call, cells, change, clock, facts, field, fromNow, moment, number, plural, query, rowLink, show, write } from "./page.js";
 import { covers, inTenant, tenantLabel, tenantQuery } from "./tenants.js";
 
 /** @import { Ban } from "./bans.js" */
@@ -27,13 +27,14 @@ export function openClient(who) {
   field("kick").disabled = $("ban").hidden = false;
   $("one-acts").hidden = !may("kick");
   $("trace").hidden = !may("trace");
-  for (const id of ["devices", "incidents", "failed", "blocks"]) $(id).hidden = true;
+  for (const id of ["devices", "incidents", "one-saved", "one-jobs", "one-schedules", "blocks"]) $(id).hidden = true;
 }
 
 /**
  * Shows a client, as far as the caller may see it.
  * @param {Record<string, string>} who
  * @param {() => boolean} current
+ * @returns {Promise<Found | undefined>}
  */
 export async function refreshClient({ client, tenant }, current) {
   /** @type {Found} */
@@ -43,7 +44,7 @@ export async function refreshClient({ client, tenant }, current) {
   const isLastKnown = found.consistency === "local";
   /** @type {Ban[]} */
   const bans = may("kick") && !isLastKnown ? await call(tenantQuery("/v1/bans", {}, tenant)) : [];
-  if (!current()) return;
+  if (!current()) return undefined;
 
   const own = bans.filter((ban) => covers(ban.client, client) || covers(client, ban.client));
   /** @type {(ban: Ban) => {fact: string, lift: string}} */
@@ -56,6 +57,7 @@ export async function refreshClient({ client, tenant }, current) {
   $("one-state").dataset.online = !isLastKnown && (found.node || found.devices?.length) ? "yes" : "no";
   facts($("one-facts"), [
     ["Tenant", tenantLabel(tenant)],
+    ["Kind", found.kind && asShown(found.kind), "", address({ pattern: found.kind, tenant })],
     ...own.map((ban) => [wordsFor(ban).fact, banText(ban), "bad"]),
     ...sessionFacts(found),
     ...(found.mqtt ? connectionFacts(found.mqtt) : []),
@@ -70,6 +72,7 @@ export async function refreshClient({ client, tenant }, current) {
   });
   drawDevices(found.devices ?? [], tenant);
   drawIncidents(found.incidents ?? []);
+  return found;
 }
 
 /**
@@ -88,7 +91,8 @@ async function routeOf(client, tenant) {
 /** @param {Found} found */
 function stateOf(found) {
   if (found.node === undefined) return "";
-  if (!found.node) return found.devices?.length ? "Online with the devices below" : "Offline";
+  if (!found.node && found.devices?.length) return "Online with the devices below";
+  if (!found.node) return found.kind ? "Not open" : "Offline";
   if (found.owner_check === "denied") return "Moving to another node";
   if (found.owner_check === "unreachable") return `Online at ${found.node}, which does not answer`;
   return "Online";
@@ -97,7 +101,7 @@ function stateOf(found) {
 /** @param {Found} found */
 const sessionFacts = ({ node, node_state: state, since, addr, description, transport, holder, slot, slots, latest }) => [
   ["Node", node && (state ? `${node} (${state})` : node)],
-  ["Since", since && `${moment(since)}, for ${span((Date.now() - Date.parse(since)) / 1000)}`],
+  ["Since", since && `${moment(since)}, for ${age(since)}`],
   ["Address", addr],
   ["Description", description],
   ["Transport", transport],
@@ -128,7 +132,7 @@ function storedFacts(found) {
     fact("Saved state", state, () => bytes(state.bytes)),
     fact("Waiting", waiting, () => plural(waiting.count, "stored message") + (waiting.more ? " or more" : "")),
     ["Set aside", waiting?.set_aside ? plural(waiting.set_aside, "stored message") : "", "bad"],
-    fact("Next due", scheduled, () => `${moment(scheduled.next_due)}, in ${span((Date.parse(scheduled.next_due) - Date.now()) / 1000)}`),
+    fact("Next due", scheduled, () => `${moment(scheduled.next_due)}, ${fromNow(scheduled.next_due)}`),
   ];
 }
 

@@ -71,7 +71,7 @@ export async function refreshClients(params, current) {
 function drawRoute(tr, { client, tenant, node, since }) {
   if (tr.dataset.node && tr.dataset.node !== node) tr.dataset.from = tr.dataset.node;
   tr.dataset.node = node;
-  const link = Object.assign(rowLink(tr, client, address({ client, tenant })), { title: client });
+  const link = rowLink(tr, client, address({ client, tenant }));
   cells(tr, [link, tenantLabel(tenant), node, (since ? when(since) : "unknown") + (tr.dataset.from ? `, from ${tr.dataset.from}` : "")]);
 }
 

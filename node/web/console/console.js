@@ -8,9 +8,9 @@ import { openClient, refreshClient } from "./client.js";
 import { openClients, refreshClients } from "./clients.js";
 import { forget, others, refresh, when } from "./cluster.js";
 import { Drawing } from "./drawing.js";
-import { refreshFailed } from "./failed.js";
 import { refreshGroup, refreshGroups } from "./groups.js";
 import { refreshKeys } from "./keys.js";
+import { openKind, openKinds, refreshJobFigures, refreshKind, refreshKinds } from "./kinds.js";
 import { forgetLists } from "./lists.js";
 import { openMQTT, refreshMQTT } from "./mqtt.js";
 import { $, Refusal, addressParams, call, clock, element, nameOf, remember, token, withCode, write } from "./page.js";
@@ -18,6 +18,7 @@ import { openSend } from "./send.js";
 import { chosenTenant, showTenantChoice, tenantOfName } from "./tenant_choice.js";
 import { endTrace } from "./trace.js";
 import { refreshConversation, refreshUser } from "./users.js";
+import { refreshWork } from "./work.js";
 
 const every = 2_000; // milliseconds between two refreshes of a visible page
 const notAKey = "That is not a valid key";
@@ -27,13 +28,14 @@ let timer = 0;
 const drawing = new Drawing($("drawing"), { tenantOfName });
 
 // Each view is a main element. Any of its scopes lets a key see it. A view without a link of its own
-// belongs to a tab. One with oneTenant shows the default tenant while all tenants are chosen. open gets the
-// parameters of the address. refresh also gets a check that they still apply, and the promise of the overview.
+// belongs to a tab. One with oneTenant shows the default tenant while all tenants are chosen. One with
+// defaultTenant has nothing of other tenants, so their keys do not see it. open gets the parameters of the address.
+// refresh also gets a check that they still apply, and the promise of the overview.
 const aboutClients = ["read", "presence", "kick", "trace", "history"];
-const refreshOne = (who, current) => Promise.all([refreshClient, refreshUser, refreshFailed].map((part) => part(who, current)));
 const views = {
-  cluster: { scopes: ["read"], refresh: refreshCharts },
+  cluster: { scopes: ["read"], refresh: refreshCluster },
   clients: { scopes: aboutClients, open: openClients, refresh: refreshClients },
+  kinds: { scopes: ["read", "history"], defaultTenant: true, open: openKinds, refresh: refreshKinds },
   groups: { scopes: ["groups"], oneTenant: true, refresh: refreshGroups },
   bans: { scopes: ["kick"], open: openBans, refresh: refreshBans },
   keys: { scopes: ["admin"], refresh: refreshKeys },
@@ -43,15 +45,25 @@ const views = {
   one: { scopes: aboutClients, tab: "clients", oneTenant: true, open: openClient, refresh: refreshOne },
   conversation: { scopes: ["history"], tab: "clients", oneTenant: true, refresh: refreshConversation },
   group: { scopes: ["groups"], tab: "groups", oneTenant: true, refresh: refreshGroup },
+  kind: { scopes: ["read", "history"], tab: "kinds", defaultTenant: true, open: openKind, refresh: refreshKind },
 };
 
-const mayView = (view) => Object.hasOwn(views, view) && views[view].scopes.some(may);
+function refreshCluster(...args) {
+  return Promise.all([refreshCharts(...args), refreshJobFigures(...args)]);
+}
+
+function refreshOne(who, current) {
+  const route = refreshClient(who, current);
+  return Promise.all([route, refreshUser(who, current), refreshWork(who, current, route)]);
+}
+
+const mayView = (view) => Object.hasOwn(views, view) && views[view].scopes.some(may) && !(views[view].defaultTenant && caller.tenant);
 const tabs = () => Object.keys(views).filter((view) => !views[view].tab && mayView(view));
 
 /** The view that the address names, if the caller may see it, with its parameters. */
 function chosen() {
   const params = { ...addressParams(), tenant: chosenTenant() ?? "" };
-  const named = [params.client && params.with && "conversation", params.client && "one", params.group && "group"];
+  const named = [params.client && params.with && "conversation", params.client && "one", params.group && "group", params.pattern && "kind"];
   return { view: named.find(mayView) ?? tabs().find((view) => view in params) ?? tabs()[0], params };
 }
 
@@ -79,7 +91,9 @@ function turnTo(next) {
 
 /** Removes the cluster's data from a part of the page. */
 function empty(part) {
-  for (const list of part.querySelectorAll("tbody, dl, small[id], .state, .pages, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
+  const data = "tbody, dl, small[id], pre[id], .state, .caveat, .pages, #problem-list, #charts, #node-heads, #tree";
+  for (const list of part.querySelectorAll(data)) list.replaceChildren();
+  for (const button of part.querySelectorAll(".bulk button")) button.hidden = true; // it would act on what was shown before
   for (const list of part.querySelectorAll(".none")) list.classList.remove("none");
 }
 

@@ -6,7 +6,8 @@ import { asShown } from "./names.js";
 import { address, element, withCode } from "./page.js";
 
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
-const REMEDY = new RegExp(String.raw`^((?:${QUOTED}|[^"])*?): (.*)$`, "s");
+const ESCAPE = /\\(?:(u[\da-f]{4}|U00(?:0[\da-f]|10)[\da-f]{4})|(.))/g;
+const REMEDY = new RegExp(String.raw`^((?:${QUOTED}|[^"])*?)(?:: (?!\d|at least)|\. )(.*)$`, "s"); // a count is not the remedy
 const NAMES = new RegExp(String.raw`\b(ids?|kind) (${QUOTED}(?:, ${QUOTED})*)|${QUOTED}`, "g");
 
 /** @type {(li: HTMLElement, text: string) => void} */
@@ -36,8 +37,9 @@ function withLinks(text) {
 }
 
 /** Reverses Go's %q for a name, which has no control characters. @param {string} quoted */
-const unquote = (quoted) =>
-  quoted.slice(1, -1).replace(/\\(?:u([\da-f]{4})|U(00(?:0[\da-f]|10)[\da-f]{4})|(.))/g, (_, short, long, plain) => plain ?? String.fromCodePoint(parseInt(short ?? long, 16)));
+function unquote(quoted) {
+  return quoted.slice(1, -1).replace(ESCAPE, (_, code, plain) => plain ?? String.fromCodePoint(parseInt(code.slice(1), 16)));
+}
 
 /** An id is written as TENANT:ID if it has a tenant, or a colon of its own. @type {(noun: string, name: string) => HTMLElement} */
 function linkTo(noun, name) {

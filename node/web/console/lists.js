@@ -76,7 +76,8 @@ export async function readPage(name, read, count = () => countRows(read)) {
   const end = from + rows.length;
   list.cursors.set(from, cursor);
   if (next) list.cursors.set(end, next);
-  if (total !== undefined || !next) return { rows, from, total: total ?? end, cursors: list.cursors, errors };
+  // A total that was read apart from the rows may be too low to leave room for the next page.
+  if (!next || (total ?? 0) > end) return { rows, from, total: total ?? end, cursors: list.cursors, errors };
   if (Date.now() >= list.recountAt) {
     const began = Date.now();
     list.count = await count().catch(() => undefined);

@@ -24,7 +24,7 @@ export function address(params) {
 }
 
 /** The link of a row, which shows a name. It is made once, so that it survives a refresh while it is being clicked. */
-export const rowLink = (row, name, href) => row.querySelector("a") ?? element("a", asShown(name), { href });
+export const rowLink = (row, name, href) => row.querySelector("a") ?? element("a", asShown(name), { href, title: name });
 
 /** Likewise the button of a row. */
 export function rowButton(row, text, clicked) {
@@ -77,12 +77,14 @@ export function cells(row, values, labels = [], tag = "td") {
   });
 }
 
-/** Fills a list of names and values. Empty values are left out. */
+/** Fills a list of names and values, each perhaps with a mark for its colour and an address. Empty values are left out. */
 export function facts(dl, all) {
   const given = all.filter(([, v]) => v !== "" && v !== undefined);
-  show(dl, "div", given, ([name]) => name, (e, [name, value, kind]) => {
+  show(dl, "div", given, ([name]) => name, (e, [name, value, kind, href]) => {
     if (!e.firstChild) e.append(element("dt", name), element("dd"));
-    write(e.lastChild, value);
+    const link = href && (e.querySelector("a") ?? e.lastChild.appendChild(element("a")));
+    if (link) link.href = href;
+    write(link || e.lastChild, value);
     e.dataset.kind = kind ?? "";
   });
 }
@@ -113,6 +115,9 @@ export function span(seconds) {
   return `${Math.floor(s / 86400)} d ${Math.floor((s % 86400) / 3600)} h`;
 }
 
+export const age = (date) => span((Date.now() - Date.parse(date)) / 1000);
+export const fromNow = (date) => (Date.parse(date) > Date.now() ? `in ${span((Date.parse(date) - Date.now()) / 1000)}` : `${age(date)} ago`);
+
 export const clock = (date) => new Date(date).toLocaleTimeString("en-GB");
 export const moment = (date) => new Date(date).toLocaleString("sv-SE"); // 2027-01-31 14:05:09
 
@@ -132,10 +137,11 @@ export class Refusal extends Error {
   /** @type {boolean} the page has given the call up, because the cluster had no majority */
   noMajority = false;
 
-  /** @param {number} status @param {{message?: string, hint?: string}} [error] */
-  constructor(status, { message, hint } = {}) {
+  /** @param {number} status @param {{message?: string, hint?: string, reason?: string}} [error] */
+  constructor(status, { message, hint, reason } = {}) {
     super([message ?? `the node answers ${status}`, hint].filter(Boolean).join("; "));
     this.status = status;
+    this.reason = reason;
   }
 }
 

@@ -163,10 +163,10 @@ func (k *Coordinator) findFailing(ctx context.Context, c store.Storage) {
 	var problems []string
 	if len(blocked) > 0 {
 		problems = append(problems, fmt.Sprintf("ids wait for an operator, at least %d, because their process has died %d times "+
-			"while it had their job. The first is %q. %s", len(blocked), store.MaxDeathsAlone, blocked[0].ID, remedy))
+			"while it had their job. The first is the id %q. %s", len(blocked), store.MaxDeathsAlone, blocked[0].ID, remedy))
 	}
 	if len(failing) > 0 {
-		problems = append(problems, fmt.Sprintf("ids have a job that keeps failing, and their later jobs wait: at least %d. %q has "+
+		problems = append(problems, fmt.Sprintf("ids have a job that keeps failing, and their later jobs wait: at least %d. The id %q has "+
 			"had %d attempts: %s. %s", len(failing), failing[0].ID, failing[0].Attempts, cmp.Or(failing[0].LastError(), store.HolderEnded), remedy))
 	}
 	k.wakers.failing.Store(&problems)

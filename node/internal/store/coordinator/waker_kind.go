@@ -392,8 +392,8 @@ func (w *kindWaker) report(failing []string) {
 		return
 	}
 	first := slices.Min(failing)
-	w.problem.Store(new(fmt.Sprintf("stored messages wait for ids of the kind %q that fail to open, at least %d. For %q: %s",
-		w.prefix+"*", len(failing), first, wire.Printable(w.ids[first].why, wire.MaxStatusText))))
+	w.problem.Store(new(fmt.Sprintf("stored messages wait for ids of the kind %q that fail to open, at least %d. For the id %q: %s",
+		w.prefix+"*", len(failing), wire.ClientID{ID: first}, wire.Printable(w.ids[first].why, wire.MaxStatusText))))
 }
 
 // startDue starts as many ids as it may. It returns how long the next one must wait, or 0.

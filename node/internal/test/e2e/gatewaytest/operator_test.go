@@ -280,7 +280,7 @@ func TestHealthNamesALargeState(t *testing.T) {
 		h := s.saved(s.nodes[1], "cart", strings.Repeat("x", 830_000))
 		s.AwaitHealthy(s.nodes[0])
 		s.Must(h.Save(s.Ctx, make([]byte, 840_000)))
-		s.AwaitProblem(s.nodes[0], `840000 of 1048576 bytes in the state of "cart"`)
+		s.AwaitProblem(s.nodes[0], `840000 of 1048576 bytes in the state of the id "cart"`)
 		_, err := s.API(s.nodes[0]).ReplaceState(s.Ctx, "cart", []byte("small"), admin.ReplaceStateOptions{})
 		s.Must(err)
 		s.AwaitHealthy(s.nodes[0])

@@ -21,6 +21,7 @@ func TestBrowserConsoleOfANewCluster(t *testing.T) {
 
 	const explanations = `[...document.querySelectorAll(".empty")].filter((e) => e.checkVisibility()).length`
 	for _, page := range []struct{ address, says, lists string }{
+		{"kinds", "when a program declares it", "1"},
 		{"groups", "when a client joins it", "1"},
 		{"group=tea", "connected and in this group", "2"},
 		{"client=ann", "gets a stored message", "1"},

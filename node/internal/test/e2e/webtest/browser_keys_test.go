@@ -66,7 +66,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if got := hidden(); got != "#online #one-acts" {
 		t.Errorf("an operator does not see %s", got)
 	}
-	hasTabs("Cluster Clients Groups MQTT Bans API keys Back end Send")
+	hasTabs("Cluster Clients Kinds Groups MQTT Bans API keys Back end Send")
 	p.sees("#addresses", n.Addrs().ClientTCP)
 	p.gives(all("#to-chat, #no-backup", "e.checkVisibility()"), "false|true")
 	made := createKey(t, p, operator)
@@ -91,7 +91,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if got := hidden(); got != "#nodes button #online #one-acts" {
 		t.Errorf("a key that may only read does not see %s", got)
 	}
-	hasTabs("Cluster Clients Back end")
+	hasTabs("Cluster Clients Kinds Back end")
 	if got := p.eval(`[...document.querySelectorAll("#node-heads, #nodes tr")].map((tr) => tr.children.length).join()`); got != "10,10" {
 		t.Errorf("without the right to drain, head and row have %s cells", got)
 	}
@@ -119,6 +119,27 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	logIn(newKey(&acme, "history").Key)
 	p.sees("#caller", "history")
 	p.sees("#talks-note", "none is stored")
+	p.click("#leave")
+
+	// This key cannot search the tenants, so the console asks for one.
+	logIn(newKey(nil, "kick").Key)
+	p.sees("#caller", "kick")
+	p.visit("bans")
+	p.sees("#bans-note", "in all tenants")
+	p.submit("ban-client", "fay")
+	p.answerTenant("fay", "globex")
+	p.confirm("fay is banned in tenant globex.", "Ban fay in tenant globex?")
+	p.open("clients")
+	p.submit("client", "fay")
+	p.answerTenant("fay", "globex")
+	p.sees("#one-facts", "Banned")
+	p.click("#leave")
+
+	logIn(newKey(nil, "history").Key)
+	p.sees("#caller", "history")
+	p.visit("pattern=*")
+	p.sees("#kind-jobs-note", "none")
+	p.visit("clients")
 	p.click("#leave")
 
 	logIn(newKey(nil, "trace").Key)

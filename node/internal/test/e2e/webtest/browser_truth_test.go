@@ -182,6 +182,7 @@ func TestBrowserFindings(t *testing.T) {
 		return [...li.children].map((e) => e.textContent).concat([...li.querySelectorAll("a")].map((a) => a.hash)).join("|");
 	})`
 	for text, want := range map[string]string{
+		"jobs are set aside: 300. Retry them":                                        "jobs are set aside: 300|Retry them",
 		"n1 is down: start it with `imctl serve`":                                    "n1 is down|start it with imctl serve",
 		fmt.Sprintf("the id %q fails", wire.ClientID{Tenant: "acme", ID: "a/b"}):     "the id a/b fails||#client=a%2Fb&tenant=acme",
 		fmt.Sprintf("the id %q fails", wire.ClientID{ID: "a:b"}):                     "the id a:b fails||#client=a%3Ab",
