@@ -155,6 +155,7 @@ type modelRun struct {
 	guest   node.Instance // nil: there is none
 	moving  sync.WaitGroup
 	witness *witness
+	changes []func(*node.Kind)
 
 	model   model
 	serial  int
@@ -166,12 +167,18 @@ var journalIDs = []string{"journal-a", "journal-b", "journal-c", "journal-d"}
 // TestRandomTurnsMatchTheModel takes its steps from IMROUTE_SEED. Jobs and moves run beside the later steps.
 func TestRandomTurnsMatchTheModel(t *testing.T) {
 	t.Parallel()
+	t.Run("single writes", func(t *testing.T) { matchModel(t) })
+	t.Run("shared writes", func(t *testing.T) { matchModel(t, durable.ShareWrites) })
+}
+
+func matchModel(t *testing.T, changes ...func(*node.Kind)) {
+	t.Parallel()
 	steps := 150
 	if tier.RunsCI() {
 		steps = 600
 	}
 	r := &modelRun{
-		t: t, random: rand.New(rand.NewPCG(seed.Of(t), 1)), node: local.Start(t), model: model{},
+		t: t, random: rand.New(rand.NewPCG(seed.Of(t), 1)), node: local.Start(t), model: model{}, changes: changes,
 		witness: &witness{t: t, keys: map[int]string{}, serials: map[string]int{}, turns: map[string]int{}},
 	}
 	defer r.moving.Wait()
@@ -208,7 +215,7 @@ func TestRandomTurnsMatchTheModel(t *testing.T) {
 
 func (r *modelRun) declare(n node.Instance, place string) {
 	ctx := context.WithValue(context.WithValue(r.t.Context(), witnessKey{}, r.witness), placeKey{}, place)
-	if err := durable.Declare[journal](ctx, n, "journal-*"); err != nil {
+	if err := durable.Declare[journal](ctx, n, "journal-*", r.changes...); err != nil {
 		r.t.Fatal(err)
 	}
 }
