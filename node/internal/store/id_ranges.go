@@ -62,30 +62,49 @@ func (p Paging) readEntries(ask Asking, ranges []Keys) (entries []IndexEntry, ne
 // rowsInQuery bounds what a store reads in vain when a reply is cut.
 const rowsInQuery = 32
 
-// readRowsOfPage is readEntries that also visits the row of each entry, unless that is deleted meanwhile. visit returns the bytes
-// that it adds to the page, which ends early at MaxReply.
+// readRowsOfPage is readEntries that also visits the rows which still exist: see visitRows.
 func (p Paging) readRowsOfPage(ask Asking, ranges []Keys, visit func(IndexEntry, *IDRow) (int, error)) (next []byte, _ error) {
 	entries, next, err := p.readEntries(ask, ranges)
-	for size := 0; len(entries) > 0 && err == nil; {
+	if err != nil {
+		return nil, err
+	}
+	return visitRows(ask, entries, next, func(e IndexEntry, row *IDRow) (int, error) {
+		if row == nil {
+			return 0, nil
+		}
+		return visit(e, row)
+	})
+}
+
+// visitRows passes the row of each entry of a page, or nil if there is none. visit returns the bytes that it adds to the page,
+// which ends early at MaxReply. The result is where the list continues then, and otherwise next.
+func visitRows(ask Asking, entries []IndexEntry, next []byte, visit func(IndexEntry, *IDRow) (int, error)) ([]byte, error) {
+	for size := 0; len(entries) > 0; {
 		q := AttributesQuery{Cut: true}
 		for _, e := range entries[:min(len(entries), rowsInQuery)] {
 			q.Ranges = append(q.Ranges, e.attributeRange())
 		}
-		var found [][]Attribute
-		found, err = askRanges(ask, q)
-		for i := 0; i < len(found) && err == nil; i++ {
+		found, err := askRanges(ask, q)
+		if err != nil {
+			return nil, err
+		}
+		for i := range found {
 			if size >= MaxReply {
 				return entries[i].Position, nil
 			}
+			var row *IDRow
 			if len(found[i]) > 0 {
-				var added int
-				added, err = visit(entries[i], idRowOf(&found[i][0]))
-				size += added
+				row = idRowOf(&found[i][0])
 			}
+			added, err := visit(entries[i], row)
+			if err != nil {
+				return nil, err
+			}
+			size += added
 		}
 		entries = entries[len(found):]
 	}
-	return next, err
+	return next, nil
 }
 
 func (n IDRowName) attributeRange() AttributeRange {

@@ -25,7 +25,7 @@ type JobSelection struct {
 
 	Parts []JobPart
 	At    At // with one id: only this job; 0: all
-	// WithMessages asks for ListedJob.Message and the fields after it.
+	// WithMessages asks for ListedJob.Message and Key.
 	WithMessages bool
 }
 
@@ -36,12 +36,10 @@ type ListedJob struct {
 	ID       wire.ClientID
 	Failure  *Failed // nil unless an attempt has failed
 	SetAside int64   // when that happened, in milliseconds; 0: the job is to run
+	Retried  bool    // by an operator, after it was set aside
 
 	Message *Change // nil if it was recalled or deleted
 	Key     uint64  // see Queueing
-	Retried bool    // by an operator, after it was set aside
-
-	job *queuedJob
 }
 
 func (s *JobSelection) ranges() (ranges []Keys) {
@@ -65,60 +63,124 @@ func (s *JobSelection) ranges() (ranges []Keys) {
 
 // ListJobs returns a page of jobs. next is where the list continues, or nil.
 func ListJobs(ask Asking, of JobSelection, p Paging) (jobs []ListedJob, next []byte, _ error) {
-	next, err := p.readRowsOfPage(ask, of.ranges(), func(e IndexEntry, row *IDRow) (size int, err error) {
-		j := listedJob(e, row)
+	entries, next, err := p.readEntries(ask, of.ranges())
+	if err != nil {
+		return nil, nil, err
+	}
+	attempts, err := readFailingAttempts(ask, entries)
+	if err != nil {
+		return nil, nil, err
+	}
+	if entries, err = attempts.entriesOfJobs(ask, entries); err != nil {
+		return nil, nil, err
+	}
+	next, err = visitRows(ask, entries, next, func(e IndexEntry, row *IDRow) (size int, err error) {
+		j, job := attempts.describe(e, row)
 		if j == nil || of.At != 0 && j.At != of.At {
 			return 0, nil
 		}
 		if of.WithMessages {
-			size, err = j.readMessage(ask, JobPart(e.Index[0]))
+			size, err = j.readMessage(ask, job)
 		}
-		j.job = nil
 		jobs = append(jobs, *j)
 		return size, err
 	})
-	if err == nil {
-		jobs, err = withAttempts(ask, jobs)
-	}
 	return jobs, next, err
 }
 
-// listedJob returns nil for a record of attempts that has no failure any more.
-func listedJob(e IndexEntry, row *IDRow) *ListedJob {
-	if JobPart(e.Index[0]) == FailingJobs {
-		f, id := decoded[Attempts](row.Value).firstFailure(), idOfAttempts(e.IDRowName)
-		if f == nil {
-			return nil
-		}
-		return &ListedJob{JobName: cmp.Or(f.Name, JobName{At: f.At, With: Address{Name: id.User()}}), ID: id, Failure: f}
-	}
-	j := &ListedJob{ID: e.ID}
-	j.takeRow(e.Key, row)
-	return j
-}
+// failingAttempts has the records of those ids of a page that have a failing job.
+type failingAttempts map[wire.ClientID]*Attempts
 
-// takeRow reads the row of a job that waits, is set aside, or is being retried.
-func (j *ListedJob) takeRow(key []byte, row *IDRow) {
-	if key[0] == rowJob {
-		j.job = decoded[queuedJob](row.Value)
-		j.JobName = j.job.name(j.ID, positionIn(key))
-		return
-	}
-	m := decoded[SetAsideMessage](row.Value)
-	if j.JobName, j.job, j.Retried = m.Name(), m.Job, key[0] == rowRetry; !j.Retried {
-		j.Failure, j.SetAside = &m.Failed, m.Time
-	}
-}
+func partOf(e IndexEntry) JobPart { return JobPart(e.Index[0]) }
 
-func (j *ListedJob) readMessage(ask Asking, part JobPart) (size int, err error) {
-	if part == FailingJobs {
-		if err := j.readRow(ask); err != nil {
-			return 0, err
+func readFailingAttempts(ask Asking, entries []IndexEntry) (failingAttempts, error) {
+	var names []IDRowName
+	for _, e := range entries {
+		switch partOf(e) {
+		case FailingJobs:
+			names = append(names, e.IDRowName)
+		case OtherJobs:
+			names = append(names, IDRowName{wire.ClientID{Tenant: e.ID.Tenant, ID: e.ID.User()}, attemptsKey(e.ID.ID)})
+		case SetAsideJobs:
 		}
 	}
-	if j.job != nil {
-		j.Key = j.job.Key
-		j.Message, err = j.job.readMessage(ask, j.ID, j.At)
+	if len(names) == 0 {
+		return nil, nil
+	}
+	names = slices.CompactFunc(names, func(a, b IDRowName) bool { return idOfAttempts(a) == idOfAttempts(b) })
+	rows, err := ReadNamedIDRows(ask, names...)
+	attempts := failingAttempts{}
+	for i, row := range rows {
+		if row != nil && slices.Equal(row.Index, []byte{indexOfFailing}) {
+			attempts[idOfAttempts(names[i])] = decoded[Attempts](row.Value)
+		}
+	}
+	return attempts, err
+}
+
+// entriesOfJobs lets each entry of FailingJobs name the row of its job, and takes those jobs out of OtherJobs. Such a row may
+// not exist.
+func (all failingAttempts) entriesOfJobs(ask Asking, entries []IndexEntry) (kept []IndexEntry, _ error) {
+	var failing []int
+	var retries []IDRowName
+	for _, e := range entries {
+		switch partOf(e) {
+		case FailingJobs:
+			id := idOfAttempts(e.IDRowName)
+			if all[id] == nil {
+				continue
+			}
+			at := all[id].firstFailure().At
+			e.IDRowName = IDRowName{id, keyAt(rowJob, at)}
+			failing, retries = append(failing, len(kept)), append(retries, IDRowName{id, keyAt(rowRetry, at)})
+		case OtherJobs:
+			if a := all[e.ID]; a != nil && a.firstFailure().At == positionIn(e.Key) {
+				continue
+			}
+		case SetAsideJobs:
+		}
+		kept = append(kept, e)
+	}
+	found, err := readIDRowSizes(ask, retries)
+	for i := range found {
+		if found[i] != nil {
+			kept[failing[i]].IDRowName = retries[i]
+		}
+	}
+	return kept, err
+}
+
+// describe returns nil for a job that has ended meanwhile. job is nil for a message that has no row in the queue.
+func (all failingAttempts) describe(e IndexEntry, row *IDRow) (j *ListedJob, job *queuedJob) {
+	at := positionIn(e.Key)
+	j = &ListedJob{ID: e.ID}
+	if a := all[e.ID]; a != nil {
+		if f := a.FailureOf(at); f != nil && f.Attempts > 0 {
+			j.Failure = f
+		}
+	}
+	switch {
+	case row == nil && partOf(e) != FailingJobs:
+		return nil, nil
+	case row == nil:
+		j.JobName = cmp.Or(j.Failure.Name, JobName{At: at, With: Address{Name: e.ID.User()}})
+	case e.Key[0] == rowJob:
+		job = decoded[queuedJob](row.Value)
+		j.JobName = job.name(e.ID, at)
+	default:
+		m := decoded[SetAsideMessage](row.Value)
+		if j.JobName, job, j.Retried = m.Name(), m.Job, e.Key[0] == rowRetry; !j.Retried {
+			j.Failure, j.SetAside = &m.Failed, m.Time
+		}
+	}
+	return j, job
+}
+
+// readMessage returns the size of the payload. job may be nil.
+func (j *ListedJob) readMessage(ask Asking, job *queuedJob) (size int, err error) {
+	if job != nil {
+		j.Key = job.Key
+		j.Message, err = job.readMessage(ask, j.ID, j.At)
 	} else if j.Seq != 0 {
 		var r Reply
 		r, err = ask(OneMessageQuery(new(j.Op(Retried, j.ID))))
@@ -130,51 +192,6 @@ func (j *ListedJob) readMessage(ask Asking, part JobPart) (size int, err error) 
 		size = len(j.Message.Payload)
 	}
 	return size, err
-}
-
-// readRow completes a job that only the record of attempts has named.
-func (j *ListedJob) readRow(ask Asking) error {
-	names := []IDRowName{{j.ID, keyAt(rowJob, j.At)}, {j.ID, keyAt(rowRetry, j.At)}}
-	rows, err := ReadNamedIDRows(ask, names...)
-	for i, row := range rows {
-		if row != nil {
-			j.takeRow(names[i].Key, row)
-		}
-	}
-	return err
-}
-
-// withAttempts gives the jobs of OtherJobs their failures, and leaves out those that belong to FailingJobs.
-func withAttempts(ask Asking, jobs []ListedJob) ([]ListedJob, error) {
-	var names []IDRowName
-	rowOf := map[wire.ClientID]int{}
-	for _, j := range jobs {
-		if _, known := rowOf[j.ID]; !known && j.Failure == nil {
-			rowOf[j.ID] = len(names)
-			names = append(names, IDRowName{wire.ClientID{Tenant: j.ID.Tenant, ID: j.ID.User()}, attemptsKey(j.ID.ID)})
-		}
-	}
-	if len(names) == 0 {
-		return jobs, nil
-	}
-	rows, err := ReadNamedIDRows(ask, names...)
-	if err != nil {
-		return nil, err
-	}
-	var kept []ListedJob
-	for _, j := range jobs {
-		if row := rows[rowOf[j.ID]]; j.Failure == nil && row != nil && slices.Equal(row.Index, []byte{indexOfFailing}) {
-			attempts := decoded[Attempts](row.Value)
-			if attempts.firstFailure().At == j.At {
-				continue
-			}
-			if f := attempts.FailureOf(j.At); f != nil && f.Attempts > 0 {
-				j.Failure = f
-			}
-		}
-		kept = append(kept, j)
-	}
-	return kept, nil
 }
 
 // RetryOp returns the op by which a job that has failed runs again at once.

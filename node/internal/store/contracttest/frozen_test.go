@@ -167,7 +167,7 @@ func (s sample) compare(t *testing.T, db testStore, answers string) {
 	}
 }
 
-func appendOps(t *testing.T, s testStore, ops ...store.Op) (answers []store.Answer) {
+func appendOps(t testing.TB, s testStore, ops ...store.Op) (answers []store.Answer) {
 	t.Helper()
 	done := make(chan error, 1)
 	s.Append(ops, func(a []store.Answer, err error) {
@@ -180,7 +180,7 @@ func appendOps(t *testing.T, s testStore, ops ...store.Op) (answers []store.Answ
 	return answers
 }
 
-func askStore(t *testing.T, s testStore, q store.Question) store.Reply {
+func askStore(t testing.TB, s testStore, q store.Question) store.Reply {
 	t.Helper()
 	r, err := s.Ask(t.Context(), q, 0)
 	if err != nil {

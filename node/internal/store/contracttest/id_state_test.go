@@ -19,7 +19,7 @@ type stateHolder struct {
 	version uint64
 }
 
-func askingOf(t *testing.T, s testStore) store.Asking {
+func askingOf(t testing.TB, s testStore) store.Asking {
 	return func(q store.Query) (store.Reply, error) { return askStore(t, s, store.QuestionOf(q)), nil }
 }
 

@@ -125,6 +125,8 @@ func testJobList(q *jobQueue) {
 	q.does(wire.OK, listed.RetryOp())
 	q.lists(0, "shop:b (2 busy), shop:a retried, ann:c, -")
 	q.lists(aside.At, "shop:a retried")
+	q.failsTwice(aside)
+	q.lists(0, "shop:a (2 busy) retried, shop:b, ann:c, -")
 
 	other := store.JobSelection{ID: wire.ClientID{Tenant: "other"}, IsPrefix: true, Parts: allParts}
 	_, next, _ := store.ListJobs(q.ask, store.JobSelection{ID: q.id, Parts: allParts}, store.Paging{Most: 1})

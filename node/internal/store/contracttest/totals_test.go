@@ -14,7 +14,7 @@ import (
 )
 
 // countAll gives the totals some prefixes, and takes the census.
-func countAll(t *testing.T, s testStore, prefixes ...string) *store.Totals {
+func countAll(t testing.TB, s testStore, prefixes ...string) *store.Totals {
 	t.Helper()
 	for {
 		op, ok, _ := store.NextCount(askingOf(t, s), prefixes)
@@ -30,7 +30,7 @@ func countAll(t *testing.T, s testStore, prefixes ...string) *store.Totals {
 	return totals
 }
 
-func takeCensus(t *testing.T, s testStore) store.Census {
+func takeCensus(t testing.TB, s testStore) store.Census {
 	t.Helper()
 	census, err := s.TakeCensus(t.Context())
 	if err != nil {
