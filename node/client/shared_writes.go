@@ -21,17 +21,19 @@ func (c *Client) awaitWrites() error {
 func (c *Client) reply(to string, id wire.MessageID, trace string, payload []byte, err error) {
 	holder := c.cfg.Holder
 	if holder == nil || !holder.SharesWrites.Load() {
-		c.replyAtOnce(to, id, trace, payload, err)
+		c.replyAtOnce(to, id, trace, payload, unlessLost(err, c.awaitWrites())) // the caller may be the handler of another id
 		return
 	}
 	kept := bytes.Clone(payload)
-	holder.AfterWrites(len(kept), func(lost error) {
-		if lost != nil { // the handler may have saved something before
-			c.replyAtOnce(to, id, trace, nil, &Fault{Code: wire.FaultLost, Text: lost.Error()})
-		} else {
-			c.replyAtOnce(to, id, trace, kept, err)
-		}
-	})
+	holder.AfterWrites(len(kept), func(lost error) { c.replyAtOnce(to, id, trace, kept, unlessLost(err, lost)) })
+}
+
+// unlessLost returns the error of an answer, or the fault that replaces an answer from a lost state.
+func unlessLost(err, lost error) error {
+	if lost != nil { // the handler may have saved something before
+		return &Fault{Code: wire.FaultLost, Text: lost.Error()}
+	}
+	return err
 }
 
 func (m *Message) answer(payload []byte, err error) {

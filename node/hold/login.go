@@ -144,7 +144,7 @@ func (h holder) EnterService() (leave func()) { return h.held.enterService() }
 func (h holder) Contested()                   { h.held.onContested() }
 
 func (h holder) AwaitWrites() error {
-	return cmp.Or(h.held.awaitWritten(), h.held.program.awaitCallersWrites())
+	return cmp.Or(h.held.awaitWritten(), h.held.awaitOthersWrites())
 }
 
 func (h holder) AfterWrites(size int, send func(error))    { h.held.afterWrites(size, send) }

@@ -55,12 +55,16 @@ func (k *kind) checkSharing(handler *Handler) error {
 	return nil
 }
 
-// beginSharing lets the program's other ids recognize the handlers of h, until h is lost.
+// beginSharing lets the program's other ids recognize the handlers of h. One that outlasts the id may have a state that was never
+// written, so it stays known until it returns.
 func (h *Held) beginSharing() {
 	h.link.SharesWrites.Store(true)
 	mark := h.mark.Value()
 	h.program.sharers.Store(mark, h)
-	context.AfterFunc(h.ctx, func() { h.program.sharers.Delete(mark) })
+	context.AfterFunc(h.ctx, func() {
+		h.await(context.Background(), func() bool { return len(h.runs) == 0 })
+		h.program.sharers.Delete(mark)
+	})
 }
 
 // answeredAtOnce returns m for an answer that reveals only what is on disk.
@@ -93,7 +97,9 @@ func (h *Held) share(m client.Message, call *handover.StateCall) bool {
 
 // afterWrites implements handover.Holder.
 func (h *Held) afterWrites(size int, send func(lost error)) {
-	if !h.enqueue(queuedOutput{send: send, size: size}) {
+	if lost := h.awaitOthersWrites(); lost != nil {
+		send(lost)
+	} else if !h.enqueue(queuedOutput{send: send, size: size}) {
 		send(h.unwritten())
 	}
 }
@@ -142,7 +148,7 @@ func (h *Held) awaitShared(ctx context.Context) {
 	h.await(ctx, func() bool { return h.shared.passed >= last })
 }
 
-// awaitCallersWrites is for a handler that sends in the name of the program, or of another id.
+// awaitCallersWrites is for a handler that acts in the name of the program.
 func (p *program) awaitCallersWrites() error {
 	if mark := work.CurrentMark(); mark != nil {
 		if sharer, ok := p.sharers.Load(mark); ok {
@@ -150,6 +156,14 @@ func (p *program) awaitCallersWrites() error {
 		}
 	}
 	return nil
+}
+
+// awaitOthersWrites is for the handler of another id that sends, answers or writes in the name of h.
+func (h *Held) awaitOthersWrites() error {
+	if h.mark.OnCaller() {
+		return nil
+	}
+	return h.program.awaitCallersWrites()
 }
 
 func (h *Held) awaitWritten() error {

@@ -67,7 +67,7 @@ func (h *Held) loadFor(ctx context.Context, handler *Handler) error {
 // If the handler of a request with a key saves, a retry of that request is refused. Use Commit to give the retry its reply.
 func (h *Held) Save(ctx context.Context, state []byte, messages ...client.Outgoing) error {
 	call := &handover.StateCall{Value: state}
-	if done, err := h.write(call, h.addMessages(ctx, call, messages)); err != nil || done {
+	if done, err := h.write(call, h.prepare(ctx, call, messages)); err != nil || done {
 		err = cmp.Or[error](err, errCommittedBefore)
 		return fmt.Errorf("saving the state of %q: %w", h.name, err)
 	}
@@ -93,7 +93,7 @@ func (h *Held) Commit(m client.Message, state, reply []byte, messages ...client.
 func (h *Held) commit(m client.Message, state, answer []byte, messages []client.Outgoing) error {
 	m = h.answeredAtOnce(m)
 	call := &handover.StateCall{Value: state, Reply: answer, Message: h.nameOf(&m)}
-	unfit := h.addMessages(m.Context(), call, messages)
+	unfit := h.prepare(m.Context(), call, messages)
 	if unfit == nil && h.share(m, call) {
 		return nil
 	}
@@ -190,7 +190,7 @@ var errUnseen = wire.Errorf(wire.Unavailable, "the id has a state that the progr
 
 // write carries out a save or a commit. done says that nothing has changed, because the message was committed before. Unless
 // the program is still to load its variables, it gives the id up if those may now differ from the store. unfit is the result
-// of addMessages.
+// of prepare.
 func (h *Held) write(call *handover.StateCall, unfit error) (done bool, err error) {
 	before := h.loaded.Load()
 	wasSeen := before != nil && before.seen
@@ -222,8 +222,11 @@ func (h *Held) abandonUnlessWritten(done bool, err error) {
 	}
 }
 
-// addMessages completes a call, or returns why the store would refuse it.
-func (h *Held) addMessages(ctx context.Context, call *handover.StateCall, messages []client.Outgoing) error {
+// prepare completes a call, or returns why it must not be written.
+func (h *Held) prepare(ctx context.Context, call *handover.StateCall, messages []client.Outgoing) error {
+	if err := h.awaitOthersWrites(); err != nil {
+		return err
+	}
 	if most := handover.MaxState; max(len(call.Value), len(call.Reply)) > most { // a node may take less
 		return wire.Errorf(wire.TooLarge, "a state or reply of %d bytes: the store takes %d at most", max(len(call.Value), len(call.Reply)), most)
 	}
@@ -257,15 +260,28 @@ func (h *Held) writeLoaded(ctx context.Context, call *handover.StateCall) (done 
 	return done, err
 }
 
+// writeCall loads again if the store may have dropped an empty state, as it does after a while.
 func (h *Held) writeCall(ctx context.Context, call *handover.StateCall) (done bool, err error) {
-	done, err = h.writeOnce(ctx, call)
-	if hasCode(err, wire.Superseded) && h.loaded.Load().size == 0 { // the store drops an empty state after a while
-		if state, failed := h.load(ctx, false); failed == nil && state == nil {
-			h.senders.suspectUnlisted() // the load has forgotten the commits that wait for their write
-			done, err = h.writeOnce(ctx, call)
-		}
+	if done, err = h.writeOnce(ctx, call); !hasCode(err, wire.Superseded) || h.loaded.Load().size > 0 {
+		return done, err
 	}
-	return done, err
+	if state, failed := h.load(ctx, false); failed != nil || state != nil {
+		h.abandonState(err) // with the version of that load, the next write would replace a state that the program has never seen
+		return false, err
+	}
+	h.senders.suspectUnlisted() // the load has forgotten the commits that wait for their write
+	suspectAll(call)
+	return h.writeOnce(ctx, call)
+}
+
+// suspectAll makes the store look for the receipts of a call. What the holder knew of them was true only for its former version.
+func suspectAll(call *handover.StateCall) {
+	if m := call.Message; m != nil {
+		m.Suspect, m.IsNew = true, false
+	}
+	for _, a := range call.Earlier {
+		a.Message.Suspect, a.Message.IsNew = true, false
+	}
 }
 
 func (h *Held) writeOnce(ctx context.Context, call *handover.StateCall) (done bool, _ error) {

@@ -9,9 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/hold"
+	"imroute/node/internal/store"
+	"imroute/node/internal/test/kit/simnet"
 	"imroute/node/internal/test/kit/testcluster"
 )
 
@@ -23,11 +26,14 @@ import (
 //	x  commits a job that is refused
 //	s  commits, and then sends in the name of the id
 //	p  commits, and then sends in the name of the program
+//	e  commits an empty state
+//	f  commits, and then calls follow
 type diary struct {
 	*site
 
 	holder  hold.Instance
 	handled atomic.Int32
+	follow  func(h *node.Held, state []byte)
 }
 
 func (d *diary) open(ctx context.Context, h *node.Held) (node.Handler, error) {
@@ -42,6 +48,10 @@ func (d *diary) open(ctx context.Context, h *node.Held) (node.Handler, error) {
 		case "!":
 			m.Refuse(errors.New(string(state)))
 			return
+		case "e":
+			state = nil
+			_ = h.Commit(m, state, nil) // the caller gets the error
+			return
 		case "b":
 			messages = append(messages, outgoing(client.ToClient("box-1"), string(state)))
 		case "x":
@@ -54,6 +64,8 @@ func (d *diary) open(ctx context.Context, h *node.Held) (node.Handler, error) {
 			_, _ = h.Send(m.Context(), "witness", state) // the test looks at what arrives
 		case "p":
 			_, _ = d.holder.Send(context.Background(), "witness", state) // likewise
+		case "f":
+			d.follow(h, state)
 		}
 	}}, err
 }
@@ -109,6 +121,18 @@ func (s *site) wantAnswer(answer <-chan diaryAnswer, want string) {
 	}
 }
 
+func (d *diary) wantNextHolder(state string) {
+	d.T.Helper()
+	var next diaryAnswer
+	d.Until("the next holder", func() error {
+		next = <-d.request("?")
+		return next.err
+	})
+	if next.text != state {
+		d.T.Errorf("the next holder has %q, want %q", next.text, state)
+	}
+}
+
 // witness returns what an id at the holder's node receives.
 func (d *diary) witness() <-chan string {
 	got := make(chan string, 1)
@@ -159,17 +183,84 @@ func TestRefusedCommitFailsOnlyItselfAndLaterOnes(t *testing.T) {
 		if got := <-read; got.err == nil || strings.Contains(got.err.Error(), "a12x") {
 			t.Errorf("a read of the lost state is answered %q (%v)", got.text, got.err)
 		}
-		var next diaryAnswer
-		d.Until("the next holder", func() error {
-			next = <-d.request("?")
-			return next.err
-		})
-		if next.text != "a12" {
-			t.Errorf("the next holder has %q", next.text)
-		}
+		d.wantNextHolder("a12")
 		if len(witness) > 0 {
 			t.Errorf("the lost state %q was sent", <-witness)
 		}
+	})
+}
+
+// The handler of "f" has a state that is never written, because the commit before it is refused.
+func TestLostStateLeavesByNoOtherID(t *testing.T) {
+	// Each returns what the handler does, and what must fail then.
+	ways := map[string]func(d *diary) (func(*node.Held, []byte), <-chan error){
+		"send after the loss": func(d *diary) (func(*node.Held, []byte), <-chan error) {
+			result := make(chan error, 1)
+			d.witness()
+			return func(h *node.Held, state []byte) {
+				<-h.Context().Done()
+				time.Sleep(time.Second) // of virtual time
+				_, err := d.holder.Send(d.Ctx, "witness", state)
+				result <- err
+			}, result
+		},
+		"save": func(d *diary) (func(*node.Held, []byte), <-chan error) {
+			result := make(chan error, 1)
+			other, _ := d.holdLoaded(d.holder, "other", node.Handler{})
+			return func(_ *node.Held, state []byte) { result <- other.Save(d.Ctx, state) }, result
+		},
+		"reply": func(d *diary) (func(*node.Held, []byte), <-chan error) {
+			result, requests := make(chan error, 1), make(chan node.Message, 1)
+			d.hold(d.holder, "other", node.Handler{Message: func(m node.Message) { requests <- m }})
+			go func() {
+				_, err := d.holder.Request(d.Ctx, client.ToClient("other"), nil, client.WithTimeout(time.Minute))
+				result <- err
+			}()
+			request := <-requests
+			return func(_ *node.Held, state []byte) { request.Reply(state) }, result
+		},
+	}
+	for name, way := range ways {
+		t.Run(name, func(t *testing.T) {
+			withDiary(t, func(t *testing.T, d *diary, cut func()) {
+				var result <-chan error
+				d.follow, result = way(d)
+				cut()
+				d.ask("1")
+				d.ask("x")
+				d.ask("f")
+				d.Net.Heal()
+				if err := <-result; err == nil || errors.Is(err, node.ErrTimeout) {
+					t.Errorf("got %v, want the error of the write", err)
+				}
+			})
+		})
+	}
+}
+
+// The state is replaced between the write of an empty one and the shared write after it. The holder then loads again, as it does
+// when an empty state has expired, and so learns the present version.
+func TestSharedCommitsKeepAReplacedState(t *testing.T) {
+	withDiary(t, func(t *testing.T, d *diary, _ func()) {
+		writer, holder, _ := d.aroundWriter()
+		d.Net.Set(d.hostOf(holder), d.hostOf(writer), simnet.Path{Delay: time.Second})
+		emptied, first, second := d.ask("e"), d.ask("1"), d.ask("2")
+		replace := store.Replacement{Value: []byte("repaired"), IfVersion: store.NoState, Next: 1}.Op(wire.ClientID{ID: "diary-1"})
+		d.Until("the replacement", func() error {
+			answers, err := writer.Parts().Coordinator.DoAll(d.Ctx, time.Minute, replace)
+			if err == nil && answers[0].Code != wire.OK {
+				err = &wire.Error{Code: answers[0].Code}
+			}
+			return err
+		})
+		d.wantAnswer(emptied, "")
+		for _, answer := range []<-chan diaryAnswer{first, second} {
+			if got := <-answer; !errors.Is(got.err, node.ErrUnavailable) {
+				t.Errorf("a commit after the replacement is answered %q (%v)", got.text, got.err)
+			}
+		}
+		d.Net.Heal()
+		d.wantNextHolder("repaired")
 	})
 }
 
