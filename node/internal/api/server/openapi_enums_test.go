@@ -36,7 +36,10 @@ func enums(t *testing.T) []enum {
 			"MessageStatus.state",
 		},
 		{"FailedState", "Whether a failed message will be tried again", beside("failed_messages.go", "FailedSetAside"), "FailedMessage.state"},
-		{"JobState", "Whether a job has failed, and will be tried again", append(beside("failed_messages.go", "FailedSetAside"), admin.JobWaiting), "Job.state"},
+		{
+			"JobState", "Whether a job has failed, and will be tried again",
+			append(beside("failed_messages.go", "FailedSetAside"), admin.JobWaiting), "Job.state",
+		},
 		{"JobFilter", "Which jobs a call is about", beside("jobs.go", "JobsAll"), "?state JobSelection.state"},
 		{"AssignPolicy", "How a node is chosen for a client", strings.Fields("min-clients round-robin hash"), "Assignment.policy"},
 		{"AssignTransport", "What a client wants to connect with", strings.Fields("tcp ws mqtt"), "?transport Assignment.transport"},

@@ -132,27 +132,31 @@ func BenchmarkTotalsOfJobs(b *testing.B) {
 				if kinds > 0 {
 					countAll(b, s, prefixes...)
 				}
-				for _, batch := range []int{1, 100} {
-					b.Run(fmt.Sprint("batch of ", batch), func(b *testing.B) { benchmarkJobs(b, s, batch) })
+				queues := make([]*jobQueue, 100)
+				for i := range queues {
+					queues[i] = orderQueue(i)
+				}
+				for _, batch := range []int{1, len(queues)} {
+					b.Run(fmt.Sprint("batch of ", batch), func(b *testing.B) { benchmarkJobs(b, s, queues[:batch]) })
 				}
 			})
 		})
 	}
 }
 
-func benchmarkJobs(b *testing.B, s testStore, batch int) {
-	queues, ops := make([]*jobQueue, batch), make([]store.Op, batch)
-	for i := range queues {
-		queues[i] = orderQueue(batch + i)
-	}
+func benchmarkJobs(b *testing.B, s testStore, queues []*jobQueue) {
+	ops := make([]store.Op, len(queues))
 	for b.Loop() {
 		for i, q := range queues {
 			ops[i] = q.job("{}")
 		}
 		for i, a := range appendOps(b, s, slices.Clone(ops)...) {
+			if a.Code != wire.Stored {
+				b.Fatalf("a job is answered %v", a.Code)
+			}
 			ops[i] = store.FinishOp(queues[i].id, store.Finished{At: a.At, With: to(queues[i].id.ID)})
 		}
 		appendOps(b, s, slices.Clone(ops)...)
 	}
-	b.ReportMetric(float64(b.Elapsed()/time.Microsecond)/float64(b.N*batch), "µs/job")
+	b.ReportMetric(float64(b.Elapsed()/time.Microsecond)/float64(b.N*len(queues)), "µs/job")
 }
