@@ -56,8 +56,9 @@ type Kind struct {
 	// open it, no further ids are released.
 	Rebalance bool
 	// ShareWrites lets a busy id handle its next requests while the commits of earlier ones are being written, so that many
-	// share one write. Held.Commit then returns nil before the outcome is known. Replies and all other messages of the handlers
-	// still wait until the state is on disk, and a failed write fails each request that came after it.
+	// share one write. Held.Commit then returns nil before the outcome is known. Replies still leave only when the state is on
+	// disk, and a failed write fails each request that came after it. Other calls that the handlers or their goroutines make in
+	// the cluster block until then.
 	//
 	// Set it only if the handlers do nothing outside the cluster, because they may act on a state that is then lost. The ids
 	// can have no Handler.Stream, HTTP or Conn. Jobs and one-way messages wait for the disk as usual.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"imroute/node/internal/store"
+	"imroute/node/internal/transport/handover"
 )
 
 // Each question of a guest costs a round trip, which is far longer than a fast handler takes. So such a holder gets a permit for
@@ -58,7 +59,11 @@ func (w *Worker) hasPermitLocked() bool {
 	return len(jobs) > 0 && jobs[0].At <= w.permit.upTo
 }
 
-func (w *Worker) mayPermitLocked() bool { return w.ahead >= permitFrom && !w.outdated }
+// mayPermitLocked is false where attempts are limited, because a holder's death would use one of each permitted job.
+func (w *Worker) mayPermitLocked() bool {
+	isLimited := w.retries() && w.terms.MaxAttempts < handover.NoAttemptLimit
+	return w.ahead >= permitFrom && !w.outdated && !isLimited
+}
 
 // extendPermitLocked adds the jobs that the store has reserved.
 func (w *Worker) extendPermitLocked() {

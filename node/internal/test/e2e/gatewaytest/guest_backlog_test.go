@@ -116,6 +116,29 @@ func TestPermittedJobsCannotBeCancelled(t *testing.T) {
 	})
 }
 
+func TestLostGuestUsesNoLimitedAttemptsOfLaterJobs(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		before, after := &commandLog{site: s}, &commandLog{site: s}
+		s.storeBacklog("tracker", 100)
+		limited := before.handler(func(m node.Message) {
+			if string(m.Payload) == withinPermit {
+				s.Net.CutBetween(s.Host("guests"), s.hostOf(s.nodes[1]))
+				<-m.Context().Done()
+			}
+		})
+		limited.Sync = &node.Sync{MaxAttempts: 2}
+		s.hold(s.distantGuest(), "tracker", limited)
+		before.awaitText(withinPermit)
+
+		s.hold(s.nodes[2], "tracker", after.handler(func(m node.Message) {
+			if m.Attempt > 1 && string(m.Payload) != withinPermit {
+				t.Errorf("job %s has never begun, and comes as attempt %d", m.Payload, m.Attempt)
+			}
+		}))
+		s.awaitStatus("tracker", "99", client.MessageStatus{State: client.MessageDone})
+	})
+}
+
 func TestNoPermittedJobOvertakesAFailure(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		log, want := &commandLog{site: s}, s.storeBacklog("tracker", 200)
