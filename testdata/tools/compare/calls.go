@@ -44,19 +44,19 @@ type callPath struct {
 	fromGuests, byHTTP bool
 }
 
-// allStates limits the bytes that the states of one load have together.
-const allStates = 32 * mebibyte
-
 // load gives each call ids of its own, because some of them leave schedules or delete the state.
 func (c typedCall) load(p callPath) counterLoad {
 	size, holders := cmp.Or(c.size, smallState), "node"
 	if p.fromGuests {
 		holders = "guest"
 	}
-	ids := min(256, allStates/size)
+	ids, callers := 256, 64
+	if size >= mebibyte { // with more callers, a call would take longer than a turn
+		ids, callers = 32, serverCount
+	}
 	return counterLoad{
 		profile: fmt.Sprintf("%s-%d-%s", c.work, size, p.name), work: c.work, opening: "Resize", size: size, storesJob: c.storesJob,
-		prefix: fmt.Sprintf("%s-typed-%s-%d-", holders, c.work, size), ids: ids, callers: ids / 4, fromGuests: p.fromGuests, byHTTP: p.byHTTP,
+		prefix: fmt.Sprintf("%s-typed-%s-%d-", holders, c.work, size), ids: ids, callers: callers, fromGuests: p.fromGuests, byHTTP: p.byHTTP,
 	}
 }
 
