@@ -14,7 +14,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// programHost implements wiring.Host for the program around the node, and program.GuestHost for the others. Users must
+// programHost implements wiring.NodeOrGuest for the program around the node, and program.GuestHost for the others. Users must
 // not see its methods on a Node.
 type programHost struct{ *Node }
 

@@ -11,7 +11,7 @@ import (
 	"imroute/node/internal/wiring"
 )
 
-// programHost implements wiring.Host. Users must not see its methods on a Guest.
+// programHost implements wiring.NodeOrGuest. Users must not see its methods on a Guest.
 type programHost struct{ *Guest }
 
 // Connect opens a session at the host's gateway.

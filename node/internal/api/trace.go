@@ -20,7 +20,7 @@ const traceEvery = 200 * time.Millisecond
 type traceCall struct {
 	Client wire.ClientID          `cbor:"1,keyasint"`
 	After  map[wire.NodeID]uint64 `cbor:"2,keyasint,omitempty"` // the last known step of each node
-	By     quota.Holder           `cbor:"3,keyasint,omitzero"`
+	By     quota.Claimant         `cbor:"3,keyasint,omitzero"`
 }
 
 func (s *Service) traceHere(_ context.Context, _ wire.NodeID, q *traceCall) (*trace.Reply, error) {

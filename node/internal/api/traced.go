@@ -21,18 +21,18 @@ type traced struct {
 }
 
 type tracer struct {
-	quota.Holder
+	quota.Claimant
 	until time.Duration // by clock.Now
 }
 
 // renew lets a trace begin or go on for trace.Hold, or returns why it may not begin.
-func (t *traced) renew(client wire.ClientID, by quota.Holder) error {
+func (t *traced) renew(client wire.ClientID, by quota.Claimant) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := clock.Now()
 	maps.DeleteFunc(t.clients, func(_ wire.ClientID, r tracer) bool { return r.until <= now })
 	if first, running := t.clients[client]; running {
-		by = first.Holder
+		by = first.Claimant
 	} else if !maxTraced.Admits(by, len(t.clients), t.begunLocked(by), 1) {
 		return wire.Errorf(wire.Overloaded, "%d clients are traced already: end another trace, or wait for its end", len(t.clients))
 	}
@@ -43,9 +43,9 @@ func (t *traced) renew(client wire.ClientID, by quota.Holder) error {
 	return nil
 }
 
-func (t *traced) begunLocked(by quota.Holder) (n int) {
+func (t *traced) begunLocked(by quota.Claimant) (n int) {
 	for _, r := range t.clients {
-		if r.Holder == by {
+		if r.Claimant == by {
 			n++
 		}
 	}

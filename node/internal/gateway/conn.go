@@ -38,7 +38,7 @@ type Front struct {
 
 	// Speak makes the protocol for a connection to Addr, or to Path if the front has one. With both, Addr
 	// is an HTTP port of the front's own, which takes its WebSockets at every path.
-	Speak func(*Session, transport.ByteStream, transport.Host) transport.Protocol
+	Speak func(*Session, transport.ByteStream, transport.ProtocolSession) transport.Protocol
 
 	// TLS is for the listener at Addr. Nil: that of the gateway, or with Plain none.
 	TLS   *tls.Config

@@ -21,7 +21,7 @@ import (
 // lines is a protocol of text lines. The first names the client. Each further one lets the node
 // write one more outbound message, and is echoed.
 type lines struct {
-	host      transport.Host
+	host      transport.ProtocolSession
 	in        *bufio.Reader
 	line      string
 	credit    atomic.Int64
@@ -93,7 +93,7 @@ func loginByLines(t *testing.T, unwritten chan int) (r *rig, s *Session, exchang
 
 // dialByLines connects to a new gateway. exchange sends a text, and demands an answer.
 func dialByLines(t *testing.T, unwritten chan int) (r *rig, exchange func(say, want string)) {
-	speak := func(_ *Session, s transport.ByteStream, h transport.Host) transport.Protocol {
+	speak := func(_ *Session, s transport.ByteStream, h transport.ProtocolSession) transport.Protocol {
 		return &lines{host: h, in: bufio.NewReader(s.Reader()), unwritten: unwritten}
 	}
 	r = newRig(t, func(c *Config, _ *fakeNode) {

@@ -205,7 +205,7 @@ func (p *packetConn) checkLineLocked(now time.Duration) (wire.Code, string) {
 	return p.checkSilenceLocked(now, p.idleLimitLocked())
 }
 
-// host implements transport.Host.
+// host implements transport.ProtocolSession.
 type host struct {
 	*Session
 	packetConn *packetConn

@@ -23,7 +23,7 @@ type conn struct {
 	// Fixed after construction.
 	server *Server
 	via    *Listener
-	host   transport.Host
+	host   transport.ProtocolSession
 	node   Node
 	stream transport.ByteStream
 
@@ -83,7 +83,7 @@ type terms struct {
 const maxConnect = 384 << 10
 
 // NewConn returns the protocol for a connection that has come through a listener.
-func (s *Server) NewConn(via *Listener, stream transport.ByteStream, host transport.Host, node Node) transport.Protocol {
+func (s *Server) NewConn(via *Listener, stream transport.ByteStream, host transport.ProtocolSession, node Node) transport.Protocol {
 	return &conn{
 		server: s, via: via, host: host, node: node, stream: stream,
 		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, memory: s.logins},

@@ -14,7 +14,7 @@ import (
 
 // meter is a host that counts what a connection charges.
 type meter struct {
-	transport.Host
+	transport.ProtocolSession
 	packets, bytes int
 }
 

@@ -13,7 +13,7 @@ import (
 
 // GuestHost is what a node does for its guests.
 type GuestHost interface {
-	wiring.Host
+	wiring.NodeOrGuest
 	// Program is that of the node, which guests use as if it were their own.
 	Program() Program
 	Where(ctx context.Context, id string) (admin.Route, error)

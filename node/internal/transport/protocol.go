@@ -92,9 +92,9 @@ type ByteStream interface {
 // can number its messages in the order of writing, and hold them back while the client has too many.
 type Outbound interface {
 	// Append encodes the message after dst, and returns wire.None. With wire.Overloaded the outbound message and
-	// all later ones wait for Host.Resume. Any other code drops the outbound message.
+	// all later ones wait for ProtocolSession.Resume. Any other code drops the outbound message.
 	//
-	// Append runs with the session's lock held, and must not call the Host.
+	// Append runs with the session's lock held, and must not call the ProtocolSession.
 	Append(dst []byte) ([]byte, wire.Code)
 
 	// Tail returns the end of the message that Append leaves out, or nil. Only a parcel whose Size is
@@ -128,7 +128,7 @@ type Room uint8
 const (
 	// Usual is the room that all messages have.
 	Usual Room = iota
-	// Spare takes nothing from the reserve. It is for senders that can wait for Host.Drained.
+	// Spare takes nothing from the reserve. It is for senders that can wait for ProtocolSession.Drained.
 	Spare
 	// Ample is for messages that must not be dropped. If even this room is full, the session ends.
 	Ample
@@ -141,13 +141,13 @@ type Confirm uint8
 
 const (
 	WhenWritten Confirm = iota
-	WhenAcked           // see Host.Acked
+	WhenAcked           // see ProtocolSession.Acked
 	WhenQueued
 	WhenRead // only for a client with a codec: it has sent a receipt
 )
 
-// Host is a session as its Protocol sees it. Its methods do not wait, unless they say so.
-type Host interface {
+// ProtocolSession is a session as its Protocol sees it. Its methods do not wait, unless they say so.
+type ProtocolSession interface {
 	// These are the methods of gateway.Session.
 	Client() wire.ClientID
 	Epoch() wire.Epoch

@@ -22,15 +22,15 @@ type Config struct {
 	Name     string      // the program's own id: the sender for IDs.Send and IDs.Request
 	Self     wire.NodeID // of the node around which the program runs; 0: none
 	Log      *slog.Logger
-	Host     Host
+	Host     NodeOrGuest
 	Registry Registry
 
 	Propagator tracing.Propagator
 	Skip       *system.Skip // nil outside tests
 }
 
-// Host is the node or the guest around a program.
-type Host interface {
+// NodeOrGuest is the node or the guest around a program.
+type NodeOrGuest interface {
 	// Connect opens a login of this program at a node. ended is called before the cluster can give
 	// the id to another holder.
 	Connect(ctx context.Context, ended func(why wire.Code)) (net.Conn, error)

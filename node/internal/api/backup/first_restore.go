@@ -179,7 +179,7 @@ func (g *FirstRestore) try(ctx context.Context) error {
 	}
 	defer backup.Close()
 	begin := func() error { return g.cfg.Dir.SetSecret(markFile, []byte(begun)) }
-	return g.cfg.Node.Restore(quota.With(ctx, quota.Holder{Operator: true}), backup, hasBegun(g.cfg.Dir), begin)
+	return g.cfg.Node.Restore(quota.With(ctx, quota.Claimant{Operator: true}), backup, hasBegun(g.cfg.Dir), begin)
 }
 
 // passes reports whether an error of the cluster may go away by itself.

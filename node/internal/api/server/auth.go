@@ -22,15 +22,15 @@ type caller struct {
 	secret string // empty: the call needed none
 }
 
-// holder returns whose part of the shared limits the caller uses. All keys of a tenant have the same.
-func (c caller) holder() quota.Holder {
+// claimant returns whose part of the shared limits the caller uses. All keys of a tenant have the same.
+func (c caller) claimant() quota.Claimant {
 	switch {
 	case c.key != nil && c.key.OneTenant:
-		return quota.Holder{Tenant: c.key.Tenant}
+		return quota.Claimant{Tenant: c.key.Tenant}
 	case c.key != nil && !c.key.Scopes.Has(wire.ScopeAdmin):
-		return quota.Holder{Key: c.key.ID}
+		return quota.Claimant{Key: c.key.ID}
 	}
-	return quota.Holder{Operator: true}
+	return quota.Claimant{Operator: true}
 }
 
 // authenticate returns the caller, or the reason of a refusal.

@@ -24,10 +24,10 @@ func changes(r *request) (admin.ChangePage, error) {
 	if err != nil || len(page.Changes) > 0 || q.Wait == 0 {
 		return page, err
 	}
-	if !r.s.watches.TryTake(r.who.holder(), 1) {
+	if !r.s.watches.TryTake(r.who.claimant(), 1) {
 		return admin.ChangePage{}, admin.Errorf(admin.StatusOverloaded, "too many watches and requests wait at this node").WithHint("try again in a moment")
 	}
-	defer r.s.watches.Give(r.who.holder(), 1)
+	defer r.s.watches.Give(r.who.claimant(), 1)
 	return r.awaitChanges(q, page)
 }
 

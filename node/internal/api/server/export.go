@@ -41,12 +41,12 @@ func (s *Server) writeExport(r *request, lines *eventLines) error {
 	if err := cmp.Or(err, checkIsUser(user)); err != nil {
 		return err
 	}
-	if !s.exports.TryTake(r.who.holder(), 1) {
+	if !s.exports.TryTake(r.who.claimant(), 1) {
 		lines.w.Header().Set("Retry-After", "1")
 		return admin.Errorf(admin.StatusOverloaded, "too many exports are under way at this node").
 			WithHint("try again when one has ended")
 	}
-	defer s.exports.Give(r.who.holder(), 1)
+	defer s.exports.Give(r.who.claimant(), 1)
 	return r.service.ExportUser(r.Context(), user, func(line admin.ExportLine) error {
 		if err := lines.add(line); err != nil || line.Type != admin.ExportTypeUser {
 			return err

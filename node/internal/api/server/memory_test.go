@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/base/quota"
 )
 
-var anOperator = quota.Holder{Operator: true}
+var anOperator = quota.Claimant{Operator: true}
 
 // useUp takes all of a budget for the operator, and fails if a call has not given its share back.
 func useUp(t *testing.T, b *quota.Budget, size int) (release func()) {
@@ -81,7 +81,7 @@ func TestSlowTenantLeavesRoom(t *testing.T) {
 			return api.Key{ID: tenant, Scopes: wire.ScopeSend | wire.ScopeHistory, Tenant: tenant, OneTenant: true}, true
 		}
 	})
-	slow := quota.Holder{Tenant: "slow"}
+	slow := quota.Claimant{Tenant: "slow"}
 	halves := func(b *quota.Budget, size int) func() func() {
 		return func() func() {
 			first, _ := b.Take(quota.With(t.Context(), slow), size/2)

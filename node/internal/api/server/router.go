@@ -160,7 +160,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		s.fail(w, asError(err))
 		return
 	}
-	holder := who.holder()
+	holder := who.claimant()
 	hr = hr.WithContext(quota.With(hr.Context(), holder))
 	r := &request{Request: hr, ctx: hr.Context(), s: s, service: s.cfg.Service, rt: rt, params: params, w: w, who: who, status: http.StatusOK}
 	if rt.stream != nil {
@@ -189,7 +189,7 @@ func (s *Server) checkServing(ctx context.Context, rt *route, who caller) error 
 	if rt.open || rt.scope == anyScope || rt.scope == wire.ScopeRead || rt.scope == wire.ScopeMetrics {
 		return nil
 	}
-	if operatorReads := rt.method == http.MethodGet && who.holder().Operator; !operatorReads && !rt.stopped {
+	if operatorReads := rt.method == http.MethodGet && who.claimant().Operator; !operatorReads && !rt.stopped {
 		if why := s.cfg.gate.Superseded(); why != "" {
 			return admin.Errorf(admin.StatusUnavailable, "%s", why)
 		}

@@ -52,12 +52,12 @@ func traceClient(follow func(*api.Service, context.Context, wire.ClientID, func(
 // too slowly or loses its key. It also ends when run returns, and when the server closes.
 // Heartbeats and the last line are the same in all streams.
 func (s *Server) events(r *request, w http.ResponseWriter, run func(ctx context.Context, emit func(any) error) error) {
-	if !s.watches.TryTake(r.who.holder(), 1) {
+	if !s.watches.TryTake(r.who.claimant(), 1) {
 		w.Header().Set("Retry-After", "1")
 		s.fail(w, admin.Errorf(admin.StatusOverloaded, "too many watches are open at this node").WithHint("watch at another node"))
 		return
 	}
-	defer s.watches.Give(r.who.holder(), 1)
+	defer s.watches.Give(r.who.claimant(), 1)
 	ctx, cancel := context.WithCancel(r.Context())
 	events := make(chan any, eventBuffer)
 	failed := errors.New("the node failed while watching") // remains if the service panics

@@ -17,7 +17,7 @@ const Small = 128 << 10
 // ErrNoRoom means that the context ended while other calls held the memory.
 var ErrNoRoom = errors.New("too many large messages are under way")
 
-// Budget is an amount of memory. Several goroutines may use it. It is divided among the holders that
+// Budget is an amount of memory. Several goroutines may use it. It is divided among the claimants that
 // the contexts of the calls name: see package quota.
 type Budget struct {
 	free *Pool
@@ -33,7 +33,7 @@ func NewBudget(size int) *Budget {
 // Share is what one call holds of a Budget. It is for one goroutine at a time. The zero value holds nothing.
 type Share struct {
 	of    *Budget
-	by    Holder
+	by    Claimant
 	bytes int
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-func takeAll(p *Pool, h Holder) (n int) {
+func takeAll(p *Pool, h Claimant) (n int) {
 	for p.TryTake(h, 1) {
 		n++
 	}
@@ -17,20 +17,20 @@ func takeAll(p *Pool, h Holder) (n int) {
 func TestParts(t *testing.T) {
 	for limit, want := range map[int]struct{ second, served int }{16: {2, 7}, 64: {7, 13}, 256: {26, 19}, 10_000: {1000, 35}} {
 		p := NewPool(limit)
-		if got := takeAll(p, Holder{Tenant: "first"}); got != limit {
-			t.Errorf("limit %d: a single holder gets %d", limit, got)
+		if got := takeAll(p, Claimant{Tenant: "first"}); got != limit {
+			t.Errorf("limit %d: a single claimant gets %d", limit, got)
 		}
-		if got := takeAll(p, Holder{Tenant: "second"}); got != want.second {
+		if got := takeAll(p, Claimant{Tenant: "second"}); got != want.second {
 			t.Errorf("limit %d: the next one gets %d, want %d", limit, got, want.second)
 		}
 		served := 2
-		for takeAll(p, Holder{Tenant: fmt.Sprint(served)}) > 0 {
+		for takeAll(p, Claimant{Tenant: fmt.Sprint(served)}) > 0 {
 			served++
 		}
 		if served < want.served || p.Used() != Limit(limit).Ceiling() {
-			t.Errorf("limit %d: %d greedy holders get something, and %d together", limit, served, p.Used())
+			t.Errorf("limit %d: %d greedy claimants get something, and %d together", limit, served, p.Used())
 		}
-		if got := takeAll(p, Holder{Operator: true}); got != limit/8 {
+		if got := takeAll(p, Claimant{Operator: true}); got != limit/8 {
 			t.Errorf("limit %d: the operator gets %d after all others", limit, got)
 		}
 	}
@@ -38,8 +38,8 @@ func TestParts(t *testing.T) {
 
 func TestWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, greedy, modest := NewPool(100), Holder{Tenant: "greedy"}, Holder{Tenant: "modest"}
-		begin := func(ctx context.Context, h Holder, amount int) chan bool {
+		p, greedy, modest := NewPool(100), Claimant{Tenant: "greedy"}, Claimant{Tenant: "modest"}
+		begin := func(ctx context.Context, h Claimant, amount int) chan bool {
 			result := make(chan bool, 1)
 			go func() { result <- p.Take(ctx, h, amount) }()
 			synctest.Wait()
@@ -49,10 +49,10 @@ func TestWaiting(t *testing.T) {
 		ctx, giveUp := context.WithCancel(t.Context())
 		large, small, last := begin(ctx, greedy, 50), begin(t.Context(), greedy, 5), begin(t.Context(), greedy, 50)
 		if len(large)+len(small)+len(last) > 0 {
-			t.Fatal("a holder's small call has passed its large one")
+			t.Fatal("a claimant's small call has passed its large one")
 		}
 		if !<-begin(t.Context(), modest, 20) {
-			t.Error("a holder with nothing must pass those who wait")
+			t.Error("a claimant with nothing must pass those who wait")
 		}
 		p.Give(modest, 20)
 		giveUp()

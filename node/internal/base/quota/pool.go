@@ -6,27 +6,27 @@ import (
 	"sync"
 )
 
-// Pool is room that holders take and give back: places, or bytes. Those who wait get it in order,
-// except that a holder with little passes the others. Several goroutines may use it.
+// Pool is capacity that claimants take and give back: slots, or bytes. Those who wait get it in order,
+// except that a claimant with little passes the others. Several goroutines may use it.
 type Pool struct {
 	limit Limit
 
 	mu      sync.Mutex
 	used    int
-	own     map[Holder]int // without zeros
+	own     map[Claimant]int // without zeros
 	waiting []*waiter
 }
 
 type waiter struct {
-	Holder
+	Claimant
 	amount  int
 	granted chan struct{}
 }
 
 // NewPool returns a pool of which nothing is taken.
-func NewPool(limit int) *Pool { return &Pool{limit: Limit(limit), own: map[Holder]int{}} }
+func NewPool(limit int) *Pool { return &Pool{limit: Limit(limit), own: map[Claimant]int{}} }
 
-// Used returns what all holders have together.
+// Used returns what all claimants have together.
 func (p *Pool) Used() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -34,14 +34,14 @@ func (p *Pool) Used() int {
 }
 
 // TryTake takes an amount if that is possible without a wait.
-func (p *Pool) TryTake(h Holder, amount int) bool {
+func (p *Pool) TryTake(h Claimant, amount int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.takeLocked(h, amount, p.waiting)
 }
 
 // Take waits for an amount, which must not exceed the limit. It returns false if ctx ends first.
-func (p *Pool) Take(ctx context.Context, h Holder, amount int) bool {
+func (p *Pool) Take(ctx context.Context, h Claimant, amount int) bool {
 	p.mu.Lock()
 	if p.takeLocked(h, amount, p.waiting) {
 		p.mu.Unlock()
@@ -66,8 +66,8 @@ func (p *Pool) Take(ctx context.Context, h Holder, amount int) bool {
 	return false
 }
 
-// Give returns an amount that a holder has taken.
-func (p *Pool) Give(h Holder, amount int) {
+// Give returns an amount that a claimant has taken.
+func (p *Pool) Give(h Claimant, amount int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.used -= amount
@@ -78,12 +78,12 @@ func (p *Pool) Give(h Holder, amount int) {
 }
 
 // takeLocked takes an amount unless it does not fit, or must wait for those ahead.
-func (p *Pool) takeLocked(h Holder, amount int, ahead []*waiter) bool {
+func (p *Pool) takeLocked(h Claimant, amount int, ahead []*waiter) bool {
 	own := p.own[h]
 	fits := p.limit.Admits(h, p.used, own, amount)
 	if fits && len(ahead) > 0 {
 		little := p.limit.inReserve(p.used, own, amount) || p.limit.spares(h, own, amount)
-		fits = little && !slices.ContainsFunc(ahead, func(w *waiter) bool { return w.Holder == h })
+		fits = little && !slices.ContainsFunc(ahead, func(w *waiter) bool { return w.Claimant == h })
 	}
 	if fits {
 		p.used += amount
@@ -95,7 +95,7 @@ func (p *Pool) takeLocked(h Holder, amount int, ahead []*waiter) bool {
 func (p *Pool) grantLocked() {
 	still := p.waiting[:0]
 	for _, w := range p.waiting {
-		if p.takeLocked(w.Holder, w.amount, still) {
+		if p.takeLocked(w.Claimant, w.amount, still) {
 			close(w.granted)
 		} else {
 			still = append(still, w)

@@ -15,7 +15,7 @@ func (c *Clients) MQTTFronts(server *mqtt.Server) (fronts []*gateway.Front) {
 		f := &gateway.Front{
 			Name: transport.MQTT, Title: "MQTT", Addr: l.Addr, Network: l.Network, Listener: l.Name,
 			TLS: l.TLS, Plain: l.Addr != "" && l.TLS == nil,
-			Speak: func(s *gateway.Session, stream transport.ByteStream, host transport.Host) transport.Protocol {
+			Speak: func(s *gateway.Session, stream transport.ByteStream, host transport.ProtocolSession) transport.Protocol {
 				return server.NewConn(l, stream, host, mqttSession{c, s})
 			},
 		}

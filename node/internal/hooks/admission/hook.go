@@ -167,7 +167,7 @@ func (h *Hooks) Message(ctx context.Context, m hooks.PendingMessage) ([]byte, *w
 	if h.Spares(m.Keep) {
 		return m.Payload, nil
 	}
-	ctx = quota.With(ctx, quota.Holder{Tenant: m.From.Tenant})
+	ctx = quota.With(ctx, quota.Claimant{Tenant: m.From.Tenant})
 	memory, err := h.reserveMemory(ctx, &m)
 	if err != nil {
 		h.message.stats.overloaded.Add(1)
@@ -197,7 +197,7 @@ func (h *Hooks) Message(ctx context.Context, m hooks.PendingMessage) ([]byte, *w
 
 // Join decides on a join. It returns how far the hook allows it, or the result for the client.
 func (h *Hooks) Join(ctx context.Context, j hooks.PendingJoin) (access.Consent, *wire.Error) {
-	ctx = quota.With(ctx, quota.Holder{Tenant: j.Client.Tenant})
+	ctx = quota.With(ctx, quota.Claimant{Tenant: j.Client.Tenant})
 	consent := access.Allowed // read only if the hook has returned
 	allowed, why := h.decide(ctx, &h.join, j.Client, func(ctx context.Context) error {
 		err := h.cfg.BeforeJoin(ctx, j)
