@@ -80,6 +80,12 @@ func withDiary(t *testing.T, test func(t *testing.T, d *diary, cut func())) {
 		d := &diary{site: s, holder: holder}
 		s.Must(holder.Declare(s.Ctx, node.Kind{Pattern: "diary-*", ShareWrites: true, Open: d.open}))
 		s.wantAnswer(d.ask("a"), "a")
+		s.Until("the route in the holder's own table", func() error { // which cannot ask the leader once it is cut off
+			if _, found := holder.Parts().Table.Lookup(wire.ClientID{ID: "diary-1"}); !found {
+				return errors.New("it is missing")
+			}
+			return nil
+		})
 		test(t, d, func() { s.Net.Isolate(s.hostOf(holder)) })
 		s.Net.Heal()
 	})
