@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/store"
 	"imroute/testdata/kit/tier"
+	"imroute/testdata/kit/wait"
 )
 
 var longJobs = flag.Int("jobs", 1_000_000, "the jobs and the alarms of TestFinishedJobsLeaveNothing in the long tier")
@@ -162,4 +163,12 @@ func TestFinishedJobsLeaveNothing(t *testing.T) {
 	if rows, bytes := m.measure("after a compaction"); rows > firstRows+10 || bytes > firstBytes+1000 {
 		t.Errorf("the state has grown from %d rows with %d bytes to %d with %d", firstRows, firstBytes, rows, bytes)
 	}
+	wait.For(t, "the deletion of the former files", func() error {
+		m.must(s.Free(t.Context()))
+		if size := s.Size(); size > 1<<20 {
+			return fmt.Errorf("%d bytes are on the disk: %v", size, s.db.Metrics())
+		}
+		return nil
+	})
+	m.measure("at last")
 }
