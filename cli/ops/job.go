@@ -71,6 +71,9 @@ func printJobs(a *kit.App, page admin.Jobs) {
 		t.Row(j.Client, j.At, j.State, j.From, sinceText(j.Sent), j.Attempts, localTime(j.NextAttempt), shortened(j.Error), shortened(payloadOfJob(&j)))
 	}
 	printPage(a, t, len(page.Jobs), page.Next, "no jobs match")
+	if len(page.Jobs) > 0 && page.AsOf != "" {
+		a.Printf("to spare later jobs, retry or discard with --as-of %s\n", page.AsOf)
+	}
 }
 
 func payloadOfJob(j *admin.Job) string {
@@ -141,6 +144,7 @@ func newJobResolveCmd(
 	ids.flags(c)
 	jobStateFlag(c, &of.State)
 	c.Flags().Uint64Var(&of.At, "at", 0, `only the job with this AT in "job list"`)
+	flagkind.Text(c.Flags(), &of.AsOf, "as-of", "", "spare the jobs that have come or failed since this `moment`, which \"job list\" prints (default: now)")
 	return c
 }
 

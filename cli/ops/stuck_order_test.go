@@ -128,7 +128,7 @@ func TestStuckOrder(t *testing.T) {
 	}
 
 	imctl.awaits(`WAITING OLDEST FAILING SET ASIDE SCHEDULES order-\* private on demand 1 \d+ 1 \d+ 1 \w+ 1 300 1$`, "kind", "list")
-	at := imctl.runs(kit.ExitOK, `PAYLOAD order-17 (\d+) retrying node:all \w+ 1 \S+ \S+ no carrier ships to Holland \{"Ship":"express"\}$`,
+	at := imctl.runs(kit.ExitOK, `PAYLOAD order-17 (\d+) retrying node:all \w+ 1 \S+ \S+ no carrier ships to Holland \{"Ship":"express"\} .* --as-of \d+-\d+$`,
 		"job", "list", "--kind", "order-*", "--state", "failing")[1]
 	imctl.runs(kit.ExitOK, `error: no carrier ships to Holland payload: \{"Ship":"express"\}`, "job", "show", "order-17", at)
 	imctl.runs(kit.ExitOK, `order-17 survey - node:all `, "schedule", "list", "order-17")

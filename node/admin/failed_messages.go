@@ -55,12 +55,13 @@ func (c *Client) FailedMessages(ctx context.Context, of FailedSelection, cursor 
 }
 
 // RetryFailed gives messages to their ids again. One that was set aside gets a new count of attempts, and one that is
-// still failing need not wait for its next attempt.
+// still failing need not wait for its next attempt. An API key without the scope admin reaches only those that are set aside.
 func (c *Client) RetryFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
 	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/retry", in: of, long: true})
 }
 
 // DiscardFailed gives messages up. Their senders see them as failed, and chat messages stay in their conversations.
+// An API key without the scope admin reaches only those that are set aside.
 func (c *Client) DiscardFailed(ctx context.Context, of FailedSelection) (FailedCount, error) {
 	return ask[FailedCount](ctx, c, call{method: http.MethodPost, path: "/v1/failed-messages/discard", in: of, long: true})
 }

@@ -60,6 +60,7 @@ const (
 type Jobs struct {
 	Jobs []Job  `json:"jobs"`
 	Next string `json:"next,omitempty"` // the cursor of the next page; absent: this is the last one
+	AsOf string `json:"as_of"`          // names the moment of this listing, for a retry or a discard
 }
 
 // JobQuery asks for a page of jobs.
@@ -84,6 +85,9 @@ type JobSelection struct {
 	// all, waiting (including failing), failing, set_aside, or failed (failing and set_aside). A discard needs state or at
 	State string `json:"state,omitempty"`
 	At    uint64 `json:"at,string,omitzero"` // with client: only this job
+	// from a list of jobs; absent: the beginning of the call. Jobs that were stored later are spared. So are those that have failed
+	// or were set aside later, except in a discard with the state all or waiting
+	AsOf string `json:"as_of,omitempty"`
 }
 
 // Jobs lists a page of jobs.

@@ -2090,6 +2090,9 @@ components:
       additionalProperties: false
       description: JobSelection names jobs by one of client, prefix and kind.
       properties:
+        as_of:
+          description: 'from a list of jobs; absent: the beginning of the call. Jobs that were stored later are spared. So are those that have failed or were set aside later, except in a discard with the state all or waiting'
+          type: string
         at:
           description: 'with client: only this job'
           pattern: ^[0-9]+$
@@ -2119,6 +2122,9 @@ components:
     Jobs:
       description: Jobs is a page of the jobs that are set aside, then of those that are failing, and then of the others. Each part is sorted by id, with the oldest of an id first. A page ends early after about 1 MiB of payloads.
       properties:
+        as_of:
+          description: names the moment of this listing, for a retry or a discard
+          type: string
         jobs:
           items:
             $ref: '#/components/schemas/Job'
@@ -2127,6 +2133,7 @@ components:
           description: 'the cursor of the next page; absent: this is the last one'
           type: string
       required:
+        - as_of
         - jobs
       type: object
     JoinHookAnswer:
@@ -6660,7 +6667,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Give up failed messages
+      summary: Give up messages that are set aside; with the scope admin, also failing ones
       x-scope: history
   /v1/failed-messages/retry:
     post:
@@ -6698,7 +6705,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Try failed messages again now
+      summary: Try messages that are set aside again now; with the scope admin, also failing ones
       x-scope: history
   /v1/filters:
     get:

@@ -29,7 +29,7 @@ type loaded struct {
 // retries of committed messages no longer reach Handler.Message. So call it in Kind.Open, or use Handler.Load. A write that
 // begins before Load has returned is refused, unless the id has no state.
 //
-// If an operator deletes or restores the state, the id is lost with client.ErrKicked before that command returns.
+// If an operator replaces, deletes or restores the state, the id is lost with client.ErrKicked before that command returns.
 //
 // Load, Save and Commit are safe for concurrent use, and run one at a time. They need a cluster with the store.
 func (h *Held) Load(ctx context.Context) (state []byte, err error) {

@@ -13,14 +13,10 @@ import (
 
 // This file serves the stored messages that ids have failed at, and tells senders what has become of theirs.
 
-// FailedJobs returns the same selection for Jobs, RetryJobs and DiscardJobs.
-func FailedJobs(of admin.FailedSelection) JobSelection {
-	return JobSelection{Tenant: of.Tenant, Client: of.Client, Prefix: of.Prefix, State: admin.JobsFailed, At: of.At}
-}
-
 // FailedMessages lists a page of the failed jobs, without their messages.
 func (s *Service) FailedMessages(ctx context.Context, of admin.FailedSelection, cursor string, limit int) (admin.FailedMessages, error) {
-	jobs, err := s.jobs(ctx, FailedJobs(of), cursor, limit, false)
+	failed := JobSelection{Tenant: of.Tenant, Client: of.Client, Prefix: of.Prefix, State: admin.JobsFailed, At: of.At}
+	jobs, err := s.jobs(ctx, failed, cursor, limit, false)
 	page := admin.FailedMessages{Next: jobs.Next}
 	for _, j := range jobs.Jobs {
 		page.Messages = append(page.Messages, admin.FailedMessage{

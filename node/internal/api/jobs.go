@@ -30,6 +30,28 @@ type JobSelection struct {
 	At    uint64
 	Key   uint64 // the number of the key; 0: none
 	From  string
+	AsOf  string // of a retry or a discard: see admin.JobSelection
+}
+
+// jobsMoment is admin.Jobs.AsOf. A job is stored at a position, but a failure makes no change, and has only a time.
+type jobsMoment struct {
+	last store.At
+	time int64 // of the cluster, in milliseconds
+}
+
+const jobsMomentFormat = "%d-%d"
+
+func (m jobsMoment) String() string { return fmt.Sprintf(jobsMomentFormat, uint64(m.last), m.time) }
+
+// jobsMomentOf returns the present one for an empty text.
+func (s *Service) jobsMomentOf(ctx context.Context, text string) (m jobsMoment, err error) {
+	if text == "" {
+		m.last, err = s.Coordinator.ReadPosition(ctx)
+		m.time = s.now().UnixMilli()
+	} else if _, bad := fmt.Sscanf(text, jobsMomentFormat, &m.last, &m.time); bad != nil || m.String() != text {
+		err = badRequest(`field "as_of" is %.40q`, text).WithHint("take it from a list of jobs")
+	}
+	return m, err
 }
 
 // selectJobs returns no parts if no job has the key.
@@ -54,7 +76,13 @@ func (s *Service) selectJobs(ctx context.Context, of JobSelection) (store.JobSel
 
 // Jobs lists a page of jobs.
 func (s *Service) Jobs(ctx context.Context, of JobSelection, cursor string, limit int) (admin.Jobs, error) {
-	return s.jobs(ctx, of, cursor, limit, true)
+	now, err := s.jobsMomentOf(ctx, "")
+	if err != nil {
+		return admin.Jobs{}, err
+	}
+	page, err := s.jobs(ctx, of, cursor, limit, true)
+	page.AsOf = now.String()
+	return page, err
 }
 
 func (s *Service) jobs(ctx context.Context, of JobSelection, cursor string, limit int, withMessages bool) (page admin.Jobs, _ error) {
@@ -122,7 +150,7 @@ func (s *Service) RetryJobs(ctx context.Context, of JobSelection) (admin.FailedC
 		return admin.FailedCount{}, err
 	}
 	selected.Parts = slices.DeleteFunc(slices.Clone(selected.Parts), func(p store.JobPart) bool { return p == store.OtherJobs })
-	return s.resolveJobs(ctx, selected, (*store.ListedJob).RetryOp)
+	return s.resolveJobs(ctx, selected, of.AsOf, (*store.ListedJob).RetryOp)
 }
 
 // DiscardJobs ends some jobs as failed.
@@ -131,19 +159,30 @@ func (s *Service) DiscardJobs(ctx context.Context, of JobSelection) (admin.Faile
 	if err != nil {
 		return admin.FailedCount{}, err
 	}
-	return s.resolveJobs(ctx, selected, (*store.ListedJob).DiscardOp)
+	return s.resolveJobs(ctx, selected, of.AsOf, (*store.ListedJob).DiscardOp)
 }
 
-// resolveJobs passes the parts in reverse. So a job that is retried and fails again is not met twice, and the jobs behind a failing
-// one are discarded before they can begin.
-func (s *Service) resolveJobs(ctx context.Context, of store.JobSelection, opOf func(*store.ListedJob) store.Op) (done admin.FailedCount, _ error) {
+// resolveJobs spares the jobs that were stored after a moment, and in a selection of failed jobs also those that have failed since.
+// So it leaves alone what the operator cannot have seen, and does not meet a job again that it has retried.
+//
+// It passes the parts in reverse, so that the jobs behind a failing one are discarded before they can begin.
+func (s *Service) resolveJobs(
+	ctx context.Context, of store.JobSelection, asOf string, opOf func(*store.ListedJob) store.Op,
+) (done admin.FailedCount, _ error) {
+	moment, err := s.jobsMomentOf(ctx, asOf)
+	if err != nil {
+		return done, err
+	}
+	onlyFailed := !slices.Contains(of.Parts, store.OtherJobs)
+	isLater := func(j store.ListedJob) bool { return j.At > moment.last || onlyFailed && j.FailedAfter(moment.time) }
 	of.Parts = slices.Clone(of.Parts)
 	slices.Reverse(of.Parts)
-	err := eachPage(func(p store.Paging) ([]byte, error) {
+	err = eachPage(func(p store.Paging) ([]byte, error) {
 		jobs, next, err := store.ListJobs(s.asking(ctx), of, p)
 		if err != nil {
 			return nil, err
 		}
+		jobs = slices.DeleteFunc(jobs, isLater)
 		ops := make([]store.Op, len(jobs))
 		for i := range jobs {
 			ops[i] = opOf(&jobs[i])

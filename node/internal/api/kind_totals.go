@@ -23,21 +23,17 @@ type KindSessions struct {
 	Instances map[string]uint32 `cbor:"-"`
 }
 
-// KindSessions looks at each session of this node, unless no kind is recorded.
+// KindSessions reads the gateway's counters.
 func (s *Service) KindSessions() KindSessions {
 	kinds, counts := s.Table.IDKinds(), KindSessions{map[string]uint32{}, map[string]uint32{}}
-	if len(kinds) == 0 {
-		return counts
+	prefixes := make([]wire.ClientID, len(kinds))
+	for i, kind := range kinds {
+		prefixes[i] = wire.ClientID{Tenant: kind.Tenant, ID: kind.Prefix}
 	}
-	open := make(map[string]uint32, len(kinds))
-	for session := range s.Gateway.Sessions {
-		if kind, found := kinds.Of(session.Client()); found {
-			open[kind.Prefix]++
-		}
-	}
-	for _, kind := range kinds {
+	open := s.Gateway.CountByPrefix(prefixes)
+	for i, kind := range kinds {
 		elsewhere := func(instance raftfsm.Device) bool { return instance.Node != s.Self }
-		counts.OpenIDs[kind.Pattern()] = open[kind.Prefix]
+		counts.OpenIDs[kind.Pattern()] = uint32(open[i])
 		counts.Instances[kind.Pattern()] = uint32(len(slices.DeleteFunc(ondemand.InstancesOf(s.Table, kind), elsewhere)))
 	}
 	return counts
@@ -114,11 +110,7 @@ func (s *Service) KindTotals(ctx context.Context) (map[string]*admin.KindTotals,
 	return byPattern, nil
 }
 
-// mostLargeStates bounds the states that health counts.
-const mostLargeStates = 100
-
-// kindProblems names the kinds whose jobs nobody can run, and the states that near their limit. Without a working writer it says
-// nothing, because health reports that already.
+// kindProblems names the kinds whose jobs nobody can run. Without a working writer it says nothing, because health reports that already.
 func (s *Service) kindProblems(ctx context.Context, copies []coordinator.Copy) (problems []string) {
 	if !hasWorkingWriter(copies) || s.Table.FeatureLevel() < raftfsm.ProgramFeatureLevel {
 		return nil
@@ -133,15 +125,28 @@ func (s *Service) kindProblems(ctx context.Context, copies []coordinator.Copy) (
 				kind.Pattern(), t.Waiting, admin.ShellWord(kind.Pattern())))
 		}
 	}
+	return problems
+}
+
+// mostLargeStates bounds the states that health counts.
+const mostLargeStates = 100
+
+// stateHints names the largest of the states that near their limit.
+func (s *Service) stateHints(ctx context.Context, copies []coordinator.Copy) []string {
+	if !hasWorkingWriter(copies) || s.Table.FeatureLevel() < raftfsm.ProgramFeatureLevel {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
 	limit := quota.Limit(s.MaxState())
 	large, _ := store.ListLargeStates(s.asking(ctx), limit.NearFrom(), mostLargeStates)
 	if len(large) == 0 {
-		return problems
+		return nil
 	}
 	what := fmt.Sprintf("bytes in the state of the id %q", large[0].ID)
 	if len(large) > 1 {
 		what += fmt.Sprintf(" (ids near that limit: at least %d)", len(large))
 	}
-	return append(problems, limit.Warning(what, large[0].Bytes,
-		"a larger state cannot be saved. Let the program keep less in it, or shrink it with `imctl state set`"))
+	return []string{limit.Warning(what, large[0].Bytes,
+		"a larger state cannot be saved. Let the program keep less in it, or shrink it with `imctl state set`")}
 }

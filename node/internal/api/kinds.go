@@ -8,6 +8,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/api/idkinds"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/store"
 	"imroute/raftfsm"
 )
 
@@ -90,11 +91,24 @@ func (s *Service) RemoveKind(ctx context.Context, pattern string, force bool) er
 			return err
 		}
 	}
+	if err := s.rewindHeir(ctx, kind); err != nil {
+		return err
+	}
 	r, err := s.propose(ctx, kind.RemoveCommand(s.Table.FeatureLevel()))
 	if err != nil {
 		return err
 	}
 	return s.Everywhere(ctx, r.Index)
+}
+
+// rewindHeir has the shorter kind that will get a kind's ids read the feed again once it has an instance, because it has passed
+// over their messages. While it has one, the writer notices the removal by itself.
+func (s *Service) rewindHeir(ctx context.Context, kind raftfsm.IDKind) error {
+	heir, found := s.Table.IDKinds().Of(wire.ClientID{Tenant: kind.Tenant, ID: kind.Prefix[:len(kind.Prefix)-1]})
+	if !found || !s.hasStore() || len(ondemand.InstancesOf(s.Table, heir)) > 0 {
+		return nil
+	}
+	return s.doAll(ctx, store.WakeList(heir.Prefix).PositionOp(0))
 }
 
 func (s *Service) checkKindIsUnused(ctx context.Context, kind raftfsm.IDKind) error {

@@ -108,52 +108,99 @@ func nextVersion(ctx context.Context) uint64 {
 // replaceWait bounds replaceState.
 const replaceWait = 15 * time.Second
 
-// replaceState goes on if the caller leaves, and releases the holder also if the op's outcome is unknown. Otherwise the holder
-// might answer from a state that the store no longer has.
+// replaceState goes on if the caller leaves. It releases the holder also if the op's outcome is unknown, and after a mismatch,
+// which an earlier attempt may have caused before it could release. Otherwise the holder might answer from a state that the
+// store no longer has.
 func (s *Service) replaceState(ctx context.Context, id wire.ClientID, r store.Replacement) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replaceWait)
 	defer cancel()
 	answer, err := s.doOnce(ctx, r.Op(id))
-	switch {
-	case answer.Code == wire.VersionMismatch:
-		return &admin.Error{
-			Code: wire.VersionMismatch, Status: admin.StatusVersionMismatch, Text: "the state has changed since that version",
-			Hint: "read it again, and repeat your change on the present state",
-		}
-	case answer.Code != wire.None && answer.Code != wire.OK:
+	outcome := "the state is stored"
+	switch answer.Code {
+	case wire.None, wire.OK:
+	case wire.VersionMismatch:
+		outcome = "the state has changed since that version"
+	default:
 		return cmp.Or(err, refusalOf(answer))
 	}
-	if why := s.Coordinator.ReleaseDeleted(ctx, wire.ClientID{Tenant: id.Tenant, ID: id.User()}); why != nil && err == nil {
+	switch why := s.Coordinator.ReleaseRepaired(ctx, id, len(r.Value) == 0); {
+	case err != nil:
+		return err
+	case why != nil:
 		return &admin.Error{
 			Code: wire.Timeout, Status: admin.StatusTimeout, Err: why,
-			Text: "the state is stored, but a holder may still answer from the former one: " + why.Error(),
-			Hint: "repeat the call without a version, or kick the id",
+			Text: outcome + ", but a holder may still answer from the former one: " + why.Error(), Hint: "repeat the call, or kick the id",
+		}
+	case answer.Code == wire.VersionMismatch:
+		return &admin.Error{
+			Code: wire.VersionMismatch, Status: admin.StatusVersionMismatch, Text: outcome,
+			Hint: "read it again, and repeat your change on the present state",
 		}
 	}
-	return err
+	return nil
 }
 
-// DeleteID removes the schedules for an id, its jobs and its state. In that order, none of them brings back one that is gone.
+// mostDeletionSteps bounds the deletion of an id for which new jobs keep coming.
+const mostDeletionSteps = 12
+
+var errKeepsGettingJobs = wire.Errorf(wire.Busy, "the id keeps getting new jobs or schedules: stop their senders")
+
+// DeleteID removes the schedules for an id, its jobs and its state.
+//
+// A schedule becomes a job, and a job's commit saves the state and may schedule the next one. So the call ends only when one read
+// finds no work after the holder was fenced and released. The state goes last, so that no waiting job runs without it.
 //
 // The records of keys stay until they expire, so a request or a job that is repeated still counts once.
 func (s *Service) DeleteID(ctx context.Context, id wire.ClientID) (admin.DeletedID, error) {
-	out, of := admin.DeletedID{Client: id.ID}, admin.IDSelection{Tenant: id.Tenant, Client: id.ID}
-	schedules, err := s.DiscardSchedules(ctx, of, "", "")
-	if err != nil {
+	out, stateIsGone := admin.DeletedID{Client: id.ID}, false
+	if _, err := s.selectSchedules(ctx, admin.IDSelection{Tenant: id.Tenant, Client: id.ID}); err != nil {
 		return out, err
 	}
+	stateCtx := ctx
+	for range mostDeletionSteps {
+		left, err := store.ReadRemains(s.asking(ctx), id)
+		switch {
+		case err != nil:
+		case left.HasWork:
+			stateIsGone, err = false, s.deleteWork(ctx, id, left, &out)
+		case stateIsGone:
+			return out, nil
+		default:
+			stateIsGone, err = true, s.deleteState(stateCtx, id, left)
+			out.State = out.State || left.StateBytes > 0
+			stateCtx = idempotency.With(ctx, nil) // the store would take a further removal for a repeat of this one
+		}
+		if err != nil {
+			return out, unfinished(err)
+		}
+	}
+	return out, unfinished(errKeepsGettingJobs)
+}
+
+// deleteWork first stops the holder, so that a job which is running cannot commit its successor.
+func (s *Service) deleteWork(ctx context.Context, id wire.ClientID, left store.Remains, out *admin.DeletedID) error {
+	if left.WasLoaded {
+		if err := s.doAll(ctx, store.FenceStateOp(id)); err != nil {
+			return err
+		}
+		if err := s.Coordinator.ReleaseRepaired(ctx, id, true); err != nil {
+			return err
+		}
+	}
+	of := admin.IDSelection{Tenant: id.Tenant, Client: id.ID}
+	schedules, err := s.DiscardSchedules(ctx, of, "", "")
+	if out.Schedules += schedules.Count; err != nil {
+		return err
+	}
 	jobs, err := s.DiscardJobs(ctx, JobSelection{IDSelection: of})
-	if err != nil {
-		return out, unfinished(err)
+	out.Jobs += jobs.Count
+	return err
+}
+
+// deleteState also replaces an empty state, because its holder could still save.
+func (s *Service) deleteState(ctx context.Context, id wire.ClientID, left store.Remains) error {
+	if !left.WasLoaded {
+		return s.Coordinator.ReleaseRepaired(ctx, id, true)
 	}
-	size, err := store.IDStateSize(s.asking(ctx), id)
-	switch {
-	case err != nil:
-	case size > 0:
-		err = s.replaceState(ctx, id, store.Replacement{Next: nextVersion(ctx), Replaces: size})
-	default: // an earlier call may have stopped before this
-		err = s.Coordinator.ReleaseDeleted(ctx, wire.ClientID{Tenant: id.Tenant, ID: id.User()})
-	}
-	out.Schedules, out.Jobs, out.State = schedules.Count, jobs.Count, size > 0
-	return out, unfinished(err)
+	return s.replaceState(ctx, id, store.Replacement{Next: nextVersion(ctx), Replaces: left.StateBytes})
 }

@@ -227,6 +227,9 @@ func (g *Gateway) addrLocked(front string) string {
 // Count returns the number of sessions that are logged in.
 func (g *Gateway) Count() int { return int(g.st.sessions.Load()) }
 
+// CountByPrefix returns how many sessions have each of some prefixes, and no longer one of them. See idindex.Index.Counts for the cost.
+func (g *Gateway) CountByPrefix(prefixes []wire.ClientID) []int { return g.byID.Counts(prefixes) }
+
 // FreeSessions returns how many more clients could log in.
 func (g *Gateway) FreeSessions() int { return g.cfg.MaxSessions - g.Count() }
 

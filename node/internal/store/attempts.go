@@ -63,6 +63,8 @@ type Failed struct {
 	// Committed says that the handler has refused the message after its commit. It is then set aside only to be reported, and
 	// cannot be tried again. That belongs to Format11.
 	Committed bool `cbor:"9,keyasint,omitempty"`
+	// Since is when the first attempt failed, in milliseconds, or 0. Only an entry of Attempts.Failures has it, from Format11 on.
+	Since int64 `cbor:"10,keyasint,omitempty"`
 }
 
 // HolderEnded is the error of an attempt whose holder has reported nothing.

@@ -53,19 +53,3 @@ func (d *Txn[K]) putFence(id string, versions []byte, hasValue bool) {
 	}
 	d.putIDRow(id, fenceKey, row)
 }
-
-// ListIDStates returns the first ids of a tenant that have a value, begin with prefix.ID and follow after, which may be
-// empty. most 0: all of them. It lacks the states that nobody has loaded since Format11.
-func ListIDStates(ask Asking, prefix wire.ClientID, after string, most int) ([]wire.ClientID, error) {
-	tenant := string(indexOfStates) + prefix.Tenant + "\x00"
-	keys := Under([]byte(tenant + prefix.ID))
-	if after != "" && after >= prefix.ID {
-		keys.From = Under([]byte(tenant + after + "\x00")).To
-	}
-	entries, err := ReadIndex(ask, keys, most)
-	ids := make([]wire.ClientID, len(entries))
-	for i := range entries {
-		ids[i] = entries[i].ID
-	}
-	return ids, err
-}

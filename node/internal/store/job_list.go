@@ -82,6 +82,9 @@ func ListJobs(ask Asking, of JobSelection, p Paging) (jobs []ListedJob, next []b
 		if of.WithMessages {
 			size, err = j.readMessage(ask, job)
 		}
+		if row != nil { // it has the payload, also if the caller does not want that
+			size = max(size, len(row.Value))
+		}
 		jobs = append(jobs, *j)
 		return size, err
 	})
@@ -170,7 +173,7 @@ func (all failingAttempts) describe(e IndexEntry, row *IDRow) (j *ListedJob, job
 	default:
 		m := decoded[SetAsideMessage](row.Value)
 		if j.JobName, job, j.Retried = m.Name(), m.Job, e.Key[0] == rowRetry; !j.Retried {
-			j.Failure, j.SetAside = &m.Failed, m.Time
+			j.Failure, j.SetAside = new(m.Failed), m.Time // a copy, which does not keep the payload alive
 		}
 	}
 	return j, job
@@ -192,6 +195,11 @@ func (j *ListedJob) readMessage(ask Asking, job *queuedJob) (size int, err error
 		size = len(j.Message.Payload)
 	}
 	return size, err
+}
+
+// FailedAfter reports whether the job has got its present state of failure after a time in milliseconds.
+func (j *ListedJob) FailedAfter(time int64) bool {
+	return j.Failure != nil && cmp.Or(j.SetAside, j.Failure.Since) > time
 }
 
 // RetryOp returns the op by which a job that has failed runs again at once.

@@ -1,7 +1,12 @@
 package store
 
+import "imroute/mesh/wire"
+
 // indexOfSchedules lists the schedules for ids by id and key. totals.go writes it, so it is complete with Totals.HasIndexes.
 const indexOfSchedules = 'S'
+
+// SchedulesWithPrefix is the range of that index for the ids of a tenant that begin with prefix.ID.
+func SchedulesWithPrefix(prefix wire.ClientID) Keys { return indexWithPrefix(indexOfSchedules, prefix) }
 
 // ListedSchedule is a message that is scheduled for an id.
 type ListedSchedule struct {

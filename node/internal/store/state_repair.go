@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	"imroute/mesh/wire"
 )
 
@@ -61,4 +63,28 @@ func (d *Txn[K]) replaceIDState(o *Op) Answer {
 	d.putIDState(o.From, s)
 	d.putFence(o.From, keyWith("", s.Version, s.Version), len(s.Value) > 0)
 	return Answer{Code: wire.OK}
+}
+
+// Remains describes what the store has for an id.
+type Remains struct {
+	HasWork    bool // a schedule, or a job that waits, fails or is set aside
+	WasLoaded  bool // the state has a row, so a holder may be able to save
+	StateBytes int
+}
+
+// ReadRemains reads all of it at one moment. It needs Totals.HasIndexes.
+func ReadRemains(ask Asking, id wire.ClientID) (left Remains, _ error) {
+	q := AttributesQuery{OnlyKeys: true, Ranges: []AttributeRange{IDRowName{id, stateKey}.attributeRange()}}
+	for _, keys := range append(IDs{ID: id}.in(indexOfSchedules), JobsOf(id), SetAsideOf(id), FailingOf(id)) {
+		q.Ranges = append(q.Ranges, AttributeRange{Keys: keys, Most: 1})
+	}
+	found, err := askRanges(ask, q)
+	if err != nil {
+		return left, err
+	}
+	left.HasWork = slices.ContainsFunc(found[1:], func(entries []Attribute) bool { return len(entries) > 0 })
+	if left.WasLoaded = len(found[0]) > 0; left.WasLoaded {
+		left.StateBytes = valueSize(&found[0][0])
+	}
+	return left, nil
 }

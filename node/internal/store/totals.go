@@ -112,7 +112,14 @@ func isTallied(name IDRowName, index []byte) bool {
 
 // awaitsCount reports whether the count in progress has yet to reach a row.
 func (t *Totals) awaitsCount(r *talliedRow) bool {
-	return t.Counting != nil && hasIDPrefix(r.ID, t.Counting.Prefix) && bytes.Compare(r.entry(), t.Counting.Next) >= 0
+	if t.Counting == nil || !hasIDPrefix(r.ID, t.Counting.Prefix) {
+		return false
+	}
+	entry := r.entry()
+	if r.isSchedule() && t.Counting.Prefix != "" { // see talliedRanges
+		entry = r.secondEntry()
+	}
+	return bytes.Compare(entry, t.Counting.Next) >= 0
 }
 
 // kindOf returns the totals of the longest prefix of an id, or nil. With uncounted, it passes over the count in progress.

@@ -59,7 +59,11 @@ func talliedRanges(prefix string, within Keys) (ranges []Keys) {
 		}
 		return indexWithPrefix(index, wire.ClientID{ID: prefix})
 	}
-	for _, keys := range []Keys{of(indexOfSetAside), of(indexOfStates), of(indexOfJobs), AllScheduled(), of(indexOfFailing)} {
+	schedules := of(indexOfSchedules)
+	if prefix == "" { // this count comes first, and builds the index S
+		schedules = AllScheduled()
+	}
+	for _, keys := range []Keys{of(indexOfSetAside), of(indexOfStates), of(indexOfJobs), schedules, of(indexOfFailing)} {
 		keys.From = slices.MaxFunc([][]byte{keys.From, within.From}, bytes.Compare)
 		keys.To = slices.MinFunc([][]byte{keys.To, within.To}, bytes.Compare)
 		if bytes.Compare(keys.From, keys.To) < 0 {
@@ -137,7 +141,10 @@ func (d *Txn[K]) leaveMeasure(r *talliedRow) {
 func (d *Txn[K]) countEntries(t *Totals, step *countStep) {
 	for _, keys := range talliedRanges(step.Prefix, step.Keys) {
 		for _, n := range d.attributes(*new(K), keys) {
-			if e := indexEntryOf(n.Key); hasIDPrefix(e.ID, step.Prefix) && isTallied(e.IDRowName, e.Index) {
+			switch e := indexEntryOf(n.Key); {
+			case e.Index[0] == indexOfSchedules:
+				d.countRow(t, &talliedRow{IDRowName: e.IDRowName, index: e.Index})
+			case hasIDPrefix(e.ID, step.Prefix) && isTallied(e.IDRowName, e.Index):
 				_, named := slices.BinarySearchFunc(step.Rows, n.Key, bytes.Compare)
 				d.countRow(t, d.rowOfEntry(e, n.Value, named))
 			}

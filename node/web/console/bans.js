@@ -4,7 +4,7 @@
 import { may } from "./caller.js";
 import { drawPages, pageOf, searchField } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, Refusal, address, ask, call, cells, change, moment, nameOf, plural, query, rowButton, rowLink, say, show, someOf } from "./page.js";
+import { $, Refusal, address, ask, call, cells, change, moment, nameOf, plural, query, rowButton, rowLink, say, segment, show, someOf } from "./page.js";
 import { chosenTenant, noteTenants, tenantOfName } from "./tenant_choice.js";
 import { covers, findSessions, inTenant, inTenantsOf, tenantLabel, tenantQuery } from "./tenants.js";
 
@@ -74,7 +74,7 @@ function confirmBan(client, tenant, sessions, bans) {
   };
   const title = `${former ? "Replace the ban of" : "Ban"} ${name} ${inTenant(tenant)}?`;
   ask({ title, text: text.join(" "), button: former ? "Replace the ban" : "Ban", why: true, ttl: true }, (/** @type {object} */ how) =>
-    change(`/v1/bans/${encodeURIComponent(client)}`, { method: "PUT", body: { tenant, ...how } }, done),
+    change(`/v1/bans/${segment(client)}`, { method: "PUT", body: { tenant, ...how } }, done),
   );
 }
 
@@ -94,7 +94,7 @@ export function askLift(ban, all) {
   else if (others) outcome = `${name} may log in again, except as ${others}.`;
   const whom = isDevice ? `The device ${name} is` : `The user ${name} is, with all devices,`;
   ask({ title: `Lift the ban of ${name} ${inTenant(tenant)}?`, text: `${whom} banned ${banText(ban)}. Afterwards, ${outcome}`, button: "Lift" }, () =>
-    change(query(`/v1/bans/${encodeURIComponent(client)}`, { tenant }), { method: "DELETE" }, () => `The ban is lifted. ${outcome}`),
+    change(query(`/v1/bans/${segment(client)}`, { tenant }), { method: "DELETE" }, () => `The ban is lifted. ${outcome}`),
   );
 }
 

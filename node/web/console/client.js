@@ -5,7 +5,7 @@ import { askBan, askLift, banText } from "./bans.js";
 import { may } from "./caller.js";
 import { drawPages, pageOf } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, Refusal, address, age, ask, bytes, call, cells, change, clock, facts, field, fromNow, moment, number, plural, query, rowLink, show, write } from "./page.js";
+import { $, Refusal, address, age, ask, bytes, call, cells, change, clock, facts, field, fromNow, moment, number, plural, query, rowLink, segment, show, write } from "./page.js";
 import { covers, inTenant, tenantLabel, tenantQuery } from "./tenants.js";
 
 /** @import { Ban } from "./bans.js" */
@@ -177,7 +177,7 @@ $("kick").addEventListener("click", () => {
   const done = (/** @type {Found} */ k) => `${asShown(client)} was kicked from ${k.count > 1 ? `${k.count} sessions` : k.node}.`;
   ask(
     { title: `Kick ${asShown(client)} ${inTenant(tenant)}?`, text: `${what}. Only a ban prevents the next login.`, button: "Kick", why: true },
-    (/** @type {{reason: string}} */ { reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
+    (/** @type {{reason: string}} */ { reason }) => change(`/v1/routes/${segment(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
   );
 });
 

@@ -3,7 +3,7 @@
 
 import { drawPages, readPage } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, address, call, cells, facts, nameOf, number, query, rowLink, show, someOf, write } from "./page.js";
+import { $, address, call, cells, facts, nameOf, number, query, rowLink, segment, show, someOf, write } from "./page.js";
 import { chosenTenant } from "./tenant_choice.js";
 import { inTenant, tenantLabel } from "./tenants.js";
 
@@ -56,7 +56,7 @@ export async function refreshGroups({ tenant }, current) {
 export async function refreshGroup(params, current) {
   const { group, tenant } = params;
   write($("group-name"), asShown(group));
-  const path = `/v1/groups/${encodeURIComponent(group)}`;
+  const path = `/v1/groups/${segment(group)}`;
   const members = (/** @type {"present" | "lasting"} */ name) =>
     readPage(name, async (cursor, limit) => {
       const answer = await call(query(`${path}/members`, { tenant, limit, cursor, lasting: name === "lasting" }));

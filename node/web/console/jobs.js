@@ -67,10 +67,11 @@ export async function refreshJobs(selection, current) {
 
   /** @type {Job[]} */
   const jobs = page.rows;
+  const asOf = page.answer.as_of;
   const mayChange = may("admin") && jobs.length > 0;
   const hasFailed = page.from > 0 || jobs.some((job) => job.state !== "waiting"); // failed jobs come first
-  Object.assign($(`${name}-retry`), { hidden: !mayChange || !hasFailed, onclick: () => askAboutAll(RETRY, selection, FAILED_OF[state]) });
-  Object.assign($(`${name}-discard`), { hidden: !mayChange, onclick: () => askAboutAll(DISCARD, selection, state) });
+  Object.assign($(`${name}-retry`), { hidden: !mayChange || !hasFailed, onclick: () => askAboutAll(RETRY, selection, FAILED_OF[state], asOf) });
+  Object.assign($(`${name}-discard`), { hidden: !mayChange, onclick: () => askAboutAll(DISCARD, selection, state, asOf) });
 
   const heads = [...(view === "kind" ? ["Id"] : []), "State", "From", "Age", "Attempts", "Next try", "Last error", "Payload"];
   cells($(`${name}-heads`), [...heads, ""], [], "th");
@@ -129,9 +130,9 @@ function askAbout({ verb, path, done, text }, what, body, note = "") {
   ask({ title: `${verb} ${what}?`, text: [note, text].filter(Boolean).join(" "), button: verb }, send);
 }
 
-/** @type {(action: Action, selection: Selection, state: string) => void} */
-function askAboutAll(action, selection, state) {
+/** @type {(action: Action, selection: Selection, state: string, asOf: string) => void} */
+function askAboutAll(action, selection, state, asOf) {
   const { noun, count } = FILTERS[state];
   const now = selection.totals ? `That is ${plural(count(selection.totals), "job")} at the moment.` : "That includes those on other pages.";
-  askAbout(action, `all ${noun}s ${ofIDs(selection)}`, { ...selection.ids, state }, now);
+  askAbout(action, `all ${noun}s ${ofIDs(selection)}`, { ...selection.ids, state, as_of: asOf }, `${now} Later ones are spared.`);
 }

@@ -3,7 +3,7 @@
 
 import { drawPages, pageOf } from "./lists.js";
 import { asShown, asTyped } from "./names.js";
-import { $, ask, call, cells, change, field, moment, nameOf, openForm, rowButton, show, submitted, write } from "./page.js";
+import { $, ask, call, cells, change, field, moment, nameOf, openForm, rowButton, segment, show, submitted, write } from "./page.js";
 import { chosenTenant, noteTenants } from "./tenant_choice.js";
 import { inTenant, tenantLabel } from "./tenants.js";
 
@@ -36,7 +36,7 @@ function revoke({ id, name, scopes, tenant }) {
     `The key ${name || id} is revoked.${unconfirmed.length > 0 ? ` Not confirmed yet by ${unconfirmed.join(", ")}.` : ""}`;
   const text = `The key ${id} has the scopes ${scopes.join(", ")} ${inTenant(tenant)}. Every call with it will be refused. This cannot be undone.`;
   ask({ title: `Revoke ${name || id}?`, text, button: "Revoke" }, () =>
-    change(`/v1/api-keys/${encodeURIComponent(id)}`, { method: "DELETE" }, done),
+    change(`/v1/api-keys/${segment(id)}`, { method: "DELETE" }, done),
   );
 }
 

@@ -4,7 +4,7 @@
 import { may } from "./caller.js";
 import { drawPages, readPage } from "./lists.js";
 import { asShown, asTyped } from "./names.js";
-import { $, address, ask, bytes, call, cells, change, moment, nameOf, number, query, rowButton, rowLink, show } from "./page.js";
+import { $, address, ask, bytes, call, cells, change, moment, nameOf, number, query, rowButton, rowLink, segment, show } from "./page.js";
 import { openPublish } from "./publish.js";
 import { refreshRetained } from "./retained.js";
 import { inTenant } from "./tenants.js";
@@ -93,7 +93,7 @@ async function refreshSessions(params, current) {
  * @param {string} tenant
  */
 function deleteSession(client, tenant) {
-  const path = query(`/v1/mqtt/sessions/${encodeURIComponent(client)}`, { tenant });
+  const path = query(`/v1/mqtt/sessions/${segment(client)}`, { tenant });
   const text = "Its subscriptions and waiting messages are lost. A connected client is disconnected without its will.";
   ask({ title: `Delete the session of ${asShown(client)} ${inTenant(tenant)}?`, text, button: "Delete" }, () =>
     change(path, { method: "DELETE" }, () => "The session is deleted."),

@@ -213,6 +213,9 @@ export async function listen(path, signal, hear) {
 /** Adds parameters to a path. Empty ones are left out. */
 export const query = (path, params) => `${path}?${new URLSearchParams(Object.entries(params).filter(([, v]) => v))}`;
 
+/** Escapes a name for a path. A browser would remove "." and ".." however they are escaped, so the API takes them after "=". */
+export const segment = (/** @type {string} */ name) => (name === "." || name === ".." ? `=${name}` : encodeURIComponent(name));
+
 // ---- changes ------------------------------------------------------------------------------------
 
 let saidTimer = 0;

@@ -3,7 +3,7 @@
 
 import { may } from "./caller.js";
 import { asShown } from "./names.js";
-import { $, Refusal, call, facts, field, nameOf, number, query, write } from "./page.js";
+import { $, Refusal, call, facts, field, nameOf, number, query, segment, write } from "./page.js";
 import { findSessions, inTenant, inTenantsOf, userOf } from "./tenants.js";
 
 /** @typedef {{result: string, text?: string, owner: string, count: number, missed: number, seq?: string, rtt_us: number, id: string}} Result */
@@ -61,7 +61,7 @@ async function explain(result, to, from) {
 async function blocks(user, sender) {
   if (!sender) return false; // the default sender cannot be blocked
   if (!may("kick")) return undefined;
-  const path = query(`/v1/users/${encodeURIComponent(user)}/blocks`, { tenant });
+  const path = query(`/v1/users/${segment(user)}/blocks`, { tenant });
   return call(path, { needsQuorum: true }).then(({ blocked }) => blocked.includes(sender), () => undefined);
 }
 

@@ -5,14 +5,14 @@ import { may } from "./caller.js";
 import { compact, indent, syntaxErrorOf } from "./json_text.js";
 import { drawPages } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, Refusal, address, ask, bytes, call, cells, change, field, number, openForm, plural, rowLink, say, sayFailure, show, submitted, write } from "./page.js";
+import { $, Refusal, address, ask, bytes, call, cells, change, field, number, openForm, plural, rowLink, say, sayFailure, segment, show, submitted, write } from "./page.js";
 import { LONG_CALL, readSelected, rowButtons } from "./selection.js";
 
 /** @typedef {{client: string, version: string, bytes: number, max_bytes?: number, value?: string, value_b64?: string, json?: boolean}} State */
 
 const NO_STATE = "0"; // as a version
 
-const pathOf = (/** @type {string} */ client) => `/v1/states/${encodeURIComponent(client)}`;
+const pathOf = (/** @type {string} */ client) => `/v1/states/${segment(client)}`;
 
 /** @type {(client: string) => Promise<State>} */
 async function readState(client) {
@@ -118,14 +118,24 @@ submitted("replace", async () => {
   const { client, version } = edited;
   try {
     const body = { ...typedValue(), if_version: version };
+    if (!body.value && !body.value_b64) return askRemove(client, version);
     await call(pathOf(client), { method: "PUT", body });
-    say(`The state of ${asShown(client)} is ${field("replace-value").value === "" ? "removed" : "replaced"}.`);
+    say(`The state of ${asShown(client)} is replaced.`);
   } catch (err) {
     if (!(err instanceof Refusal && err.reason === "version_mismatch")) throw err;
     $("replace-reload").hidden = false;
     throw new Refusal(409, { message: "the state has changed since this dialog read it, so nothing is replaced" });
   }
 });
+
+/** @type {(client: string, version: string) => void} */
+function askRemove(client, version) {
+  if (version === NO_STATE) throw new Refusal(400, { message: "the text is empty" });
+  const text = "The text is empty, so the id will have no state. Its jobs and schedules stay. This cannot be undone.";
+  ask({ title: `Remove the state of ${asShown(client)}?`, text, button: "Remove" }, () =>
+    change(pathOf(client), { method: "PUT", body: { value: "", if_version: version } }, () => `The state of ${asShown(client)} is removed.`),
+  );
+}
 
 $("replace-reload").addEventListener("click", () => readState(edited.client).then(edit, sayFailure));
 
@@ -135,6 +145,6 @@ function askDelete(client) {
   const done = (/** @type {{state?: boolean, jobs?: number, schedules?: number}} */ { state, jobs = 0, schedules = 0 }) =>
     `${asShown(client)} is deleted, with ${state ? "its state, " : ""}${plural(jobs, "job")} and ${plural(schedules, "schedule")}.`;
   ask({ title: `Delete ${asShown(client)}?`, text, button: "Delete" }, () =>
-    change(`/v1/ids/${encodeURIComponent(client)}`, { method: "DELETE", signal: AbortSignal.timeout(LONG_CALL) }, done),
+    change(`/v1/ids/${segment(client)}`, { method: "DELETE", signal: AbortSignal.timeout(LONG_CALL) }, done),
   );
 }

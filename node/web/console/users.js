@@ -4,7 +4,7 @@
 import { may } from "./caller.js";
 import { drawLinks, drawPages, firstPageWith, pageOf } from "./lists.js";
 import { asShown } from "./names.js";
-import { $, address, bytes, call, cells, moment, number, query, rowLink, show, write } from "./page.js";
+import { $, address, bytes, call, cells, moment, number, query, rowLink, segment, show, write } from "./page.js";
 import { inTenant, userOf } from "./tenants.js";
 
 /**
@@ -18,7 +18,7 @@ const MOST_CHARACTERS = 2000; // of a message
 const MOST_UNREAD = 1000; // the store counts no further
 
 /** @param {string} client */
-const userPath = (client) => `/v1/users/${encodeURIComponent(userOf(client))}`;
+const userPath = (client) => `/v1/users/${segment(userOf(client))}`;
 
 /**
  * Fills the parts of a client's page that belong to its user. Each may fail alone.
@@ -71,7 +71,7 @@ export async function refreshConversation(params, current) {
   write($("conversation-user"), asShown(userOf(client)));
   $("conversation-user").setAttribute("href", address({ client: userOf(client), tenant }));
   write($("conversation-with"), `${kind === "group" ? "in" : "with"} ${asShown(params.with)}`);
-  const path = `${userPath(client)}/conversations/${kind}/${encodeURIComponent(params.with)}`;
+  const path = `${userPath(client)}/conversations/${kind}/${segment(params.with)}`;
   /** @type {{messages: Message[]}} */
   const { messages } = await call(query(path, { tenant, before, limit: MOST }), { needsQuorum: true });
   if (!current()) return;

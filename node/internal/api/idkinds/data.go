@@ -24,7 +24,7 @@ func FindData(ask store.Asking, all raftfsm.IDKinds, kind raftfsm.IDKind) (strin
 		{"a state", d.inStates},
 		{"a message that is set aside", func() (string, error) { return d.inIndex(store.SetAsideWithPrefix(prefix), d.isOfKind) }},
 		{"a job that waits", func() (string, error) { return d.inIndex(store.JobsWithPrefix(prefix), d.isOfKind) }},
-		{"a scheduled message", func() (string, error) { return d.inIndex(store.AllScheduled(), d.isOfKind) }},
+		{"a scheduled message", d.inSchedules},
 		{"a stored message that is not done", func() (string, error) { return d.inIndex(store.WakeList(kind.Prefix).Keys(), d.hasWork) }},
 		{"a stored message that is not done", d.inFeed},
 	} {
@@ -65,18 +65,29 @@ func (d *dataSearch) hasWork(id wire.ClientID) (bool, error) {
 }
 
 func (d *dataSearch) inStates() (string, error) {
-	for after := ""; ; {
-		ids, err := store.ListIDStates(d.ask, wire.ClientID{Tenant: d.kind.Tenant, ID: d.kind.Prefix}, after, store.MaxPage)
-		for _, id := range ids {
-			if ofKind, _ := d.isOfKind(id); ofKind {
-				return id.ID, nil
+	ids := store.IDs{ID: wire.ClientID{Tenant: d.kind.Tenant, ID: d.kind.Prefix}, IsPrefix: true}
+	for p := (store.Paging{Most: store.MaxPage}); ; {
+		states, next, err := store.ListStates(d.ask, ids, p)
+		for _, state := range states {
+			if ofKind, _ := d.isOfKind(state.ID); ofKind {
+				return state.ID.ID, nil
 			}
-			after = id.ID
 		}
-		if err != nil || len(ids) < store.MaxPage {
+		if p.From = next; err != nil || next == nil {
 			return "", err
 		}
 	}
+}
+
+func (d *dataSearch) inSchedules() (string, error) {
+	totals, err := store.ReadTotals(d.ask)
+	if err != nil {
+		return "", err
+	}
+	if !totals.HasIndexes() {
+		return d.inIndex(store.AllScheduled(), d.isOfKind)
+	}
+	return d.inIndex(store.SchedulesWithPrefix(wire.ClientID{Tenant: d.kind.Tenant, ID: d.kind.Prefix}), d.isOfKind)
 }
 
 // inIndex returns the first id in a range of an index that matches.

@@ -3,8 +3,8 @@ package server
 import (
 	"cmp"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/api"
 	"imroute/node/internal/base/idempotency"
 )
 
@@ -31,21 +31,18 @@ func checkFailedSelection(of admin.FailedSelection, what string) error {
 	return checkIDs(admin.IDSelection{Tenant: of.Tenant, Client: of.Client, Prefix: of.Prefix}, what)
 }
 
-func resolveFailed(retry bool) handler {
+// resolveFailed leaves the jobs that are still failing to callers with the scope admin, as the routes for jobs do.
+func resolveFailed(resolve jobsResolver) handler {
 	return body(func(r *request, of *admin.FailedSelection) (admin.FailedCount, error) {
 		of.Tenant = r.in
-		if of.Prefix != nil {
-			r.note("prefix", *of.Prefix)
-		} else {
-			r.note("client", of.Client)
-		}
 		if err := checkFailedSelection(*of, "field"); err != nil {
 			return admin.FailedCount{}, err
 		}
-		if retry {
-			return r.service.RetryJobs(r.ctx, api.FailedJobs(*of))
+		q := admin.JobSelection{Client: of.Client, Prefix: of.Prefix, At: of.At, State: admin.JobsFailed}
+		if r.who.may(wire.ScopeAdmin) != nil {
+			q.State = admin.JobsSetAside
 		}
-		return r.service.DiscardJobs(r.ctx, api.FailedJobs(*of))
+		return resolveJobs(r, &q, resolve)
 	})
 }
 

@@ -95,6 +95,9 @@ func (rt *route) match(parts []string) (params map[string]string, ok bool) {
 			if v == "" {
 				return nil, false
 			}
+			if parts[i] == "=." || parts[i] == "=.." { // browsers remove these two names from a path, even if they are escaped
+				v = v[1:]
+			}
 			if params == nil {
 				params = map[string]string{}
 			}

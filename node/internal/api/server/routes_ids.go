@@ -174,8 +174,11 @@ func listJobs(r *request) (none admin.Jobs, _ error) {
 	return r.service.Jobs(r.ctx, of, cursor, limit)
 }
 
+// jobsResolver retries or discards jobs.
+type jobsResolver func(*api.Service, context.Context, api.JobSelection) (admin.FailedCount, error)
+
 // resolveJobs checks the selection of a retry or a discard, and carries that out.
-func resolveJobs(r *request, q *admin.JobSelection, resolve func(context.Context, api.JobSelection) (admin.FailedCount, error)) (admin.FailedCount, error) {
+func resolveJobs(r *request, q *admin.JobSelection, resolve jobsResolver) (admin.FailedCount, error) {
 	ids, err := r.selectIDs(q.Client, q.Prefix, q.Kind)
 	if r.note("state", q.State, "at", q.At); err != nil {
 		return admin.FailedCount{}, err
@@ -183,13 +186,13 @@ func resolveJobs(r *request, q *admin.JobSelection, resolve func(context.Context
 	if q.At != 0 && q.Client == "" {
 		return admin.FailedCount{}, badRequest(`field "at" needs "client"`)
 	}
-	done, err := resolve(r.ctx, api.JobSelection{IDSelection: ids, State: q.State, At: q.At})
+	done, err := resolve(r.service, r.ctx, api.JobSelection{IDSelection: ids, State: q.State, At: q.At, AsOf: q.AsOf})
 	r.note("count", done.Count)
 	return done, err
 }
 
 func retryJobs(r *request, q *admin.JobSelection) (admin.FailedCount, error) {
-	return resolveJobs(r, q, r.service.RetryJobs)
+	return resolveJobs(r, q, (*api.Service).RetryJobs)
 }
 
 func discardJobs(r *request, q *admin.JobSelection) (admin.FailedCount, error) {
@@ -197,7 +200,7 @@ func discardJobs(r *request, q *admin.JobSelection) (admin.FailedCount, error) {
 		return admin.FailedCount{}, badRequest(`give the field "state" or "at"`).
 			WithHint(`"failed" discards the jobs that have failed, and "all" also those that only wait`)
 	}
-	return resolveJobs(r, q, r.service.DiscardJobs)
+	return resolveJobs(r, q, (*api.Service).DiscardJobs)
 }
 
 func listSchedules(r *request) (admin.Schedules, error) {

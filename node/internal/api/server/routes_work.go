@@ -1,6 +1,9 @@
 package server
 
-import "imroute/mesh/wire"
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/api"
+)
 
 // workRoutes are about the stored messages that ids work through.
 func workRoutes() []route {
@@ -16,16 +19,18 @@ func workRoutes() []route {
 			required: "to key", example: `{"to":"job-1","key":"order-17"}`,
 		},
 		{
-			endpoint: "GET /v1/failed-messages", query: "client prefix " + pageQuery, scope: wire.ScopeHistory, handler: noBody(listFailed),
+			endpoint: "GET /v1/failed-messages", query: "client prefix " + pageQuery, scope: wire.ScopeHistory, page: true, handler: noBody(listFailed),
 			id: "listFailedMessages", summary: "One page of the stored messages that ids have set aside, or are still failing at",
 		},
 		{
-			endpoint: "POST /v1/failed-messages/retry", scope: wire.ScopeHistory, action: "failed.retry", long: true, handler: resolveFailed(true),
-			id: "retryFailedMessages", summary: "Try failed messages again now", example: `{"client":"job-1"}`,
+			endpoint: "POST /v1/failed-messages/retry", scope: wire.ScopeHistory, action: "failed.retry", long: true,
+			handler: resolveFailed((*api.Service).RetryJobs),
+			id:      "retryFailedMessages", summary: "Try messages that are set aside again now; with the scope admin, also failing ones", example: `{"client":"job-1"}`,
 		},
 		{
-			endpoint: "POST /v1/failed-messages/discard", scope: wire.ScopeHistory, action: "failed.discard", long: true, handler: resolveFailed(false),
-			id: "discardFailedMessages", summary: "Give up failed messages", example: `{"client":"job-1"}`,
+			endpoint: "POST /v1/failed-messages/discard", scope: wire.ScopeHistory, action: "failed.discard", long: true,
+			handler: resolveFailed((*api.Service).DiscardJobs),
+			id:      "discardFailedMessages", summary: "Give up messages that are set aside; with the scope admin, also failing ones", example: `{"client":"job-1"}`,
 		},
 	}
 }

@@ -24,6 +24,7 @@ type Index[V any] struct {
 	mu       sync.Mutex
 	unsorted map[key]V
 	tree     *btreemap.BTreeMap[key, V] // nil until the first search
+	counts   prefixCounts
 }
 
 type key struct {
@@ -46,6 +47,7 @@ func (x *Index[V]) Add(id wire.ClientID, epoch wire.Epoch, v V) {
 		x.unsorted = map[key]V{}
 	}
 	x.unsorted[key{id, epoch}] = v
+	x.counts.add(id, 1)
 }
 
 // Delete removes a value, if there is one.
@@ -53,8 +55,13 @@ func (x *Index[V]) Delete(id wire.ClientID, epoch wire.Epoch) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	k, before := key{id, epoch}, len(x.unsorted)
-	if delete(x.unsorted, k); len(x.unsorted) == before && x.tree != nil {
-		x.tree.Delete(k)
+	delete(x.unsorted, k)
+	found := len(x.unsorted) < before
+	if !found && x.tree != nil {
+		_, _, found = x.tree.Delete(k)
+	}
+	if found {
+		x.counts.add(id, -1)
 	}
 }
 

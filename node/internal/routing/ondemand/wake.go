@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -52,6 +53,16 @@ func (s *Starter) NewestInstance(prefix string) (newest wire.Epoch) {
 		newest = max(newest, instance.Epoch)
 	}
 	return newest
+}
+
+// LongerKinds returns the prefixes of the recorded kinds that take some of the ids with a prefix.
+func (s *Starter) LongerKinds(prefix string) (longer []string) {
+	for _, kind := range s.cfg.Table.IDKinds() {
+		if kind.Tenant == "" && kind.Prefix != prefix && strings.HasPrefix(kind.Prefix, prefix) {
+			longer = append(longer, kind.Prefix)
+		}
+	}
+	return longer
 }
 
 var errOtherKind = wire.Errorf(wire.NotOwner, "the id is not of this kind")

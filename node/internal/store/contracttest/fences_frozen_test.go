@@ -31,7 +31,7 @@ func TestFrozenFences(t *testing.T) {
 		former := &stateHolder{t, s, sampleID, savedVersion}
 		former.saves(wire.Superseded, "stale", nil)
 		former.has("saved")
-		if ids, err := store.ListIDStates(askingOf(t, s), wire.ClientID{}, "", 0); len(ids) != 1 || ids[0] != sampleID {
+		if ids, _, err := store.ListStates(askingOf(t, s), store.IDs{IsPrefix: true}, store.Paging{Most: 9}); len(ids) != 1 || ids[0].ID != sampleID {
 			t.Errorf("the ids with a state are %v (%v)", ids, err)
 		}
 	})

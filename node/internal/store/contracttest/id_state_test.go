@@ -199,15 +199,17 @@ func testStatesOfEachSize(t *testing.T, s testStore) {
 
 func testListOfStates(t *testing.T, s testStore) {
 	id := func(name string) wire.ClientID { return wire.ClientID{Tenant: "listed", ID: name} }
-	want := func(prefix, after string, most int, names string) {
+	want := func(prefix, names string) {
 		t.Helper()
-		ids, err := store.ListIDStates(askingOf(t, s), id(prefix), after, most)
 		var got []string
-		for _, one := range ids {
-			got = append(got, one.ID)
+		ids := store.IDs{ID: id(prefix), IsPrefix: true}
+		for _, one := range allPages(t, 1, func(p store.Paging) ([]store.StateSize, []byte, error) {
+			return store.ListStates(askingOf(t, s), ids, p)
+		}) {
+			got = append(got, one.ID.ID)
 		}
-		if strings.Join(got, " ") != names || err != nil {
-			t.Errorf("%q after %q: %q (%v), want %s", prefix, after, got, err, names)
+		if strings.Join(got, " ") != names {
+			t.Errorf("%q: %q, want %s", prefix, got, names)
 		}
 	}
 	for _, name := range []string{"a-1", "a-10", "a-2", "b-1"} {
@@ -215,14 +217,13 @@ func testListOfStates(t *testing.T, s testStore) {
 	}
 	loadState(t, s, id("a-empty"))
 	loadWith(t, s, id("a-older"), store.LoadStateOp).saves(wire.OK, "x", nil)
-	want("a-", "", 0, "a-1 a-10 a-2")
-	want("a-", "a-1", 1, "a-10")
-	want("b-", "a-1", 0, "b-1")
+	want("a-", "a-1 a-10 a-2")
+	want("b-", "b-1")
 
 	loadState(t, s, id("a-older"))
 	loadState(t, s, id("a-1")).saves(wire.OK, "", nil)
 	appendOps(t, s, store.IDRowName{ID: id("a-2"), Key: []byte("s")}.DropOp())
-	want("", "", 0, "a-10 a-older b-1")
+	want("", "a-10 a-older b-1")
 }
 
 func testSharedCommit(t *testing.T, s testStore, tenant string) {

@@ -55,6 +55,18 @@ func (k *Coordinator) Read(ctx context.Context, q store.Question) (store.Reply, 
 	return k.read(ctx, store.QueryOf(q))
 }
 
+// ReadPosition returns the store's last change, or 0 in a cluster without a store.
+func (k *Coordinator) ReadPosition(ctx context.Context) (store.At, error) {
+	if !k.driver.Exists() {
+		return 0, nil
+	}
+	last, err := k.lastChange(ctx)
+	if err != nil {
+		return 0, cmp.Or(k.driver.Mismatch(), notCurrent(err))
+	}
+	return last, nil
+}
+
 // read is Read for a query.
 func (k *Coordinator) read(ctx context.Context, q store.Query) (store.Reply, error) {
 	r, _, err := k.readProven(ctx, q)

@@ -70,20 +70,31 @@ func (o *openStates) all() (sessions []ownership.Holder) {
 	return sessions
 }
 
-// statesRequest is a wire.CallStates. It has Loads with Epoch, or Deleted, or Restored.
+// statesRequest is a wire.CallStates. It has Loads with Epoch, or Deleted, or Restored, or Repaired.
 type statesRequest struct {
 	Loads    *wire.ClientID `cbor:"1,keyasint,omitempty"` // an id whose session is to be listed
 	Epoch    wire.Epoch     `cbor:"2,keyasint,omitempty"`
 	Deleted  *wire.ClientID `cbor:"3,keyasint,omitempty"` // a user
 	Restored bool           `cbor:"4,keyasint,omitempty"`
+	Repaired *wire.ClientID `cbor:"5,keyasint,omitempty"` // one id; needs raftfsm.ProgramFeatureLevel
+	Removed  bool           `cbor:"6,keyasint,omitempty"` // with Repaired: the id is to have no state
 }
+
+const stateDeleted = "its state was deleted"
 
 func (k *Coordinator) handleStates(ctx context.Context, _ wire.NodeID, q *statesRequest) (_ *struct{}, err error) {
 	switch {
 	case q.Loads != nil:
 		k.listStateHere(*q.Loads, q.Epoch)
 	case q.Deleted != nil:
-		err = k.closeStates(ctx, k.openStates.ofUser(*q.Deleted), "its state was deleted")
+		err = k.closeStates(ctx, k.openStates.ofUser(*q.Deleted), stateDeleted)
+	case q.Repaired != nil:
+		why := "an operator has replaced its state, or has tried to"
+		if q.Removed {
+			why = stateDeleted
+		}
+		isSibling := func(s ownership.Holder) bool { return s.Client() != *q.Repaired }
+		err = k.closeStates(ctx, slices.DeleteFunc(k.openStates.ofUser(userOfID(*q.Repaired)), isSibling), why)
 	case q.Restored:
 		err = k.closeStates(ctx, k.openStates.all(), "its state was restored from a backup")
 		k.eachWorker((*Worker).rereadLocked)
@@ -158,6 +169,11 @@ func (k *Coordinator) closeStates(ctx context.Context, sessions []ownership.Hold
 // ReleaseDeleted follows the deletion of a user's rows. It returns when all ids of that user which had loaded a state are lost.
 func (k *Coordinator) ReleaseDeleted(ctx context.Context, user wire.ClientID) error {
 	return k.tellOfStates(ctx, &statesRequest{Deleted: &user})
+}
+
+// ReleaseRepaired follows an operator's change of one id's state. It returns when the id is lost, if it had loaded the state.
+func (k *Coordinator) ReleaseRepaired(ctx context.Context, id wire.ClientID, removed bool) error {
+	return k.tellOfStates(ctx, &statesRequest{Repaired: &id, Removed: removed})
 }
 
 // ReleaseRestored follows a restore. It returns when all ids which had loaded a state are lost. The other ids begin again

@@ -27,6 +27,7 @@ type Starter interface {
 	Syncs(prefix string) bool
 	ReleaseIdle(ctx context.Context, prefix string)
 	NewestInstance(prefix string) wire.Epoch
+	LongerKinds(prefix string) []string
 }
 
 const (
@@ -70,6 +71,7 @@ type kindWaker struct {
 	at, savedAt store.At
 	members     recent.Map[string, []string] // of each group, those that have the prefix
 
+	longer  []string // the prefixes of the kinds that take some ids with this prefix
 	ids     map[string]*sleeper
 	asleep  int             // about how many of them nobody holds
 	unsaved map[string]bool // changes of the store's list; false: the id is removed
@@ -143,6 +145,9 @@ func (w *kindWaker) run(ctx context.Context) (err error) {
 	tick := time.NewTicker(wakeTick)
 	defer tick.Stop()
 	for err = w.review(ctx); err == nil && w.instance != 0; {
+		if err := w.inherit(ctx); err != nil {
+			return err
+		}
 		var resume <-chan time.Time
 		if wait := w.startDue(ctx, &starts); wait > 0 {
 			resume = time.After(wait)
@@ -173,6 +178,21 @@ func (w *kindWaker) firstPosition(ask store.Asking) (store.At, error) {
 	}
 	work, err := store.ReadWork(ask, wire.ClientID{ID: w.prefix})
 	return max(at, work.Before), err
+}
+
+// inherit begins again when a longer kind has been removed. Its ids belong to this kind now, and were left out until then.
+func (w *kindWaker) inherit(ctx context.Context) (err error) {
+	former := w.longer
+	w.longer = w.starter.LongerKinds(w.prefix)
+	if !slices.ContainsFunc(former, func(prefix string) bool { return !slices.Contains(w.longer, prefix) }) {
+		return nil
+	}
+	if err := store.AppendAndWait(w.store, store.WakeList(w.prefix).PositionOp(0)); err != nil {
+		return err
+	}
+	w.at, err = w.firstPosition(askingWriter(ctx, w.store))
+	w.savedAt, w.rescan = w.at, true
+	return err
 }
 
 // follow reads the next page of the feed.
@@ -454,10 +474,11 @@ func (w *kindWaker) settle(result wakeResult) {
 	s, now := w.ids[result.id], clock.Now()
 	s.queued, w.reviewAt = false, 0
 	w.starting--
+	leaves := result.idle || result.why != nil && result.why.Code == wire.NotOwner
 	switch why := result.why; {
-	case result.idle && s.changed:
+	case leaves && s.changed:
 		w.list(result.id, false)
-	case result.idle, why != nil && why.Code == wire.NotOwner:
+	case leaves:
 		if delete(w.ids, result.id); s.listed {
 			w.unsaved[result.id] = false
 		}

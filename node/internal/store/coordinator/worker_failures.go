@@ -95,8 +95,12 @@ func (w *Worker) pastLocked(j job) store.Failed {
 // A test may skip time as soon as it has seen the handler fail, and before the node has. That time counts for the pause.
 func (w *Worker) failureLocked(why string, pause time.Duration) store.Failed {
 	f := w.pastLocked(w.jobs[0])
-	until := w.r.k.cfg.Clock.Actual().Add(w.skipped + cmp.Or(pause, retryPauses.Pause(f.Attempts)))
-	return store.Failed{At: f.At, Name: f.Name, Attempts: f.Attempts + 1, Error: why, Until: until.UnixMilli()}
+	now := w.r.k.cfg.Clock.Actual().Add(w.skipped)
+	if f.Since == 0 && w.r.k.hasQueues() {
+		f.Since = now.UnixMilli()
+	}
+	until := now.Add(cmp.Or(pause, retryPauses.Pause(f.Attempts)))
+	return store.Failed{At: f.At, Name: f.Name, Attempts: f.Attempts + 1, Error: why, Until: until.UnixMilli(), Since: f.Since}
 }
 
 // deathLocked is failureLocked for the death of the holder. It blocks no job while the cluster has no queues, because an

@@ -281,10 +281,16 @@ func TestHealthNamesALargeState(t *testing.T) {
 		h := s.saved(s.nodes[1], "cart", strings.Repeat("x", 830_000))
 		s.AwaitHealthy(s.nodes[0])
 		s.Must(h.Save(s.Ctx, make([]byte, 840_000)))
-		s.AwaitProblem(s.nodes[0], `840000 of 1048576 bytes in the state of the id "cart"`)
+		isNamed := func() bool {
+			status, err := s.nodes[0].Parts().ClusterStatus(s.Ctx)
+			s.Must(err)
+			return strings.Contains(strings.Join(status.Hints, "; "), `840000 of 1048576 bytes in the state of the id "cart"`)
+		}
+		s.AwaitHealthy(s.nodes[0])
+		s.wantPrinted("a hint names the id", isNamed(), "true")
 		_, err := s.API(s.nodes[0]).ReplaceState(s.Ctx, "cart", []byte("small"), admin.ReplaceStateOptions{})
 		s.Must(err)
-		s.AwaitHealthy(s.nodes[0])
+		s.wantPrinted("a hint names the small state", isNamed(), "false")
 	})
 }
 
@@ -322,22 +328,23 @@ func TestStatesOfTheLastReleaseAreCounted(t *testing.T) {
 	})
 }
 
+func (s *site) withKey(scope string, tenant *string) *admin.Client {
+	key, err := s.API(s.nodes[0]).CreateAPIKey(s.Ctx, admin.APIKeyRequest{Scopes: []string{scope}, Tenant: tenant})
+	s.Must(err)
+	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{s.nodes[0].Addrs().Admin}, Token: key.Key, DialContext: s.DialContext})
+	s.Must(err)
+	s.T.Cleanup(api.Close)
+	return api
+}
+
 func TestKeysLimitWhatAnOperatorSees(t *testing.T) {
 	testcluster.Virtual(t, func(_ *testing.T, c *testcluster.Cluster) {
 		s := &site{c, []*node.Node{c.Found("n1", func(cfg *node.Config) { cfg.Dev = false })}}
-		withKey := func(scope string, tenant *string) *admin.Client {
-			key, err := s.API(s.nodes[0]).CreateAPIKey(s.Ctx, admin.APIKeyRequest{Scopes: []string{scope}, Tenant: tenant})
-			s.Must(err)
-			api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{s.nodes[0].Addrs().Admin}, Token: key.Key, DialContext: s.DialContext})
-			s.Must(err)
-			s.T.Cleanup(api.Close)
-			return api
-		}
 		s.addKind()
 		s.saved(s.nodes[0], "job-1", "7")
 		s.storeWithKeys("job-2", "secret")
 		s.schedule(s.nodes[0], "job-2", "remind")
-		reader, historian, ofTenant := withKey("read", nil), withKey("history", nil), withKey("history", new("acme"))
+		reader, historian, ofTenant := s.withKey("read", nil), s.withKey("history", nil), s.withKey("history", new("acme"))
 
 		_, errKinds := reader.Kinds(s.Ctx)
 		_, errState := historian.State(s.Ctx, "job-1")

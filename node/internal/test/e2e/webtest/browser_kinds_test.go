@@ -197,6 +197,23 @@ func TestBrowserConsoleRepairsOrders(t *testing.T) {
 	}
 }
 
+// A browser removes the id ".." from a path.
+func TestBrowserConsoleAsksBeforeItRemovesAState(t *testing.T) {
+	p := openShop(t)
+	_, err := p.api.ReplaceState(t.Context(), "..", []byte(`{"Dots":2}`), admin.ReplaceStateOptions{Force: true})
+	must(t, err)
+	p.visit("client=..")
+	p.sees("#one-saved-value", `"Dots": 2`)
+	p.pressIn("#one-saved", "Replace…")
+	p.sees("#replace[open]", "Replace the state of")
+	p.fill("replace-value", "")
+	p.click("#replace-yes")
+	p.sees("#ask[open]", "Remove the state of")
+	_, err = p.api.State(t.Context(), "..")
+	must(t, err)
+	p.confirm("is removed.", "Remove the state of")
+}
+
 // TestBrowserConsoleKinds has the other lists and actions of a kind's page.
 func TestBrowserConsoleKinds(t *testing.T) {
 	p := openShop(t)
