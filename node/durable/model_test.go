@@ -167,16 +167,16 @@ var journalIDs = []string{"journal-a", "journal-b", "journal-c", "journal-d"}
 // TestRandomTurnsMatchTheModel takes its steps from IMROUTE_SEED. Jobs and moves run beside the later steps.
 func TestRandomTurnsMatchTheModel(t *testing.T) {
 	t.Parallel()
-	t.Run("single writes", func(t *testing.T) { matchModel(t) })
-	t.Run("shared writes", func(t *testing.T) { matchModel(t, durable.ShareWrites) })
-}
-
-func matchModel(t *testing.T, changes ...func(*node.Kind)) {
-	t.Parallel()
 	steps := 150
 	if tier.RunsCI() {
 		steps = 600
 	}
+	t.Run("single writes", func(t *testing.T) { matchModel(t, steps) })
+	t.Run("shared writes", func(t *testing.T) { matchModel(t, steps, durable.ShareWrites) })
+}
+
+func matchModel(t *testing.T, steps int, changes ...func(*node.Kind)) {
+	t.Parallel()
 	r := &modelRun{
 		t: t, random: rand.New(rand.NewPCG(seed.Of(t), 1)), node: local.Start(t), model: model{}, changes: changes,
 		witness: &witness{t: t, keys: map[int]string{}, serials: map[string]int{}, turns: map[string]int{}},
