@@ -16,7 +16,7 @@ func (l counterLoad) withKeys() counterLoad {
 // commitsTable compares counters that commit in the cluster with the same counters in PostgreSQL and in 0.10.0, and other
 // kinds of turns with those commits.
 func commitsTable() table {
-	return rateTable("commits", func() []rateRow {
+	return withLongTurns(rateTable("commits", func() []rateRow {
 		program := sharedCounters()
 		oldProgram := shared(func(r *rig) (string, error) { return r.programAt(firstWithCommitsAt, "counters", "-tags", "v0.10") })
 		ours := shared(counterSetup{system: "imroute", program: program, guests: 2}.start)
@@ -42,7 +42,7 @@ func commitsTable() table {
 			{"commits after a move", moved.side(ours), "plain commits", plain},
 			{"transfers", transfers.side(ours), "plain commits", plain},
 		}
-	})
+	}))
 }
 
 // backlogJobEvery decides the size of a guest's backlog: it has one job for each such part of -duration.

@@ -16,9 +16,6 @@ import (
 	"time"
 )
 
-// restateTurns lengthens the turns of this table. With 256 callers, one call to Restate can take as long as a usual turn.
-const restateTurns = 5
-
 // restateTable compares the example docs/examples/counters with the same counter on Restate. Callers use HTTP on both sides.
 func restateTable() table {
 	t := rateTable("restate", func() []rateRow {
@@ -32,10 +29,7 @@ func restateTable() table {
 			row("one counter over HTTP, 64 callers", "hot", 64, 1),
 		}
 	}, restateVersion)
-	return table{t.name, func(out io.Writer, wanted selection) error {
-		defer useTurns(restateTurns*warmUp, restateTurns**duration)()
-		return t.measure(out, wanted)
-	}}
+	return withLongTurns(t)
 }
 
 // webCounters is a cluster whose counters add one at each POST, and answer with the count.

@@ -175,3 +175,14 @@ func printRates(out io.Writer, rows []rateRow, outcomes []rounds.Outcome[result]
 	}
 	return err
 }
+
+const longTurns = 5
+
+// withLongTurns lengthens the turns of a table. With 256 callers, one call to Restate can take as long as a usual turn. And such a
+// turn reaches each of 1,000 ids only a few times, so it would mostly measure their first messages.
+func withLongTurns(t table) table {
+	return table{t.name, func(out io.Writer, wanted selection) error {
+		defer useTurns(longTurns*warmUp, longTurns**duration)()
+		return t.measure(out, wanted)
+	}}
+}

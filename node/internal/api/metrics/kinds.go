@@ -19,23 +19,23 @@ func (p *Parts) kinds(v *Values) {
 		defer cancel()
 		totals, _ = p.KindTotals(ctx) // the store's own metrics show a failure
 	}
-	stored := func(name, help string, figure func(*admin.KindTotals) float64) {
+	gauge := func(name, help string, figure func(*admin.KindTotals) float64) {
 		values := make(map[string]float64, len(totals))
 		for pattern, t := range totals {
 			values[pattern] = figure(t)
 		}
 		GaugeBy(v, name, help+" Only the writer reports it.", "kind", values)
 	}
-	stored("imroute_kind_states", "Ids of a kind that have a state.", func(t *admin.KindTotals) float64 { return float64(t.States) })
-	stored("imroute_kind_state_bytes", "Size of the states of a kind.", func(t *admin.KindTotals) float64 { return float64(t.StateBytes) })
-	stored("imroute_kind_waiting_jobs", "Jobs in the queues of a kind, including those that are failing.",
+	gauge("imroute_kind_states", "Ids of a kind that have a state.", func(t *admin.KindTotals) float64 { return float64(t.States) })
+	gauge("imroute_kind_state_bytes", "Size of the states of a kind.", func(t *admin.KindTotals) float64 { return float64(t.StateBytes) })
+	gauge("imroute_kind_waiting_jobs", "Jobs in the queues of a kind, including those that are failing.",
 		func(t *admin.KindTotals) float64 { return float64(t.Waiting) })
-	stored("imroute_kind_failing_jobs", "Jobs of a kind that have failed, and hold up the later jobs of their ids.",
+	gauge("imroute_kind_failing_jobs", "Jobs of a kind that have failed, and hold up the later jobs of their ids.",
 		func(t *admin.KindTotals) float64 { return float64(t.Failing) })
-	stored("imroute_kind_set_aside_jobs", "Jobs of a kind that are set aside, and wait for an operator.",
+	gauge("imroute_kind_set_aside_jobs", "Jobs of a kind that are set aside, and wait for an operator.",
 		func(t *admin.KindTotals) float64 { return float64(t.SetAside) })
-	stored("imroute_kind_schedules", "Messages that are scheduled for the ids of a kind.", func(t *admin.KindTotals) float64 { return float64(t.Schedules) })
-	stored("imroute_kind_oldest_job_seconds", "Age of the oldest job in the queues of a kind; 0 if none waits.", func(t *admin.KindTotals) float64 {
+	gauge("imroute_kind_schedules", "Messages that are scheduled for the ids of a kind.", func(t *admin.KindTotals) float64 { return float64(t.Schedules) })
+	gauge("imroute_kind_oldest_job_seconds", "Age of the oldest job in the queues of a kind; 0 if none waits.", func(t *admin.KindTotals) float64 {
 		if t.Waiting == 0 {
 			return 0
 		}
