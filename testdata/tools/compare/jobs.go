@@ -7,7 +7,7 @@ import (
 
 // jobsTable compares the ids of a kind with Sync with a work queue of JetStream.
 func jobsTable() table {
-	return rateTable("jobs", func() []rateRow {
+	return withLongTurns(rateTable("jobs", func() []rateRow {
 		program := shared(func(r *rig) (string, error) { return r.program("jobs") })
 		ours := shared(func(r *rig) (g gateway, err error) {
 			g.system = "imroute"
@@ -26,5 +26,5 @@ func jobsTable() table {
 		})
 		load := amongAll(gatewayLoad{Callers: 256})
 		return []rateRow{{"stored jobs, done, 256 senders", gatewaySide(ours, "jobs", load), "JetStream", gatewaySide(peer, "jobs", load)}}
-	}, natsVersion)
+	}, natsVersion))
 }
