@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"cmp"
+	"context"
 	"strings"
 	"time"
 
@@ -64,6 +66,15 @@ func (o *idOptions) require(args []string) error {
 		return kit.Usage("'*' stands for all ids", "give an ID, a PATTERN or --kind")
 	}
 	return o.read(args)
+}
+
+// confirmDiscard asks before a change of more than one named job or schedule.
+func (o *idOptions) confirmDiscard(ctx context.Context, a *kit.App, what string) error {
+	ids := cmp.Or(o.Client, o.Kind)
+	if o.Prefix != nil {
+		ids = *o.Prefix + "*"
+	}
+	return a.Confirm(ctx, "discard "+what+" of "+ids+"?")
 }
 
 // printPage prints a table, or none if the list has no rows at all.

@@ -136,9 +136,18 @@ func newJobResolveCmd(
 		if cmd.Flags().Changed("at") && (ids.Client == "" || of.At == 0) {
 			return kit.Usage("", `--at needs an id, and a number from "job list"`)
 		}
+		if cmd.Name() == "discard" && of.At == 0 {
+			if err := ids.confirmDiscard(cmd.Context(), a, "the jobs with --state "+of.State); err != nil {
+				return err
+			}
+		}
 		of.Tenant, of.Client, of.Prefix, of.Kind = ids.Tenant, ids.Client, ids.Prefix, ids.Kind
 		return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.FailedCount, error) {
-			return resolve(c, ctx, of)
+			n, err := resolve(c, ctx, of)
+			if err == nil && of.At != 0 && n.Count+n.Deleted == 0 {
+				err = admin.Errorf(admin.StatusNotFound, "the id %q has no job at %d that can be %s", of.Client, of.At, done)
+			}
+			return n, err
 		}, func(n admin.FailedCount) { printResolved(a, n, "job", done) })
 	}
 	ids.flags(c)

@@ -59,9 +59,18 @@ func newScheduleDiscardCmd(a *kit.App) *cobra.Command {
 			if cmd.Flags().Changed("key") && (ids.Client == "" || of.Key == "") {
 				return kit.Usage("", `--key needs an id, and a key from "schedule list"`)
 			}
+			if of.Key == "" {
+				if err := ids.confirmDiscard(cmd.Context(), a, "all schedules"); err != nil {
+					return err
+				}
+			}
 			of.Tenant, of.Client, of.Prefix, of.Kind = ids.Tenant, ids.Client, ids.Prefix, ids.Kind
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.DiscardedSchedules, error) {
-				return c.DiscardSchedules(ctx, of)
+				n, err := c.DiscardSchedules(ctx, of)
+				if err == nil && of.Key != "" && n.Count == 0 {
+					err = admin.Errorf(admin.StatusNotFound, "the id %q has no schedule with the key %q", of.Client, of.Key)
+				}
+				return n, err
 			}, func(n admin.DiscardedSchedules) {
 				a.Printf("%s discarded\n", kit.Plural(int(n.Count), "schedule", "schedules"))
 			})

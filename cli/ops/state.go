@@ -11,6 +11,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/textfile"
 )
 
 func newStateCmd(a *kit.App) *cobra.Command {
@@ -100,6 +101,9 @@ program has saved since your "state get" is not overwritten.`,
 			if len(value) == 0 && !o.Force { // as from a pipe whose first command has failed
 				return kit.Usage("add --force to remove the state", "the value is empty")
 			}
+			if !o.Force {
+				value = asSavedJSON(value)
+			}
 			if cmd.Flags().Changed("if-version") {
 				o.IfVersion = &version
 			}
@@ -113,6 +117,15 @@ program has saved since your "state get" is not overwritten.`,
 	c.Flags().Uint64Var(&version, "if-version", 0, `only if the state still has this version of "state get"; 0: only if there is none`)
 	c.Flags().BoolVar(&o.Force, "force", false, "also store an empty value, replace JSON by something else, or create a state outside all kinds")
 	return c
+}
+
+// asSavedJSON returns the JSON in a file to which an editor has added a byte order mark, or that it has saved as UTF-16. It returns
+// any other value unchanged.
+func asSavedJSON(value []byte) []byte {
+	if text, err := textfile.Decode(value); err == nil && !jsontext.Value(value).IsValid() && jsontext.Value(text).IsValid() {
+		return text
+	}
+	return value
 }
 
 // readState reads one byte more than a state may have, so that the node refuses it.
@@ -134,6 +147,9 @@ func newStateDeleteCmd(a *kit.App) *cobra.Command {
 		Long: `What the id has sent stays: its messages, and the jobs and schedules for other ids. The holder loses the
 id before the command returns. To remove all that is stored of a person, use "imctl history forget".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.Confirm(cmd.Context(), "delete the state, the jobs and the schedules of "+args[0]+"?"); err != nil {
+				return err
+			}
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.DeletedID, error) {
 				return c.DeleteID(ctx, tenant, args[0])
 			}, func(d admin.DeletedID) {

@@ -16,6 +16,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/node/durable"
+	"imroute/node/textfile"
 	"imroute/testdata/kit/tier"
 	"imroute/testdata/kit/wait"
 )
@@ -137,7 +138,13 @@ func TestStuckOrder(t *testing.T) {
 
 	imctl.runs(kit.ExitError, "the value is empty", "state", "set", "order-17", "-")
 	imctl.runs(kit.ExitError, "the new one is not", "state", "set", "order-17", `{Country: "NL"}`)
-	imctl.In = strings.Replace(state[1], "Holland", "NL", 1)
+	imctl.runs(kit.ExitNotFound, "has no state .* --if-version 0", "state", "set", "order-l7", "{}")
+	imctl.runs(kit.ExitNotFound, "has no job at", "job", "discard", "order-18", "--at", at)
+	imctl.runs(kit.ExitNotFound, "has no schedule", "schedule", "discard", "order-17", "--key", "survy")
+	imctl.runs(kit.ExitError, "needs a confirmation", "job", "discard", "order-*", "--state", "all")
+	imctl.runs(kit.ExitError, "needs a confirmation", "schedule", "discard", "order-17")
+	imctl.runs(kit.ExitError, "needs a confirmation", "state", "delete", "order-17")
+	imctl.In = textfile.Mark + strings.Replace(state[1], "Holland", "NL", 1)
 	imctl.runs(kit.ExitOK, "the state of order-17 has", "state", "set", "order-17", "-", "--if-version", state[2])
 	imctl.runs(kit.ExitError, "the state has changed", "state", "set", "order-17", "-", "--if-version", state[2])
 	imctl.runs(kit.ExitOK, "^1 job retried$", "job", "retry", "order-17")
@@ -150,6 +157,6 @@ func TestStuckOrder(t *testing.T) {
 	imctl.awaits(`on demand 1 \d+ 301 \d+ 0 - 0 0 1$`, "kind", "list")
 	imctl.runs(kit.ExitOK, "^no jobs match$", "job", "list")
 
-	imctl.runs(kit.ExitOK, "its state, 0 jobs, 1 schedule$", "state", "delete", "order-17")
+	imctl.runs(kit.ExitOK, "its state, 0 jobs, 1 schedule$", "state", "delete", "order-17", "--yes")
 	imctl.runs(kit.ExitNotFound, "has no state", "state", "get", "order-17")
 }

@@ -52,9 +52,7 @@ func (r *recorder) Request(ctx context.Context, to client.Address, payload []byt
 
 // Nothing is stored of a first attempt that changes nothing, so the cluster must not repeat one.
 func TestOnlyCallRepeatsItsFirstAttempt(t *testing.T) {
-	if !tier.RunsCI() {
-		t.Skip("waits for a lease to end")
-	}
+	tier.CI(t, "waits for a lease to end")
 	t.Parallel()
 	c := local.StartCluster(t)
 	caller := &recorder{Instance: c.Nodes[0]}

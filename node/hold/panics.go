@@ -3,6 +3,7 @@ package hold
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime/debug"
 
 	"imroute/mesh/wire"
@@ -23,12 +24,20 @@ func (h *Held) contain(handler string, call func()) (returned bool) {
 	return true
 }
 
+// panicLog never discards, because nothing else would show the stack of a panic that has been recovered.
+func (p *program) panicLog() *slog.Logger {
+	if p.log.Enabled(p.ctx, slog.LevelError) {
+		return p.log
+	}
+	return slog.Default()
+}
+
 // onPanic must run on the goroutine that has panicked, to log its stack.
 func (h *Held) onPanic(handler string, value any) {
 	if value == nil {
 		value = "runtime.Goexit"
 	}
-	h.program.log.Error("a handler panicked, and its id is given up without Finish", "client", h.name,
+	h.program.panicLog().Error("a handler panicked, and its id is given up without Finish", "client", h.name,
 		"name", handler, "panic", fmt.Sprintf("%v\n%s", value, debug.Stack()))
 	h.program.counts.panics.Add(1)
 	h.noteReason("a handler panicked")

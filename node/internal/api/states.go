@@ -12,6 +12,7 @@ import (
 	"imroute/node/internal/base/idempotency"
 	"imroute/node/internal/store"
 	"imroute/node/internal/transport/handover"
+	"imroute/node/textfile"
 )
 
 // MaxState returns the most bytes of a state.
@@ -84,8 +85,12 @@ func (s *Service) ReplaceState(ctx context.Context, id wire.ClientID, value []by
 	case o.Force:
 	case len(present) == 0 && s.patternOf(id) == "":
 		return none, errNoState(id).WithHint("it belongs to no kind either. If the id is right, add --force")
+	case len(present) == 0 && len(value) > 0 && (o.IfVersion == nil || *o.IfVersion != 0):
+		return none, errNoState(id).WithHint("if the id is right, create its state with --if-version 0")
 	case len(value) > 0 && isJSON(present) && !isJSON(value):
-		return none, badRequest("the present state is JSON, and the new one is not").WithHint("if the program can read it, add --force")
+		why := textfile.UnmarshalJSON(value, new(jsontext.Value))
+		return none, badRequest("the present state is JSON, and the new one is not: %v", why).
+			WithHint("correct it. --force is only for a program that no longer keeps JSON")
 	}
 	r := store.Replacement{Value: value, Next: nextVersion(ctx), Replaces: len(present)}
 	if o.IfVersion != nil {

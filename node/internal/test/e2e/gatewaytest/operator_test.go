@@ -124,7 +124,7 @@ func TestOperatorSeesKinds(t *testing.T) {
 		s.storeWithKeys("job-1", "never", "later", "last")
 		s.schedule(s.nodes[0], "job-1", "remind")
 		s.schedule(s.nodes[0], "job-mail-1", "digest")
-		_, err := api.ReplaceState(s.Ctx, "job-mail-1", []byte("12345"), admin.ReplaceStateOptions{})
+		_, err := api.ReplaceState(s.Ctx, "job-mail-1", []byte("12345"), admin.ReplaceStateOptions{IfVersion: new(uint64(0))})
 		s.Must(err)
 		s.awaitFigures("job-* 1 1 1 5 2 1 1 2")
 
@@ -302,7 +302,7 @@ func TestStatesOfTheLastReleaseAreCounted(t *testing.T) {
 		s.saved(s.nodes[0], "job-1", "1")
 		s.saved(s.nodes[0], "job-2", "22")
 		s.schedule(s.nodes[0], "job-1", "remind")
-		_, err := api.ReplaceState(s.Ctx, "job-1", []byte("2"), admin.ReplaceStateOptions{})
+		_, err := api.ReplaceState(s.Ctx, "job-1", []byte("2"), admin.ReplaceStateOptions{Force: true})
 		s.wantRefusal("a replacement before the upgrade", err, admin.StatusConflict)
 		state, err := api.State(s.Ctx, "job-2")
 		s.Must(err)
