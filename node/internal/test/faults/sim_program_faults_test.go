@@ -484,7 +484,7 @@ func TestMetricsOfKinds(t *testing.T) {
 		}
 		want := map[string]float64{
 			"ids": 1, "panics_total": 2, "starts_total": 3, "failed_starts_total": 4,
-			"messages_total": 5, "handler_seconds_total": 6, "waiting_messages": 7,
+			"messages_total": 5, "handler_seconds_total": 6, "waiting_messages": 7, "instances": 1, "open_ids": 1,
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
