@@ -170,7 +170,7 @@ type state struct {
 	usesState bool // see withState
 	shared    sharedWrites
 
-	panicked bool // a handler has
+	panicked bool // a handler has panicked, so Handler.Finish is skipped
 	saved    bool // Handler.Finish has returned in time
 
 	contested bool // a taker waits
