@@ -25,12 +25,14 @@ func workRoutes() []route {
 		{
 			endpoint: "POST /v1/failed-messages/retry", scope: wire.ScopeHistory, action: "failed.retry", long: true,
 			handler: resolveFailed((*api.Service).RetryJobs),
-			id:      "retryFailedMessages", summary: "Try messages that are set aside again now; with the scope admin, also failing ones", example: `{"client":"job-1"}`,
+			id:      "retryFailedMessages", summary: "Try messages that are set aside again now; with the scope admin, also failing ones",
+			example: `{"client":"job-1"}`,
 		},
 		{
 			endpoint: "POST /v1/failed-messages/discard", scope: wire.ScopeHistory, action: "failed.discard", long: true,
 			handler: resolveFailed((*api.Service).DiscardJobs),
-			id:      "discardFailedMessages", summary: "Give up messages that are set aside; with the scope admin, also failing ones", example: `{"client":"job-1"}`,
+			id:      "discardFailedMessages", summary: "Give up messages that are set aside; with the scope admin, also failing ones",
+			example: `{"client":"job-1"}`,
 		},
 	}
 }

@@ -129,6 +129,13 @@ func (c *commits) progress(id string) int {
 	return c.answered[id]
 }
 
+// hasFailed reports whether a reply was wrong. Its caller has stopped then.
+func (c *commits) hasFailed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.wrong) > 0
+}
+
 func (c *commits) violations() []Violation {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -67,7 +67,7 @@ func TestCommitsUnderFaults(t *testing.T) {
 		for _, id := range ids {
 			before := checker.progress(id)
 			r.c.Await(t, "a further count of "+id, startWait, func(context.Context) error {
-				if checker.progress(id) == before && len(checker.violations()) == 0 {
+				if checker.progress(id) == before && !checker.hasFailed() {
 					return fmt.Errorf("it has answered %d calls", before)
 				}
 				return nil
